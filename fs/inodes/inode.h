@@ -225,6 +225,10 @@ int64_t directory_time(struct fs *fs, struct slice directory, int64_t known_ns);
  * its way any more, maybe from inside. */
 void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg);
+/* Puts the directory's times now, durably, if they wait. `done` when none is on its way any more,
+ * maybe from inside. */
+void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                void *arg);
 void touches_flush(struct fs *fs); /* puts the times that wait now */
 void touches_free(struct fs *fs);
 

@@ -20,6 +20,7 @@ struct touched {
     bool lowers;   /* the directory says that it was changed long after that */
     uint64_t timer;
     bool again;         /* where its record is may have changed */
+    bool durable;       /* an fsync waits for the put */
     unsigned under_way; /* puts: one may take longer than the next is away */
     struct list waiters;
 };
@@ -95,7 +96,7 @@ static void touch_put(void *arg, const struct toystore_result *result)
     }
     if (--touched->under_way > 0)
         return;
-    touched->lowers = false;
+    touched->lowers = touched->durable = false;
     struct list waiting, *link;
     list_init(&waiting);
     while ((link = list_pop_front(&touched->waiters)) != NULL)
@@ -121,6 +122,7 @@ static void touch_looked(void *arg, int error, const struct seen *seen)
                                        .key = bytes_of(record_key(touched)),
                                        .condition = TOYSTORE_IF_MATCH,
                                        .exclusive = places_move(touched->fs),
+                                       .durable = touched->durable,
                                        .match = match.ops,
                                        .match_count = match.count,
                                        .change = TOYSTORE_SET,
@@ -142,6 +144,7 @@ static void touch(struct touched *touched)
                                        .key = bytes_of(record_key(touched)),
                                        .change = TOYSTORE_TOUCH,
                                        .exclusive = places_move(fs),
+                                       .durable = touched->durable,
                                        .kind = TOYSTORE_DIRECTORY};
     if (places_move(fs) && inode && inode != fs->root)
         request.attributes.file = inode->seen.file;
@@ -172,17 +175,9 @@ void touch_directory(struct fs *fs, struct slice directory, int64_t at_ns, int64
         touched->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, touch_due, touched);
 }
 
-void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
-                       void *arg)
+/* `done` when no put of its times is under way any more, maybe from inside. */
+static void wait_for_puts(struct touched *touched, void (*done)(void *arg, int error), void *arg)
 {
-    struct touched *touched = map_get(&fs->inodes->touched, directory);
-    if (touched) {
-        touched->at_ns = 0;
-        touched->lowers = false;
-        if (touched->timer)
-            fs->face.cancel(fs->face.arg, touched->timer);
-        touched->timer = 0;
-    }
     if (touched == NULL || touched->under_way == 0) {
         if (touched)
             forget_if_idle(touched);
@@ -194,15 +189,45 @@ void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void 
     list_push_back(&touched->waiters, &waiter->link);
 }
 
+void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                       void *arg)
+{
+    struct touched *touched = map_get(&fs->inodes->touched, directory);
+    if (touched) {
+        touched->at_ns = 0;
+        touched->lowers = false;
+        if (touched->timer)
+            fs->face.cancel(fs->face.arg, touched->timer);
+        touched->timer = 0;
+    }
+    wait_for_puts(touched, done, arg);
+}
+
+/* The put is answered later: the map does not change here. */
+static void touch_early(struct touched *touched)
+{
+    touched->fs->face.cancel(touched->fs->face.arg, touched->timer);
+    touch_due(touched);
+}
+
+void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                void *arg)
+{
+    struct touched *touched = map_get(&fs->inodes->touched, directory);
+    if (touched && touched->timer) {
+        touched->durable = true;
+        touch_early(touched);
+    }
+    wait_for_puts(touched, done, arg);
+}
+
 void touches_flush(struct fs *fs)
 {
     MAP_EACH(entry, &fs->inodes->touched)
     {
         struct touched *touched = entry->value;
-        if (touched->timer == 0)
-            continue;
-        fs->face.cancel(fs->face.arg, touched->timer);
-        touch_due(touched); /* answered later: the map does not change here */
+        if (touched->timer)
+            touch_early(touched);
     }
 }
 

@@ -355,8 +355,8 @@ static void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info 
 static void op_fsyncdir(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *file)
 {
     (void)ino;
-    (void)data_only;
-    fs_fsyncdir(fs_of(req), file->fh, request_done, request_begin(req, REPLY_ERROR, NULL));
+    fs_fsyncdir(fs_of(req), file->fh, !data_only, request_done,
+                request_begin(req, REPLY_ERROR, NULL));
 }
 
 /* ---- the whole ---- */

@@ -121,6 +121,7 @@ void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_pa
 void fs_rename_untold(struct fs *fs, uint64_t node);
 
 /* ---- directories: listing/listing.h ---- */
-void fs_fsyncdir(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
+/* `with_times`: fsync(2), not fdatasync(2). Other mounts see the directory's times from then on. */
+void fs_fsyncdir(struct fs *fs, uint64_t handle, bool with_times, fs_done_fn *done, void *arg);
 
 #endif

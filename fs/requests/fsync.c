@@ -1,6 +1,6 @@
-/* fsync: fsync: what an open file consists of becomes durable at its owners: its name, the
+/* fsync: what an open file consists of becomes durable at its owners: its name, the
  * directories above it, its record and pages, and its chunks that no fsync has covered yet. And
- * fsync of a directory: what was put in it, its entries' names and its own record.
+ * fsync of a directory: what was put in it, its entries' names, its own record and its times.
  *
  * Enters from mount/ops.c and from writes with O_SYNC; leaves to content/publish.c, then to
  * chunks/firm.c. */
@@ -123,6 +123,8 @@ struct fsync {
     uint64_t handle;
     struct blob *directory; /* of one */
     uint64_t asked_ns;
+    unsigned under_way; /* for a directory: the sync of its names, the put of its times */
+    int error;
     fs_done_fn *done;
     void *arg;
 };
@@ -169,15 +171,19 @@ void fs_fsync(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
 static void directory_synced(void *arg, int error)
 {
     struct fsync *fsync = arg;
-    if (error == 0)
+    if (fsync->error == 0)
+        fsync->error = error;
+    if (--fsync->under_way > 0)
+        return;
+    if (fsync->error == 0)
         unsynced_synced(fsync->fs, blob_slice(fsync->directory), fsync->asked_ns);
-    struct fs_answer answer = {.error = error};
+    struct fs_answer answer = {.error = fsync->error};
     fsync->done(fsync->arg, &answer);
     blob_unref(&fsync->directory);
     free(fsync);
 }
 
-void fs_fsyncdir(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
+void fs_fsyncdir(struct fs *fs, uint64_t id, bool with_times, fs_done_fn *done, void *arg)
 {
     struct handle *handle = handle_get(fs, id);
     if (handle == NULL) {
@@ -191,6 +197,9 @@ void fs_fsyncdir(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
     struct slice key = inode_prefix(handle->inode);
     struct fsync *fsync = fsync_new(fs, id, done, arg);
     fsync->directory = blob_copy(key);
+    fsync->under_way = with_times ? 2 : 1;
+    if (with_times)
+        touch_sync(fs, key, directory_synced, fsync);
     struct firm *firm = firm_new(fs);
     unsynced_add(fs, key, firm);
     add_directories(fs, firm, key);

@@ -17,13 +17,16 @@ done
 
 here=$(dirname "$0")
 change() { # MOUNT ROUND COUNT
-    python3 "$here/history_load.py" "$work/$1/tree" "$seed$1$2" "$3" && sync -f "$work/$1/tree"
+    python3 "$here/history_load.py" "$work/$1/tree" "$seed$1$2" "$3"
 }
+# The kernel tells FUSE of no syncfs(2): each file and directory is synced by itself.
+sync_tree() { find "$work/$1/tree" ! -type l -exec sync {} +; }
 mkdir "$work/a/tree"
 wait_for 10 test -d "$work/b/tree" || die "b does not see the tree"
 check_moment() { # ROUND MOUNT
     local past=$work/$2/.toystore/at/round-$1
-    python3 "$here/manifest.py" "$past/tree" "$work/$1.manifest" || fail "$2 shows another tree for round $1"
+    python3 "$here/manifest.py" "$past/tree" "$work/$1.manifest" >"$work/differences" ||
+        fail "$2 shows another tree for round $1: $(head -n 5 "$work/differences")"
 }
 for ((round = 0; round < rounds; round++)); do
     count=$((round == 0 ? 700 : 150))
@@ -37,6 +40,7 @@ for ((round = 0; round < rounds; round++)); do
     start_node $victim
     wait $writer_a || fail "round $round: a program in a had an error"
     wait $writer_b || fail "round $round: a program in b had an error"
+    sync_tree a && sync_tree b || fail "round $round: sync"
     cp -a "$work/a/tree" "$work/copy" || fail "round $round: cp"
     ts 1 snapshot "round-$round" || fail "round $round: no snapshot"
     python3 "$here/manifest.py" "$work/copy" >"$work/$round.manifest"

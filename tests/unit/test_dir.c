@@ -313,6 +313,32 @@ static void a_directory_is_remembered_until_all_its_touches_are_answered(void **
     assert_int_equal(directory_time(a, slice_str("d"), 0), 0);
 }
 
+static int64_t stored_mtime(const struct map *versions, const char *key)
+{
+    const struct double_version *version = map_get(versions, slice_str(key));
+    return version ? version->attributes.mtime_ns : 0;
+}
+
+static void an_fsync_of_a_directory_publishes_its_times(void **state)
+{
+    (void)state;
+    make_directory(FS_ROOT, "d");
+    uint64_t directory = last.node;
+    pass_ms(1);
+    make_directory(directory, "x");
+    int64_t touched_ns = directory_time(a, slice_str("d"), 0);
+    fs_opendir(a, directory, reader, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t handle = last.handle;
+    fs_fsyncdir(a, handle, false, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_true(stored_mtime(&store.versions, "d") < touched_ns);
+    fs_fsyncdir(a, handle, true, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(stored_mtime(&store.durable, "d"), touched_ns);
+    fs_releasedir(a, handle);
+}
+
 static int begin(void **state)
 {
     (void)state;
@@ -354,6 +380,7 @@ int main(void)
         TEST(an_unreadable_file_record_keeps_no_name_back),
         TEST(large_directories_are_listed_whole),
         TEST(a_directory_is_remembered_until_all_its_touches_are_answered),
+        TEST(an_fsync_of_a_directory_publishes_its_times),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

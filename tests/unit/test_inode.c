@@ -233,7 +233,7 @@ static void a_sync_waits_for_the_rename_of_a_directory(void **state)
     while (!renamed)
         assert_true(double_answer_one());
     assert_true(is_marked(&store.versions, "e"));
-    fs_fsyncdir(a, handle, note_end, &synced);
+    fs_fsyncdir(a, handle, true, note_end, &synced);
     while (!synced)
         assert_true(double_answer_one());
     assert_non_null(map_get(&store.durable, slice_str("e")));
@@ -260,11 +260,11 @@ static void an_fsync_of_a_directory_covers_what_was_done_in_it(void **state)
     assert_int_equal(ended(), 0);
     uint64_t handle = last.answer.handle;
     pass_ms(1);
-    fs_fsyncdir(a, handle, keep, NULL);
+    fs_fsyncdir(a, handle, true, keep, NULL);
     assert_int_equal(ended(), 0);
     assert_true(is_durable("f") && is_durable("g") && is_durable("h"));
     size_t synced = store.synced_keys;
-    fs_fsyncdir(a, handle, keep, NULL); /* nothing is asked for again */
+    fs_fsyncdir(a, handle, true, keep, NULL); /* nothing is asked for again */
     assert_int_equal(ended(), 0);
     assert_int_equal(store.synced_keys, synced);
     fs_releasedir(a, handle);
