@@ -75,6 +75,8 @@ struct inode {
     uint64_t moment_us;    /* CONTROL_MOMENT: which one */
     struct locked *locked; /* locks/locks.h; NULL: nobody has locked it lately */
     bool has_mutexes;      /* it is a lock file of LMDB: processes share its memory */
+    bool lock_foreseen;    /* its record of locks was as known here, when it was read last */
+    uint8_t brief_takes;   /* other mounts lock it, too: so often it is given back at once */
 };
 
 /* What the kernel knows of a file system. */

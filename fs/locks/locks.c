@@ -3,7 +3,8 @@
  *
  * A turn reads the record, unless this mount has the file whole; decides (locks/decide.c); writes
  * down what follows, when the record does not say so already; and then answers. When somebody else
- * was faster, it begins again.
+ * was faster, it begins again. Where no other mount is expected in the record, the turn does not
+ * read it first: the condition of its put finds out.
  *
  * Enters from mount/ops.c and from the requests on open files; leaves to locks/record.c and
  * locks/sight.c.
@@ -163,10 +164,17 @@ static void answer_decided(struct locked *locked)
 
 /* ---- a turn ---- */
 
+/* Who comes next then finds no record, and need not ask this mount for the file. */
+static bool is_brief(const struct locked *locked)
+{
+    return locked->brief || locked->inode->brief_takes > 0;
+}
+
 static bool is_idle(const struct locked *locked)
 {
     return locked->here.count == 0 && list_empty(&locked->row) &&
-           (locked->ends || locked->brief || locked_passed(locked, locked->used_ns, LOCK_IDLE_MS));
+           (locked->ends || is_brief(locked) ||
+            locked_passed(locked, locked->used_ns, LOCK_IDLE_MS));
 }
 
 /* Nothing is to be done: until when? */
@@ -180,7 +188,7 @@ static void rest(struct locked *locked)
     if (locked->stale)
         locked_turn_after(locked, LOCK_AGAIN_MS);
     else if (locked->whole && locked->here.count == 0)
-        locked_turn_after(locked, locked->brief ? 0 : LOCK_IDLE_MS);
+        locked_turn_after(locked, is_brief(locked) ? 0 : LOCK_IDLE_MS);
     if (locked->whole || !list_empty(&locked->row))
         lock_watch(locked);
 }
@@ -231,7 +239,10 @@ static void was_written(struct locked *locked, int error)
     }
     take_next(locked);
     locked->seen = locked->seen && locked->whole && locked->next_whole;
-    locked->taken += !locked->whole && locked->next_whole;
+    bool takes = !locked->whole && locked->next_whole;
+    locked->taken += takes;
+    if (takes && locked->inode->brief_takes > 0)
+        locked->inode->brief_takes--;
     locked->whole = locked->next_whole;
     locked->kept = locked->next_kept;
     locked->stands = locked->whole || locked->next_wants || locked->here.count > 0;
@@ -299,6 +310,13 @@ static bool is_alone(const struct locked *locked)
            session_equal(&now, &locked->session);
 }
 
+/* A wrong guess costs more than a read: so one is made only after a read that showed no news. */
+static bool may_guess(const struct locked *locked)
+{
+    return locked->others.count == 0 && locked->inode->lock_foreseen && !locked->asked_for &&
+           !locked->stale && !locked->doubtful;
+}
+
 static bool has_to_do(const struct locked *locked)
 {
     bool left = locked->stands && !locked->whole && locked->here.count == 0;
@@ -312,19 +330,21 @@ void locked_turn(struct locked *locked)
     locked->again = locked->turning;
     if (locked->turning)
         return;
+    bool read = locked->read; /* for this turn alone: a later one would find it old */
+    locked->read = false;
     if (!has_to_do(locked)) {
         rest(locked);
         return;
     }
     locked->turning = true;
-    bool read = locked->read, alone = is_alone(locked);
-    locked->read = false;
+    bool alone = is_alone(locked);
     if (alone) {
         lock_record_free(&locked->others);
         lock_decide(locked);
     }
     if (!alone || is_shared(locked) != locked->kept) {
-        if (read)
+        locked->guessed = !read && may_guess(locked);
+        if (read || locked->guessed)
             was_read(locked, 0);
         else
             lock_read(locked, was_read);

@@ -5,7 +5,9 @@
  * file *whole*: from then on it grants and releases by itself, without a question. Another one that
  * wants a lock adds itself to the record. The first one hears of that at once, since it has a lease
  * on the record, and writes down what is locked really; from then on each lock is a put. Whoever
- * lets go gives what is free then to those who wait, in the same put.
+ * lets go gives what is free then to those who wait, in the same put. A mount that has
+ * met another one in the record gives the file back as soon as nothing is locked, the next few
+ * times.
  *
  * Where processes share the memory of a file, which two mounts cannot, a mount keeps it as long as
  * anything is locked there, and says so in the record: others are refused, whether they wait or

@@ -15,6 +15,7 @@ enum {
     LOCK_PACE_MS = 20,     /* between two looks at a record of which there are no leases */
     LOCK_ASK_MS = 3000,    /* the record's owners have so long to answer */
     LOCK_TURNS_MAX = 1000, /* against others, one after the other */
+    LOCK_BRIEF_TAKES = 8,  /* of a file, since another mount was seen there */
     LOCK_OWING_MAX = 64    /* processes */
 };
 
@@ -69,6 +70,7 @@ struct locked {
     bool silent;    /* the mount that has it whole did not answer in time */
     bool unsure;    /* whether all that stand in the record live */
     bool read;      /* `others` is what the record says, as of just now */
+    bool guessed;   /* this turn has not read the record: only its put shows what that said */
     bool leased;    /* the last look was to get a lease on the record */
     bool turning, again, watching, ends;
     bool next_whole, next_kept, next_wants;
@@ -102,7 +104,7 @@ void lock_release(struct locked *locked, int error);
 /* Reads the record; `done` when `others` is what it says, or with an error. */
 void lock_read(struct locked *locked, void (*done)(struct locked *locked, int error));
 /* Writes down `next`, if the record does not say so already; `done` may come from inside. -EAGAIN:
- * somebody else was faster. */
+ * the record must be read, since somebody else was faster, or a guess has nothing to put. */
 void lock_write(struct locked *locked, void (*done)(struct locked *locked, int error));
 /* Hears when the record changes. */
 void lock_watch(struct locked *locked);

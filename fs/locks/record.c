@@ -13,12 +13,14 @@ struct storing {
     struct locked *locked;
     struct toystore_op session; /* of this mount, as it is now */
     bool deletes;
+    struct blob *own; /* what the put says of this mount */
     void (*done)(struct locked *locked, int error);
 };
 
 static void record_end(struct storing *storing, int error)
 {
     struct storing ended = *storing;
+    blob_unref(&storing->own);
     free(storing);
     ended.done(ended.locked, error);
 }
@@ -27,7 +29,7 @@ static struct storing *storing_new(struct locked *locked, void (*done)(struct lo
 {
     struct storing *storing = base_alloc(sizeof *storing);
     struct store_face *face = &locked->fs->face;
-    *storing = (struct storing){locked, face->op_new(face->arg), false, done};
+    *storing = (struct storing){.locked = locked, .session = face->op_new(face->arg), .done = done};
     storing->session.sequence = 0;
     return storing;
 }
@@ -93,6 +95,8 @@ static void take(struct locked *locked, const struct lock_record *record)
         if (state != SESSION_ENDED)
             lock_record_add(&locked->others, entry);
     }
+    if (locked->others.count > 0)
+        locked->inode->brief_takes = LOCK_BRIEF_TAKES;
     if (locked->stands && own.count == 0)
         record_missing(locked);
     blob_unref(&locked->own);
@@ -110,7 +114,9 @@ static int take_result(struct locked *locked, const struct toystore_result *resu
         fs_log(locked->fs, 0, "a record of locks is malformed or of a newer format");
         return -ENOLCK;
     }
-    locked->record_op = there ? result->versions[0].op : (struct toystore_op){0};
+    struct toystore_op op = there ? result->versions[0].op : (struct toystore_op){0};
+    locked->inode->lock_foreseen = op_equal(&op, &locked->record_op);
+    locked->record_op = op;
     take(locked, &record);
     lock_record_free(&record);
     return 0;
@@ -133,6 +139,7 @@ void lock_read(struct locked *locked, void (*done)(struct locked *locked, int er
                                        .key = bytes_of(file_key_slice(&key)),
                                        .strict = 1,
                                        .deadline_ms = LOCK_ASK_MS};
+    locked->guessed = false;
     locked->asked_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, record_got_record, storing_new(locked, done));
 }
@@ -150,6 +157,8 @@ static void record_written(void *arg, const struct toystore_result *result)
         locked->record_op = storing->deletes ? (struct toystore_op){0} : result->op;
         locked->session = storing->session;
         locked->heard_ns = locked->asked_ns;
+        blob_unref(&locked->own);
+        locked->own = blob_ref(storing->own);
     } else if (!again) {
         locked->stands = locked->doubtful = true; /* it may have been put */
     }
@@ -183,19 +192,19 @@ void lock_write(struct locked *locked, void (*done)(struct locked *locked, int e
     struct lock_record record = {0};
     bool known = !op_none(&locked->record_op);
     add_own(locked, &storing->session, &record);
-    struct blob *value = encoded(&record);
-    bool said = slice_equal(blob_slice(value), blob_slice(locked->own));
-    blob_unref(&value);
+    storing->own = encoded(&record);
+    bool said =
+        known ? slice_equal(blob_slice(storing->own), blob_slice(locked->own)) : record.count == 0;
     if (said && !locked->doubtful) {
         lock_record_free(&record);
-        record_end(storing, 0);
+        record_end(storing, locked->guessed ? -EAGAIN : 0);
         return;
     }
     for (size_t i = 0; i < locked->others.count; i++)
         lock_record_add(&record, &locked->others.items[i]);
     if (fs_allows(locked->fs, PROTOCOL_HANDED_LOCKS))
         lock_record_grant(&record, storing->session.session);
-    value = encoded(&record);
+    struct blob *value = encoded(&record);
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(file_key_slice(&key)),
                                        .op = storing->session,
@@ -232,8 +241,10 @@ static void watched(void *arg, const struct toystore_result *result)
     if (same && !locked->turning)
         locked->heard_ns = max_u64(locked->heard_ns, locked->watched_ns);
     locked->asked_for = locked->asked_for || (answered && !same && locked->whole);
-    /* What has changed is here: the next turn need not read it once more. */
-    locked->read = !same && !locked->turning && take_result(locked, result) == 0;
+    /* What has changed is here: the next turn need not read it once more. But a turn that came
+     * meanwhile may know something newer. */
+    bool newest = !locked->turning && locked->asked_ns < locked->watched_ns;
+    locked->read = !same && newest && take_result(locked, result) == 0;
     bool at_once = !locked_passed(locked, locked->watched_ns, LOCK_PACE_MS);
     bool leased = same && at_once && !locked->leased; /* by this very look, if there are leases */
     locked->leased = leased;

@@ -303,11 +303,11 @@ static void a_lock_changes_hands(void **state)
     for (unsigned i = 0; i < TIMES; i++) {
         uint64_t begun_us = cluster_now_us();
         must(mounted_flock(mounts[i % 2], nodes[i % 2], handles[i % 2], false));
-        took[i] = (unsigned)((cluster_now_us() - begun_us) * 10 / (2 * WAY_US));
         must(mounted_flock(mounts[i % 2], nodes[i % 2], handles[i % 2], true));
+        took[i] = (unsigned)((cluster_now_us() - begun_us) * 10 / (2 * WAY_US));
         cluster_run_ms(100);
     }
-    assert_true(says("flock that another mount had just before", "in use", took, 50));
+    assert_true(says("flock that another mount had just before", "in use", took, 30));
     for (unsigned i = 0; i < 2; i++) {
         must(mounted_close(mounts[i], handles[i]));
         mounted_free(mounts[i]);

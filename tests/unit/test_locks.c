@@ -293,6 +293,56 @@ static void who_waits_elsewhere_has_its_turn(void **state)
     end(mounts);
 }
 
+static bool watches(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_WATCH;
+}
+
+/* It says that this mount has the file whole, which another one has taken since. */
+static void a_late_look_at_the_record_grants_nothing(void **state)
+{
+    struct fs *mounts[MOUNTS];
+    (void)state;
+    begin(mounts);
+    store.holds = watches;
+    gets_byte(HERE, HERE, FS_LOCK_EXCLUSIVE, 0);
+    gets_byte(HERE, HERE, FS_UNLOCK, 0);
+    pass_ms(20000);
+    gets_byte(THERE, THERE, FS_LOCK_EXCLUSIVE, 0);
+    ask_byte(HERE, HERE, FS_LOCK_EXCLUSIVE, 0, true);
+    pass_ms(50);
+    let_one_go();
+    pump();
+    assert_true(processes[HERE].asking);
+    let_all_go();
+    gets_byte(THERE, THERE, FS_UNLOCK, 0);
+    assert_true(processes[HERE].holds);
+    end(mounts);
+}
+
+static size_t puts_of_a_lock(size_t process)
+{
+    size_t before = store.puts;
+    gets_byte(process, process, FS_LOCK_EXCLUSIVE, 0);
+    gets_byte(process, process, FS_UNLOCK, 0);
+    return store.puts - before;
+}
+
+static void a_mount_that_is_left_alone_keeps_the_file_again(void **state)
+{
+    struct fs *mounts[MOUNTS];
+    (void)state;
+    begin(mounts);
+    puts_of_a_lock(HERE);
+    puts_of_a_lock(THERE);
+    assert_int_equal(count_of(".toystore/locks/"), 0);
+    assert_int_equal(puts_of_a_lock(HERE), 2);
+    for (int i = 0; i < 8; i++)
+        puts_of_a_lock(HERE);
+    assert_int_equal(puts_of_a_lock(HERE), 0);
+    end(mounts);
+}
+
 /* One is being told that a lock is taken, while the other begins to wait. */
 static void who_only_tries_waits_for_nobody(void **state)
 {
@@ -564,6 +614,8 @@ int main(void)
         cmocka_unit_test(nothing_clashes),
         cmocka_unit_test(who_waits_is_served_with_the_release),
         cmocka_unit_test(who_waits_elsewhere_has_its_turn),
+        cmocka_unit_test(a_late_look_at_the_record_grants_nothing),
+        cmocka_unit_test(a_mount_that_is_left_alone_keeps_the_file_again),
         cmocka_unit_test(who_only_tries_waits_for_nobody),
         cmocka_unit_test(a_circle_that_a_release_closes_is_told),
         cmocka_unit_test(who_is_interrupted_keeps_what_it_had),
