@@ -239,6 +239,25 @@ void inode_saw(struct inode *inode, const struct seen *seen)
         drop_value(container_of(fs->inodes->valued.next, struct inode, valued));
 }
 
+/* An answer that was asked for earlier may arrive later; and one that was asked for while this
+ * mount put a version may show the one before. */
+void inode_heard(struct inode *inode, const struct seen *seen)
+{
+    if (seen->at_ns < inode->seen.at_ns)
+        return;
+    if (seen->at_ns >= inode->put_ns)
+        inode_saw(inode, seen);
+    else if (seen->links > 0)
+        inode->seen.links = seen->links; /* names that others give and take */
+}
+
+void inode_put(struct inode *inode, const struct seen *seen)
+{
+    inode_saw(inode, seen);
+    inode_expire(inode);
+    inode->put_ns = fs_now_ns(inode->fs);
+}
+
 bool inode_fresh(const struct inode *inode)
 {
     if (inode->seen.at_ns == 0 || inode->seen.listed)
@@ -312,9 +331,8 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     inode_name(inode, key);
     if (directory && parent != 0)
         directory_tell_at(inode, parent, key);
-    /* An answer that was asked for earlier may arrive later. */
-    if (inode->seen.at_ns <= seen->at_ns && !brings_nothing(inode, seen))
-        inode_saw(inode, seen);
+    if (!brings_nothing(inode, seen))
+        inode_heard(inode, seen);
     return inode;
 }
 
@@ -563,22 +581,28 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
         done(arg);
 }
 
-/* Whoever looks it up next, and finds this version, need not read it. */
+/* Whoever looks it up next, and finds this version of a small file, need not read it. */
 static void keep_published(struct inode *inode)
 {
     const struct published *base = &inode->content->base;
     const struct toystore_attributes *attributes = &base->image.attributes;
-    if (base->reference || !base->born || attributes->size > INLINE_SIZE_MAX)
+    if (!base->born || (!base->reference && attributes->size > INLINE_SIZE_MAX))
         return;
-    struct seen seen = {.kind = TOYSTORE_FILE,
+    struct seen seen = {.kind = base->reference ? TOYSTORE_REFERENCE : TOYSTORE_FILE,
                         .key = hash64(inode->content->key),
                         .op = base->name_op,
                         .file = base->file,
                         .attributes = *attributes,
-                        .value = blob_new(attributes->size),
                         .extra = base->extra};
-    extent_map_copy_bytes(&base->image.extents, 0, seen.value->data, attributes->size);
-    inode_saw(inode, &seen);
+    if (base->reference) {
+        seen.record_op = base->record_op;
+        seen.stored = base->image.extents.bytes;
+        seen.links = inode->seen.links;
+    } else {
+        seen.value = blob_new(attributes->size);
+        extent_map_copy_bytes(&base->image.extents, 0, seen.value->data, attributes->size);
+    }
+    inode_put(inode, &seen);
     blob_unref(&seen.value);
 }
 

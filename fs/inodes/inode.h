@@ -57,6 +57,7 @@ struct inode {
     struct list names;   /* the first is the one that it is looked up by */
     struct slice prefix; /* owned: a directory's, where its entries stand; NULL: below its key */
     uint64_t named_ns;   /* when a name began to lead to it */
+    uint64_t put_ns;     /* when this mount heard that its own last version stands */
     bool gone;           /* none of them leads to it any more; or it has none yet */
     bool removed;        /* a directory: it was looked for, and is nowhere */
     struct seen seen;
@@ -131,6 +132,10 @@ void inode_is_file(struct inode *inode, const struct toystore_op *file);
 
 /* Copies. What is brief, and of the version that is known, says that this holds still. */
 void inode_saw(struct inode *inode, const struct seen *seen);
+/* The same of an answer of the store, unless the inode may know something newer. */
+void inode_heard(struct inode *inode, const struct seen *seen);
+/* The same of a version that this mount has just put. */
+void inode_put(struct inode *inode, const struct seen *seen);
 bool inode_fresh(const struct inode *inode); /* what was seen holds still */
 void inode_expire(struct inode *inode);      /* it does not any more */
 /* Nobody reaches it by a name. A directory without one may have been renamed by another mount: that

@@ -41,7 +41,7 @@ static void get_seen(void *arg, int error, const struct seen *seen)
         /* Every path begins here. Where its own owners cannot be asked soon, what was known of it
          * holds, or nothing below could be reached, whoever owns that. */
         if (error == 0)
-            inode_saw(inode, seen);
+            inode_heard(inode, seen);
         get_end(getting, 0);
         return;
     }
@@ -50,8 +50,7 @@ static void get_seen(void *arg, int error, const struct seen *seen)
         get_end(getting, gone && (inode->content || inode->removed) ? 0 : error); /* it is open */
         return;
     }
-    if (inode->seen.at_ns <= seen->at_ns)
-        inode_saw(inode, seen);
+    inode_heard(inode, seen);
     inode_follow(inode, seen, attr_followed, getting);
 }
 

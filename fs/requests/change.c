@@ -148,8 +148,7 @@ static void change_put(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK) {
         changing->seen.op = result->op;
         blob_unref(&changing->seen.equal);
-        changing->seen.at_ns = 0;
-        inode_saw(inode, &changing->seen);
+        inode_put(inode, &changing->seen);
     }
     change_end(changing, error_of(result));
 }
@@ -243,8 +242,7 @@ static void change_seen(void *arg, int error, const struct seen *seen)
         change_end(changing, error);
         return;
     }
-    if (inode->seen.at_ns <= seen->at_ns)
-        inode_saw(inode, seen);
+    inode_heard(inode, seen);
     if (kind_is_file(seen->kind))
         change_content(changing, seen);
     else

@@ -117,7 +117,7 @@ static void lookup_parent_seen(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
     if (error == 0)
-        inode_saw(lookup->parent, seen);
+        inode_heard(lookup->parent, seen);
     lookup->parent->removed = error == -ENOENT || error == -ESTALE;
     lookup_end(lookup, NULL, -ENOENT);
 }

@@ -210,8 +210,7 @@ static void open_looked(void *arg, int error, const struct seen *seen)
         open_fail(opening, error);
         return;
     }
-    if (inode->seen.at_ns <= seen->at_ns)
-        inode_saw(inode, seen);
+    inode_heard(inode, seen);
     open_seen(opening, seen);
 }
 

@@ -414,6 +414,55 @@ static void a_directory_with_a_new_file_is_not_replaced(void **state)
     assert_int_equal(rename_file(b, "other", "d", 0), -ENOTEMPTY);
 }
 
+/* ---- a lookup that a publication of its own mount overtakes ---- */
+
+static bool is_a_look(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_STAT || request->type == TOYSTORE_GET;
+}
+
+static void keep_answer(void *arg, const struct fs_answer *answer)
+{
+    *(struct fs_answer *)arg = *answer;
+}
+
+/* Nobody waits for the release of an emptied file, which publishes it. */
+static void empty_and_look_up(const char *emptied, const char *name, unsigned looks_before)
+{
+    struct fs_answer found = {0};
+    uint64_t handle = open_file(a, emptied, O_WRONLY | O_TRUNC);
+    assert_int_equal(flush(a, handle), 0);
+    store.holds = is_a_look;
+    fs_lookup(a, FS_ROOT, name, user, keep_answer, &found);
+    for (unsigned i = 0; i < looks_before; i++) {
+        let_one_go();
+        pump();
+    }
+    store.holds = NULL;
+    release(a, handle);
+    let_all_go();
+    pump();
+    assert_true(found.node != 0);
+    assert_int_equal(found.attr.st_size, 0);
+    fs_open(a, found.node, O_RDONLY, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    handle = last.answer.handle;
+    fs_read(a, handle, 0, 100, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.size, 0);
+    release(a, handle);
+}
+
+static void a_late_lookup_brings_no_emptied_file_back(void **state)
+{
+    (void)state;
+    make(a, "small", "text");
+    empty_and_look_up("small", "small", 0);
+    make(a, "one", "text");
+    assert_int_equal(link_file(b, "one", "other"), 0);
+    empty_and_look_up("one", "other", 1); /* its record is asked for behind the name */
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -436,6 +485,7 @@ int main(void)
         TEST(a_file_that_both_make_is_one),
         TEST(a_file_that_both_make_keeps_its_name),
         TEST(an_fsync_names_no_version_of_another_name),
+        TEST(a_late_lookup_brings_no_emptied_file_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
