@@ -153,14 +153,16 @@ static int scan_range(struct rocksdb_store *self, const struct range *range,
     int status = rocks_read_begin(&self->rocks);
     if (status < 0)
         return status;
-    rocksdb_iterator_t *at = rocksdb_create_iterator_cf(self->rocks.db, self->rocks.read,
-                                                        self->rocks.families[range->space]);
+    /* Without a bound the iterator walks over all that was deleted behind the range. */
+    rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+    if (range->to.size != 0)
+        rocksdb_readoptions_set_iterate_upper_bound(read, range->to.data, range->to.size);
+    rocksdb_iterator_t *at =
+        rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[range->space]);
     rocksdb_iter_seek(at, range->from.size ? range->from.data : "", range->from.size);
     for (; rocksdb_iter_valid(at) && !scan.stop && status == 0; rocksdb_iter_next(at)) {
         size_t size;
         scan.key.data = rocksdb_iter_key(at, &scan.key.size);
-        if (range->to.size != 0 && slice_compare(slice_from(scan.key), slice_from(range->to)) >= 0)
-            break;
         if (range->keys_alone) {
             scan_value(&scan, (struct toystore_bytes){0});
             continue;
@@ -171,6 +173,7 @@ static int scan_range(struct rocksdb_store *self, const struct range *range,
     if (status == 0)
         status = rocksdb_iterator_status(self, range->space, at);
     rocksdb_iter_destroy(at);
+    rocksdb_readoptions_destroy(read);
     rocks_read_end(&self->rocks);
     return status;
 }
