@@ -49,10 +49,12 @@ for ((round = 0; round < rounds; round++)); do
 done
 last=$((rounds - 1))
 rm -r "$work/b/tree" || fail "the tree cannot be removed"
-for ((round = 0; round < rounds; round++)); do
-    check_moment $round b
-done
+check_moment $last b
 
+# Soon: the moments around the deletion are thinned out as they age.
 ts 3 undelete tree || fail "the tree does not come back"
 wait_for 10 test -d "$work/b/tree"
 python3 "$here/manifest.py" "$work/b/tree" "$work/$last.manifest" || fail "it is not as it was"
+for ((round = 0; round < last; round++)); do
+    check_moment $round b
+done
