@@ -98,7 +98,8 @@ static bool is_path(const char *path)
 static bool find(struct cli *cli, const char *path, const char *no_directory, char **ret_key)
 {
     if (!is_path(path)) {
-        cli_explain(cli, TOYSTORE_INVALID, "a key has no slash first, last or twice");
+        cli_explain(cli, TOYSTORE_INVALID,
+                    "a key has no slash first, last or twice: it is the path below a mount point");
         cli->exit_status = EXIT_USAGE;
         return false;
     }
@@ -109,6 +110,8 @@ static bool find(struct cli *cli, const char *path, const char *no_directory, ch
         cli_explain(cli, TOYSTORE_NOT_FOUND, NULL);
     else if (error == -ENOTDIR)
         cli_explain(cli, TOYSTORE_NOT_DIRECTORY, no_directory);
+    else if (error == -EINVAL)
+        cli_complain(cli->argv[1], "a key has no . and no ..: it is the path below a mount point");
     else if (error < 0)
         cli_complain(cli->argv[1], strerror(-error));
     cli->exit_status = cli_exit_of_errno(error);

@@ -263,7 +263,13 @@ static void wait_for_moment(struct cli *cli)
         uint64_t ready_us = moment_ready_us(&settings->moments, taken_us), now_us;
         char text[MOMENT_TEXT_SIZE];
         moment_text(&settings->moments, taken_us, text);
-        if (isatty(STDERR_FILENO))
+        bool first = taken_us > kept_cluster_us(cli) + settings->moments.minute_us;
+        if (first)
+            fprintf(stderr,
+                    "toystore: the past is kept from %s on: the snapshot shows that moment, not "
+                    "this one\n",
+                    text);
+        if (first || isatty(STDERR_FILENO))
             fprintf(stderr, "toystore: waiting until %s can be read; its name is given already\n",
                     text);
         while ((now_us = kept_cluster_us(cli)) < ready_us)

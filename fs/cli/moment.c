@@ -94,8 +94,8 @@ static void say_nearest(json_t *moments, const char *word)
     const json_t *moment;
     if (read_age(word) == 0 && !is_time(word)) {
         fprintf(stderr,
-                "toystore: no snapshot is called %s; a time is written as 2026-12-24T13.05, an "
-                "age as 90s, 5m, 2h or 3d\n",
+                "toystore: no snapshot is called %s, or it cannot be read yet; a time is written "
+                "as 2026-12-24T13.05, an age as 90s, 5m, 2h or 3d\n",
                 word);
         return;
     }

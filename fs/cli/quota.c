@@ -195,17 +195,21 @@ static json_t *item_json(const struct quota_item *item)
                      (json_int_t)item->bytes, "files", (json_int_t)item->files);
 }
 
-/* All, or that of one directory. */
-static int show(struct cli *cli, const struct list *list, const struct op_id *file)
+/* All, or that of one directory, which may have had another path when it got it. */
+static int show(struct cli *cli, const struct list *list, const struct op_id *file,
+                const char *path)
 {
     json_t *all = json_array();
     size_t shown = 0;
     bool alive = true;
     for (size_t i = 0; alive && i < list->count; i++) {
-        const struct quota_item *item = &list->items[i];
+        struct quota_item named = list->items[i];
+        const struct quota_item *item = &named;
         struct use use;
         if (file != NULL && !op_id_equal(file, &item->file))
             continue;
+        if (file != NULL)
+            named.path = slice_str(path);
         alive = use_of(cli, item, &use);
         if (alive && !cli->json && shown == 0)
             printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
@@ -221,6 +225,8 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
     if (alive && cli->json) {
         json_dumpf(all, stdout, 0);
         puts("");
+    } else if (alive && shown == 0 && file != NULL) {
+        cli_complain(cli->argv[1], "it has no quota");
     } else if (alive && shown == 0) {
         fprintf(stderr, "toystore: there is no quota\n");
     }
@@ -262,12 +268,16 @@ static bool read_size(const char *text, uint64_t *ret)
     return true;
 }
 
+/* That of the directory. To end one, the path that is listed will do, too: its directory may be
+ * gone. */
 static size_t find_item(const struct list *list, const struct directory *directory,
-                        const char *path)
+                        const struct quota_item *wanted)
 {
-    for (size_t i = 0; i < list->count; i++)
-        if (directory->is_one ? op_id_equal(&list->items[i].file, &directory->file)
-                              : slice_equal(list->items[i].path, slice_str(path)))
+    for (size_t i = 0; directory->is_one && i < list->count; i++)
+        if (op_id_equal(&list->items[i].file, &directory->file))
+            return i;
+    for (size_t i = 0; wanted->bytes == 0 && i < list->count; i++)
+        if (slice_equal(list->items[i].path, wanted->path))
             return i;
     return list->count;
 }
@@ -276,9 +286,7 @@ static size_t find_item(const struct list *list, const struct directory *directo
 static bool change(struct cli *cli, struct list *list, const struct directory *directory,
                    const struct quota_item *wanted)
 {
-    char *path = base_string(wanted->path);
-    size_t at = find_item(list, directory, path);
-    free(path);
+    size_t at = find_item(list, directory, wanted);
     bool ends = wanted->bytes == 0;
     if (ends && at == list->count) {
         cli->exit_status = EXIT_NO;
@@ -336,7 +344,10 @@ int run_quota(struct cli *cli)
     struct quota_item wanted = {.bytes = 0};
     bool ends = cli->argc > 2 && strcmp(cli->argv[2], "none") == 0;
     if (cli->argc > 2 && !ends && !read_size(cli->argv[2], &wanted.bytes)) {
-        fprintf(stderr, "toystore: a quota is a size like 50G, or none; not %s\n", cli->argv[2]);
+        fprintf(stderr,
+                "toystore: a quota is none, or a size like 50G: a whole number, then K, M, G, T or "
+                "nothing; not %s\n",
+                cli->argv[2]);
         return EXIT_USAGE;
     }
     if (cli->argc > 3 && (ends || !read_size(cli->argv[3], &wanted.files))) {
@@ -361,7 +372,7 @@ int run_quota(struct cli *cli)
         wanted.path = slice_str(path);
         status = set(cli, &directory, &wanted);
     } else {
-        status = show(cli, &list, cli->argc > 1 ? &directory.file : NULL);
+        status = show(cli, &list, cli->argc > 1 ? &directory.file : NULL, path);
         blob_unref(&list.value);
     }
     buf_free(&directory.prefix);

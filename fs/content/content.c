@@ -231,6 +231,8 @@ void content_lose_privileges(struct content *content, bool set_id)
 void content_truncate(struct content *content, uint64_t size)
 {
     bool grows = size > content->view.attributes.size;
+    if (!grows)
+        content->had_bytes = max_u64(content->had_bytes, content->view.extents.bytes);
     if (size == 0)
         content->replacing = content->base.image.attributes.size > 0;
     content_change(content,

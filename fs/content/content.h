@@ -82,6 +82,7 @@ struct content {
     struct toystore_op locked_by; /* its puts are of this session alone, which has locked it */
     uint32_t changer;             /* the thread that has written last */
     bool held;                    /* published when it is flushed, and never before */
+    uint64_t had_bytes;           /* the most that it stored before it was cut short here */
     bool replacing;               /* the log begins with a truncation of what is not empty */
     bool publishing;
     unsigned syncing; /* who wait until it is durable: so is what is put meanwhile */

@@ -108,7 +108,8 @@ bool admission_check(const struct admission *admission, struct exchange *exchang
     } else if (admission->password_count > 0 &&
                !knows_password(admission, exchange, &right, &limited)) {
         reply_problem(exchange, 401,
-                      "the name is toystore, the password what `toystore secret --http` prints");
+                      "the password is what `toystore secret --http` prints; the name is toystore, "
+                      "or the one that is printed with it");
         reply_header(exchange, "WWW-Authenticate", "Basic realm=\"toystore\", charset=\"UTF-8\"");
     } else if (limited && !may(&right, exchange)) {
         refuse(&right, exchange);

@@ -189,7 +189,7 @@ static void give_back(struct request *request, const struct fs_answer *answer)
     }
 }
 
-/* Files are as many as there is room for the smallest. */
+/* Without a quota, files are as many as there is room for the smallest. */
 static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
 {
     struct statvfs st = {.f_bsize = STATFS_BLOCK,
@@ -198,8 +198,8 @@ static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
                          .f_bfree = answer->room_free / STATFS_BLOCK,
                          .f_namemax = TOYSTORE_COMPONENT_SIZE_MAX};
     st.f_bavail = st.f_bfree;
-    st.f_files = st.f_blocks;
-    st.f_ffree = st.f_favail = st.f_bfree;
+    st.f_files = answer->files ? answer->files : st.f_blocks;
+    st.f_ffree = st.f_favail = answer->files ? answer->files_free : st.f_bfree;
     return fuse_reply_statfs(req, &st);
 }
 

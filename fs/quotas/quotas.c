@@ -237,6 +237,8 @@ static void use_answered(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
         use_reply_decode(slice_from(result->versions[0].value), &reply) &&
         reply.status == TOYSTORE_OK) {
+        if (!quota->known) /* the answer has waited for a count, which may have seen that */
+            memset(quota->change.added, 0, sizeof quota->change.added);
         quota->known = reply.known;
         quota->used[QUOTA_BYTES] = reply.bytes;
         quota->used[QUOTA_FILES] = reply.files;
@@ -331,6 +333,27 @@ static bool is_near(const struct quota *quota)
     return false;
 }
 
+static bool answer_holds(struct fs *fs, const struct quota *quota)
+{
+    uint64_t age_ns = fs_now_ns(fs) - quota->answered_ns;
+    return quota->answered_ns != 0 && (age_ns < OLD_NS || (age_ns < IN_USE_NS && !is_near(quota)));
+}
+
+static bool is_first_asked(const struct quota *quota)
+{
+    return quota->asking && quota->answered_ns == 0;
+}
+
+static bool wait_for_use(struct fs *fs, struct quota *quota, void (*go)(void *arg), void *arg)
+{
+    if (answer_holds(fs, quota))
+        return false;
+    in_use(fs, quota);
+    ask_use(fs, quota);
+    wait_in(&quota->waiting, go, arg);
+    return true;
+}
+
 /* ---- the doors ---- */
 
 int quotas_check_move(struct fs *fs, struct slice from, struct slice to)
@@ -345,6 +368,8 @@ int quotas_check_move(struct fs *fs, struct slice from, struct slice to)
     int error = 0;
     for (size_t i = 0; i < above.count; i++) {
         in_use(fs, above.quotas[i]);
+        if (!answer_holds(fs, above.quotas[i]))
+            ask_use(fs, above.quotas[i]);
         if (!has(&source, above.quotas[i]) && is_full(above.quotas[i]))
             error = -EDQUOT;
     }
@@ -367,20 +392,33 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
         return true;
     }
     find_above(fs, directory, &above);
-    uint64_t now_ns = fs_now_ns(fs);
+    for (size_t i = 0; i < above.count; i++)
+        if (wait_for_use(fs, above.quotas[i], go, arg))
+            return true;
+    return false;
+}
+
+bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg)
+{
+    struct above above;
+    find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
-        struct quota *quota = above.quotas[i];
-        uint64_t age_ns = now_ns - quota->answered_ns;
-        bool holds =
-            quota->answered_ns != 0 && (age_ns < OLD_NS || (age_ns < IN_USE_NS && !is_near(quota)));
-        if (holds)
+        if (!is_full(above.quotas[i]) && !is_first_asked(above.quotas[i]))
             continue;
-        in_use(fs, quota);
-        ask_use(fs, quota);
-        wait_in(&quota->waiting, go, arg);
-        return true;
+        if (quotas_wait_for_list(fs, go, arg) || wait_for_use(fs, above.quotas[i], go, arg))
+            return true;
     }
     return false;
+}
+
+bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg)
+{
+    if (fs->quotas == NULL)
+        return false;
+    look_at_list(fs);
+    if (fs->quotas->looking)
+        wait_in(&fs->quotas->waiting, go, arg);
+    return fs->quotas->looking;
 }
 
 static void change(struct fs *fs, struct quota *quota, int files, uint64_t added, uint64_t removed)
@@ -448,17 +486,18 @@ void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to)
             tree_moved(fs, target.quotas[i]);
 }
 
-bool quotas_room(struct fs *fs, struct slice directory, uint64_t *ret_size, uint64_t *ret_free)
+bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
+                 uint64_t *ret_free)
 {
     struct above above;
     bool any = false;
     find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
         const struct quota *quota = above.quotas[i];
-        uint64_t limit = quota->limits[QUOTA_BYTES];
+        uint64_t limit = quota->limits[kind];
         if (limit == 0 || !quota->known)
             continue;
-        uint64_t left = limit - min_u64(limit, used_now(quota, QUOTA_BYTES));
+        uint64_t left = limit - min_u64(limit, used_now(quota, kind));
         if (any && left >= *ret_free)
             continue;
         *ret_size = limit;

@@ -20,6 +20,11 @@ int quotas_check(struct fs *fs, struct slice directory);
 int quotas_check_move(struct fs *fs, struct slice from, struct slice to);
 /* Is too little known to say so? Then `go` is called soon, when there is an answer, or none. */
 bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg);
+/* The same before a name may be made; readers come this way, too. So only where an old number
+ * would refuse it, or the first one is on its way. */
+bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg);
+/* The same for the list of all quotas, which writes take as it is while it is read again. */
+bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg);
 
 /* Something in the directory was made (`count` 1), or has gone (-1), of so many stored bytes. */
 void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes);
@@ -30,8 +35,8 @@ void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64
 void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to);
 
 /* For statfs of something in the directory: the least room that a quota leaves there; false: there
- * is none.
- */
-bool quotas_room(struct fs *fs, struct slice directory, uint64_t *ret_size, uint64_t *ret_free);
+ * is none. */
+bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
+                 uint64_t *ret_free);
 
 #endif

@@ -4,6 +4,7 @@
 #include "entries/look.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
+#include "quotas/quotas.h"
 #include "requests/fs.h"
 
 #include <stdlib.h>
@@ -15,6 +16,7 @@ struct lookup {
     struct inode *parent; /* held */
     struct seen seen;     /* of a small file that is known under another name, too */
     bool is_second;       /* that name stands as well */
+    unsigned waited;      /* for quotas: first for which there are, then for what is used */
     fs_done_fn *done;
     void *arg;
 };
@@ -112,6 +114,15 @@ static void old_name_seen(void *arg, int error, const struct seen *seen)
     lookup_found(lookup, &lookup->seen);
 }
 
+/* The request that makes the name comes next, and cannot wait for a number itself. */
+static void lookup_absent(void *arg)
+{
+    struct lookup *lookup = arg;
+    if (lookup->waited++ >= 2 ||
+        !quotas_wait_to_name(lookup->fs, key_parent_of(lookup->key), lookup_absent, lookup))
+        lookup_end(lookup, NULL, -ENOENT);
+}
+
 /* Who finds no such name may make it next: not in a directory that another mount has removed. */
 static void lookup_parent_seen(void *arg, int error, const struct seen *seen)
 {
@@ -119,7 +130,7 @@ static void lookup_parent_seen(void *arg, int error, const struct seen *seen)
     if (error == 0)
         inode_heard(lookup->parent, seen);
     lookup->parent->removed = error == -ENOENT || error == -ESTALE;
-    lookup_end(lookup, NULL, -ENOENT);
+    lookup_absent(lookup);
 }
 
 static void lookup_ask(struct lookup *lookup);
@@ -175,7 +186,7 @@ static void lookup_looked(void *arg, int error, const struct seen *seen)
         if (lookup->parent != fs->root && !inode_fresh(lookup->parent))
             inode_glance(lookup->parent, 0, lookup_parent_seen, lookup);
         else
-            lookup_end(lookup, NULL, error);
+            lookup_absent(lookup);
         return;
     }
     const struct inode *known = known_elsewhere(lookup, seen);

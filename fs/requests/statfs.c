@@ -56,7 +56,8 @@ static void statfs_quotas_known(void *arg)
     uint64_t size, left;
     if (asking->waited++ < 2 && quotas_wait(asking->fs, directory, statfs_quotas_known, asking))
         return;
-    if (quotas_room(asking->fs, directory, &size, &left)) {
+    quotas_room(asking->fs, directory, QUOTA_FILES, &answer->files, &answer->files_free);
+    if (quotas_room(asking->fs, directory, QUOTA_BYTES, &size, &left)) {
         answer->room_size = min_u64(answer->room_size, size);
         answer->room_free = min_u64(answer->room_free, left);
     }
@@ -69,7 +70,8 @@ static void statfs_answered(void *arg, const struct fs_answer *answer)
 {
     struct asking_at *asking = arg;
     asking->answer = *answer;
-    statfs_quotas_known(asking);
+    if (answer->error < 0 || !quotas_wait_for_list(asking->fs, statfs_quotas_known, asking))
+        statfs_quotas_known(asking);
 }
 
 void fs_statfs_at(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg)

@@ -55,7 +55,7 @@ static void sums_counted(void *arg, const struct toystore_result *result)
 void sums_get(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
-    bool counts = inode != NULL && inode->control == CONTROL_NONE &&
+    bool counts = inode != NULL && inode->control == CONTROL_NONE && !fs->config.past &&
                   (inode == fs->root || inode->seen.kind == TOYSTORE_DIRECTORY);
     if (!counts) {
         answer_error(inode == NULL ? -ESTALE : -ENODATA, done, arg);

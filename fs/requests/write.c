@@ -9,6 +9,8 @@
 #include "requests/fs.h"
 #include "requests/fsync.h"
 
+#include "rules/listing.h"
+
 #include <stdlib.h>
 
 /* ---- write ---- */
@@ -73,16 +75,32 @@ static bool is_awaited(const struct writing *writing, const struct handle *handl
            content->outbox->unsent + writing->size <= INLINE_SIZE_MAX;
 }
 
-/* Who writes over what is there needs no more room. */
+/* A write over what is there needs no more room; nor one that brings back what a truncation has
+ * taken, as cp(1) does when it overwrites. */
 static bool is_growing(const struct content *content, const struct writing *writing)
 {
     struct extent piece;
     uint64_t at = writing->offset, end = at + writing->size;
+    if (content->view.extents.bytes + writing->size <= stored_blocks(content->had_bytes))
+        return false;
     if ((writing->flags & O_APPEND) || end > content->view.attributes.size)
         return true;
     while (at < end && extent_map_piece(&content->view.extents, at, &piece) && piece.offset <= at)
         at = piece.offset + piece.size;
     return at < end;
+}
+
+/* Where nothing of the new content fits, the file that O_TRUNC has emptied stays as it was. */
+static void refuse_over_quota(struct writing *writing, const struct handle *handle)
+{
+    struct content *content = handle->content;
+    uint64_t before = content->view.extents.bytes;
+    if (handle->truncates && content->replacing && !content->publishing &&
+        changes_only_empty(&content->log)) {
+        content_drop_all(content);
+        quotas_follow(content, before);
+    }
+    write_end(writing, -EDQUOT);
 }
 
 static void write_now(struct writing *writing, struct slice data)
@@ -104,10 +122,12 @@ static void write_now(struct writing *writing, struct slice data)
     if (handle->truncates && lost) {
         content_truncate(content, 0);
         handle->truncated = content->logged;
+        quotas_follow(content, before);
+        before = 0;
     }
     if (is_growing(content, writing) && content->key.size > 0 &&
         quotas_check(writing->fs, key_parent_of(content->key)) < 0) {
-        write_end(writing, -EDQUOT);
+        refuse_over_quota(writing, handle);
         return;
     }
     if (!handle->written) /* what failed before is not its own */

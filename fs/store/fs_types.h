@@ -90,6 +90,7 @@ struct fs_answer {
     struct iovec *iov;   /* read: borrowed until the answer returns */
     size_t iov_count;
     uint64_t room_size, room_free; /* statfs: bytes */
+    uint64_t files, files_free;    /* statfs: of a quota; 0: there is none */
 };
 
 typedef void fs_done_fn(void *arg, const struct fs_answer *answer);

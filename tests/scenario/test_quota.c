@@ -178,6 +178,41 @@ static void files_count_too(void **state)
     stop(mounted);
 }
 
+/* Long after it was refused, a mount still has the number of then. */
+static void room_that_another_mount_has_made_is_there_for_the_first_name(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    unsigned count = fill(mounted, "f", 40);
+    assert_int_equal(mounted_mkdir(mounted[0], "/d/no"), -EDQUOT);
+    cluster_run_ms(20000);
+    for (unsigned i = 0; i < count; i += 2) {
+        char path[60];
+        snprintf(path, sizeof path, "/d/f%u", i);
+        assert_int_equal(mounted_unlink(mounted[1], path), 0);
+    }
+    cluster_run_ms(20000);
+    assert_int_equal(mounted_mkdir(mounted[0], "/d/yes"), 0);
+    stop(mounted);
+}
+
+static void empty_directories_meet_the_limit_at_once(void **state)
+{
+    struct mounted *mounted[2];
+    char path[60];
+    unsigned made = 0;
+    (void)state;
+    start(mounted);
+    limit(0, "d", LIMIT, 5);
+    cluster_run_ms(HEEDED_MS);
+    do
+        snprintf(path, sizeof path, "/d/%u", made);
+    while (mounted_mkdir(mounted[0], path) == 0 && ++made < 100);
+    assert_in_range(made, 5, 15);
+    stop(mounted);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +221,8 @@ int main(void)
         cmocka_unit_test(who_counts_may_die),
         cmocka_unit_test(writes_take_no_questions),
         cmocka_unit_test(files_count_too),
+        cmocka_unit_test(room_that_another_mount_has_made_is_there_for_the_first_name),
+        cmocka_unit_test(empty_directories_meet_the_limit_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

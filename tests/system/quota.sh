@@ -61,6 +61,32 @@ mv "$a/outside" "$a/photos/in" 2>/dev/null && fail "a file is moved into a full 
 mv "$a/photos/here" "$a/photos/there" || fail "a rename within a full directory fails"
 old=$(find "$a/photos" -type f -size +1k | head -n 1)
 echo over | dd of="$old" conv=notrunc status=none || fail "overwriting fails"
+# Far beyond the limit a file is replaced by one of its size; where nothing fits the old one stays.
+mkdir "$a/over"
+head -c $((4 * MIB)) /dev/urandom >"$work/four"
+for name in 1 2; do head -c $((4 * MIB)) /dev/zero >"$a/over/$name"; done
+echo small >"$a/over/small"
+ts 1 quota over 1M || fail "no second quota"
+refuses() { ! touch "$1/$RANDOM$RANDOM"; }
+wait_for 20 refuses "$a/over" || fail "a quota that is exceeded already refuses nothing"
+cp "$work/four" "$a/over/1" && cmp "$work/four" "$b/over/1" || fail "a file cannot be overwritten"
+echo tiny >"$a/over/small" || fail "a small file cannot be overwritten"
+cp "$work/four" "$a/over/small" 2>/dev/null && fail "a file grows in a full directory"
+[ "$(cat "$a/over/small" "$b/over/small")" = $'tiny\ntiny' ] || fail "a refused write has emptied a file"
+mv "$a/over" "$a/renamed" && mkdir "$a/over"
+ts 1 quota renamed | grep -q ' renamed$' || fail "a renamed directory: $(ts 1 quota renamed)"
+rm -r "$a/renamed"
+ts 1 quota over none || fail "the quota of a directory that is gone does not end"
+
+mkdir "$a/few"
+ts 1 quota few 1G 10 || fail "no quota of files"
+has_ten() { [ "$(df --output=itotal "$a/few" | awk 'END { print $1 }')" = 10 ]; }
+wait_for 20 has_ten || fail "df -i does not show the quota: $(df -i "$a/few")"
+touch "$a/few/"{1..50} 2>/dev/null
+made=$(ls "$a/few" | wc -l)
+[ "$made" -ge 10 ] && [ "$made" -lt 50 ] || fail "$made files, where 10 may be"
+ts 1 quota few none || fail "the quota of files does not end"
+
 status=$(curl -s -o "$work/said" -w '%{http_code}' -T "$work/a.count" http://127.0.0.1:8080/photos/by-http)
 [ "$status" = 507 ] || fail "HTTP says $status: $(cat "$work/said")"
 
@@ -92,6 +118,7 @@ expect 2 "quota wants" quota photos 50G 5 6
 expect 1 "no directory" quota photos/after 50G
 expect 1 "nothing under this key" quota nowhere 50G
 expect 1 "it has no quota" quota nowhere none
+expect 1 "few: it has no quota" quota few
 
 ts 1 quota photos none || fail "the quota does not end"
 ts 1 quota 2>&1 | grep -q "no quota" || fail "it is listed still: $(ts 1 quota)"
