@@ -348,6 +348,52 @@ static void a_deleted_chunk_goes_everywhere(void **state)
     cluster_stop();
 }
 
+/* The first tries of a chunk's deletion get lost, and its partition is collected meanwhile. Is the
+ * tombstone of the era of then? An owner that has not dropped the older ones yet would drop it. */
+static bool a_late_tombstone_is_older_than_the_collection(void)
+{
+    struct entry entry;
+    struct record record;
+    cluster_partitions(1);
+    start(3);
+    cluster_partitions(16);
+    unsigned client = cluster_join_client();
+    struct toystore_request store = {.type = TOYSTORE_STORE,
+                                     .key = bytes_text(CHUNK),
+                                     .value = bytes_text("bytes"),
+                                     .strict = 1,
+                                     .deadline_ms = 20000};
+    assert_int_equal(cluster_call(client, &store)->status, TOYSTORE_OK);
+    put_and_delete_all(0);
+    cluster_lose(METHOD_TRANSFER, true);
+    store.change = TOYSTORE_DELETE;
+    cluster_ask(client, &store);
+    cluster_run_ms(6000);
+    assert_int_equal(kept(0), 0);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_core(node)->config.collect_min = 1000;
+    cluster_lose(METHOD_TRANSFER, false);
+    assert_int_equal(cluster_answer()->status, TOYSTORE_OK);
+    cluster_run_ms(100);
+    bool stands =
+        cluster_stored(0, CHUNK, &entry, &record) && record.reg.version.kind == TOYSTORE_TOMBSTONE;
+    struct era collected = view_collected(cluster_core(0), slice_str(CHUNK));
+    bool older = !stands || era_compare(record.reg.born, collected) < 0;
+    cluster_stop();
+    return older;
+}
+
+static void a_chunk_is_deleted_in_the_era_of_the_try_that_succeeds(void **state)
+{
+    (void)state;
+    assert_false(a_late_tombstone_is_older_than_the_collection());
+#ifdef TOYSTORE_BREAKABLE
+    broken_rule = 1 + BROKEN_drop_kept_era;
+    assert_true(a_late_tombstone_is_older_than_the_collection());
+    broken_rule = 0;
+#endif
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +411,7 @@ int main(void)
         cmocka_unit_test(who_is_only_remembered_is_waited_for),
         cmocka_unit_test(a_kill_in_the_middle_is_made_good),
         cmocka_unit_test(a_deleted_chunk_goes_everywhere),
+        cmocka_unit_test(a_chunk_is_deleted_in_the_era_of_the_try_that_succeeds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

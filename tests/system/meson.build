@@ -104,7 +104,8 @@ system_tests = [
   'what_waits',
 ]
 # Begun first, so that nothing waits for them at the end.
-slow_tests = ['quickstart', 'sqlite', 'killed_mount', 'postgres', 'damaged_database', 'mount_ends']
+slow_tests = ['quickstart', 'disk_fails', 'sqlite', 'killed_mount', 'postgres', 'damaged_database',
+  'mount_ends']
 # Programs of other versions: these files alone know which protocol versions they speak.
 versioned = files('../../node/core/members/protocol.c', '../../node/core/rpc/rpc_hello.c',
   '../../node/core/swim/swim_wire.c', '../../node/wire/messages.c')
@@ -178,6 +179,6 @@ test('mount_signals', find_program('bash'), suite: 'system', timeout: 300,
 keep_past = executable('keep_past', 'keep_past.c', include_directories: include,
   link_with: [node_libs], dependencies: [uv, openssl, rocksdb, threads])
 foreach name, timeout : {'history': 300, 'history_story': 900}
-  test(name, find_program('bash'), suite: 'system', timeout: timeout, args: [files(name + '.sh')],
+  test(name, find_program('bash'), suite: 'system', timeout: timeout, args: [files(name + '.sh')], priority: 1,
        env: {'KEEP_PAST': keep_past.full_path(), 'BUILD': meson.project_build_root()}, depends: keep_past)
 endforeach
