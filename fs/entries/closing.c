@@ -7,15 +7,20 @@
  *
  * Enters from requests/make_remove.c and rename/directory.c; leaves to store/submit.c. */
 #include "entries/closing.h"
+#include "entries/marks.h"
 #include "entries/place.h"
 
 #include <stdlib.h>
+
+enum { MARKS_MAX = 100 }; /* of renames, that are waited for */
 
 struct closing {
     struct fs *fs;
     struct slice key;
     struct seen *seen;
     int error; /* why it is not empty after all */
+    unsigned marks;
+    void (*listed)(struct closing *closing, int error);
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -27,20 +32,58 @@ static void closing_end(struct closing *closing, int error)
     ended.done(ended.arg, error);
 }
 
-static void closing_list(struct closing *closing, toystore_done_fn *done)
+static void closing_ask(struct closing *closing);
+
+static void closing_settled(void *arg, int error)
+{
+    struct closing *closing = arg;
+    if (error < 0)
+        closing->listed(closing, error);
+    else
+        closing_ask(closing);
+}
+
+static bool only_marks(const struct toystore_result *result)
+{
+    for (size_t i = 0; i < result->entry_count; i++)
+        if (!(result->entries[i].attributes.flags & TOYSTORE_FLAG_MOVING))
+            return false;
+    return true;
+}
+
+/* A mark is no entry by itself: the rename that took the last one away was answered before its
+ * end, or its mount has died. */
+static void closing_told(void *arg, const struct toystore_result *result)
+{
+    struct closing *closing = arg;
+    struct file_key room;
+    struct slice key;
+    if (result->status != TOYSTORE_OK || result->entry_count == 0) {
+        closing->listed(closing, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
+    } else if (only_marks(result) && closing->marks++ < MARKS_MAX &&
+               name_join(place_prefix(closing->seen, closing->key, &room),
+                         slice_from(result->entries[0].name), &key) == 0) {
+        moving_settle(closing->fs, key, closing_settled, closing);
+        slice_free(key);
+    } else {
+        closing->listed(closing, -ENOTEMPTY);
+    }
+}
+
+static void closing_ask(struct closing *closing)
 {
     struct file_key room;
     struct slice prefix = place_prefix(closing->seen, closing->key, &room);
     struct toystore_request request = {
         .type = TOYSTORE_LIST, .key = bytes_of(prefix), .limit = NAMES_AT_ONCE};
-    fs_submit(closing->fs, &request, done, closing);
+    fs_submit(closing->fs, &request, closing_told, closing);
 }
 
-static int emptiness(const struct toystore_result *result)
+/* `listed` with 0 where it is empty. */
+static void closing_list(struct closing *closing, void (*listed)(struct closing *, int error))
 {
-    if (result->status == TOYSTORE_OK && result->entry_count > 0)
-        return -ENOTEMPTY;
-    return result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result);
+    closing->listed = listed;
+    closing_ask(closing);
 }
 
 static void closing_mark(struct closing *closing, uint32_t mark, toystore_done_fn *done)
@@ -64,10 +107,9 @@ static void closing_opened(void *arg, const struct toystore_result *result)
     closing_end(closing, closing->error);
 }
 
-static void closing_listed(void *arg, const struct toystore_result *result)
+static void closing_listed(struct closing *closing, int error)
 {
-    struct closing *closing = arg;
-    closing->error = emptiness(result);
+    closing->error = error;
     if (closing->error == 0)
         closing_end(closing, 0);
     else
@@ -86,10 +128,8 @@ static void closing_marked(void *arg, const struct toystore_result *result)
     closing_list(closing, closing_listed);
 }
 
-static void closing_listed_first(void *arg, const struct toystore_result *result)
+static void closing_listed_first(struct closing *closing, int error)
 {
-    struct closing *closing = arg;
-    int error = emptiness(result);
     if (error == 0)
         closing_mark(closing, FLAG_CLOSING, closing_marked);
     else

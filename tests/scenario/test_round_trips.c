@@ -283,6 +283,22 @@ static void nobody_waits_long_for_what_was_asked_ahead(void **state)
     cluster_stop();
 }
 
+/* The rename is answered while its mark still stands at the old name. */
+static void a_directory_is_empty_once_its_last_one_is_renamed(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    cluster_delay(WAY_US);
+    mounted = mounted_new(cluster_join_client());
+    cluster_run_ms(10000);
+    must(mounted_mkdir(mounted, "/from"));
+    must(mounted_mkdir(mounted, "/from/inner"));
+    must(mounted_rename(mounted, "/from/inner", "/outer"));
+    must(mounted_rmdir(mounted, "/from"));
+    mounted_free(mounted);
+    cluster_stop();
+}
+
 /* Two mounts that take turns with a lock. */
 static void a_lock_changes_hands(void **state)
 {
@@ -355,6 +371,7 @@ int main(void)
         cmocka_unit_test(operations_take_no_more_round_trips_than_they_should),
         cmocka_unit_test(many_files_take_no_more_than_each_of_them),
         cmocka_unit_test(a_lock_changes_hands),
+        cmocka_unit_test(a_directory_is_empty_once_its_last_one_is_renamed),
         cmocka_unit_test(nobody_waits_long_for_what_was_asked_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
