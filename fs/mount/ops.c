@@ -215,9 +215,11 @@ static void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
 static void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off_t offset,
                      struct fuse_file_info *file)
 {
+    struct fs_caller caller = caller_of(req);
     (void)ino;
-    fs_write(fs_of(req), file->fh, (uint64_t)offset, slice_of(data, size), file->flags,
-             caller_of(req), request_done, request_begin(req, REPLY_WRITE, NULL));
+    caller.writes_back = file->writepage;
+    fs_write(fs_of(req), file->fh, (uint64_t)offset, slice_of(data, size), file->flags, caller,
+             request_done, request_begin(req, REPLY_WRITE, NULL));
 }
 
 static void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)

@@ -23,7 +23,7 @@ struct writing {
     size_t size;
     int flags;
     int error;
-    bool set_id_goes;
+    bool set_id_goes, writes_back;
     unsigned waited; /* for quotas: first for which there are, then for what is used */
     fs_done_fn *done;
     void *arg;
@@ -115,6 +115,11 @@ static void write_now(struct writing *writing, struct slice data)
     if (failed < 0) {
         handle->owed = failed;
         write_end(writing, failed);
+        return;
+    }
+    /* A mapping makes no file longer: this page was on its way while the file was cut short. */
+    if (writing->writes_back && writing->offset >= content->view.attributes.size) {
+        write_end(writing, 0);
         return;
     }
     uint64_t before = content->view.extents.bytes;
@@ -246,6 +251,7 @@ void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, in
                                 .size = data.size,
                                 .flags = flags | (handle->flags & (O_SYNC | O_DSYNC)),
                                 .set_id_goes = caller.kills_set_id,
+                                .writes_back = caller.writes_back,
                                 .done = done,
                                 .arg = arg};
     if (waits_for_quotas(writing, handle)) {

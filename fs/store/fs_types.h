@@ -58,6 +58,7 @@ struct fs_caller {
     uint32_t umask;    /* for what is made, where its directory has no default ACL (store/acl.h) */
     bool kills_set_id; /* this write, truncation or chown takes a file's set-id bits: S_ISUID, and
                           S_ISGID where the group may execute it */
+    bool writes_back;  /* the kernel, with pages that were changed through a mapping */
 };
 
 /* What the reader of a handle must be told with its answer to open. */

@@ -463,6 +463,22 @@ static void a_late_lookup_brings_no_emptied_file_back(void **state)
     empty_and_look_up("one", "other", 1); /* its record is asked for behind the name */
 }
 
+static void a_late_page_of_a_mapping_does_not_fill_an_emptied_file(void **state)
+{
+    (void)state;
+    make(a, "mapped", "text");
+    uint64_t mapping = open_file(a, "mapped", O_RDWR);
+    uint64_t emptied = open_file(a, "mapped", O_RDWR | O_TRUNC);
+    fs_write(a, mapping, 0, slice_str("page"), 0, (struct fs_caller){.writes_back = true}, keep,
+             NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.answer.size, 4);
+    assert_int_equal(sync_file(a, emptied), 0);
+    both_show("mapped", "");
+    release(a, emptied);
+    release(a, mapping);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -486,6 +502,7 @@ int main(void)
         TEST(a_file_that_both_make_keeps_its_name),
         TEST(an_fsync_names_no_version_of_another_name),
         TEST(a_late_lookup_brings_no_emptied_file_back),
+        TEST(a_late_page_of_a_mapping_does_not_fill_an_emptied_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,6 +20,8 @@ struct file {
     bool is_behind[MOUNTS];     /* changed there without the last version of the other mount */
     unsigned published[MOUNTS]; /* the last step that did so */
     bool is_removed[MOUNTS];    /* a name of it, there */
+    bool was_locked[MOUNTS];
+    bool is_releasing[MOUNTS]; /* closed or unmapped: the kernel tells the mount of that later */
 };
 
 /* What a process has open. */
@@ -166,6 +168,12 @@ static bool is_link(const struct between *between, const char *name)
            S_ISLNK(stat.st_mode);
 }
 
+static bool is_about_locks(const struct step *step)
+{
+    return step->call == CALL_flock || step->call == CALL_lock || step->call == CALL_get_lock ||
+           step->call == CALL_lock_open;
+}
+
 bool between_defines(struct between *between, const struct step *step)
 {
     struct use use = use_of(between, step);
@@ -174,9 +182,10 @@ bool between_defines(struct between *between, const struct step *step)
     between->was_there = use.file != NULL;
     between->unlinked = step->call == CALL_unlink ? use.file : NULL;
     /* The kernel asks no file system for locks of directories. */
-    bool locks = step->call == CALL_flock || step->call == CALL_lock ||
-                 step->call == CALL_get_lock || step->call == CALL_lock_open;
-    if (locks && use.file != NULL && S_ISDIR(plain_stat(use.file).st_mode))
+    bool locks = is_about_locks(step) && use.file != NULL;
+    if (locks && S_ISDIR(plain_stat(use.file).st_mode))
+        return false;
+    if (locks && use.file->is_releasing[other])
         return false;
     /* A new file where a link leads to: nobody would wait for its name. */
     if ((effect & MAKES) && use.file == NULL && is_by_name && is_link(between, step->name))
@@ -230,6 +239,15 @@ static bool is_file(const struct between *between, const char *name)
            !S_ISDIR(stat.st_mode);
 }
 
+/* The name of a new file would not lead to it any more. */
+static bool moves_its_directory(const struct step *step, const char *name)
+{
+    size_t size = strcspn(name, "/");
+    return step->call == CALL_rename && name[size] == '/' &&
+           ((strlen(step->name) == size && strncmp(step->name, name, size) == 0) ||
+            (strlen(step->other) == size && strncmp(step->other, name, size) == 0));
+}
+
 bool between_wait(struct between *between, const struct step *step, struct difference *ret)
 {
     size_t left = 0;
@@ -242,8 +260,9 @@ bool between_wait(struct between *between, const struct step *step, struct diffe
                            strcmp(step->other, new.name) == 0 &&
                            strcmp(step->name, new.name) != 0 && is_file(between, step->name);
         new.is_replaced = new.is_replaced || is_replaced;
-        if (is_replaced ||
-            (step->call != CALL_tree && new.mount == mount_of(step) && !new.is_replaced))
+        bool is_own = step->call != CALL_tree && new.mount == mount_of(step) &&
+                      !moves_its_directory(step, new.name);
+        if (is_replaced || (is_own && !new.is_replaced))
             between->new_names[left++] = new;
         else if (!wait_for_name(between, new.name, ret))
             return false;
@@ -313,6 +332,21 @@ static bool publishes(const struct step *step, struct use use, bool was_changed)
     }
 }
 
+/* Locks of an open file go when the kernel releases it, which no call waits for. A look at the
+ * whole tree takes longer than that. */
+static void note_locks(struct between *between, const struct step *step, struct file *file)
+{
+    unsigned mount = mount_of(step);
+    for (size_t i = 0; step->call == CALL_tree && i < between->files_count; i++)
+        memset(between->files[i].is_releasing, 0, sizeof between->files[i].is_releasing);
+    if (file == NULL)
+        return;
+    if (step->call == CALL_flock || step->call == CALL_lock_open)
+        file->was_locked[mount] = true;
+    if ((step->call == CALL_close || step->call == CALL_munmap) && file->was_locked[mount])
+        file->is_releasing[mount] = true;
+}
+
 void between_note(struct between *between, const struct step *step, const struct result *plain)
 {
     struct use use = use_of(between, step);
@@ -322,13 +356,15 @@ void between_note(struct between *between, const struct step *step, const struct
     if (between->unlinked != NULL)
         between->unlinked->is_removed[mount] = true;
     note_open(between, step, use);
+    note_locks(between, step, use.file);
     if (use.file == NULL)
         return;
     struct file *file = use.file;
     bool was_changed = file->is_changed[mount];
     if ((effect & MAKES) && !between->was_there && plain_stat(file).st_size == 0)
         note_new(between, step);
-    if ((effect & CHANGES) && takes(step, "$f"))
+    bool is_empty_write = takes(step, "$s") && step->size == 0 && !(effect & SEES);
+    if ((effect & CHANGES) && takes(step, "$f") && !is_empty_write) /* no file system hears of it */
         between->files_of[step->process][step->file].has_written = true;
     if ((effect & CHANGES) && !was_changed) {
         file->is_changed[mount] = true;
