@@ -526,16 +526,15 @@ void inode_tell(struct inode *inode, struct stat *attr)
 {
     inode_stat(inode, attr);
     inode->told = version_of(inode);
-    inode->told_until_ns = fs_now_ns(inode->fs) + FRESH_MS * 1000000ull;
 }
 
+/* However long ago that was: the kernel counts from when its caller runs again. */
 void inode_untell(struct inode *inode)
 {
     struct fs *fs = inode->fs;
-    if (inode->told_until_ns > fs_now_ns(fs) && inode->told != version_of(inode) &&
-        fs->config.invalidate)
+    if (inode->told != 0 && inode->told != version_of(inode) && fs->config.invalidate)
         fs->config.invalidate(fs->config.arg, inode->id);
-    inode->told_until_ns = 0;
+    inode->told = 0;
 }
 
 struct dropping {

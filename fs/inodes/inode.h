@@ -63,8 +63,7 @@ struct inode {
     struct seen seen;
     struct list valued;      /* in fs->inodes->valued, when seen.value is kept */
     struct content *content; /* open or with unpublished changes; else NULL */
-    uint64_t told_until_ns;  /* what the kernel was told of its attributes holds until then */
-    uint64_t told;           /* and is of this version */
+    uint64_t told;           /* the version whose attributes the kernel was told; 0: none */
     struct told_at told_at;  /* a directory, for good (inodes/told.c) */
     struct way way;
     bool shown;           /* there, to who looked last */

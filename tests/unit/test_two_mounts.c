@@ -479,6 +479,29 @@ static void a_late_page_of_a_mapping_does_not_fill_an_emptied_file(void **state)
     release(a, mapping);
 }
 
+static uint64_t invalidated;
+
+static void note_invalidated(void *arg, uint64_t node)
+{
+    (void)arg;
+    invalidated = node;
+}
+
+/* On a busy machine the program runs again long after its lookup was answered. */
+static void a_late_open_has_the_kernel_forget_the_size_of_an_older_version(void **state)
+{
+    (void)state;
+    make(b, "f", "a long text");
+    a->config.invalidate = note_invalidated;
+    uint64_t node = lookup(a, "f");
+    make(b, "f", "short");
+    pass_ms(200);
+    fs_open(a, node, O_RDONLY, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    release(a, last.answer.handle);
+    assert_int_equal(invalidated, node);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -502,6 +525,7 @@ int main(void)
         TEST(a_file_that_both_make_keeps_its_name),
         TEST(an_fsync_names_no_version_of_another_name),
         TEST(a_late_lookup_brings_no_emptied_file_back),
+        TEST(a_late_open_has_the_kernel_forget_the_size_of_an_older_version),
         TEST(a_late_page_of_a_mapping_does_not_fill_an_emptied_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
