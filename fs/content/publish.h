@@ -36,6 +36,7 @@ struct publication {
     int64_t mtime_ns; /* of the version that the log is done over */
     unsigned conflicts;
     uint64_t looked_at; /* hash of the name that was looked at after a conflict */
+    struct trail trail;
     size_t pending;     /* segments and pages under way */
     int error;          /* of them, and of all of it */
     bool last_try;      /* another one would fail as well, or do it twice */

@@ -282,7 +282,7 @@ static bool follow_move(struct publication *publication, const struct seen *seen
 {
     struct content *content = publication->content;
     struct slice to;
-    if (!content->base.born || !moves_find(blob_slice(seen->extra), &content->base.file, &to))
+    if (!content->base.born || !moves_follow(&publication->trail, seen, &content->base.file, &to))
         return false;
     content_rename(content, to);
     content_tell(content, CONTENT_MOVED);

@@ -168,6 +168,7 @@ struct finding {
     struct toystore_op file; /* none: not known yet */
     struct slice key;        /* owned: where it is looked for */
     unsigned steps;
+    struct trail trail;
     bool has_names, has_home;
     struct links_version record; /* of the file: its names, */
     size_t name;                 /* and which of them comes next */
@@ -208,7 +209,7 @@ static void find_seen(void *arg, int error, const struct seen *seen)
         find_end(finding, error);
     else if (++finding->steps > STEPS_MAX)
         find_end(finding, -ESTALE);
-    else if (moves_find(blob_slice(seen->extra), &finding->file, &to))
+    else if (moves_follow(&finding->trail, seen, &finding->file, &to))
         find_at(finding, to);
     else
         find_elsewhere(finding);

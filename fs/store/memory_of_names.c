@@ -65,6 +65,17 @@ bool moves_find(struct slice moves, const struct toystore_op *file, struct slice
     return found;
 }
 
+bool moves_follow(struct trail *trail, const struct seen *seen, const struct toystore_op *file,
+                  struct slice *ret_to)
+{
+    if (!moves_find(blob_slice(seen->extra), file, ret_to) || op_equal(&seen->op, &trail->passed))
+        return false;
+    trail->steps++;
+    if ((trail->steps & (trail->steps - 1)) == 0) /* twice as far each time: any circle fits in */
+        trail->passed = seen->op;
+    return true;
+}
+
 struct blob *moves_add(const struct blob *moves, const struct toystore_op *file, struct slice to)
 {
     struct slice in = entries(blob_slice(moves)), counted = in;

@@ -157,6 +157,20 @@ static void a_file_is_found_at_another_of_its_names(void **state)
     assert_true(told(b, "g") == node);
 }
 
+static void so_it_is_where_its_old_names_lead_in_a_circle(void **state)
+{
+    (void)state;
+    make(a, "f", "text");
+    uint64_t node = told(a, "f");
+    rename_in(plain, FS_ROOT, "f", FS_ROOT, "g");
+    rename_in(plain, FS_ROOT, "g", FS_ROOT, "f");
+    fs_link(plain, lookup(plain, "f"), FS_ROOT, "h", keep, NULL);
+    assert_int_equal(ended(), 0);
+    make(plain, "new", "other");
+    rename_in(plain, FS_ROOT, "new", FS_ROOT, "f");
+    finds(b, node, "text");
+}
+
 static void a_removed_file_is_stale(void **state)
 {
     (void)state;
@@ -251,6 +265,7 @@ int main(void)
         TEST(a_renamed_file_is_found),
         TEST(one_that_a_mount_without_exports_has_renamed_is_found),
         TEST(a_file_is_found_at_another_of_its_names),
+        TEST(so_it_is_where_its_old_names_lead_in_a_circle),
         TEST(a_removed_file_is_stale),
         TEST(what_others_have_removed_leaves_nothing),
         TEST(a_directory_is_found_and_what_is_above_it),

@@ -164,6 +164,40 @@ static void a_file_goes_on_under_its_other_name(void **state)
     assert_int_equal(lookup(a, "s"), 0);
 }
 
+/* Each of both names remembers that the file went to the other one. */
+static uint64_t open_and_moved_there_and_back(void)
+{
+    uint64_t open = open_file(a, "s", O_WRONLY | O_CREAT | O_APPEND);
+    write_synced(a, open, "1\n");
+    assert_int_equal(rename_file(b, "s", "t", 0), 0);
+    assert_int_equal(rename_file(b, "t", "s", 0), 0);
+    return open;
+}
+
+static void a_file_goes_on_where_its_old_names_lead_in_a_circle(void **state)
+{
+    (void)state;
+    uint64_t open = open_and_moved_there_and_back();
+    assert_int_equal(link_file(b, "s", "u"), 0);
+    make(b, "new", "other\n");
+    assert_int_equal(rename_file(b, "new", "s", 0), 0);
+    write_synced(a, open, "2\n");
+    release(a, open);
+    both_show("u", "1\n2\n");
+    both_show("s", "other\n");
+}
+
+static void a_file_is_gone_where_its_old_names_lead_in_a_circle(void **state)
+{
+    (void)state;
+    uint64_t open = open_and_moved_there_and_back();
+    make(b, "new", "other\n");
+    assert_int_equal(rename_file(b, "new", "s", 0), 0);
+    write_synced(a, open, "2\n");
+    release(a, open);
+    both_show("s", "other\n");
+}
+
 static void its_maker_moves_a_file_that_another_mount_has_open(void **state)
 {
     (void)state;
@@ -511,6 +545,8 @@ int main(void)
         TEST(a_log_goes_on_where_it_was_moved),
         TEST(a_file_goes_on_where_its_names_changed_places),
         TEST(a_file_goes_on_under_its_other_name),
+        TEST(a_file_goes_on_where_its_old_names_lead_in_a_circle),
+        TEST(a_file_is_gone_where_its_old_names_lead_in_a_circle),
         TEST(its_maker_moves_a_file_that_another_mount_has_open),
         TEST(a_file_that_was_renamed_onto_a_new_one_replaces_it),
         TEST(a_log_that_outgrows_its_name_goes_on_where_it_was_moved),
