@@ -20,6 +20,8 @@ struct file {
     bool is_behind[MOUNTS];     /* changed there without the last version of the other mount */
     unsigned published[MOUNTS]; /* the last step that did so */
     bool is_removed[MOUNTS];    /* a name of it, there */
+    unsigned stored_by[MOUNTS]; /* a bit for each process that has changed it through a mapping */
+    bool is_owed[MOUNTS];       /* that is published before the other mount gets a lock */
     bool was_locked[MOUNTS];
     bool is_releasing[MOUNTS]; /* closed or unmapped: the kernel tells the mount of that later */
 };
@@ -29,7 +31,8 @@ struct use {
     struct file *file;
     unsigned since;                         /* it sees all that was published before this step */
     int flags;                              /* of open */
-    bool has_written, has_lock, is_private; /* the last: a mapping */
+    int lock;                               /* LOCK_SH, LOCK_EX or 0 */
+    bool has_written, is_private;           /* the last: a mapping */
 };
 
 struct between {
@@ -296,7 +299,7 @@ static void note_open(struct between *between, const struct step *step, struct u
         files[step->file] = (struct use){0};
         break;
     case CALL_flock: /* shows what was published, and publishes when it ends */
-        files[step->file].has_lock = !(step->flags & LOCK_UN);
+        files[step->file].lock = step->flags & (LOCK_SH | LOCK_EX);
         files[step->file].since = step->number;
         break;
     case CALL_mmap:
@@ -321,7 +324,7 @@ static bool publishes(const struct step *step, struct use use, bool was_changed)
     case CALL_close: /* of an emptied file: a moment later */
         return use.has_written && plain_stat(use.file).st_size > 0;
     case CALL_flock:
-        return use.has_lock && (step->flags & LOCK_UN);
+        return use.lock != 0 && (step->flags & LOCK_UN) && !use.file->stored_by[mount_of(step)];
     case CALL_msync:
         return !use.is_private;
     case CALL_truncate:
@@ -347,6 +350,30 @@ static void note_locks(struct between *between, const struct step *step, struct 
         file->is_releasing[mount] = true;
 }
 
+static void note_published(struct file *file, unsigned mount, unsigned step)
+{
+    file->is_changed[mount] = file->is_behind[mount] = file->is_owed[mount] = false;
+    file->stored_by[mount] = 0;
+    file->published[mount] = step;
+}
+
+/* What a process has changed through a mapping under an exclusive lock is for who locks next. */
+static void note_stores(const struct step *step, struct use use)
+{
+    struct file *file = use.file;
+    unsigned mount = mount_of(step), process = 1u << step->process;
+    if (effects_of(step) & CHANGES)
+        file->is_owed[mount] = false;
+    if (step->call == CALL_store)
+        file->stored_by[mount] |= process;
+    if (step->call != CALL_flock)
+        return;
+    if (!(step->flags & LOCK_UN) && file->is_owed[1 - mount])
+        note_published(file, 1 - mount, step->number - 1);
+    if ((step->flags & LOCK_UN) && use.lock == LOCK_EX && file->stored_by[mount] == process)
+        file->is_owed[mount] = true;
+}
+
 void between_note(struct between *between, const struct step *step, const struct result *plain)
 {
     struct use use = use_of(between, step);
@@ -370,10 +397,9 @@ void between_note(struct between *between, const struct step *step, const struct
         file->is_changed[mount] = true;
         file->is_behind[mount] = use.since <= file->published[1 - mount];
     }
-    if (file->is_changed[mount] && publishes(step, use, was_changed)) {
-        file->is_changed[mount] = file->is_behind[mount] = false;
-        file->published[mount] = step->number;
-    }
+    note_stores(step, use);
+    if (file->is_changed[mount] && publishes(step, use, was_changed))
+        note_published(file, mount, step->number);
 }
 
 /* ---- a sequence ---- */
