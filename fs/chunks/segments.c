@@ -116,35 +116,42 @@ void segment_forget(struct segment *segment)
 
 /* ---- the cache: stored segments whose bytes are here, too ---- */
 
-static void trim_cache(struct fs_memory *memory)
+static void uncache(struct segment *segment)
 {
-    while (memory->cached_bytes > memory->cached_max) {
-        struct segment *oldest = container_of(memory->cache.next, struct segment, cached);
-        list_remove(&oldest->cached);
-        memory->cached_bytes -= oldest->size;
+    if (!list_linked(&segment->cached))
+        return;
+    list_remove(&segment->cached);
+    *segment->cached_bytes -= segment->size;
+}
+
+static void trim_cache(struct segment_cache *cache)
+{
+    while (cache->bytes > cache->max) {
+        struct segment *oldest = container_of(cache->segments.next, struct segment, cached);
+        uncache(oldest);
         segment_forget(oldest);
     }
 }
 
 void segments_keep(struct fs *fs, uint64_t bytes)
 {
-    fs->chunks->memory->cached_max = (size_t)max_u64(CACHED_MAX, bytes);
-    trim_cache(fs->chunks->memory);
+    fs->chunks->memory->kept.max = (size_t)bytes;
+    trim_cache(&fs->chunks->memory->kept);
 }
 
 /* Pages are kept by who reads a version, until all of them are there, and not after that. */
 static void segment_used(struct fs *fs, struct segment *segment)
 {
+    struct fs_memory *memory = fs->chunks->memory;
+    bool kept = segment->parts >= PARTS_A_CHUNK && memory->kept.max > CACHED_MAX;
+    struct segment_cache *cache = kept ? &memory->kept : &memory->passing;
     if (segment->state != SEGMENT_STORED || segment->data == NULL || segment->page)
         return;
-    if (list_linked(&segment->cached)) {
-        list_remove(&segment->cached);
-    } else {
-        fs->chunks->memory->cached_bytes += segment->size;
-        segment->cached_bytes = &fs->chunks->memory->cached_bytes;
-    }
-    list_push_back(&fs->chunks->memory->cache, &segment->cached);
-    trim_cache(fs->chunks->memory);
+    uncache(segment);
+    cache->bytes += segment->size;
+    segment->cached_bytes = &cache->bytes;
+    list_push_back(&cache->segments, &segment->cached);
+    trim_cache(cache);
 }
 
 /* ---- out ---- */
@@ -251,10 +258,7 @@ void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toyst
         *old = (struct segment){.file = segment->file, .chunk = segment->chunk};
         list_push_back(segment->unnamed, &old->cached);
     }
-    if (list_linked(&segment->cached)) { /* what is sent must not be dropped */
-        list_remove(&segment->cached);
-        fs->chunks->memory->cached_bytes -= segment->size;
-    }
+    uncache(segment); /* what is sent must not be dropped */
     segment->state = SEGMENT_MEMORY;
     segment->synced = false;
     if (stored)

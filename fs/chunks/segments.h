@@ -50,7 +50,8 @@ void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op
 /* One that is stored, or could not be, and has its bytes here: once more. */
 void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                         struct segment *segment);
-/* So many bytes of what was read are kept in memory, or some that are always. */
+enum { PARTS_A_CHUNK = 4 }; /* were wanted: somebody reads here and there in it */
+/* So many bytes of such chunks are kept in memory. */
 void segments_keep(struct fs *fs, uint64_t bytes);
 /* `done` may come from inside, and may be NULL. */
 void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *arg, int error),

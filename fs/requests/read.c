@@ -29,8 +29,7 @@ enum {
     RENEWAL_PAUSE_MS = 50,
     READ_PIECES_MAX = 512,
     ZEROES_SIZE = 64 * 1024,
-    PART_MAX = 32 * 1024,
-    PARTS_A_CHUNK = 4
+    PART_MAX = 32 * 1024
 };
 
 static uint8_t zeroes[ZEROES_SIZE];
@@ -261,7 +260,7 @@ static bool read_part(struct reading *reading)
                                        .key = bytes_of(file_key_slice(&key)),
                                        .after = piece.start,
                                        .limit = (unsigned)reading->size};
-    bool room = view->attributes.size <= reading->fs->chunks->memory->cached_max / 2;
+    bool room = view->attributes.size <= reading->fs->chunks->memory->kept.max / 2;
     struct segment *whole = room && ++piece.segment->parts >= PARTS_A_CHUNK ? piece.segment : NULL;
     if (whole)
         segment_ref(whole);

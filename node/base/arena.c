@@ -11,7 +11,7 @@ struct arena_block {
     alignas(max_align_t) uint8_t data[];
 };
 
-void *arena_alloc(struct arena *arena, size_t size)
+static void *take(struct arena *arena, size_t size)
 {
     size_t align = alignof(max_align_t);
     size = (size + align - 1) / align * align;
@@ -24,13 +24,17 @@ void *arena_alloc(struct arena *arena, size_t size)
     }
     void *p = block->data + block->used;
     block->used += size;
-    memset(p, 0, size);
     return p;
+}
+
+void *arena_alloc(struct arena *arena, size_t size)
+{
+    return memset(take(arena, size), 0, size);
 }
 
 struct slice arena_copy(struct arena *arena, struct slice bytes)
 {
-    uint8_t *copy = arena_alloc(arena, bytes.size);
+    uint8_t *copy = take(arena, bytes.size);
     if (bytes.size != 0)
         memcpy(copy, bytes.data, bytes.size);
     return slice_of(copy, bytes.size);

@@ -47,7 +47,7 @@ static void one_limit_holds_for_all(void **state)
     assert_int_equal(flush(a, of_a), 0);
     assert_int_equal(flush(b, of_b), 0);
     assert_int_equal(memory.unsent, 0);
-    assert_in_range(memory.cached_bytes, 1, CACHED_MAX);
+    assert_in_range(memory.passing.bytes, 1, CACHED_MAX);
     release(a, of_a);
     release(b, of_b);
 }
@@ -103,8 +103,8 @@ static int finish(void **state)
 {
     (void)state;
     end_both(a, b);
-    assert_true(list_empty(&memory.cache));
-    assert_int_equal(memory.cached_bytes, 0);
+    assert_true(list_empty(&memory.passing.segments));
+    assert_int_equal(memory.passing.bytes, 0);
     return 0;
 }
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "chunks/extents.h"
+#include "chunks/segments.h"
 
 enum { CHUNKS = 211, SIZE = CHUNKS * CHUNK_SIZE_MAX, PART = 4096 };
 
@@ -51,6 +51,21 @@ static void with_memory_all_of_it_is_here_soon(void **state)
     release(fs, handle);
 }
 
+/* Fresh memory for each chunk would cost a third of the speed, and the kernel has the bytes. */
+static void what_is_read_in_order_takes_no_spare_memory(void **state)
+{
+    (void)state;
+    fs_spare(fs, 17ull * SIZE);
+    uint64_t handle = open_file(fs, "f", O_RDONLY);
+    for (uint64_t at = 0; at < SIZE; at += CHUNK_SIZE_MAX) {
+        fs_read(fs, handle, at, PART, keep, NULL);
+        assert_int_equal(ended(), 0);
+    }
+    const struct fs_memory *memory = fs->chunks->memory;
+    assert_in_range(memory->passing.bytes + memory->kept.bytes, 1, CACHED_MAX);
+    release(fs, handle);
+}
+
 static int begin(void **state)
 {
     (void)state;
@@ -81,6 +96,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(parts_stay_parts_without_memory),
         TEST(with_memory_all_of_it_is_here_soon),
+        TEST(what_is_read_in_order_takes_no_spare_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
