@@ -266,84 +266,84 @@ static const struct command *command_find(const struct cli *cli)
     return NULL;
 }
 
+static const struct option options[] = {
+    {"node", required_argument, NULL, 'n'},   {"json", no_argument, NULL, 'j'},
+    {"strict", no_argument, NULL, 's'},       {"secret-file", required_argument, NULL, 'S'},
+    {"client", required_argument, NULL, 'c'}, {"http", no_argument, NULL, 'H'},
+    {"below", required_argument, NULL, 'b'},  {"read-only", no_argument, NULL, 'R'},
+    {"index", required_argument, NULL, 'i'},  {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'V'},      {"wait", required_argument, NULL, 'w'},
+    {"no-wait", no_argument, NULL, 'W'},      {"force", no_argument, NULL, 'f'},
+    {"accept-loss", no_argument, NULL, 'a'},  {"plan", no_argument, NULL, 'p'},
+    {"at", required_argument, NULL, 'A'},     {"release", no_argument, NULL, 'r'},
+    {"forget", no_argument, NULL, 'F'},       {NULL, 0, NULL, 0},
+};
+
+static bool take_wait(struct change_options *change, const char *text)
+{
+    char *end;
+    unsigned long seconds = strtoul(text, &end, 10);
+    if (*end != 0 || end == text || text[0] == '-' || seconds > 1000000) {
+        fprintf(stderr, "toystore: --wait wants seconds, not \"%s\"\n", text);
+        return false;
+    }
+    change->wait = true;
+    change->wait_s = (unsigned)seconds;
+    return true;
+}
+
+/* False: it is none, or its value is no good, and that was said. */
+static bool take_option(struct cli *cli, int letter, const char *value)
+{
+    const struct {
+        int letter;
+        bool *flag;
+        const char **text;
+    } places[] = {
+        {'n', .text = &cli->node},
+        {'S', .text = &cli->secret_file},
+        {'c', .text = &cli->secret.client},
+        {'b', .text = &cli->secret.below},
+        {'i', .text = &cli->index},
+        {'A', .text = &cli->at},
+        {'j', .flag = &cli->json},
+        {'s', .flag = &cli->strict},
+        {'H', .flag = &cli->secret.http},
+        {'R', .flag = &cli->secret.reads_only},
+        {'W', .flag = &cli->change.no_wait},
+        {'f', .flag = &cli->change.force},
+        {'a', .flag = &cli->change.accept_loss},
+        {'v', .flag = &cli->change.verbose},
+        {'p', .flag = &cli->plan},
+        {'r', .flag = &cli->release},
+        {'F', .flag = &cli->forget},
+        {'l', .flag = &cli->details},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
+        if (places[i].letter != letter)
+            continue;
+        if (places[i].flag)
+            *places[i].flag = true;
+        else
+            *places[i].text = value;
+        return true;
+    }
+    return letter == 'w' && take_wait(&cli->change, value);
+}
+
+/* -1: go on; else how the program ends. */
 static int parse(struct cli *cli, int argc, char **argv)
 {
-    static const struct option options[] = {{"node", required_argument, NULL, 'n'},
-                                            {"json", no_argument, NULL, 'j'},
-                                            {"strict", no_argument, NULL, 's'},
-                                            {"secret-file", required_argument, NULL, 'S'},
-                                            {"client", required_argument, NULL, 'c'},
-                                            {"http", no_argument, NULL, 'H'},
-                                            {"below", required_argument, NULL, 'b'},
-                                            {"read-only", no_argument, NULL, 'R'},
-                                            {"index", required_argument, NULL, 'i'},
-                                            {"help", no_argument, NULL, 'h'},
-                                            {"version", no_argument, NULL, 'V'},
-                                            {"wait", required_argument, NULL, 'w'},
-                                            {"no-wait", no_argument, NULL, 'W'},
-                                            {"force", no_argument, NULL, 'f'},
-                                            {"accept-loss", no_argument, NULL, 'a'},
-                                            {"plan", no_argument, NULL, 'p'},
-                                            {"at", required_argument, NULL, 'A'},
-                                            {"release", no_argument, NULL, 'r'},
-                                            {"forget", no_argument, NULL, 'F'},
-                                            {NULL, 0, NULL, 0}};
-    int option;
-    while ((option = getopt_long(argc, argv, "hlv", options, NULL)) != -1) {
-        if (option == 'n') {
-            cli->node = optarg;
-        } else if (option == 'j') {
-            cli->json = true;
-        } else if (option == 's') {
-            cli->strict = true;
-        } else if (option == 'S') {
-            cli->secret_file = optarg;
-        } else if (option == 'c') {
-            cli->secret.client = optarg;
-        } else if (option == 'i') {
-            cli->index = optarg;
-        } else if (option == 'H') {
-            cli->secret.http = true;
-        } else if (option == 'b') {
-            cli->secret.below = optarg;
-        } else if (option == 'R') {
-            cli->secret.reads_only = true;
-        } else if (option == 'w') {
-            char *end;
-            unsigned long seconds = strtoul(optarg, &end, 10);
-            if (*end != 0 || end == optarg || optarg[0] == '-' || seconds > 1000000) {
-                fprintf(stderr, "toystore: --wait wants seconds, not \"%s\"\n", optarg);
-                return EXIT_USAGE;
-            }
-            cli->change.wait = true;
-            cli->change.wait_s = (unsigned)seconds;
-        } else if (option == 'W') {
-            cli->change.no_wait = true;
-        } else if (option == 'f') {
-            cli->change.force = true;
-        } else if (option == 'p') {
-            cli->plan = true;
-        } else if (option == 'A') {
-            cli->at = optarg;
-        } else if (option == 'r') {
-            cli->release = true;
-        } else if (option == 'F') {
-            cli->forget = true;
-        } else if (option == 'a') {
-            cli->change.accept_loss = true;
-        } else if (option == 'l') {
-            cli->details = true;
-        } else if (option == 'v') {
-            cli->change.verbose = true;
-        } else if (option == 'h') {
+    int letter;
+    while ((letter = getopt_long(argc, argv, "hlv", options, NULL)) != -1) {
+        if (letter == 'h')
             usage(stdout);
-            return EXIT_DONE;
-        } else if (option == 'V') {
+        else if (letter == 'V')
             puts("toystore " TOYSTORE_VERSION);
+        if (letter == 'h' || letter == 'V')
             return EXIT_DONE;
-        } else {
+        if (!take_option(cli, letter, optarg))
             return EXIT_USAGE;
-        }
     }
     cli->argc = argc - optind;
     cli->argv = argv + optind;

@@ -1,10 +1,8 @@
-/* inode: the table of what the kernel knows by number, and the names that lead there.
+/* inode: what the kernel knows by number: the names that lead there, and what was seen of it.
  *
  * Enters from every request; leaves to content/content.c. */
 #include "inodes/inode.h"
 #include "entries/place.h"
-
-#include "base/hash.h"
 
 #include <stdlib.h>
 
@@ -336,8 +334,6 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     return inode;
 }
 
-/* ---- its content ---- */
-
 struct content *inode_content(struct inode *inode)
 {
     if (inode->content)
@@ -348,72 +344,20 @@ struct content *inode_content(struct inode *inode)
     return inode->content;
 }
 
-void inode_hold_name(struct content **ret, const struct inode *inode)
+/* ---- its node, and its end ---- */
+
+/* One of two nodes of a directory, or of two files with one number, has a handle that lasts. */
+void inode_take_node(struct inode *inode)
 {
-    if (*ret || inode == NULL || inode->content == NULL)
+    const struct toystore_op *file = &inode->seen.file;
+    uint64_t node = lasting_node(file);
+    bool one =
+        !inode->control && !inode->seen.sibling && !op_none(file) && inode != inode->fs->root;
+    if (!one || node_lasts(inode->id) || inode_get(inode->fs, node))
         return;
-    *ret = content_ref(inode->content);
-    (*ret)->moving++;
-}
-
-void inode_let_name(struct content **held)
-{
-    if (*held == NULL)
-        return;
-    (*held)->moving--;
-    content_unref(*held);
-    *held = NULL;
-}
-
-bool inode_ahead(const struct inode *inode)
-{
-    const struct content *content = inode->content;
-    return content && content->loaded &&
-           (content_dirty(content) || content->publishing || content->unlinked ||
-            content->key.size == 0);
-}
-
-struct following {
-    struct inode *inode; /* held */
-    void (*done)(void *arg, int error);
-    void *arg;
-};
-
-static void seen_whole(void *arg, int error, const struct seen *seen)
-{
-    struct following *following = arg;
-    if (error == 0)
-        inode_follow(following->inode, seen, following->done, following->arg);
-    else
-        following->done(following->arg, error);
-    inode_release(following->inode);
-    free(following);
-}
-
-static void follow_whole(struct inode *inode, void (*done)(void *arg, int error), void *arg)
-{
-    struct following *following = base_alloc(sizeof *following);
-    *following = (struct following){inode, done, arg};
-    inode_hold(inode);
-    inode_look(inode, seen_whole, following);
-}
-
-void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(void *arg, int error),
-                  void *arg)
-{
-    struct content *content = inode->content;
-    if (content == NULL || !content->loaded || inode_ahead(inode) || !kind_is_file(seen->kind) ||
-        content_matches(content, seen)) {
-        done(arg, 0);
-        return;
-    }
-    if (seen->brief) {
-        follow_whole(inode, done, arg);
-        return;
-    }
-    uint64_t idle_ns = fs_now_ns(inode->fs) - content->read_ns;
-    bool read = content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull;
-    content_renew(content, seen, read, done, arg);
+    inode->id = node;
+    inode->generation = lasting_generation(file);
+    map_put(&inode->fs->inodes->by_node, node_slice(&inode->id), inode);
 }
 
 static void delete_if_unused(struct inode *inode)
@@ -444,204 +388,4 @@ void inode_release(struct inode *inode)
     assert(inode->busy > 0);
     inode->busy--;
     delete_if_unused(inode);
-}
-
-/* ---- what the kernel is told ---- */
-
-static struct timespec timespec_of(int64_t ns)
-{
-    struct timespec time = {.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
-    if (time.tv_nsec < 0) {
-        time.tv_nsec += 1000000000;
-        time.tv_sec--;
-    }
-    return time;
-}
-
-/* A sibling has a number of its own, or cp would take it for the file that it is to replace. */
-static uint64_t number_of(const struct inode *inode)
-{
-    if (inode == inode->fs->root)
-        return FS_ROOT;
-    if (inode->control != CONTROL_NONE)
-        return ino_of_key(inode_key(inode));
-    if (inode->number != 0)
-        return inode->number;
-    return ino_of(inode->seen.sibling ? &inode->seen.op : &inode->seen.file);
-}
-
-static bool content_known(const struct inode *inode)
-{
-    return inode->content && inode->content->loaded;
-}
-
-uint64_t inode_stored(const struct inode *inode)
-{
-    const struct content *content = content_known(inode) ? inode->content : NULL;
-    bool large = content ? !content_small(content) : inode->seen.kind == TOYSTORE_REFERENCE;
-    if (!large) /* a small file has no holes in the store */
-        return content ? content->view.attributes.size : inode->seen.attributes.size;
-    return content ? content->view.extents.bytes : inode->seen.stored;
-}
-
-void inode_stat(const struct inode *inode, struct stat *attr)
-{
-    const struct content *content = content_known(inode) ? inode->content : NULL;
-    const struct toystore_attributes *from =
-        content ? &content->view.attributes : &inode->seen.attributes;
-    int64_t mtime_ns = from->mtime_ns, ctime_ns = from->ctime_ns;
-    if (S_ISDIR(from->mode) && !inode_nowhere(inode)) {
-        mtime_ns = directory_time(inode->fs, inode_prefix(inode), mtime_ns);
-        ctime_ns = directory_time(inode->fs, inode_prefix(inode), ctime_ns);
-    }
-    unsigned links = inode->seen.links;
-    if (links == 0 && !inode_nowhere(inode))
-        links = 1;
-    *attr = (struct stat){.st_ino = number_of(inode),
-                          .st_mode = from->mode,
-                          .st_nlink = links,
-                          .st_uid = from->uid,
-                          .st_gid = from->gid,
-                          .st_rdev = S_ISREG(from->mode) ? 0 : from->rdev, /* its holes */
-                          .st_size = (off_t)from->size,
-                          .st_blksize = 4096,
-                          .st_blocks = (blkcnt_t)((inode_stored(inode) + 511) / 512),
-                          .st_atim = timespec_of(from->atime_ns),
-                          .st_mtim = timespec_of(mtime_ns),
-                          .st_ctim = timespec_of(ctime_ns)};
-    if (inode->seen.sibling)
-        attr->st_mode &= ~(mode_t)0222;
-}
-
-static uint64_t version_of(const struct inode *inode)
-{
-    const struct seen *seen = &inode->seen;
-    struct toystore_op ops[2] = {seen->file,
-                                 op_none(&seen->record_op) ? seen->op : seen->record_op};
-    return content_known(inode) ? content_version(inode->content)
-                                : hash64(slice_of(ops, sizeof ops)) | 1;
-}
-
-void inode_tell(struct inode *inode, struct stat *attr)
-{
-    inode_stat(inode, attr);
-    inode->told = version_of(inode);
-}
-
-/* However long ago that was: the kernel counts from when its caller runs again. */
-void inode_untell(struct inode *inode)
-{
-    struct fs *fs = inode->fs;
-    if (inode->told != 0 && inode->told != version_of(inode) && fs->config.invalidate)
-        fs->config.invalidate(fs->config.arg, inode->id);
-    inode->told = 0;
-}
-
-struct dropping {
-    struct inode *inode; /* held */
-    void (*done)(void *arg);
-    void *arg;
-};
-
-static void dropped(void *arg)
-{
-    struct dropping ended = *(struct dropping *)arg;
-    free(arg);
-    ended.inode->dropping--;
-    if (ended.done)
-        ended.done(ended.arg);
-    inode_release(ended.inode);
-}
-
-/* Who opens it next has them thrown away then. */
-void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
-                      void *arg)
-{
-    struct fs *fs = inode->fs;
-    inode->pages = 0;
-    if (fs->config.drop_pages == NULL || inode->paged_opens == 0) {
-        if (done)
-            done(arg);
-        return;
-    }
-    struct dropping *dropping = base_alloc(sizeof *dropping);
-    *dropping = (struct dropping){inode, done, arg};
-    inode_hold(inode);
-    inode->dropping++;
-    fs->config.drop_pages(fs->config.arg, inode->id, offset, size, dropped, dropping);
-}
-
-/* They are dropped one after the other: behind one more, the others are. */
-void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
-{
-    if (inode->dropping > 0)
-        inode_drop_pages(inode, 0, 0, done, arg);
-    else
-        done(arg);
-}
-
-/* Whoever looks it up next, and finds this version of a small file, need not read it. */
-static void keep_published(struct inode *inode)
-{
-    const struct published *base = &inode->content->base;
-    const struct toystore_attributes *attributes = &base->image.attributes;
-    if (!base->born || (!base->reference && attributes->size > INLINE_SIZE_MAX))
-        return;
-    struct seen seen = {.kind = base->reference ? TOYSTORE_REFERENCE : TOYSTORE_FILE,
-                        .key = hash64(inode->content->key),
-                        .op = base->name_op,
-                        .file = base->file,
-                        .attributes = *attributes,
-                        .extra = base->extra};
-    if (base->reference) {
-        seen.record_op = base->record_op;
-        seen.stored = base->image.extents.bytes;
-        seen.links = inode->seen.links;
-    } else {
-        seen.value = blob_new(attributes->size);
-        extent_map_copy_bytes(&base->image.extents, 0, seen.value->data, attributes->size);
-    }
-    inode_put(inode, &seen);
-    blob_unref(&seen.value);
-}
-
-void inode_published(struct inode *inode)
-{
-    if (inode->pages)
-        inode->pages = content_version(inode->content);
-    keep_published(inode);
-    inode_expire(inode);
-}
-
-void inode_changed(struct inode *inode, int64_t ctime_ns)
-{
-    struct content *content = inode->content;
-    inode->seen.attributes.ctime_ns = ctime_ns;
-    if (content &&
-        content->log.count > 0) /* or the changes before it would bring their time back */
-        content_change(content, (struct change){.type = CHANGE_SET});
-    else if (content)
-        content->view.attributes.ctime_ns = content->base.image.attributes.ctime_ns = ctime_ns;
-}
-
-/* One of two nodes of a directory, or of two files with one number, has a handle that lasts. */
-void inode_take_node(struct inode *inode)
-{
-    const struct toystore_op *file = &inode->seen.file;
-    uint64_t node = lasting_node(file);
-    bool one =
-        !inode->control && !inode->seen.sibling && !op_none(file) && inode != inode->fs->root;
-    if (!one || node_lasts(inode->id) || inode_get(inode->fs, node))
-        return;
-    inode->id = node;
-    inode->generation = lasting_generation(file);
-    map_put(&inode->fs->inodes->by_node, node_slice(&inode->id), inode);
-}
-
-void answer_entry(struct inode *inode, fs_done_fn *done, void *arg)
-{
-    inode_told(inode);
-    struct fs_answer answer = {.node = inode->id};
-    inode_tell(inode, &answer.attr);
-    done(arg, &answer);
 }

@@ -104,6 +104,7 @@ struct inodes {
 void inodes_new(struct fs *fs); /* and the root */
 void inodes_free(struct fs *fs);
 
+/* ---- inodes/inode.c ---- */
 struct inode *inode_get(struct fs *fs, uint64_t id); /* NULL: stale */
 struct inode *inode_at(struct fs *fs, struct slice key);
 /* Whose name the key is, or was, when a lookup has found something else there since; NULL: nobody
@@ -148,21 +149,25 @@ bool inode_is(const struct inode *inode, const struct seen *seen);
 /* The inode for what was seen under `key`, held once. `parent`: the node below which the kernel is
  * told of it; 0: it is not. */
 struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen);
+/* Its content, held once; made, and not loaded yet, when there is none. */
+struct content *inode_content(struct inode *inode);
+
+/* ---- inodes/opened.c ---- */
 /* A rename has begun: who publishes the file waits for its new name. Nothing is held where `ret`
  * holds something, or nobody has the file open (`inode` may be NULL). */
 void inode_hold_name(struct content **ret, const struct inode *inode);
 void inode_let_name(struct content **held);
-/* Its content, held once; made, and not loaded yet, when there is none. */
-struct content *inode_content(struct inode *inode);
 /* It is open, or has changes, so that what is here is newer than what others see. */
 bool inode_ahead(const struct inode *inode);
-
 /* An open file shows the newest version, which was just seen. Where that does not merely go on
  * where this one ends, nobody must be in the middle of reading this one; the kernel has read ahead
  * of who is. `done` may come from inside; an error changes nothing. */
 void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(void *arg, int error),
                   void *arg);
+void inode_published(struct inode *inode);                 /* what is here is what others see */
+void inode_changed(struct inode *inode, int64_t ctime_ns); /* its names were */
 
+/* ---- inodes/shown.c ---- */
 uint64_t inode_stored(const struct inode *inode); /* bytes of it that the store holds */
 void inode_stat(const struct inode *inode, struct stat *attr);
 /* The same for the kernel, which may keep them for a moment. */
@@ -176,8 +181,6 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
                       void *arg);
 /* `done` when the kernel has forgotten all that it was told to, maybe from inside. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
-void inode_published(struct inode *inode);                 /* what is here is what others see */
-void inode_changed(struct inode *inode, int64_t ctime_ns); /* its names were */
 
 /* ---- inodes/refresh.c ---- */
 /* Looks at it under a name that leads to it: another mount may have renamed it, or removed one of

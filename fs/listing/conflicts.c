@@ -210,7 +210,7 @@ static struct seen seen_of(const struct toystore_version *version)
                          .sibling = true,
                          .kind = version->kind,
                          .op = version->op,
-                         .file = version->op, /* its number, as inodes/inode.c has it */
+                         .file = version->op, /* its number, as inodes/shown.c has it */
                          .attributes = version->attributes};
 }
 
