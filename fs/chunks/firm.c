@@ -243,7 +243,23 @@ static void firm_next(struct firm *firm)
 
 void firm_hold(struct fs *fs, struct firm_hold *hold)
 {
+    list_init(&hold->waiters);
     list_push_back(&fs->chunks->firm_holds, &hold->link);
+}
+
+bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+{
+    LIST_EACH(link, &fs->chunks->firm_holds)
+    {
+        struct firm_hold *hold = container_of(link, struct firm_hold, link);
+        if (!slice_equal(key, hold->names[0]) && !slice_equal(key, hold->names[1]))
+            continue;
+        struct waiter *waiter = base_alloc(sizeof *waiter);
+        *waiter = (struct waiter){.done = done, .arg = arg};
+        list_push_back(&hold->waiters, &waiter->link);
+        return true;
+    }
+    return false;
 }
 
 /* Those that wait for another rename, too, take their places again. */
@@ -256,6 +272,11 @@ void firm_let(struct fs *fs, struct firm_hold *hold)
         list_push_back(&held, link);
     while ((link = list_pop_front(&held)) != NULL)
         firm_next(container_of(link, struct firm, held));
+    while ((link = list_pop_front(&hold->waiters)) != NULL) {
+        struct waiter *waiter = container_of(link, struct waiter, link);
+        waiter->done(waiter->arg, 0);
+        free(waiter);
+    }
 }
 
 void firm_sync(struct firm *firm, void (*done)(void *arg, int error), void *arg)

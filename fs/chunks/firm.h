@@ -34,9 +34,12 @@ void firm_sync(struct firm *firm, void (*done)(void *arg, int error), void *arg)
 struct firm_hold {
     struct list link;
     struct slice names[2]; /* borrowed until firm_let */
+    struct list waiters;
 };
 void firm_hold(struct fs *fs, struct firm_hold *hold);
 void firm_let(struct fs *fs, struct firm_hold *hold);
+/* False: the key is none of these names. Else `done` when that is over. */
+bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg);
 /* The same for who goes on in any case: for some seconds after a failure nothing is asked, so that
  * not everything waits for owners that are away. */
 void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg);

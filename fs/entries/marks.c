@@ -3,6 +3,7 @@
  * Enters from entries/look.c, listing/readdir.c and rename/directory.c; leaves to store/submit.c.
  */
 #include "entries/marks.h"
+#include "chunks/firm.h"
 
 #include "wire/messages.h"
 
@@ -313,10 +314,30 @@ static void settle_again(void *arg)
         settle_ask(settling, settling->key, key_read);
 }
 
-void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+static struct settling *settling_new(struct fs *fs, struct slice key,
+                                     void (*done)(void *arg, int error), void *arg)
 {
     struct settling *settling = base_alloc(sizeof *settling);
     *settling = (struct settling){.fs = fs, .done = done, .arg = arg};
     settling->key = slice_of(base_string(key), key.size);
-    settle_again(settling);
+    return settling;
+}
+
+void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+{
+    settle_again(settling_new(fs, key, done, arg));
+}
+
+static void finished_here(void *arg, int error)
+{
+    (void)error;
+    settle_again(arg);
+}
+
+/* Two who clean up would spoil each other's puts. */
+void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+{
+    struct settling *settling = settling_new(fs, key, done, arg);
+    if (!firm_wait(fs, key, finished_here, settling))
+        settle_again(settling);
 }

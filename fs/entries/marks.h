@@ -44,6 +44,9 @@ void moving_put(struct fs *fs, struct slice key, const struct moving_mark *mark,
 
 /* Waits until no rename is under way at the key, or cleans up behind one that will not end. */
 void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg);
+/* The same for who has renamed: he does not wait for himself. */
+void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                     void *arg);
 
 /* ---- where a directory is: said by whoever renames it, for those who know it by its old name ----
  */

@@ -9,8 +9,9 @@
  *   4. the claim becomes what it claims; 5. the old name goes, or gets what stood at the new one.
  *
  * From 3 on anybody who meets a mark finishes it, before that anybody may undo it
- * (entries/marks.c). So this file has the first three steps alone, and cleans up like everybody.
- * Who renames a directory is answered before that: 4 and 5 are of no use to him. But who syncs one
+ * (entries/marks.c). Who renames a directory knows all that others would have to read for 4 and 5;
+ * where somebody comes between, and of names that change places, he cleans up like everybody.
+ * He is answered before that: 4 and 5 are of no use to him. But who syncs one
  * of the names meanwhile, or what is below, waits for them, since a power loss may take the third
  * step back, and so does the next move between two parents, since it looks at the names above.
  *
@@ -20,6 +21,7 @@
 #include "chunks/links.h"
 #include "entries/look.h"
 #include "entries/marks.h"
+#include "store/ahead.h"
 
 #include <stdlib.h>
 
@@ -31,6 +33,8 @@ struct moving_name {
     struct match source, target; /* what is replaced there */
     bool tied;
     bool exchange;
+    bool knows_home;
+    struct toystore_op home;    /* the version that said where the directory is, before step 3 */
     struct turn **turn, *taken; /* taken: over from there */
     struct firm_hold hold;
     unsigned listed; /* names of the files that are in file records, so far */
@@ -123,12 +127,57 @@ static void undone_elsewhere(void *arg, int error)
     step_end(arg, -EAGAIN);
 }
 
+static void clean_up(struct moving_name *moving)
+{
+    moving_clean_up(moving->fs, moving->from, step_settled, moving);
+}
+
+static void old_name_put(void *arg, const struct toystore_result *result)
+{
+    if (result->status == TOYSTORE_OK)
+        step_end(arg, 0);
+    else
+        clean_up(arg);
+}
+
+static void new_name_put(void *arg, const struct toystore_result *result)
+{
+    struct moving_name *moving = arg;
+    if (result->status == TOYSTORE_OK)
+        moving_put(moving->fs, moving->from, NULL, &moving->behind, &moving->source, NULL,
+                   old_name_put, moving);
+    else
+        clean_up(moving);
+}
+
+static void step_home_said(void *arg, int error)
+{
+    struct moving_name *moving = arg;
+    match_of(&moving->target, &moving->claim, NULL);
+    if (error == 0)
+        moving_put(moving->fs, moving->to, NULL, &moving->moved, &moving->target, NULL,
+                   new_name_put, moving);
+    else
+        clean_up(moving);
+}
+
+static bool moves_one_directory(const struct moving_name *moving)
+{
+    return moving->moved.kind == TOYSTORE_DIRECTORY && !moving->exchange;
+}
+
+/* The claim stood at step 3, behind the look at the home: so that is not of a later rename. */
 static void decided(void *arg, const struct toystore_result *result)
 {
     struct moving_name *moving = arg;
     if (result->status == TOYSTORE_OK) {
-        moving_settle(moving->fs, moving->from, step_settled, moving);
-        if (moving->moved.kind == TOYSTORE_DIRECTORY && !moving->exchange)
+        match_of(&moving->source, &result->op, NULL);
+        if (moving->knows_home)
+            home_say(moving->fs, &moving->moved.attributes.file, moving->to, &moving->home,
+                     step_home_said, moving);
+        else
+            clean_up(moving);
+        if (moves_one_directory(moving))
             answer_now(moving);
     } else if (result->status ==
                TOYSTORE_CONFLICT) /* it was undone; what is there now others did */
@@ -169,12 +218,24 @@ static void list_next(struct moving_name *moving)
     step_put(moving, true, MOVING_DONE, decided);
 }
 
+static void step_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
+{
+    struct moving_name *moving = arg;
+    (void)key;
+    moving->knows_home = error == 0;
+    moving->home = *said;
+    list_next(moving);
+}
+
 static void claimed(void *arg, const struct toystore_result *result)
 {
     struct moving_name *moving = arg;
     if (result->status == TOYSTORE_OK) {
         moving->claim = result->op;
-        list_next(moving);
+        if (moves_one_directory(moving))
+            home_of(moving->fs, &moving->moved.attributes.file, step_home_read, moving);
+        else
+            list_next(moving);
     } else if (result->status == TOYSTORE_CONFLICT) { /* something else stands at the new name */
         moving_put(moving->fs, moving->from, NULL, &moving->moved, &moving->source, NULL,
                    step_undone, moving);
@@ -249,5 +310,7 @@ void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, 
         moving->tied = true;
         moving->session = *of->session;
     }
+    if (moves_one_directory(moving))
+        ahead_home(fs, &moving->moved.attributes.file);
     step_put(moving, true, MOVING_BEGUN, begun);
 }

@@ -76,6 +76,14 @@ void ahead_record(struct fs *fs, const struct toystore_op *file)
     ahead_ask(fs, TOYSTORE_GET, file_key_slice(&key));
 }
 
+void ahead_home(struct fs *fs, const struct toystore_op *directory)
+{
+    struct file_key key;
+    dirs_key(&key, directory);
+    if (!fs->config.asks_always)
+        ahead_ask(fs, TOYSTORE_GET, file_key_slice(&key));
+}
+
 void ahead_names(struct fs *fs, struct slice directory)
 {
     ahead_ask(fs, TOYSTORE_LIST, directory);

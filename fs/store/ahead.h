@@ -10,6 +10,7 @@ enum { REMEMBERED_MS = 1800 };
 
 void ahead_name(struct fs *fs, struct slice key);
 void ahead_record(struct fs *fs, const struct toystore_op *file);
+void ahead_home(struct fs *fs, const struct toystore_op *directory);
 void ahead_names(struct fs *fs, struct slice directory);
 
 /* The answer to a request may be on its way: then `go_on` is called when it is there, or is late,

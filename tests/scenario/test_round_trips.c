@@ -99,6 +99,15 @@ static void rename_directory(unsigned number)
     must(mounted_rename(mounted, name_of("dir", number), name_of("moved", number)));
 }
 
+/* Each one waits until the one before has cleaned up. */
+static void rename_directory_again(unsigned number)
+{
+    static bool is_there;
+    (void)number;
+    must(mounted_rename(mounted, is_there ? "there" : "dir0", is_there ? "dir0" : "there"));
+    is_there = !is_there;
+}
+
 static void write_and_sync(const char *name, int flags)
 {
     uint64_t handle;
@@ -151,6 +160,21 @@ static void stat_deep(unsigned number)
     must(mounted_stat(mounted, "a/b/c/old"));
 }
 
+static void prepare_paths(unsigned number)
+{
+    prepare_path(number);
+    if (number > 0)
+        return;
+    must(mounted_mkdir(mounted, "x"));
+    must(mounted_mkdir(mounted, "x/y"));
+    redirect("x/y/old");
+}
+
+static void stat_by_turns(unsigned number)
+{
+    must(mounted_stat(mounted, number % 2 ? "a/b/c/old" : "x/y/old"));
+}
+
 /* Of more than 32 KiB: its name leads to a record. */
 static void prepare_large(unsigned number)
 {
@@ -187,12 +211,14 @@ static const struct operation {
     {"rmdir", prepare_directory, remove_directory, 40, 50},
     {"rename a file", prepare_file, rename_file, 31, 41},
     {"rename a directory", prepare_directory, rename_directory, 45, 55},
+    {"rename a directory to and fro", prepare_directory, rename_directory_again, 90, 55},
     {"new file and fsync", NULL, sync_new, 16, 26},
     {"rename a directory, new file and fsync", prepare_directory, rename_directory_and_sync_new, 61,
      71},
     {"append and fsync", prepare_old, sync_append, 16, 26},
     {"stat a large file", prepare_large, stat_large, 0, 10},
     {"stat four deep", prepare_path, stat_deep, 0, 10},
+    {"stat in two trees by turns", prepare_paths, stat_by_turns, 0, 10},
 };
 
 /* In tenths of a round trip, rounded down: disks take some microseconds. */
