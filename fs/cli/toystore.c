@@ -244,7 +244,10 @@ static bool options_fit(const struct cli *cli, const struct command *command)
         (!cli->release || command->run == run_snapshot) &&
         (!cli->forget || (command->run == run_history && cli->argc > 1)) &&
         (command->run == run_ring ? cli->plan == (cli->argc > 1) : !cli->plan);
-    if (!fits)
+    if (command->run == run_secret && !secret_fits(&cli->secret, true))
+        fprintf(stderr, "toystore: --below and --read-only limit a certificate or a password: "
+                        "add --client DIR or --http\n");
+    else if (!fits)
         fprintf(stderr, "toystore: %s wants: %s %s\n", command->name, command->name,
                 command->words);
     return fits;

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -56,8 +57,12 @@ static void put(void *arg)
     close(tree);
 }
 
-static const char *why(int error)
+static const char *why(const struct view *view, int error)
 {
+    static const char past[] = ".toystore/at/";
+    if (error == -ENOENT && strncmp(view->directory, past, sizeof past - 1) == 0)
+        return "no such moment is kept, or it has no such directory: `toystore history` says which "
+               "are";
     switch (error) {
     case -ENOENT:
         return "there is no such directory in the store: make it first";
@@ -81,6 +86,6 @@ int view_show(const struct view *view, char *error, size_t error_size)
     if (result == 0)
         result = taking.tree;
     if (result < 0)
-        snprintf(error, error_size, "--root %s: %s", view->directory, why(result));
+        snprintf(error, error_size, "--root %s: %s", view->directory, why(view, result));
     return result;
 }

@@ -75,6 +75,7 @@ refused() { # WORDS ROOT
     answers "$p" && fail "--root $2 leaves a mount"
 }
 refused "no such directory in the store: make it first" nothing
+refused "no such moment is kept" /.toystore/at/never
 refused "is no directory" other/one
 refused "a symbolic link is on the way" link
 refused "a symbolic link is on the way" other/pictures/etc

@@ -10,6 +10,7 @@ for key in photos/2019/one photos/two photos2/one other/one "with:colon/one"; do
 secret() { toystore --secret-file "$secret_file" secret "$@"; }
 reads=$(secret --http --below /photos/ --read-only) || fail "no password for reading"
 writes=$(secret --http --below photos) || fail "no password for writing"
+secret --read-only 2>&1 | grep -q "add --client DIR or --http" || fail "a limit of nothing is not explained"
 looks=$(secret --http --read-only) || fail "no password for reading everything"
 colon=$(secret --http --below with:colon) || fail "no password for a name with a colon"
 [[ $reads == r/photos:* && $writes == w/photos:* && $looks == r/:* && $colon == w/with%3Acolon:* ]] ||
