@@ -29,6 +29,7 @@ fs_names = [
   'entries/look.c',
   'entries/marks.c',
   'entries/place.c',
+  'entries/seek.c',
   'inodes/handle.c',
   'inodes/inode.c',
   'inodes/known.c',

@@ -60,7 +60,7 @@ struct inode {
     uint64_t named_ns;   /* when a name began to lead to it */
     uint64_t put_ns;     /* when this mount heard that its own last version stands */
     bool gone;           /* none of them leads to it any more; or it has none yet */
-    bool removed;        /* a directory: it was looked for, and is nowhere */
+    bool removed;        /* a directory, or an open file: it was looked for, and is nowhere */
     struct seen seen;
     struct list valued;      /* in fs->inodes->valued, when seen.value is kept */
     struct content *content; /* open or with unpublished changes; else NULL */
@@ -190,6 +190,8 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 void inode_look(struct inode *inode, look_done_fn *done, void *arg);
 /* The same for who wants attributes (glance()). */
 void inode_glance(struct inode *inode, unsigned deadline_ms, look_done_fn *done, void *arg);
+/* It is open, and has lost the names that are known here: it may have others. */
+bool inode_is_sought(const struct inode *inode);
 
 /* ---- inodes/way.c ---- */
 /* Somebody has looked for a name in the directory; `found` may be NULL. */

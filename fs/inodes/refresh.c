@@ -1,8 +1,11 @@
 /* refresh: what the store shows of an inode, whichever of its names leads to it still. Of a
- * directory that another mount has renamed, its home says where it is (entries/marks.h).
+ * directory that another mount has renamed, its home says where it is (entries/marks.h); a file
+ * that is open here is sought (entries/seek.h), since its readers must go on with what others
+ * write.
  *
  * Enters from all that is asked of a node, not of a name; leaves to entries/look.c. */
 #include "entries/marks.h"
+#include "entries/seek.h"
 #include "inodes/inode.h"
 
 #include <stdlib.h>
@@ -47,6 +50,34 @@ static void refresh_home_read(void *arg, int error, struct slice key,
     refresh_look_at(looking);
 }
 
+bool inode_is_sought(const struct inode *inode)
+{
+    const struct content *content = inode->content;
+    return inode->gone && !inode->removed && !inode->seen.sibling && content &&
+           content->base.born && !content_nameless(content);
+}
+
+/* Changes that wait here find their way when they are published. */
+static void take_name_found(struct inode *inode, struct slice key)
+{
+    const struct inode *other = inode_at(inode->fs, key);
+    if (key.size == 0 || !inode_is_sought(inode) || (other && other->content))
+        return;
+    inode_name(inode, key);
+    if (!inode_ahead(inode))
+        content_rename(inode->content, key);
+}
+
+static void refresh_sought(void *arg, int error, struct slice key, const struct seen *seen)
+{
+    struct looking *looking = arg;
+    if (error == 0)
+        take_name_found(looking->inode, key);
+    if (error == -ENOENT)
+        looking->inode->removed = looking->inode->gone;
+    refresh_end(looking, error == -ENOENT ? looking->error : error, seen);
+}
+
 static void refresh_name_seen(void *arg, int error, const struct seen *seen)
 {
     struct looking *looking = arg;
@@ -60,6 +91,12 @@ static void refresh_name_seen(void *arg, int error, const struct seen *seen)
             refresh_look_at(looking);
             return;
         }
+        if (inode_is_sought(inode)) {
+            looking->error = error;
+            seek(inode->fs, &inode->seen.file, inode_key(inode), looking->brief, refresh_sought,
+                 looking);
+            return;
+        }
         if (inode->seen.kind == TOYSTORE_DIRECTORY && ++looking->homes < HOMES_MAX) {
             looking->error = error;
             home_of(inode->fs, &inode->seen.file, refresh_home_read, looking);
@@ -67,7 +104,9 @@ static void refresh_name_seen(void *arg, int error, const struct seen *seen)
         }
         if (inode->seen.kind == TOYSTORE_DIRECTORY)
             error = -EBUSY;
-    } else if (error == 0 && inode->gone && inode->seen.kind == TOYSTORE_DIRECTORY) {
+    } else if (error == 0 && inode->gone && inode->seen.kind != TOYSTORE_DIRECTORY) {
+        take_name_found(inode, inode_key(inode));
+    } else if (error == 0 && inode->gone) {
         inode_name(inode, inode_key(inode)); /* somebody has put it there again */
     }
     refresh_end(looking, error, seen);

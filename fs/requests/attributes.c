@@ -66,7 +66,8 @@ void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done
     *getting = (struct getting){.fs = fs, .inode = inode, .done = done, .arg = arg};
     inode_hold(inode);
     way_ahead(inode);
-    if (inode->control || inode_nowhere(inode) || inode_ahead(inode) || inode_fresh(inode))
+    bool nowhere = inode_nowhere(inode) && !inode_is_sought(inode);
+    if (inode->control || nowhere || inode_ahead(inode) || inode_fresh(inode))
         get_end(getting, 0);
     else
         inode_glance(inode, inode == fs->root ? ROOT_PATIENCE_MS : 0, get_seen, getting);

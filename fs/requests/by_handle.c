@@ -1,19 +1,14 @@
 /* by_handle: from a handle of the kernel's to its file (-o export). An NFS server gives handles to
  * its clients, who come back with them when the kernel has long forgotten the file, or was started
  * anew. A handle is a node and its generation, which follow from the FILEID (store/keys.h), and
- * .toystore/handles/NODE says whose they are, and where that stood when it was last looked up:
- *
- * - a small file, or what is no file, is there still, or the name remembers where it went;
- * - else the file has a record, which lists its names;
- * - a directory that was renamed has a home.
+ * .toystore/handles/NODE says whose they are, and where that stood when it was last looked up.
  *
  * The record is put before the kernel is told of the node, so none is given away that leads
  * nowhere.
  *
- * Enters from mount/request.c and mount/ops.c; leaves to store/submit.c, entries/look.c and
- * entries/home.c. */
-#include "chunks/links.h"
-#include "entries/marks.h"
+ * Enters from mount/request.c and mount/ops.c; leaves to store/submit.c and
+ * entries/seek.c. */
+#include "entries/seek.h"
 #include "requests/own.h"
 #include "requests/requests.h"
 
@@ -21,7 +16,7 @@
 
 #include <stdlib.h>
 
-enum { NOTE_TRIES = 10, STEPS_MAX = 1000 };
+enum { NOTE_TRIES = 10 };
 
 uint32_t fs_generation(struct fs *fs, uint64_t node)
 {
@@ -166,13 +161,6 @@ struct finding {
     struct fs *fs;
     uint64_t node;           /* that it must have; 0: any */
     struct toystore_op file; /* none: not known yet */
-    struct slice key;        /* owned: where it is looked for */
-    unsigned steps;
-    struct trail trail;
-    bool has_names, has_home;
-    struct links_version record; /* of the file: its names, */
-    size_t name;                 /* and which of them comes next */
-    struct toystore_op said;     /* the version of its home that named the key */
     fs_done_fn *done;
     void *arg;
 };
@@ -180,84 +168,24 @@ struct finding {
 static void find_end(struct finding *finding, int error)
 {
     if (error < 0)
-        answer_error(error == -ENOENT ? -ESTALE : error, finding->done, finding->arg);
-    links_version_free(&finding->record);
-    slice_free(finding->key);
+        answer_error(error == -ENOENT || error == -EBUSY ? -ESTALE : error, finding->done,
+                     finding->arg);
     free(finding);
 }
 
-static void find_is_there(struct finding *finding, const struct seen *seen)
+static void found(void *arg, int error, struct slice key, const struct seen *seen)
 {
-    struct inode *inode = inode_for(finding->fs, 0, finding->key, seen);
+    struct finding *finding = arg;
+    if (error < 0 || key.size == 0) {
+        find_end(finding, error < 0 ? error : -ESTALE);
+        return;
+    }
+    struct inode *inode = inode_for(finding->fs, 0, key, seen);
     bool other = finding->node != 0 && inode->lookups > 0 && inode->id != finding->node;
     if (!other)
         answer_entry(inode, finding->done, finding->arg);
     find_end(finding, other ? -ESTALE : 0);
     inode_release(inode);
-}
-
-static void find_elsewhere(struct finding *finding);
-static void find_at(struct finding *finding, struct slice key);
-
-static void find_seen(void *arg, int error, const struct seen *seen)
-{
-    struct finding *finding = arg;
-    struct slice to;
-    if (error == 0 && op_equal(&seen->file, &finding->file))
-        find_is_there(finding, seen);
-    else if (error < 0 && error != -ENOENT)
-        find_end(finding, error);
-    else if (++finding->steps > STEPS_MAX)
-        find_end(finding, -ESTALE);
-    else if (moves_follow(&finding->trail, seen, &finding->file, &to))
-        find_at(finding, to);
-    else
-        find_elsewhere(finding);
-}
-
-static void find_at(struct finding *finding, struct slice key)
-{
-    struct slice before = finding->key;
-    finding->key = slice_of(base_string(key), key.size);
-    slice_free(before);
-    glance(finding->fs, finding->key, 0, find_seen, finding);
-}
-
-static void find_names_read(void *arg, const struct toystore_result *result)
-{
-    struct finding *finding = arg;
-    int error = links_take(&finding->record, result);
-    if (error < 0 && error != -ENOENT)
-        find_end(finding, error);
-    else
-        find_elsewhere(finding);
-}
-
-/* Others may rename it while it is looked for at home. */
-static void find_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
-{
-    struct finding *finding = arg;
-    finding->has_home = key.size == 0 || op_equal(said, &finding->said);
-    finding->said = *said;
-    if (error < 0)
-        find_end(finding, error);
-    else if (finding->has_home)
-        find_end(finding, -ESTALE);
-    else
-        find_at(finding, key);
-}
-
-static void find_elsewhere(struct finding *finding)
-{
-    if (!finding->has_names) {
-        finding->has_names = true;
-        finding->record.file = finding->file;
-        links_get(finding->fs, &finding->file, 0, find_names_read, finding);
-    } else if (finding->name < finding->record.names.count) {
-        find_at(finding, finding->record.names.items[finding->name++].key);
-    } else {
-        home_of(finding->fs, &finding->file, find_home_read, finding);
-    }
 }
 
 static void find_noted(void *arg, const struct toystore_result *result)
@@ -272,9 +200,10 @@ static void find_noted(void *arg, const struct toystore_result *result)
     else if (op_none(&finding->file))
         find_end(finding, -ESTALE);
     else if (noted && op_equal(&finding->file, &result->versions[0].attributes.file))
-        find_at(finding, slice_from(result->versions[0].value));
+        seek(finding->fs, &finding->file, slice_from(result->versions[0].value), true, found,
+             finding);
     else
-        find_elsewhere(finding);
+        seek(finding->fs, &finding->file, slice_of(NULL, 0), true, found, finding);
 }
 
 /* `file`: whose node it is, if that is known. */

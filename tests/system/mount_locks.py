@@ -184,6 +184,28 @@ def signals():
     os.close(fd)
 
 
+def renamed():
+    """A counter under its own lock, whose names change in one mount while both have it open."""
+    path = os.path.join(A, f"renamed{os.getpid()}")
+    with open(path, "w") as file:
+        file.write("0")
+    both = [os.open(os.path.join(mount, os.path.basename(path)), os.O_RDWR) for mount in (A, B)]
+    changes = [lambda: os.rename(path, path + ".1"),
+               lambda: (os.link(path + ".1", path + ".2"), os.unlink(path + ".1")),
+               lambda: (os.rename(path + ".2", path), os.rename(path, path + ".2"))]
+    read = []
+    for change in changes:
+        change()
+        for fd in both:
+            fcntl.flock(fd, fcntl.LOCK_EX)
+            read.append(int(os.pread(fd, 1, 0)))
+            os.pwrite(fd, b"%d" % (read[-1] + 1), 0)
+            fcntl.flock(fd, fcntl.LOCK_UN)
+    check(read == list(range(6)), f"the counter of a renamed file was read as {read}")
+    for fd in both:
+        os.close(fd)
+
+
 def circle():
     """Who would wait for himself is told, if both are of one mount."""
     if A != B:
@@ -212,5 +234,6 @@ waits("fcntl.lockf(fd, fcntl.LOCK_EX)", "waits.fcntl")
 mapped()
 open_files()
 signals()
+renamed()
 circle()
 sys.exit(failures != 0)

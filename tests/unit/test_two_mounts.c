@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
+#include "chunks/segments.h"
 
 static uint8_t sessions[2] = {1, 2};
 static struct fs *a, *b;
@@ -196,6 +197,62 @@ static void a_file_is_gone_where_its_old_names_lead_in_a_circle(void **state)
     write_synced(a, open, "2\n");
     release(a, open);
     both_show("s", "other\n");
+}
+
+/* ---- and who has it open reads on ---- */
+
+/* As the kernel asks, behind `b`'s next line. */
+static void reads_on(uint64_t node, uint64_t handle, const char *name, unsigned links)
+{
+    add(b, name, "2\n");
+    pass_ms(100);
+    fs_getattr(a, node, handle, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.answer.attr.st_nlink, links);
+    fs_read(a, handle, 0, 100, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.size, 4);
+    assert_memory_equal(last.bytes, "1\n2\n", 4);
+    release(a, handle);
+}
+
+static void a_reader_follows_a_file_that_was_renamed(void **state)
+{
+    (void)state;
+    struct fs *makers[] = {a, b}; /* it gets a record, or moves as it is */
+    for (size_t i = 0; i < ARRAY_COUNT(makers); i++) {
+        make(makers[i], "log", "1\n");
+        uint64_t node = lookup(a, "log"), handle = open_file(a, "log", O_RDONLY);
+        assert_int_equal(rename_file(b, "log", "log.1", 0), 0);
+        assert_int_equal(rename_file(b, "log.1", "log.2", 0), 0);
+        pass_ms(100);
+        assert_int_equal(lookup(a, "log"), 0);
+        reads_on(node, handle, "log.2", 1);
+    }
+}
+
+static void a_reader_follows_a_file_to_its_other_name(void **state)
+{
+    (void)state;
+    static const char *const others[] = {"in the record", "in a bucket"};
+    store.protocol = 4;
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        make(a, "f", "1\n");
+        uint64_t node = lookup(a, "f"), handle = open_file(a, "f", O_RDONLY);
+        assert_int_equal(link_file(b, "f", others[i]), 0);
+        assert_int_equal(remove_file(b, "f"), 0);
+        reads_on(node, handle, others[i], 1);
+        b->chunks->names_in_record = 1;
+    }
+}
+
+static void a_reader_keeps_a_file_that_was_removed(void **state)
+{
+    (void)state;
+    make(a, "f", "1\n2\n");
+    uint64_t node = lookup(a, "f"), handle = open_file(a, "f", O_RDONLY);
+    assert_int_equal(remove_file(b, "f"), 0);
+    reads_on(node, handle, "f", 0);
 }
 
 static void its_maker_moves_a_file_that_another_mount_has_open(void **state)
@@ -547,6 +604,9 @@ int main(void)
         TEST(a_file_goes_on_under_its_other_name),
         TEST(a_file_goes_on_where_its_old_names_lead_in_a_circle),
         TEST(a_file_is_gone_where_its_old_names_lead_in_a_circle),
+        TEST(a_reader_follows_a_file_that_was_renamed),
+        TEST(a_reader_follows_a_file_to_its_other_name),
+        TEST(a_reader_keeps_a_file_that_was_removed),
         TEST(its_maker_moves_a_file_that_another_mount_has_open),
         TEST(a_file_that_was_renamed_onto_a_new_one_replaces_it),
         TEST(a_log_that_outgrows_its_name_goes_on_where_it_was_moved),

@@ -23,6 +23,7 @@ struct file {
     unsigned stored_by[MOUNTS]; /* a bit for each process that has changed it through a mapping */
     bool is_owed[MOUNTS];       /* that is published before the other mount gets a lock */
     bool was_locked[MOUNTS];
+    bool was_exclusive[MOUNTS]; /* its last flock there */
     bool is_releasing[MOUNTS]; /* closed or unmapped: the kernel tells the mount of that later */
 };
 
@@ -283,6 +284,13 @@ static void note_new(struct between *between, const struct step *step)
             (struct new_name){step->name, mount_of(step), false};
 }
 
+/* Who makes an exclusive lock shared has let nobody in. */
+static bool takes_flock(const struct step *step, const struct file *file)
+{
+    return (step->flags & LOCK_EX) ||
+           ((step->flags & LOCK_SH) && !file->was_exclusive[mount_of(step)]);
+}
+
 static void note_open(struct between *between, const struct step *step, struct use use)
 {
     struct use *files = between->files_of[step->process];
@@ -300,7 +308,8 @@ static void note_open(struct between *between, const struct step *step, struct u
         break;
     case CALL_flock: /* shows what was published, and publishes when it ends */
         files[step->file].lock = step->flags & (LOCK_SH | LOCK_EX);
-        files[step->file].since = step->number;
+        if (use.file != NULL && takes_flock(step, use.file))
+            files[step->file].since = step->number;
         break;
     case CALL_mmap:
         mappings[step->new_mapping] = files[step->file];
@@ -337,13 +346,16 @@ static bool publishes(const struct step *step, struct use use, bool was_changed)
 
 /* Locks of an open file go when the kernel releases it, which no call waits for. A look at the
  * whole tree takes longer than that. */
-static void note_locks(struct between *between, const struct step *step, struct file *file)
+static void note_locks(struct between *between, const struct step *step, struct use use)
 {
+    struct file *file = use.file;
     unsigned mount = mount_of(step);
     for (size_t i = 0; step->call == CALL_tree && i < between->files_count; i++)
         memset(between->files[i].is_releasing, 0, sizeof between->files[i].is_releasing);
     if (file == NULL)
         return;
+    if (step->call == CALL_flock && (!(step->flags & LOCK_UN) || use.lock != 0))
+        file->was_exclusive[mount] = step->flags & LOCK_EX;
     if (step->call == CALL_flock || step->call == CALL_lock_open)
         file->was_locked[mount] = true;
     if ((step->call == CALL_close || step->call == CALL_munmap) && file->was_locked[mount])
@@ -383,7 +395,7 @@ void between_note(struct between *between, const struct step *step, const struct
     if (between->unlinked != NULL)
         between->unlinked->is_removed[mount] = true;
     note_open(between, step, use);
-    note_locks(between, step, use.file);
+    note_locks(between, step, use);
     if (use.file == NULL)
         return;
     struct file *file = use.file;

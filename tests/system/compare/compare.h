@@ -97,6 +97,8 @@ struct wishes {
 /* ---- steps.c ---- */
 /* True: each step is to have a time of its own (run_steps). */
 bool steps_draw(uint64_t seed, const struct wishes *wishes, struct step *steps, size_t count);
+/* Behind a sequence for two mounts, as far as there is room: the new count. */
+size_t steps_read_all(const struct wishes *wishes, struct step *steps, size_t count);
 
 /* ---- guess.c ---- */
 enum { GUESSED_NAMES = 10 };

@@ -127,6 +127,7 @@ static void run_seed(struct job *job, uint64_t seed, size_t count)
     static struct run run;
     size_t drawn = count;
     bool ticks = steps_draw(seed, &job->wishes, steps, count) || job->ticks;
+    count = steps_read_all(&job->wishes, steps, count);
     if (job->only != NULL)
         count = choose(steps, count, job->only);
     run_steps(&job->place, steps, count, ticks, &run);

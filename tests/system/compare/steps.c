@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/file.h>
 
 const struct call_kind call_kinds[CALLS] = {
 #define CALL(name, weight, text) {#name, weight, text},
@@ -218,4 +219,21 @@ bool steps_draw(uint64_t seed, const struct wishes *wishes, struct step *steps, 
     }
     steps[count - 1] = (struct step){.number = (unsigned)count, .call = CALL_tree};
     return ticks;
+}
+
+/* Whatever has become of their names: who takes a lock reads what both mounts have written. */
+size_t steps_read_all(const struct wishes *wishes, struct step *steps, size_t count)
+{
+    if (!wishes->has_second || !wishes->allowed[CALL_flock] || !wishes->allowed[CALL_pread])
+        return count;
+    for (unsigned i = 0; i < PROCESSES * FILES && count + 2 <= STEPS_MAX; i++) {
+        struct step step = {.process = i / FILES, .file = i % FILES, .size = BYTES_MAX / 2};
+        for (size_t reads = 0; reads < 2; reads++) {
+            step.call = reads ? CALL_pread : CALL_flock;
+            step.flags = reads ? 0 : LOCK_SH | LOCK_NB;
+            step.number = (unsigned)count + 1;
+            steps[count++] = step;
+        }
+    }
+    return count;
 }
