@@ -39,7 +39,8 @@ static void take_ask(struct turn *turn, enum asked asked,
 static void ask_again(void *arg);
 
 /* Who asks for a lock is soon told that the record's owners do not answer; who renames waits for
- * them as long as for any others. */
+ * them as long as for any others. A turn that comes later than that, behind a mount that has died,
+ * is of no use: the program has been told that its rename failed. */
 static void taken(void *arg, int error, const struct lock *blocker)
 {
     struct turn *turn = arg;
@@ -47,6 +48,11 @@ static void taken(void *arg, int error, const struct lock *blocker)
     (void)blocker;
     if (error == -ENOLCK && fs_now_ns(turn->fs) < turn->until_ns) {
         face->after(face->arg, LOCK_YIELD_MS, ask_again, turn);
+        return;
+    }
+    if (error == 0 && fs_now_ns(turn->fs) >= turn->until_ns) {
+        turn->taken(turn->arg, -ETIMEDOUT, NULL);
+        turn_give(turn);
         return;
     }
     if (error == -ENOLCK)

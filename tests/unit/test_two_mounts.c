@@ -7,6 +7,7 @@
 
 #include "fs_calls.h"
 #include "chunks/segments.h"
+#include "rename/rename.h"
 
 static uint8_t sessions[2] = {1, 2};
 static struct fs *a, *b;
@@ -58,7 +59,7 @@ static void add(struct fs *fs, const char *name, const char *text)
     release(fs, handle);
 }
 
-static int rename_file(struct fs *fs, const char *from, const char *to, unsigned flags)
+static int rename_name(struct fs *fs, const char *from, const char *to, unsigned flags)
 {
     lookup(fs, from); /* as the kernel does */
     lookup(fs, to);
@@ -101,7 +102,7 @@ static void a_name_leads_to_the_file_that_has_replaced_an_open_one(void **state)
     uint64_t open = open_file(a, "conf", O_WRONLY | O_APPEND);
     assert_int_equal(append(a, open, "# seen\n"), 0);
     make(b, "new", "port=2\n");
-    assert_int_equal(rename_file(b, "new", "conf", 0), 0);
+    assert_int_equal(rename_name(b, "new", "conf", 0), 0);
     pass_ms(100);
     assert_string_equal(cat(a, "conf"), "port=2\n");
     add(a, "conf", "host=a\n");
@@ -130,7 +131,7 @@ static void a_log_goes_on_where_it_was_moved(void **state)
     (void)state;
     uint64_t open = open_file(a, "log", O_WRONLY | O_CREAT | O_APPEND);
     write_synced(a, open, "one\n");
-    assert_int_equal(rename_file(b, "log", "log.1", 0), 0);
+    assert_int_equal(rename_name(b, "log", "log.1", 0), 0);
     make(b, "log", "new\n");
     write_synced(a, open, "two\n");
     release(a, open);
@@ -145,7 +146,7 @@ static void a_file_goes_on_where_its_names_changed_places(void **state)
     make(a, "q", "2\n");
     uint64_t open = open_file(a, "p", O_WRONLY | O_APPEND);
     write_synced(a, open, "a\n");
-    assert_int_equal(rename_file(b, "p", "q", FS_RENAME_EXCHANGE), 0);
+    assert_int_equal(rename_name(b, "p", "q", FS_RENAME_EXCHANGE), 0);
     write_synced(a, open, "b\n");
     release(a, open);
     both_show("p", "2\n");
@@ -170,8 +171,8 @@ static uint64_t open_and_moved_there_and_back(void)
 {
     uint64_t open = open_file(a, "s", O_WRONLY | O_CREAT | O_APPEND);
     write_synced(a, open, "1\n");
-    assert_int_equal(rename_file(b, "s", "t", 0), 0);
-    assert_int_equal(rename_file(b, "t", "s", 0), 0);
+    assert_int_equal(rename_name(b, "s", "t", 0), 0);
+    assert_int_equal(rename_name(b, "t", "s", 0), 0);
     return open;
 }
 
@@ -181,7 +182,7 @@ static void a_file_goes_on_where_its_old_names_lead_in_a_circle(void **state)
     uint64_t open = open_and_moved_there_and_back();
     assert_int_equal(link_file(b, "s", "u"), 0);
     make(b, "new", "other\n");
-    assert_int_equal(rename_file(b, "new", "s", 0), 0);
+    assert_int_equal(rename_name(b, "new", "s", 0), 0);
     write_synced(a, open, "2\n");
     release(a, open);
     both_show("u", "1\n2\n");
@@ -193,7 +194,7 @@ static void a_file_is_gone_where_its_old_names_lead_in_a_circle(void **state)
     (void)state;
     uint64_t open = open_and_moved_there_and_back();
     make(b, "new", "other\n");
-    assert_int_equal(rename_file(b, "new", "s", 0), 0);
+    assert_int_equal(rename_name(b, "new", "s", 0), 0);
     write_synced(a, open, "2\n");
     release(a, open);
     both_show("s", "other\n");
@@ -223,8 +224,8 @@ static void a_reader_follows_a_file_that_was_renamed(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(makers); i++) {
         make(makers[i], "log", "1\n");
         uint64_t node = lookup(a, "log"), handle = open_file(a, "log", O_RDONLY);
-        assert_int_equal(rename_file(b, "log", "log.1", 0), 0);
-        assert_int_equal(rename_file(b, "log.1", "log.2", 0), 0);
+        assert_int_equal(rename_name(b, "log", "log.1", 0), 0);
+        assert_int_equal(rename_name(b, "log.1", "log.2", 0), 0);
         pass_ms(100);
         assert_int_equal(lookup(a, "log"), 0);
         reads_on(node, handle, "log.2", 1);
@@ -261,7 +262,7 @@ static void its_maker_moves_a_file_that_another_mount_has_open(void **state)
     make(a, "f", "1\n");
     uint64_t open = open_file(b, "f", O_WRONLY | O_APPEND);
     assert_int_equal(append(b, open, "2\n"), 0);
-    assert_int_equal(rename_file(a, "f", "g", 0), 0);
+    assert_int_equal(rename_name(a, "f", "g", 0), 0);
     make(a, "f", "new\n");
     assert_int_equal(sync_file(b, open), 0);
     release(b, open);
@@ -277,7 +278,7 @@ static void a_file_that_was_renamed_onto_a_new_one_replaces_it(void **state)
     make(b, "ready", "NNNN\n");
     uint64_t open = open_file(a, "cfg", O_WRONLY | O_CREAT);
     assert_int_equal(write_at(a, open, 0, "A", 0), 0);
-    assert_int_equal(rename_file(b, "ready", "cfg", 0), 0);
+    assert_int_equal(rename_name(b, "ready", "cfg", 0), 0);
     assert_int_equal(sync_file(a, open), 0);
     release(a, open);
     both_show("cfg", "NNNN\n");
@@ -291,7 +292,7 @@ static void a_log_that_outgrows_its_name_goes_on_where_it_was_moved(void **state
     uint64_t open = open_file(a, "log", O_WRONLY | O_CREAT | O_APPEND);
     write_synced(a, open, "first ");
     assert_int_equal(append(a, open, block), 0);
-    assert_int_equal(rename_file(b, "log", "log.1", 0), 0);
+    assert_int_equal(rename_name(b, "log", "log.1", 0), 0);
     uint64_t next = open_file(a, "log", O_WRONLY | O_CREAT);
     fs_fsync(a, open, keep, NULL);
     fs_fsync(a, next, keep, NULL);
@@ -312,7 +313,7 @@ static void so_does_a_link_that_was_renamed_onto_it(void **state)
     fs_symlink(b, FS_ROOT, "ready", "elsewhere", caller, keep, NULL);
     assert_int_equal(ended(), 0);
     uint64_t open = open_file(a, "cfg", O_WRONLY | O_CREAT);
-    assert_int_equal(rename_file(b, "ready", "cfg", 0), 0);
+    assert_int_equal(rename_name(b, "ready", "cfg", 0), 0);
     assert_int_equal(sync_file(a, open), 0);
     release(a, open);
     assert_true(lookup(a, "cfg") != 0);
@@ -334,6 +335,34 @@ static void a_directory_that_was_replaced_is_none_for_who_has_it_open(void **sta
     fs_lookup(a, FS_ROOT, "d", reader, keep, NULL);
     assert_int_equal(ended(), 0);
     assert_true(S_ISREG(last.answer.attr.st_mode));
+}
+
+static void keep_turn(void *arg, int error, struct turn *turn)
+{
+    assert_int_equal(error, 0);
+    *(struct turn **)arg = turn;
+}
+
+static void a_move_whose_time_is_over_is_not_made_later(void **state)
+{
+    (void)state;
+    struct turn *turn = NULL;
+    fs_mkdir(b, FS_ROOT, "d", 0755, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    fs_mkdir(b, FS_ROOT, "into", 0755, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t into = last.answer.node;
+    turn_take(a, keep_turn, &turn);
+    pump();
+    fs_rename(b, FS_ROOT, "d", into, "d", 0, keep, NULL);
+    pass_ms(b->config.timeout_ms + 5000);
+    turn_give(turn);
+    pass_ms(5000);
+    assert_int_equal(ended(), -ETIMEDOUT);
+    assert_true(lookup(b, "d") != 0);
+    fs_rename(b, FS_ROOT, "d", into, "d", 0, keep, NULL);
+    pass_ms(5000);
+    assert_int_equal(ended(), 0);
 }
 
 static void two_names_of_a_file_lead_to_one_node(void **state)
@@ -499,10 +528,10 @@ static void a_directory_with_a_new_file_is_not_replaced(void **state)
     fs_create(a, last.answer.node, "new", 0644, O_WRONLY, user, keep, NULL);
     assert_int_equal(ended(), 0);
     uint64_t handle = last.answer.handle;
-    assert_int_equal(rename_file(a, "other", "d", 0), -ENOTEMPTY);
+    assert_int_equal(rename_name(a, "other", "d", 0), -ENOTEMPTY);
     assert_int_equal(sync_file(a, handle), 0);
     release(a, handle);
-    assert_int_equal(rename_file(b, "other", "d", 0), -ENOTEMPTY);
+    assert_int_equal(rename_name(b, "other", "d", 0), -ENOTEMPTY);
 }
 
 /* ---- a lookup that a publication of its own mount overtakes ---- */
@@ -614,6 +643,7 @@ int main(void)
         TEST(a_directory_that_was_replaced_is_none_for_who_has_it_open),
         TEST(a_large_file_goes_on_under_a_name_given_elsewhere),
         TEST(a_directory_with_a_new_file_is_not_replaced),
+        TEST(a_move_whose_time_is_over_is_not_made_later),
         TEST(two_names_of_a_file_lead_to_one_node),
         TEST(names_change_places_from_both_sides_at_once),
         TEST(a_name_that_is_being_replaced_can_be_renamed),
