@@ -18,7 +18,7 @@ static struct toystore_op face_op_new(void *arg)
 
 static uint64_t face_after(void *arg, unsigned ms, void (*fire)(void *), void *fire_arg)
 {
-    return toystore_after(node_of(arg), ms, fire, fire_arg);
+    return node_of(arg) ? toystore_after(node_of(arg), ms, fire, fire_arg) : 0;
 }
 
 static void face_cancel(void *arg, uint64_t timer)

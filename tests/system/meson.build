@@ -45,6 +45,7 @@ system_tests = [
   'host_names',
   'install',
   'mount_ends',
+  'mount_ends_with_many',
   'mount_finds',
   'mount_full_disk',
   'mount_outlives_node',
