@@ -32,9 +32,9 @@ struct told_at {
 enum { WAYS = 3 };
 struct way {
     uint64_t next[WAYS]; /* the nodes that were looked up in it, the last one first; 0: none */
-    bool differs;      /* other names were looked for, too */
-    uint64_t asked_ns; /* when what follows was asked for last */
-    uint64_t used_ns;  /* when somebody wanted to know something of it */
+    bool differs;        /* other names were looked for, too */
+    uint64_t asked_ns;   /* when what follows was asked for last */
+    uint64_t used_ns;    /* when somebody wanted to know something of it */
 };
 
 /* A key that leads to an inode. */

@@ -11,8 +11,8 @@ struct segment_cache {
 };
 
 struct fs_memory {
-    size_t unsent;            /* written bytes that no chunk holds yet */
-    struct list room_waiters; /* writes that wait until there are fewer */
+    size_t unsent;                /* written bytes that no chunk holds yet */
+    struct list room_waiters;     /* writes that wait until there are fewer */
     struct segment_cache passing; /* read or written as a whole: the kernel keeps those bytes */
     struct segment_cache kept;    /* read here and there, in memory that the machine can spare */
 };

@@ -24,16 +24,16 @@ struct file {
     bool is_owed[MOUNTS];       /* that is published before the other mount gets a lock */
     bool was_locked[MOUNTS];
     bool was_exclusive[MOUNTS]; /* its last flock there */
-    bool is_releasing[MOUNTS]; /* closed or unmapped: the kernel tells the mount of that later */
+    bool is_releasing[MOUNTS];  /* closed or unmapped: the kernel tells the mount of that later */
 };
 
 /* What a process has open. */
 struct use {
     struct file *file;
-    unsigned since;                         /* it sees all that was published before this step */
-    int flags;                              /* of open */
-    int lock;                               /* LOCK_SH, LOCK_EX or 0 */
-    bool has_written, is_private;           /* the last: a mapping */
+    unsigned since;               /* it sees all that was published before this step */
+    int flags;                    /* of open */
+    int lock;                     /* LOCK_SH, LOCK_EX or 0 */
+    bool has_written, is_private; /* the last: a mapping */
 };
 
 struct between {
