@@ -65,7 +65,7 @@ static void take_name_found(struct inode *inode, struct slice key)
         return;
     inode_name(inode, key);
     if (!inode_ahead(inode))
-        content_rename(inode->content, key);
+        content_rename(inode->content, inode_key(inode)); /* `key` may have been its old one */
 }
 
 static void refresh_sought(void *arg, int error, struct slice key, const struct seen *seen)

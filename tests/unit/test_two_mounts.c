@@ -247,6 +247,18 @@ static void a_reader_follows_a_file_to_its_other_name(void **state)
     }
 }
 
+static void a_reader_finds_a_file_that_has_come_back(void **state)
+{
+    (void)state;
+    make(a, "f", "1\n");
+    uint64_t node = lookup(a, "f"), handle = open_file(a, "f", O_RDONLY);
+    assert_int_equal(rename_name(b, "f", "g", 0), 0);
+    assert_int_equal(lookup(a, "f"), 0);
+    assert_int_equal(rename_name(b, "g", "f", 0), 0);
+    reads_on(node, handle, "f", 1);
+    assert_true(lookup(a, "f") == node);
+}
+
 static void a_reader_keeps_a_file_that_was_removed(void **state)
 {
     (void)state;
@@ -635,6 +647,7 @@ int main(void)
         TEST(a_file_is_gone_where_its_old_names_lead_in_a_circle),
         TEST(a_reader_follows_a_file_that_was_renamed),
         TEST(a_reader_follows_a_file_to_its_other_name),
+        TEST(a_reader_finds_a_file_that_has_come_back),
         TEST(a_reader_keeps_a_file_that_was_removed),
         TEST(its_maker_moves_a_file_that_another_mount_has_open),
         TEST(a_file_that_was_renamed_onto_a_new_one_replaces_it),
