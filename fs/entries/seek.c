@@ -3,7 +3,9 @@
  *   1. it is at its old name still, or that remembers where it went;
  *   2. else a file has a record, which lists its names. Each rename puts the record between its new
  *      name and the end of the old one: who has missed both finds another version then;
- *   3. a directory that was renamed has a home.
+ *   3. a directory that was renamed has a home;
+ *   4. a small file that its maker has moved has no record, and a new file at its old name
+ * remembers nothing. Mostly it stands beside that, as a rotated log does.
  *
  * Enters from inodes/refresh.c and requests/by_handle.c; leaves to entries/look.c, chunks/links.c
  * and entries/home.c. */
@@ -13,14 +15,14 @@
 
 #include <stdlib.h>
 
-enum { LOOKS_MAX = 1000 };
+enum { LOOKS_MAX = 1000, PAGE_ENTRIES = 1000, PAGES_MAX = 20 };
 
 struct seeking {
     struct fs *fs;
     struct toystore_op file;
     struct slice key; /* owned: where it is looked for */
-    bool brief;
-    unsigned looks;
+    unsigned how;
+    unsigned looks, pages;
     struct trail trail;
     struct links_version record; /* of the file: its names, */
     size_t name;                 /* and which of them comes next */
@@ -69,10 +71,49 @@ static void seek_at(struct seeking *seeking, struct slice key)
     struct slice before = seeking->key;
     seeking->key = slice_of(base_string(key), key.size);
     slice_free(before);
-    if (seeking->brief)
+    if (seeking->how & SEEK_BRIEF)
         glance(seeking->fs, seeking->key, 0, seek_seen, seeking);
     else
         look(seeking->fs, seeking->key, seek_seen, seeking);
+}
+
+static void seek_beside(struct seeking *seeking, uint64_t after);
+
+static void seek_listed(void *arg, const struct toystore_result *result)
+{
+    struct seeking *seeking = arg;
+    int error = error_of(result);
+    if (error < 0) {
+        seek_fail(seeking, error == -ENOTDIR ? -ENOENT : error);
+        return;
+    }
+    for (size_t i = 0; i < result->entry_count; i++) {
+        const struct toystore_entry *entry = &result->entries[i];
+        struct slice key;
+        if (!kind_is_file(entry->kind) || !op_equal(&entry->attributes.file, &seeking->file) ||
+            name_join(key_parent_of(seeking->key), slice_from(entry->name), &key) < 0)
+            continue;
+        seek_at(seeking, key);
+        slice_free(key);
+        return;
+    }
+    if (result->more && result->entry_count > 0)
+        seek_beside(seeking, result->entries[result->entry_count - 1].cookie);
+    else
+        seek_fail(seeking, -ENOENT);
+}
+
+/* Beside the last name that its trail leads to. */
+static void seek_beside(struct seeking *seeking, uint64_t after)
+{
+    struct toystore_request request = {.type = TOYSTORE_LIST,
+                                       .key = bytes_of(key_parent_of(seeking->key)),
+                                       .after = after,
+                                       .limit = PAGE_ENTRIES};
+    if (++seeking->pages <= PAGES_MAX)
+        fs_submit(seeking->fs, &request, seek_listed, seeking);
+    else
+        seek_fail(seeking, -ENOENT);
 }
 
 /* Others may rename it while it is looked for at home. */
@@ -104,7 +145,9 @@ static void seek_record_read(void *arg, const struct toystore_result *result)
     struct seeking *seeking = arg;
     struct toystore_op before = seeking->record.op;
     int error = links_take(&seeking->record, result);
-    if (error == -ENOENT) {
+    if (error == -ENOENT && (seeking->how & SEEK_BESIDE)) {
+        seek_beside(seeking, 0);
+    } else if (error == -ENOENT) {
         home_of(seeking->fs, &seeking->file, seek_home_read, seeking);
     } else if (error < 0) {
         seek_fail(seeking, error);
@@ -132,11 +175,11 @@ static void seek_next_name(struct seeking *seeking)
     links_get(seeking->fs, &seeking->file, 0, seek_record_read, seeking);
 }
 
-void seek(struct fs *fs, const struct toystore_op *file, struct slice key, bool brief,
+void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
           seek_done_fn *done, void *arg)
 {
     struct seeking *seeking = base_alloc(sizeof *seeking);
-    *seeking = (struct seeking){.fs = fs, .file = *file, .brief = brief, .done = done, .arg = arg};
+    *seeking = (struct seeking){.fs = fs, .file = *file, .how = how, .done = done, .arg = arg};
     seeking->record.file = *file;
     if (key.size > 0)
         seek_at(seeking, key);

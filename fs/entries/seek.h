@@ -10,8 +10,13 @@
  * rename it faster than it can be found. */
 typedef void seek_done_fn(void *arg, int error, struct slice key, const struct seen *seen);
 
-/* Begins at `key`, unless that is empty. `brief`: as glance(), else as look(). */
-void seek(struct fs *fs, const struct toystore_op *file, struct slice key, bool brief,
+enum {
+    SEEK_BRIEF = 1, /* as glance(), else as look() */
+    SEEK_BESIDE = 2 /* it is a small file: at last the directory of `key` is read */
+};
+
+/* Begins at `key`, unless that is empty. */
+void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
           seek_done_fn *done, void *arg);
 
 #endif

@@ -78,6 +78,16 @@ static void refresh_sought(void *arg, int error, struct slice key, const struct 
     refresh_end(looking, error == -ENOENT ? looking->error : error, seen);
 }
 
+static void refresh_seek(struct looking *looking, int error)
+{
+    const struct inode *inode = looking->inode;
+    unsigned how = looking->brief ? SEEK_BRIEF : 0;
+    if (!inode->content->base.reference)
+        how |= SEEK_BESIDE;
+    looking->error = error;
+    seek(inode->fs, &inode->seen.file, inode_key(inode), how, refresh_sought, looking);
+}
+
 static void refresh_name_seen(void *arg, int error, const struct seen *seen)
 {
     struct looking *looking = arg;
@@ -92,9 +102,7 @@ static void refresh_name_seen(void *arg, int error, const struct seen *seen)
             return;
         }
         if (inode_is_sought(inode)) {
-            looking->error = error;
-            seek(inode->fs, &inode->seen.file, inode_key(inode), looking->brief, refresh_sought,
-                 looking);
+            refresh_seek(looking, error);
             return;
         }
         if (inode->seen.kind == TOYSTORE_DIRECTORY && ++looking->homes < HOMES_MAX) {

@@ -200,10 +200,10 @@ static void find_noted(void *arg, const struct toystore_result *result)
     else if (op_none(&finding->file))
         find_end(finding, -ESTALE);
     else if (noted && op_equal(&finding->file, &result->versions[0].attributes.file))
-        seek(finding->fs, &finding->file, slice_from(result->versions[0].value), true, found,
+        seek(finding->fs, &finding->file, slice_from(result->versions[0].value), SEEK_BRIEF, found,
              finding);
     else
-        seek(finding->fs, &finding->file, slice_of(NULL, 0), true, found, finding);
+        seek(finding->fs, &finding->file, slice_of(NULL, 0), SEEK_BRIEF, found, finding);
 }
 
 /* `file`: whose node it is, if that is known. */

@@ -232,6 +232,16 @@ static void a_reader_follows_a_file_that_was_renamed(void **state)
     }
 }
 
+static void so_it_does_when_a_new_one_has_the_old_name(void **state)
+{
+    (void)state;
+    make(b, "log", "1\n");
+    uint64_t node = lookup(a, "log"), handle = open_file(a, "log", O_RDONLY);
+    assert_int_equal(rename_name(b, "log", "log.1", 0), 0);
+    make(b, "log", "other\n");
+    reads_on(node, handle, "log.1", 1);
+}
+
 static void a_reader_follows_a_file_to_its_other_name(void **state)
 {
     (void)state;
@@ -646,6 +656,7 @@ int main(void)
         TEST(a_file_goes_on_where_its_old_names_lead_in_a_circle),
         TEST(a_file_is_gone_where_its_old_names_lead_in_a_circle),
         TEST(a_reader_follows_a_file_that_was_renamed),
+        TEST(so_it_does_when_a_new_one_has_the_old_name),
         TEST(a_reader_follows_a_file_to_its_other_name),
         TEST(a_reader_finds_a_file_that_has_come_back),
         TEST(a_reader_keeps_a_file_that_was_removed),
