@@ -5,7 +5,7 @@
  *      name and the end of the old one: who has missed both finds another version then;
  *   3. a directory that was renamed has a home;
  *   4. a small file that its maker has moved has no record, and a new file at its old name
- * remembers nothing. Mostly it stands beside that, as a rotated log does.
+ *      remembers nothing. Mostly it stands beside that, as a rotated log does.
  *
  * Enters from inodes/refresh.c and requests/by_handle.c; leaves to entries/look.c, chunks/links.c
  * and entries/home.c. */

@@ -28,8 +28,8 @@ struct told_at {
     uint64_t parent, key;
 };
 
-/* Where programs went from it last (inodes/way.c). */
 enum { WAYS = 3 };
+/* Where programs went from it last (inodes/way.c). */
 struct way {
     uint64_t next[WAYS]; /* the nodes that were looked up in it, the last one first; 0: none */
     bool differs;        /* other names were looked for, too */
