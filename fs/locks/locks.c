@@ -197,7 +197,8 @@ static void end_turn(struct locked *locked)
 {
     locked->turning = false;
     answer_decided(locked);
-    if (locked->again)
+    /* What is given back leaves at once: whoever is told that the lock is free comes behind it. */
+    if (locked->again || (locked->whole && !locked->stale && is_idle(locked)))
         locked_turn(locked);
     else
         rest(locked);
@@ -310,11 +311,12 @@ static bool is_alone(const struct locked *locked)
            session_equal(&now, &locked->session);
 }
 
-/* A wrong guess costs more than a read: so one is made only after a read that showed no news. */
+/* A wrong guess costs more than a read: so one is made only after a read that showed no news, or by
+ * who has the file whole, and is told of news. */
 static bool may_guess(const struct locked *locked)
 {
-    return locked->others.count == 0 && locked->inode->lock_foreseen && !locked->asked_for &&
-           !locked->stale && !locked->doubtful;
+    return locked->others.count == 0 && (locked->whole || locked->inode->lock_foreseen) &&
+           !locked->asked_for && !locked->stale && !locked->doubtful;
 }
 
 static bool has_to_do(const struct locked *locked)
@@ -403,8 +405,10 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock)
     struct locked *locked = inode->locked;
     bool first_byte = !lock->flock && lock->type == FS_LOCK_SHARED && lock->first == 0;
     if (inode->fs->config.write_back == NULL || !holds(inode, lock->owner, lock->handle, true))
-        return true;                  /* it owes nothing */
-    if (!locked->whole || first_byte) /* LMDB has written its lock file, and is known by that */
+        return true; /* it owes nothing */
+    if (first_byte)  /* LMDB has written its lock file, and is known by that */
+        return false;
+    if (!locked->whole || is_brief(locked))
         return false;
     for (size_t i = 0; i < locked->owing_count; i++)
         if (locked->owing[i] == lock->pid)
@@ -415,9 +419,20 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock)
     return true;
 }
 
+/* Who closes a file of which he has locked nothing does not wait for its record. */
+static bool releases_nothing(const struct inode *inode, const struct asking *asking)
+{
+    bool releases = asking->asked == ASKED_UNLOCK || asking->asked == ASKED_CLOSE;
+    bool coming = inode->locked && !list_empty(&inode->locked->row);
+    return releases && !coming && !locks_held(inode, asking->lock.owner, asking->lock.handle);
+}
+
 void locks_ask(struct inode *inode, struct asking *asking)
 {
-    turn_ask(locked_of(inode), asking);
+    if (releases_nothing(inode, asking))
+        turn_answer(asking, 0);
+    else
+        turn_ask(locked_of(inode), asking);
 }
 
 void locks_forget(struct locked *locked, struct asking *asking)

@@ -35,8 +35,8 @@ void locks_see(struct inode *inode, uint64_t offset, struct slice bytes);
 /* Has that owner locked anything of the file, or was anything locked through that handle? */
 bool locks_held(const struct inode *inode, uint64_t owner, uint64_t handle);
 /* What the owner has of the file is about to be released, or shared. May the kernel keep what its
- * process has changed through mappings? Yes, while this mount has the file whole: it is written
- * back before another mount gets a lock. */
+ * process has changed through mappings? Yes, while this mount has the file whole, and is going to
+ * keep it: it is written back before another mount gets a lock. */
 bool locks_owe(struct inode *inode, const struct fs_lock *lock);
 /* The mount ends: all is released, until fs->locks->files is empty. */
 void locks_end(struct fs *fs);

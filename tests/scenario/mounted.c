@@ -261,7 +261,7 @@ int mounted_flock(struct mounted *mounted, uint64_t node, uint64_t handle, bool 
 
 int mounted_close_copy(struct mounted *mounted, uint64_t handle)
 {
-    fs_flush(mounted->fs, handle, keep, mounted);
+    fs_flush_by(mounted->fs, handle, handle, 0, keep, mounted);
     return ended(mounted);
 }
 

@@ -357,6 +357,33 @@ static void a_lock_changes_hands(void **state)
     cluster_stop();
 }
 
+/* The same as flock(1) does it, without a pause: who has had the lock is still giving it back. */
+static void a_lock_changes_hands_at_once(void **state)
+{
+    (void)state;
+    struct mounted *mounts[2];
+    unsigned took[TIMES];
+    cluster_start(3);
+    cluster_delay(WAY_US);
+    for (unsigned i = 0; i < 2; i++)
+        mounts[i] = mounted_new(cluster_join_client());
+    cluster_run_ms(10000);
+    for (unsigned i = 0; i < 2 * TIMES; i++) {
+        struct mounted *mount = mounts[i % 2];
+        uint64_t handle, begun_us = cluster_now_us();
+        must(mounted_open(mount, "/lock", O_RDWR | O_CREAT, &handle));
+        uint64_t node = mounted_node(mount, "/lock");
+        must(mounted_flock(mount, node, handle, false));
+        must(mounted_flock(mount, node, handle, true));
+        must(mounted_close(mount, handle));
+        took[i % TIMES] = (unsigned)((cluster_now_us() - begun_us) * 10 / (2 * WAY_US));
+    }
+    assert_true(says("open, flock, close", "by turns", took, 35));
+    for (unsigned i = 0; i < 2; i++)
+        mounted_free(mounts[i]);
+    cluster_stop();
+}
+
 static void unlink_copy(unsigned number)
 {
     must(mounted_unlink(mounted, name_of("new", number)));
@@ -397,6 +424,7 @@ int main(void)
         cmocka_unit_test(operations_take_no_more_round_trips_than_they_should),
         cmocka_unit_test(many_files_take_no_more_than_each_of_them),
         cmocka_unit_test(a_lock_changes_hands),
+        cmocka_unit_test(a_lock_changes_hands_at_once),
         cmocka_unit_test(a_directory_is_empty_once_its_last_one_is_renamed),
         cmocka_unit_test(nobody_waits_long_for_what_was_asked_ahead),
     };
