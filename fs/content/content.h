@@ -64,14 +64,15 @@ struct content {
     bool mixed;          /* behind what is frozen the log has more than writes at places */
     size_t packed_bytes; /* of full segments that wait to be packed (content/pack.h) */
     struct outbox *outbox;
-    bool fresh;      /* made by this very content, never synced */
-    bool given_up;   /* its creation failed and that was said; nothing new since */
-    bool unlinked;   /* no name leads to it: what is written stays here */
-    bool as_record;  /* its next version is in a file record, however small */
-    unsigned moving; /* renames under way here */
+    bool fresh;     /* made by this very content, never synced */
+    bool given_up;  /* its creation failed and that was said; nothing new since */
+    bool unlinked;  /* no name leads to it: what is written stays here */
+    bool as_record; /* its next version is in a file record, however small */
+    bool moving;    /* it is being renamed here */
     struct toystore_op
         orphan;     /* a record that was put here for a small file, whose name did not follow */
     bool unsure;    /* another mount may move it, and does not know that it is open */
+    bool astray;    /* unlinked, but perhaps only moved: it takes no changes, which would be lost */
     bool removed;   /* at one of its names, and here */
     bool exclusive; /* its first version is put over nothing, or not at all */
     struct toystore_op only_over; /* the version that it replaces, or it is not put; or none */

@@ -332,7 +332,7 @@ static void begin_after(void *arg, int error)
     (void)error; /* then it is over the version from before */
     if (content->loading)
         content_wait_loaded(content, begin_after, content);
-    else if (content->moving > 0 && !content->base.reference)
+    else if (content->moving && !content->base.reference)
         face->after(face->arg, MOVING_PAUSE_MS, publication_look_again, content_ref(content));
     else
         begin_over(content);

@@ -157,13 +157,22 @@ static void name_load(struct publication *publication, const struct seen *seen)
     content_load(publication->content, seen, publish_rebased, publication);
 }
 
+/* As of a lock file: it was opened, and nothing more. */
+static bool is_unchanged(const struct content *content)
+{
+    return content->log.count == 0 ||
+           (changes_only_empty(&content->log) && content->base.image.attributes.size == 0);
+}
+
+/* `unsure`: or it was moved by who did not know that it is open. */
 static void is_unlinked(struct publication *publication)
 {
     struct content *content = publication->content;
-    if (content->unsure) { /* or moved by who did not know that it is open */
+    if (content->unsure && !is_unchanged(content)) {
         publish_end(publication, -EIO);
         return;
     }
+    content->astray = content->unsure;
     content_unlink(content);
     content_tell(content, CONTENT_GONE);
     publish_end(publication, 0);
@@ -188,7 +197,8 @@ static void name_meets(struct publication *publication, const struct seen *seen)
             publication->abandoned = content->file;
         publication->put_record = (struct toystore_op){0};
         content->recorded = false;
-        content->as_record = content->unsure = true; /* its maker may move it before it has one */
+        content->as_record = true;
+        content->unsure = seen->kind != TOYSTORE_REFERENCE; /* its maker may move it as it is */
         name_load(publication, seen);
     }
 }
@@ -213,7 +223,7 @@ static bool is_moved_here(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
-    if (content->moving == 0 && hash64(content->key) == publication->looked_at)
+    if (!content->moving && hash64(content->key) == publication->looked_at)
         return false;
     fs->face.after(fs->face.arg, MOVING_PAUSE_MS, name_look_again, publication);
     return true;

@@ -23,6 +23,18 @@ struct inode *inode_at(struct fs *fs, struct slice key)
     return key.size ? map_get(&fs->inodes->by_key, key) : fs->root;
 }
 
+/* If its file turns up again, that is another inode. */
+static bool is_astray(const struct inode *inode)
+{
+    return inode->content && inode->content->astray;
+}
+
+struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file)
+{
+    struct inode *inode = map_get(&fs->inodes->by_file, slice_of(file, sizeof *file));
+    return inode && !is_astray(inode) ? inode : NULL;
+}
+
 struct inode *inode_new(struct fs *fs)
 {
     pool_handle id;
@@ -180,7 +192,7 @@ static bool found_before(const struct inode *inode, const struct inode *other)
 static void find_by_file(struct inode *inode)
 {
     if ((kind_is_file(inode->seen.kind) || inode->content) && !inode->seen.sibling &&
-        found_before(inode, map_get(&inode->fs->inodes->by_file, file_of(inode))))
+        !is_astray(inode) && found_before(inode, inode_of_file(inode->fs, &inode->seen.file)))
         map_put(&inode->fs->inodes->by_file, file_of(inode), inode);
 }
 
@@ -282,7 +294,7 @@ struct inode *inode_named(struct fs *fs, struct slice key, const struct seen *se
     struct inode *inode = inode_at(fs, key);
     if (inode && inode_is(inode, seen))
         return inode;
-    inode = map_get(&fs->inodes->by_file, slice_of(&seen->file, sizeof seen->file));
+    inode = inode_of_file(fs, &seen->file);
     bool open = inode && inode->content && slice_equal(inode->content->key, key);
     return open && inode_is(inode, seen) ? inode : NULL;
 }
@@ -315,8 +327,7 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     if (inode && inode != fs->root && !inode_is(inode, seen))
         inode = NULL;
     /* It may have been seen there before it had another name, which leads to another inode then. */
-    struct slice file = slice_of(&seen->file, sizeof seen->file);
-    struct inode *known = one ? map_get(&fs->inodes->by_file, file) : NULL;
+    struct inode *known = one ? inode_of_file(fs, &seen->file) : NULL;
     if (known && (known->seen.kind == TOYSTORE_REFERENCE || (inode == NULL && known->content)))
         inode = known;
     if (inode) {
@@ -340,6 +351,7 @@ struct content *inode_content(struct inode *inode)
         return content_ref(inode->content);
     inode_hold(inode); /* until it is closed */
     inode->content = content_new(inode->fs, inode, inode_key(inode), &inode->seen.file);
+    inode->content->moving = inode->moving > 0;
     find_by_file(inode);
     return inode->content;
 }

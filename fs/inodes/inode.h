@@ -55,12 +55,15 @@ struct inode {
     uint64_t number; /* that was told while it was another file, or tells it from one; 0: its own */
     bool is_second;  /* a name that a rename has left has the same FILEID, and this has another
                         number */
-    struct list names;   /* the first is the one that it is looked up by */
-    struct slice prefix; /* owned: a directory's, where its entries stand; NULL: below its key */
-    uint64_t named_ns;   /* when a name began to lead to it */
-    uint64_t put_ns;     /* when this mount heard that its own last version stands */
-    bool gone;           /* none of them leads to it any more; or it has none yet */
-    bool removed;        /* a directory, or an open file: it was looked for, and is nowhere */
+    struct list names;     /* the first is the one that it is looked up by */
+    struct slice prefix;   /* owned: a directory's, where its entries stand; NULL: below its key */
+    uint64_t named_ns;     /* when a name began to lead to it */
+    uint64_t put_ns;       /* when this mount heard that its own last version stands */
+    unsigned moving;       /* renames under way here */
+    unsigned links_before; /* the last unlink here of one of several names, */
+    uint64_t unlinked_ns;  /* and when that was answered; UINT64_MAX: it is under way */
+    bool gone;             /* none of them leads to it any more; or it has none yet */
+    bool removed;          /* a directory, or an open file: it was looked for, and is nowhere */
     struct seen seen;
     struct list valued;      /* in fs->inodes->valued, when seen.value is kept */
     struct content *content; /* open or with unpublished changes; else NULL */
@@ -71,6 +74,7 @@ struct inode {
     uint64_t pages;       /* the version that the kernel's pages are of; 0: unknown */
     unsigned paged_opens; /* handles that read and write through them */
     unsigned dropping;    /* the kernel is being told so often that its pages do not hold */
+    struct twins *twins;  /* of these pages; NULL: none are kept */
     int64_t times_set_ns; /* a directory's: what happened in it before does not count */
     enum control control;
     uint64_t moment_us;    /* CONTROL_MOMENT: which one */
@@ -78,6 +82,15 @@ struct inode {
     bool has_mutexes;      /* it is a lock file of LMDB: processes share its memory */
     bool lock_foreseen;    /* its record of locks was as known here, when it was read last */
     uint8_t brief_takes;   /* other mounts lock it, too: so often it is given back at once */
+};
+
+/* A thread whose open has just failed with ESTALE: the kernel looks the name up once more, and then
+ * gives up. */
+enum { RETRIES = 16 };
+struct open_retry {
+    uint32_t thread;
+    uint64_t until_ns;
+    uint64_t node; /* what that lookup has found; 0: nothing so far */
 };
 
 /* What the kernel knows of a file system. */
@@ -99,6 +112,7 @@ struct inodes {
     uint64_t trim_timer; /* 0: it is not to be given back soon */
     struct list valued;  /* inodes that keep a value */
     size_t valued_bytes;
+    struct open_retry retries[RETRIES]; /* by the number of the thread (requests/open.c) */
 };
 
 /* ---- inodes/table.c ---- */
@@ -108,6 +122,7 @@ void inodes_free(struct fs *fs);
 /* ---- inodes/inode.c ---- */
 struct inode *inode_get(struct fs *fs, uint64_t id); /* NULL: stale */
 struct inode *inode_at(struct fs *fs, struct slice key);
+struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file); /* NULL: not known */
 /* Whose name the key is, or was, when a lookup has found something else there since; NULL: nobody
  * knows it here. */
 struct inode *inode_named(struct fs *fs, struct slice key, const struct seen *seen);
@@ -153,11 +168,15 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
 /* Its content, held once; made, and not loaded yet, when there is none. */
 struct content *inode_content(struct inode *inode);
 
+/* ---- inodes/moving.c ---- */
+/* A rename has begun. Nothing is held where `ret` holds something, nor of a directory (`inode` may
+ * be NULL). */
+void inode_hold_name(struct inode **ret, struct inode *inode);
+void inode_let_name(struct inode **held);
+/* Is it held so? Then `again` is called in a moment. `inode` may be NULL. */
+bool inode_wait_moved(const struct inode *inode, void (*again)(void *arg), void *arg);
+
 /* ---- inodes/opened.c ---- */
-/* A rename has begun: who publishes the file waits for its new name. Nothing is held where `ret`
- * holds something, or nobody has the file open (`inode` may be NULL). */
-void inode_hold_name(struct content **ret, const struct inode *inode);
-void inode_let_name(struct content **held);
 /* It is open, or has changes, so that what is here is newer than what others see. */
 bool inode_ahead(const struct inode *inode);
 /* An open file shows the newest version, which was just seen. Where that does not merely go on
@@ -173,6 +192,8 @@ uint64_t inode_stored(const struct inode *inode); /* bytes of it that the store 
 void inode_stat(const struct inode *inode, struct stat *attr);
 /* The same for the kernel, which may keep them for a moment. */
 void inode_tell(struct inode *inode, struct stat *attr);
+/* The same for a request that came at that time. */
+void inode_tell_since(struct inode *inode, uint64_t asked_ns, struct stat *attr);
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg); /* counts a lookup */
 /* Has the kernel ask again, if it was told of another version than the one that is here now. */
 void inode_untell(struct inode *inode);
@@ -182,6 +203,19 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
                       void *arg);
 /* `done` when the kernel has forgotten all that it was told to, maybe from inside. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
+
+/* ---- inodes/twins.c: of a page that the kernel writes back, only what was changed is written ----
+ */
+/* From now on, until the file is closed. True: it was not so before, and the kernel is told to drop
+ * the pages that it has. */
+bool twins_begin(struct inode *inode);
+void twins_anew(struct inode *inode); /* the kernel zeroes parts of pages, and says nothing */
+void twins_end(struct inode *inode);
+/* The kernel's pages hold these bytes now. */
+void twins_read(struct inode *inode, uint64_t offset, const struct iovec *iov, size_t count);
+void twins_written(struct inode *inode, uint64_t offset, struct slice bytes);
+/* As content_write. */
+void twins_write_back(struct inode *inode, uint64_t offset, struct slice bytes);
 
 /* ---- inodes/refresh.c ---- */
 /* Looks at it under a name that leads to it: another mount may have renamed it, or removed one of

@@ -8,23 +8,6 @@
 
 #include <stdlib.h>
 
-void inode_hold_name(struct content **ret, const struct inode *inode)
-{
-    if (*ret || inode == NULL || inode->content == NULL)
-        return;
-    *ret = content_ref(inode->content);
-    (*ret)->moving++;
-}
-
-void inode_let_name(struct content **held)
-{
-    if (*held == NULL)
-        return;
-    (*held)->moving--;
-    content_unref(*held);
-    *held = NULL;
-}
-
 bool inode_ahead(const struct inode *inode)
 {
     const struct content *content = inode->content;

@@ -8,6 +8,8 @@
 #include "entries/seek.h"
 #include "inodes/inode.h"
 
+#include "base/hash.h"
+
 #include <stdlib.h>
 
 struct looking {
@@ -15,12 +17,13 @@ struct looking {
     bool brief;
     unsigned deadline_ms, homes;
     struct toystore_op home; /* where it was looked for last was said by this version */
+    uint64_t key, named_ns;  /* a hash of the name that was asked for, and inode->named_ns then */
     int error;
     look_done_fn *done;
     void *arg;
 };
 
-static void refresh_look_at(struct looking *looking);
+static void refresh_look_at(void *arg);
 
 static void refresh_end(struct looking *looking, int error, const struct seen *seen)
 {
@@ -88,6 +91,18 @@ static void refresh_seek(struct looking *looking, int error)
     seek(inode->fs, &inode->seen.file, inode_key(inode), how, refresh_sought, looking);
 }
 
+/* That the file is missing says nothing while its names change here. */
+static bool refresh_again(struct looking *looking)
+{
+    const struct inode *inode = looking->inode;
+    if (inode_wait_moved(inode, refresh_look_at, looking))
+        return true;
+    if (looking->key == hash64(inode_key(inode)) && looking->named_ns == inode->named_ns)
+        return false;
+    refresh_look_at(looking);
+    return true;
+}
+
 static void refresh_name_seen(void *arg, int error, const struct seen *seen)
 {
     struct looking *looking = arg;
@@ -96,6 +111,8 @@ static void refresh_name_seen(void *arg, int error, const struct seen *seen)
     if (error == 0 && !root && !inode_is(inode, seen))
         error = -ESTALE;
     if (!root && (error == -ENOENT || error == -ESTALE)) {
+        if (refresh_again(looking))
+            return;
         inode_unname(inode, inode_key(inode));
         if (!inode->gone) { /* it has another name */
             refresh_look_at(looking);
@@ -120,9 +137,12 @@ static void refresh_name_seen(void *arg, int error, const struct seen *seen)
     refresh_end(looking, error, seen);
 }
 
-static void refresh_look_at(struct looking *looking)
+static void refresh_look_at(void *arg)
 {
+    struct looking *looking = arg;
     struct inode *inode = looking->inode;
+    looking->key = hash64(inode_key(inode));
+    looking->named_ns = inode->named_ns;
     if (looking->brief)
         glance(inode->fs, inode_key(inode), looking->deadline_ms, refresh_name_seen, looking);
     else

@@ -87,6 +87,15 @@ void inode_tell(struct inode *inode, struct stat *attr)
     inode->told = version_of(inode);
 }
 
+/* The kernel takes one name off when its caller has the answer to an unlink, and of none it refuses
+ * to make a link. What was asked before and is answered later it ignores. */
+void inode_tell_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
+{
+    inode_tell(inode, attr);
+    if (asked_ns < inode->unlinked_ns)
+        attr->st_nlink = inode->links_before;
+}
+
 /* However long ago that was: the kernel counts from when its caller runs again. */
 void inode_untell(struct inode *inode)
 {

@@ -283,6 +283,37 @@ static void owed_published(void *arg, int error)
     lock_write(locked, was_written);
 }
 
+static void publish_owed(void *arg, int error)
+{
+    struct locked *locked = arg;
+    size_t owing_count = locked->owing_count;
+    (void)error; /* who wrote it hears of it */
+    locked->owing_count = 0;
+    sight_publish_owed(locked->inode, locked->owing, owing_count, owed_published, locked);
+}
+
+/* Pages without twins were written back whole: that must not come after what others write there. */
+static void publish_whole_pages(void *arg)
+{
+    struct locked *locked = arg;
+    struct content *content = locked->inode->content;
+    if (content)
+        content_publish(content, publish_owed, locked);
+    else
+        publish_owed(locked, 0);
+}
+
+/* May another mount change the file beside a range that is being changed here? */
+static bool writes_beside_others(const struct locked *locked)
+{
+    for (size_t i = 0; i < locked->next.count && locked->others.count > 0; i++) {
+        const struct lock *lock = &locked->next.items[i];
+        if (lock->exclusive && !lock->flock && (lock->first > 0 || lock->last < INT64_MAX))
+            return true;
+    }
+    return false;
+}
+
 static void was_read(struct locked *locked, int error)
 {
     if (error < 0) {
@@ -291,14 +322,16 @@ static void was_read(struct locked *locked, int error)
     }
     lock_decide(locked);
     decide_whole(locked);
+    bool had_no_twins = writes_beside_others(locked) && twins_begin(locked->inode);
     if (!locked->whole || locked->next_whole) {
         lock_write(locked, was_written);
         return;
     }
-    size_t owing_count = locked->owing_count;
     locked->whole = false; /* who releases from now on owes nothing */
-    locked->owing_count = 0;
-    sight_publish_owed(locked->inode, locked->owing, owing_count, owed_published, locked);
+    if (had_no_twins)
+        inode_wait_dropped(locked->inode, publish_whole_pages, locked);
+    else
+        publish_owed(locked, 0);
 }
 
 /* May this mount decide by itself? */

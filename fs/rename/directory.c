@@ -28,8 +28,8 @@ struct fs_move {
     bool no_replace, exchange, whiteout;
     struct seen source, target; /* target.kind TOMBSTONE: nothing there */
     struct turn *turn;
-    uint64_t moved[2];           /* nodes of directories that went along */
-    struct content *contents[2]; /* of files that are open here, while it is under way */
+    uint64_t moved[2];     /* nodes of directories that went along */
+    struct inode *held[2]; /* see inode_hold_name */
     struct toystore_op session;
     unsigned tries, listed; /* listed: names of the files that are in file records, so far */
     fs_done_fn *done;
@@ -50,8 +50,8 @@ static void moving_take_along(struct fs_move *move); /* what is known here of bo
 
 static void moving_let_names(struct fs_move *move)
 {
-    inode_let_name(&move->contents[0]);
-    inode_let_name(&move->contents[1]);
+    inode_let_name(&move->held[0]);
+    inode_let_name(&move->held[1]);
 }
 
 static void moving_end(struct fs_move *move, int error)
@@ -316,8 +316,8 @@ static void moving_now(struct fs_move *move)
                          .whiteout = move->whiteout,
                          .session = tied ? &move->session : NULL,
                          .turn = &move->turn};
-    inode_hold_name(&move->contents[0], inode_named(move->fs, move->from, &move->source));
-    inode_hold_name(&move->contents[1], inode_named(move->fs, move->to, &move->target));
+    inode_hold_name(&move->held[0], inode_named(move->fs, move->from, &move->source));
+    inode_hold_name(&move->held[1], inode_named(move->fs, move->to, &move->target));
     move_name(move->fs, &of, moving_ended, move);
 }
 

@@ -39,7 +39,7 @@ struct relink {
     bool replaced;              /* another file has come to the old name */
     bool shared; /* the file stood at the new name already: not ours to take away again */
     unsigned tries, same_tries;
-    struct content *content; /* of the file, when it is open: a reference */
+    struct inode *held; /* see inode_hold_name */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -58,7 +58,7 @@ static void relink_undo(struct relink *relink); /* instead, where the old name i
 static void relink_end(struct relink *relink, int error)
 {
     struct relink ended = *relink;
-    inode_let_name(&ended.content);
+    inode_let_name(&ended.held);
     seen_free(&ended.source);
     seen_free(&ended.target);
     blob_unref(&ended.extra);
@@ -81,7 +81,7 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
     struct relink *relink = base_alloc(sizeof *relink);
     *relink =
         (struct relink){.fs = fs, .from = from, .to = to, .flags = flags, .done = done, .arg = arg};
-    inode_hold_name(&relink->content, inode_at(fs, from));
+    inode_hold_name(&relink->held, inode_at(fs, from));
     seen_take(&relink->source, source);
     if (target) {
         seen_take(&relink->target, target);
@@ -257,7 +257,7 @@ static void relink_prepare(struct relink *relink)
     const struct seen *source = &relink->source, *target = &relink->target;
     bool large = source->kind == TOYSTORE_REFERENCE;
     if (source->kind == TOYSTORE_FILE && !own_made(fs, &source->file))
-        inode_let_name(&relink->content); /* it is about to be published */
+        inode_let_name(&relink->held); /* it is about to be published */
     if (own_before_move(fs, relink->from, source, relink_in_a_record, relink))
         return;
     if (large && !relink->listed)
@@ -345,7 +345,7 @@ static void relink_put(struct relink *relink)
 {
     struct fs *fs = relink->fs;
     struct seen *source = &relink->source;
-    inode_hold_name(&relink->content, inode_at(fs, relink->from));
+    inode_hold_name(&relink->held, inode_at(fs, relink->from));
     bool again_over_ours = !op_none(&relink->linked);
     bool absent = !again_over_ours && relink->target.kind == TOYSTORE_TOMBSTONE;
     struct match match;
@@ -479,6 +479,9 @@ static void relink_undone(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
     (void)result; /* written to meanwhile: then it stays */
+    if (relink->source.kind ==
+        TOYSTORE_REFERENCE) /* or the record would count that name for ever */
+        links_settle(relink->fs, &relink->source.file, relink->to, NULL, NULL);
     relink_end(relink, relink->replaced ? -EAGAIN : -ENOENT);
 }
 

@@ -22,7 +22,7 @@ struct renaming {
     struct seen source; /* a sibling */
     unsigned flags;     /* FS_RENAME_ */
     unsigned tries;
-    struct content *content; /* of the file, when it is open */
+    struct inode *held; /* see inode_hold_name */
     fs_done_fn *done;
     void *arg;
 };
@@ -30,7 +30,7 @@ struct renaming {
 static void rename_answer(void *arg, const struct fs_answer *answer)
 {
     struct renaming *renaming = arg;
-    inode_let_name(&renaming->content);
+    inode_let_name(&renaming->held);
     renaming->done(renaming->arg, answer);
     seen_free(&renaming->source);
     slice_free(renaming->from);
@@ -107,7 +107,7 @@ static void rename_file_ended(void *arg, int error)
 static void rename_this_file(struct renaming *renaming, const struct seen *source,
                              const struct seen *target)
 {
-    inode_let_name(&renaming->content); /* rename_file() has its own hold */
+    inode_let_name(&renaming->held); /* rename_file() has its own hold */
     rename_file(renaming->fs, renaming->from, renaming->to, renaming->flags, source, target,
                 rename_file_ended, renaming);
 }
@@ -128,10 +128,10 @@ static void rename_source_seen(void *arg, int error, const struct seen *seen)
 /* ---- the beginning ---- */
 
 /* What the kernel has just looked up needs no second look. */
-static void rename_begin(struct renaming *renaming, const struct inode *source,
+static void rename_begin(struct renaming *renaming, struct inode *source,
                          const struct inode *target)
 {
-    inode_hold_name(&renaming->content, source);
+    inode_hold_name(&renaming->held, source);
     bool known = source && inode_fresh(source) && source->seen.value;
     bool both = known && target && inode_fresh(target) &&
                 !(renaming->flags & FS_RENAME_NOREPLACE) && !source->seen.sibling &&
@@ -149,7 +149,7 @@ static void rename_begin(struct renaming *renaming, const struct inode *source,
 static void rename_publish_both(void *arg, int error)
 {
     struct renaming *renaming = arg;
-    const struct inode *source = inode_at(renaming->fs, renaming->from);
+    struct inode *source = inode_at(renaming->fs, renaming->from);
     const struct inode *target = inode_at(renaming->fs, renaming->to);
     const struct inode *ahead = source && inode_ahead(source) ? source
                                 : target && inode_ahead(target) && !target->content->base.born

@@ -13,6 +13,7 @@ enum { ROOT_PATIENCE_MS = 1000 };
 struct getting {
     struct fs *fs;
     struct inode *inode; /* held */
+    uint64_t asked_ns;
     fs_done_fn *done;
     void *arg;
 };
@@ -21,7 +22,7 @@ static void get_end(struct getting *getting, int error)
 {
     struct fs_answer answer = {.error = error, .node = getting->inode->id};
     if (error == 0)
-        inode_tell(getting->inode, &answer.attr);
+        inode_tell_since(getting->inode, getting->asked_ns, &answer.attr);
     getting->done(getting->arg, &answer);
     inode_release(getting->inode);
     free(getting);
@@ -63,7 +64,8 @@ void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done
         return;
     }
     struct getting *getting = base_alloc(sizeof *getting);
-    *getting = (struct getting){.fs = fs, .inode = inode, .done = done, .arg = arg};
+    *getting = (struct getting){
+        .fs = fs, .inode = inode, .asked_ns = fs_now_ns(fs), .done = done, .arg = arg};
     inode_hold(inode);
     way_ahead(inode);
     bool nowhere = inode_nowhere(inode) && !inode_is_sought(inode);

@@ -104,7 +104,7 @@ static void change_loaded(void *arg, int error)
     struct changing *changing = arg;
     struct content *content = changing->content;
     if (error == 0)
-        error = change_check(changing, &content->view);
+        error = content->astray ? -ESTALE : change_check(changing, &content->view);
     if (error < 0) {
         change_end(changing, error);
         return;

@@ -38,7 +38,7 @@ static void allocate(const struct allocating *asked)
     struct handle *handle = handle_get(asked->fs, asked->handle);
     int error = holes_check(handle, asked); /* it may have been closed meanwhile */
     if (error == 0)
-        error = handle_failure(handle);
+        error = handle->content->astray ? -ESTALE : handle_failure(handle);
     if (error < 0) {
         answer_error(error, asked->done, asked->arg);
         return;

@@ -5,7 +5,7 @@
 #include "listing/conflicts.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
-#include "requests/fs.h"
+#include "requests/requests.h"
 
 #include <stdlib.h>
 
@@ -15,11 +15,16 @@ struct lookup {
     struct inode *inode;  /* held, while it follows what was seen */
     struct inode *parent; /* held */
     struct seen seen;     /* of a small file that is known under another name, too */
-    bool is_second;       /* that name stands as well */
-    unsigned waited;      /* for quotas: first for which there are, then for what is used */
+    uint64_t asked_ns;
+    uint32_t thread; /* that asks */
+    bool whole;      /* for an open that is tried again: see open_retry_of */
+    bool is_second;  /* that name stands as well */
+    unsigned waited; /* for quotas: first for which there are, then for what is used */
     fs_done_fn *done;
     void *arg;
 };
+
+static void lookup_ask(void *arg);
 
 static void lookup_free(struct lookup *lookup)
 {
@@ -33,8 +38,14 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
 {
     directory_looked(lookup->fs, lookup->parent->id, lookup->key, inode);
     way_taken(lookup->parent, inode);
+    struct open_retry *retry = lookup->whole ? open_retry_of(lookup->fs, lookup->thread) : NULL;
+    if (retry)
+        retry->node = inode ? inode->id : 0;
     if (inode) {
-        answer_entry(inode, lookup->done, lookup->arg);
+        inode_told(inode);
+        struct fs_answer answer = {.node = inode->id};
+        inode_tell_since(inode, lookup->asked_ns, &answer.attr);
+        lookup->done(lookup->arg, &answer);
         inode_release(inode);
     } else {
         answer_error(error, lookup->done, lookup->arg);
@@ -87,8 +98,7 @@ static void lookup_found(struct lookup *lookup, const struct seen *seen)
 /* A small file that this mount knows under another name, which it had still when it was seen. */
 static struct inode *known_elsewhere(struct lookup *lookup, const struct seen *seen)
 {
-    struct inode *inode =
-        map_get(&lookup->fs->inodes->by_file, slice_of(&seen->file, sizeof seen->file));
+    struct inode *inode = inode_of_file(lookup->fs, &seen->file);
     if (inode == NULL || seen->kind != TOYSTORE_FILE || seen->sibling ||
         inode_at(lookup->fs, lookup->key) == inode)
         return NULL;
@@ -103,6 +113,8 @@ static void old_name_seen(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
     struct inode *inode = known_elsewhere(lookup, &lookup->seen);
+    if (inode_wait_moved(inode, lookup_ask, lookup))
+        return;
     bool moved = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file));
     if (moved && inode) {
         inode_unname(inode, inode_key(inode));
@@ -132,8 +144,6 @@ static void lookup_parent_seen(void *arg, int error, const struct seen *seen)
     lookup->parent->removed = error == -ENOENT || error == -ESTALE;
     lookup_absent(lookup);
 }
-
-static void lookup_ask(struct lookup *lookup);
 
 static void lookup_published(void *arg, int error)
 {
@@ -176,6 +186,11 @@ static void lookup_looked(void *arg, int error, const struct seen *seen)
         lookup_end(lookup, inode, 0);
         return;
     }
+    const struct inode *found = error == 0 ? inode_of_file(fs, &seen->file) : NULL;
+    if (asked && !stands &&
+        (inode_wait_moved(inode, lookup_ask, lookup) ||
+         inode_wait_moved(found, lookup_ask, lookup)))
+        return;
     if (inode && asked && !stands && !is_settled(lookup, inode, error, seen))
         return;
     if (!asked) {
@@ -198,9 +213,13 @@ static void lookup_looked(void *arg, int error, const struct seen *seen)
     lookup_found(lookup, seen);
 }
 
-static void lookup_ask(struct lookup *lookup)
+static void lookup_ask(void *arg)
 {
-    glance(lookup->fs, lookup->key, 0, lookup_looked, lookup);
+    struct lookup *lookup = arg;
+    if (lookup->whole)
+        look(lookup->fs, lookup->key, lookup_looked, lookup);
+    else
+        glance(lookup->fs, lookup->key, 0, lookup_looked, lookup);
 }
 
 void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_caller caller,
@@ -233,7 +252,10 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     struct inode *inode = inode_at(fs, key);
     if (inode)
         way_ahead(inode);
-    inode = dirs_lookup(parent, key, caller.pid);
+    lookup->asked_ns = fs_now_ns(fs);
+    lookup->thread = caller.pid;
+    lookup->whole = open_retry_of(fs, caller.pid) != NULL;
+    inode = lookup->whole ? NULL : dirs_lookup(parent, key, caller.pid);
     if (inode)
         lookup_end(lookup, inode, 0);
     else

@@ -228,8 +228,9 @@ void fs_symlink(struct fs *fs, uint64_t parent, const char *name, const char *ta
 
 struct burying {
     struct fs *fs;
-    struct slice key; /* owned */
-    struct seen seen; /* what is to be buried */
+    struct slice key;    /* owned */
+    struct seen seen;    /* what is to be buried */
+    struct inode *inode; /* held: a file with several names */
     unsigned tries;
     uint64_t shown; /* rmdir: the kernel takes it for the directory */
     fs_done_fn *done;
@@ -239,6 +240,10 @@ struct burying {
 static void bury_end(struct burying *burying, int error)
 {
     struct fs_answer answer = {.error = error};
+    if (burying->inode) {
+        burying->inode->unlinked_ns = error == 0 ? fs_now_ns(burying->fs) : 0;
+        inode_release(burying->inode);
+    }
     burying->done(burying->arg, &answer);
     seen_free(&burying->seen);
     slice_free(burying->key);
@@ -397,6 +402,12 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
         return;
     struct inode *inode = inode_at(fs, burying->key);
     struct content *content = inode ? inode->content : NULL;
+    if (inode && inode->seen.links > 1) {
+        inode_hold(inode);
+        inode->links_before = inode->seen.links;
+        inode->unlinked_ns = UINT64_MAX;
+        burying->inode = inode;
+    }
     if (content && !content->base.born && !content->publishing) { /* never left this mount */
         fs_gone(fs, burying->key, &inode->seen);
         parent_changed(fs, burying->key, fs_wall_ns(fs));

@@ -18,6 +18,8 @@
 
 #include <stdlib.h>
 
+enum { RETRY_MS = 2000 };
+
 struct opening {
     struct fs *fs;
     struct inode *inode; /* held */
@@ -25,6 +27,7 @@ struct opening {
     struct fs_caller caller;
     struct content *content; /* a reference */
     bool made, closed;       /* closed: it was made, and nobody opens it */
+    bool last_try;           /* see open_retry_of */
     bool unread;             /* what it was cannot be read, and is not needed */
     fs_done_fn *done;
     void *arg;
@@ -38,8 +41,19 @@ static void opening_free(struct opening *opening)
     free(opening);
 }
 
+struct open_retry *open_retry_of(struct fs *fs, uint32_t thread)
+{
+    struct open_retry *retry = &fs->inodes->retries[thread % RETRIES];
+    return retry->thread == thread && fs_now_ns(fs) < retry->until_ns ? retry : NULL;
+}
+
 static void open_fail(struct opening *opening, int error)
 {
+    struct fs *fs = opening->fs;
+    uint32_t thread = opening->caller.pid;
+    if (error == -ESTALE)
+        fs->inodes->retries[thread % RETRIES] =
+            (struct open_retry){thread, fs_now_ns(fs) + RETRY_MS * 1000000ull, 0};
     answer_error(error, opening->done, opening->arg);
     opening_free(opening);
 }
@@ -119,7 +133,10 @@ static void owned(void *arg, int error)
         inode_glance(opening->inode, 0, same_still, opening);
         return;
     }
-    if (error < 0) {
+    bool empties = (opening->flags & O_TRUNC) && content->view.attributes.size > 0;
+    if (error == -ESTALE && opening->last_try && content->unlinked && !empties) {
+        content->astray = true; /* it was there a moment ago */
+    } else if (error < 0) {
         open_fail(opening, error);
         return;
     }
@@ -241,12 +258,16 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
     }
     inode_hold(inode);
     struct opening *opening = opening_new(inode, flags, caller, done, arg);
+    struct open_retry *retry = open_retry_of(fs, caller.pid);
+    opening->last_try = retry && retry->node == id;
+    if (retry)
+        retry->until_ns = 0;
     if (inode->control) {
         open_control(opening);
     } else if (inode_ahead(inode)) {
         opening->content = content_ref(inode->content);
         open_loaded(opening, 0);
-    } else if (inode_fresh(inode) && inode->seen.value) {
+    } else if ((inode_fresh(inode) || opening->last_try) && inode->seen.value) {
         struct seen seen = inode->seen; /* loading may replace it */
         seen_hold(&seen);
         open_seen(opening, &seen);

@@ -66,6 +66,12 @@ static size_t gather(const struct extent_map *map, uint64_t offset, size_t size,
     return count < READ_PIECES_MAX ? count : 0;
 }
 
+static void read_give(struct reading *reading, const struct fs_answer *answer)
+{
+    twins_read(reading->content->inode, reading->offset, answer->iov, answer->iov_count);
+    reading->done(reading->arg, answer);
+}
+
 static void read_answer(struct reading *reading)
 {
     const struct extent_map *map = &reading->content->view.extents;
@@ -82,7 +88,7 @@ static void read_answer(struct reading *reading)
     if (answer.iov_count > 0)
         locks_see(reading->content->inode, reading->offset,
                   slice_of(iov[0].iov_base, iov[0].iov_len));
-    reading->done(reading->arg, &answer);
+    read_give(reading, &answer);
     free(copy);
     read_end(reading);
 }
@@ -235,7 +241,7 @@ static void part_fetched(void *arg, const struct toystore_result *result)
     } pointer = {.bytes = value.data};
     struct iovec iov = {pointer.memory, value.size};
     struct fs_answer answer = {.size = value.size, .iov = &iov, .iov_count = 1};
-    reading->done(reading->arg, &answer);
+    read_give(reading, &answer);
     read_end(reading);
 }
 

@@ -6,6 +6,10 @@
 #include "requests/fs.h"
 
 /* ---- requests/open.c ---- */
+/* An open that finds its file gone says ESTALE, and the kernel looks the name up once more. That
+ * lookup brings the whole file, and the second open goes by it: so no program is told ESTALE of a
+ * name that others change quickly. NULL: the thread tries nothing again. */
+struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
 /* RELEASE, but for its locks. */
 void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
 /* A regular file of mknod(2), which nobody opens. */

@@ -117,6 +117,10 @@ static void write_now(struct writing *writing, struct slice data)
         write_end(writing, failed);
         return;
     }
+    if (content->astray) {
+        write_end(writing, -ESTALE);
+        return;
+    }
     /* A mapping makes no file longer: this page was on its way while the file was cut short. */
     if (writing->writes_back && writing->offset >= content->view.attributes.size) {
         write_end(writing, 0);
@@ -144,7 +148,12 @@ static void write_now(struct writing *writing, struct slice data)
     bool durable = (writing->flags & (O_SYNC | O_DSYNC)) != 0;
     bool awaited = durable || is_awaited(writing, handle);
     content->awaited = awaited;
-    content_write(content, writing->offset, data, append);
+    if (writing->writes_back && !append)
+        twins_write_back(handle->inode, writing->offset, data);
+    else
+        content_write(content, writing->offset, data, append);
+    if (!handle->direct)
+        twins_written(handle->inode, writing->offset, data);
     content->awaited = false;
     quotas_follow(content, before);
     locks_see(handle->inode, writing->offset, data);

@@ -143,6 +143,24 @@ def mapped():
         one.end()
 
 
+def mapped_ranges():
+    """Two hold ranges of one page at the same time: each writes back its own bytes alone."""
+    with open(os.path.join(A, "ranges.mapped"), "wb") as file:
+        file.write(bytes(65536))
+    ones = Other(), Other()
+    for one, mount in zip(ones, (A, B)):
+        one.do(f"fd = os.open({os.path.join(mount, 'ranges.mapped')!r}, os.O_RDWR); at = mmap.mmap(fd, 0)")
+    for turn in range(6):
+        for place, one in enumerate(ones):
+            one.do(f"fcntl.lockf(fd, fcntl.LOCK_EX, 1, {place}); at[{place}] += 1")
+        for place in (turn % 2, 1 - turn % 2):
+            ones[place].do(f"at[{place}] += 1; fcntl.lockf(fd, fcntl.LOCK_UN, 1, {place})")
+    for one in ones:
+        counts = one.do("fcntl.lockf(fd, fcntl.LOCK_SH); answer = list(at[:2]); fcntl.lockf(fd, fcntl.LOCK_UN)")
+        check(counts == "[12, 12]", f"mapped counters in one page are {counts}")
+        one.end()
+
+
 def open_files():
     """Locks of open files: two of one process exclude each other, and the last close releases."""
     first, second = (os.open(os.path.join(at, "ofd"), os.O_RDWR | os.O_CREAT) for at in (A, B))
@@ -232,6 +250,7 @@ ranges()
 waits("fcntl.flock(fd, fcntl.LOCK_SH)", "waits.flock")
 waits("fcntl.lockf(fd, fcntl.LOCK_EX)", "waits.fcntl")
 mapped()
+mapped_ranges()
 open_files()
 signals()
 renamed()

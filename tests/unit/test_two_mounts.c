@@ -621,6 +621,156 @@ static void a_late_page_of_a_mapping_does_not_fill_an_emptied_file(void **state)
     release(a, mapping);
 }
 
+/* ---- a program that runs beside a change of names in its own mount ---- */
+
+enum { STEPS_MAX = 30 }; /* answers of the store that such a change takes */
+
+static bool is_a_removal(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_PUT && request->change == TOYSTORE_DELETE;
+}
+
+static bool is_put_of_a_record(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_PUT && begins(slice_from(request->key), FILES_ROOM);
+}
+
+static void answer_some(unsigned count)
+{
+    while (count-- > 0 && double_answer_one())
+        ;
+}
+
+static void open_found(void *arg, const struct fs_answer *answer)
+{
+    assert_int_equal(answer->error, 0);
+    fs_open(a, answer->node, O_WRONLY | O_APPEND, user, keep_answer, arg);
+}
+
+static void a_file_that_is_opened_while_names_change_places_keeps_its_lines(void **state)
+{
+    (void)state;
+    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
+        struct fs_answer exchanged = {.error = 1}, opened = {.error = 1};
+        char p[10], q[10];
+        snprintf(p, sizeof p, "p%u", steps);
+        snprintf(q, sizeof q, "q%u", steps);
+        make(a, p, "1\n");
+        make(a, q, "2\n");
+        fs_rename(a, FS_ROOT, p, FS_ROOT, q, FS_RENAME_EXCHANGE, keep_answer, &exchanged);
+        answer_some(steps);
+        fs_lookup(a, FS_ROOT, p, user, open_found, &opened);
+        pass_ms(100);
+        assert_int_equal(exchanged.error, 0);
+        assert_int_equal(opened.error, 0);
+        write_synced(a, opened.handle, "more\n");
+        release(a, opened.handle);
+        bool before = strcmp(cat(b, q), "1\nmore\n") == 0;
+        both_show(p, before ? "2\n" : "2\nmore\n");
+    }
+}
+
+/* The kernel takes one off when the unlink is answered. */
+static void a_name_counts_until_its_unlink_is_answered(void **state)
+{
+    (void)state;
+    struct fs_answer removed = {.error = 1}, found = {.error = 1};
+    make(a, "one", "text");
+    assert_int_equal(link_file(a, "one", "other"), 0);
+    lookup(a, "one");
+    store.holds = is_a_removal;
+    fs_unlink(a, FS_ROOT, "one", keep_answer, &removed);
+    pass_ms(100);
+    fs_lookup(a, FS_ROOT, "other", user, keep_answer, &found);
+    pump();
+    assert_int_equal(removed.error, 1);
+    assert_int_equal(found.attr.st_nlink, 2);
+    let_all_go();
+    pass_ms(100);
+    assert_int_equal(removed.error, 0);
+    lookup(a, "other");
+    assert_int_equal(last.answer.attr.st_nlink, 1);
+}
+
+/* ---- two mounts want the same ---- */
+
+static void who_loses_a_rename_leaves_no_name_that_counts(void **state)
+{
+    (void)state;
+    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
+        struct fs_answer answers[2] = {{.error = 1}, {.error = 1}};
+        char claimed[2][10];
+        for (unsigned i = 0; i < 2; i++)
+            snprintf(claimed[i], sizeof claimed[i], "%u.%u", i, steps);
+        make(a, "job", "text");
+        fs_rename(b, FS_ROOT, "job", FS_ROOT, claimed[0], 0, keep_answer, &answers[0]);
+        answer_some(steps);
+        fs_rename(a, FS_ROOT, "job", FS_ROOT, claimed[1], 0, keep_answer, &answers[1]);
+        pass_ms(2000);
+        assert_int_equal(answers[0].error + answers[1].error, -ENOENT);
+        assert_true(lookup(b, claimed[answers[0].error != 0]) != 0);
+        assert_int_equal(last.answer.attr.st_nlink, 1);
+    }
+}
+
+/* Looks the name up, and opens what was there before `b` has made another file there. */
+static int open_too_late(const char *name, int flags, const char *next)
+{
+    uint64_t node = lookup(a, name);
+    assert_int_equal(remove_file(b, name), 0);
+    make(b, name, next);
+    pass_ms(100);
+    fs_open(a, node, flags, user, keep, NULL);
+    return ended();
+}
+
+static void the_second_try_of_an_open_finds_what_its_lookup_has(void **state)
+{
+    (void)state;
+    make(b, "ref", "1");
+    assert_int_equal(open_too_late("ref", O_RDONLY, "2"), -ESTALE);
+    assert_int_equal(open_too_late("ref", O_RDONLY, "3"), 0);
+    uint64_t handle = last.answer.handle;
+    fs_read(a, handle, 0, 10, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_memory_equal(last.bytes, "2", 1);
+    release(a, handle);
+    both_show("ref", "3");
+}
+
+static void such_a_file_takes_no_writes_since_it_may_have_moved(void **state)
+{
+    (void)state;
+    make(b, "lock", "1");
+    assert_int_equal(open_too_late("lock", O_RDWR, "2"), -ESTALE);
+    assert_int_equal(open_too_late("lock", O_RDWR, "3"), 0);
+    uint64_t handle = last.answer.handle;
+    assert_int_equal(append(a, handle, "lost"), -ESTALE);
+    assert_int_equal(flush(a, handle), 0);
+    release(a, handle);
+    both_show("lock", "3");
+}
+
+/* Both have made it; `b` removes it while `a` goes over to that file. */
+static void a_lock_file_that_is_removed_at_once_is_closed_without_an_error(void **state)
+{
+    (void)state;
+    struct fs_answer closed = {.error = 1};
+    uint64_t late = open_file(a, "lock", O_WRONLY | O_CREAT);
+    uint64_t first = open_file(b, "lock", O_WRONLY | O_CREAT);
+    assert_int_equal(flush(b, first), 0);
+    release(b, first);
+    store.holds = is_put_of_a_record;
+    fs_flush(a, late, keep_answer, &closed);
+    pump();
+    assert_int_equal(remove_file(b, "lock"), 0);
+    let_all_go();
+    pass_ms(100);
+    assert_int_equal(closed.error, 0);
+    release(a, late);
+    both_show("lock", "(none)");
+}
+
 static uint64_t invalidated;
 
 static void note_invalidated(void *arg, uint64_t node)
@@ -676,6 +826,12 @@ int main(void)
         TEST(an_fsync_names_no_version_of_another_name),
         TEST(a_late_lookup_brings_no_emptied_file_back),
         TEST(a_late_open_has_the_kernel_forget_the_size_of_an_older_version),
+        TEST(a_file_that_is_opened_while_names_change_places_keeps_its_lines),
+        TEST(a_name_counts_until_its_unlink_is_answered),
+        TEST(who_loses_a_rename_leaves_no_name_that_counts),
+        TEST(the_second_try_of_an_open_finds_what_its_lookup_has),
+        TEST(such_a_file_takes_no_writes_since_it_may_have_moved),
+        TEST(a_lock_file_that_is_removed_at_once_is_closed_without_an_error),
         TEST(a_late_page_of_a_mapping_does_not_fill_an_emptied_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
