@@ -101,7 +101,7 @@ static void take_over(struct publication *publication)
 }
 
 /* A full disk refuses thousands of files: one line every few seconds tells of them. */
-static void log_loss(struct content *content, int error)
+static void log_loss(struct content *content, const char *why)
 {
     struct fs *fs = content->fs;
     char more[60] = "";
@@ -113,7 +113,7 @@ static void log_loss(struct content *content, int error)
     if (fs->contents->losses_untold)
         snprintf(more, sizeof more, " (nor could %zu files before)", fs->contents->losses_untold);
     fs_log(fs, 1, "%.*s could not be published: %s%s", (int)content->key.size,
-           (const char *)content->key.data, strerror(-error), more);
+           (const char *)content->key.data, why, more);
     fs->contents->loss_told_ns = now_ns;
     fs->contents->losses_untold = 0;
 }
@@ -188,7 +188,7 @@ static bool end_failed(struct publication *publication, int error)
     else
         give_up(publication, error);
     if (error != -EISDIR && error != -EEXIST && op_none(&content->only_over))
-        log_loss(content, error);
+        log_loss(content, publication->why ? publication->why : strerror(-error));
     return !keeps;
 }
 

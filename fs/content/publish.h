@@ -37,9 +37,10 @@ struct publication {
     unsigned conflicts;
     uint64_t looked_at; /* hash of the name that was looked at after a conflict */
     struct trail trail;
-    size_t pending; /* segments and pages under way */
-    int error;      /* of them, and of all of it */
-    bool last_try;  /* another one would fail as well, or do it twice */
+    size_t pending;  /* segments and pages under way */
+    int error;       /* of them, and of all of it */
+    const char *why; /* for the log, where the error does not say it */
+    bool last_try;   /* another one would fail as well, or do it twice */
     bool was_born;
     bool parent_there;               /* its directory was looked at, since this made the name */
     bool durable;                    /* the put under way is */

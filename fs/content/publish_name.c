@@ -169,6 +169,7 @@ static void is_unlinked(struct publication *publication)
 {
     struct content *content = publication->content;
     if (content->unsure && !is_unchanged(content)) {
+        publication->why = "another mount has removed or moved it at the same moment";
         publish_end(publication, -EIO);
         return;
     }
