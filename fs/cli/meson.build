@@ -17,6 +17,7 @@ cli_sources = files(
   'output.c',
   'quota.c',
   'remote.c',
+  'remote_methods.c',
   'render.c',
   'repair.c',
   'restore.c',

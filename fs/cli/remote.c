@@ -1,19 +1,14 @@
 /* The connection of the command line to a node.
  *
  * Enters from fs/cli/toystore.c and, by the store face, from fs/transfer/transfer.c; leaves to the
- * node's Call, Report, CoordinatePut and CoordinateDelete. */
-#include "cli/remote.h"
+ * node's Call. */
+#include "cli/remote_priv.h"
 
 #include "cli/dial.h"
 #include "cli/results.h"
 #include "store/past_face.h"
 
-#include "base/hash.h"
-#include "base/list.h"
-#include "base/map.h"
 #include "secret/guard.h"
-#include "wire/frame.h"
-#include "wire/pack.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -25,38 +20,11 @@
 
 enum { READ_SIZE = 1 << 18, ANSWER_WAIT_MS = 30000 /* unless something else is said */ };
 
-/* A request under way: who wants the bytes of its answer. */
-struct pending {
-    struct list link;
-    uint32_t id;
-    void (*answered)(struct pending *pending, const struct frame *frame);
-    toystore_done_fn *done;
-    void *done_arg;
-};
-
 struct later {
     struct list link;
     uint64_t id, at_ns;
     void (*fire)(void *arg);
     void *arg;
-};
-
-struct remote {
-    int fd;
-    struct tls *tls;   /* NULL: the cluster has no secret */
-    struct buf sealed; /* what `out` becomes with it */
-    struct session session;
-    uint64_t sequence, timers;
-    uint32_t ids;
-    uint32_t protocol; /* that held for the cluster when the node was asked */
-    struct buf in, out;
-    size_t sent; /* bytes of `out` that the socket has taken */
-    bool strict;
-    int patience_ms; /* see remote_be_patient; 0: the usual */
-    uint64_t at_us;  /* see remote_be_at */
-    struct frame_scanner scanner;
-    struct list pending, timers_set;
-    char error[200];
 };
 
 static struct guard *guard; /* of all connections of this process */
@@ -88,6 +56,26 @@ static int64_t wall_ns(void *arg)
     return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
 
+void remote_be_at(struct remote *remote, uint64_t at_us)
+{
+    remote->at_us = at_us;
+}
+
+bool remote_is_past(const struct remote *remote)
+{
+    return remote->at_us != 0;
+}
+
+void remote_be_patient(struct remote *remote, unsigned ms)
+{
+    remote->patience_ms = (int)ms;
+}
+
+void remote_be_strict(struct remote *remote)
+{
+    remote->strict = true;
+}
+
 /* ---- how long to wait ---- */
 
 static uint64_t give_up_ns; /* 0: never */
@@ -105,8 +93,7 @@ unsigned remote_left_ms(void)
 
 /* ---- requests ---- */
 
-static struct pending *remote_send(struct remote *remote, enum wire_method method,
-                                   struct slice params)
+struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params)
 {
     struct pending *pending = base_alloc(sizeof *pending);
     pending->id = remote->ids++;
@@ -204,18 +191,17 @@ struct store_face remote_face(struct remote *remote)
 
 /* ---- bytes in and out ---- */
 
-static bool lost(struct remote *remote, const char *why)
+bool remote_lost(struct remote *remote, const char *why)
 {
     if (remote->error[0] == '\0')
         snprintf(remote->error, sizeof remote->error, "%s", why);
     return false;
 }
 
-/* To ask again would not help. */
-static bool turned_away(struct remote *remote, const char *why)
+bool remote_turned_away(struct remote *remote, const char *why)
 {
     refused = true;
-    return lost(remote, why);
+    return remote_lost(remote, why);
 }
 
 /* What can be sent now: with a secret, once both have shown who they are. */
@@ -225,7 +211,7 @@ static struct buf *to_send(struct remote *remote)
         return &remote->out;
     if (tls_ready(remote->tls) && remote->out.size > 0) {
         if (!tls_write(remote->tls, buf_slice(&remote->out), &remote->sealed))
-            lost(remote, "the connection cannot be encrypted");
+            remote_lost(remote, "the connection cannot be encrypted");
         remote->out.size = 0;
     }
     return &remote->sealed;
@@ -237,9 +223,9 @@ static bool write_some(struct remote *remote)
     struct slice left = buf_slice(out);
     ssize_t n = send(remote->fd, left.data + remote->sent, left.size - remote->sent, MSG_NOSIGNAL);
     if (n < 0 && errno == EPIPE)
-        return lost(remote, "the node closed the connection");
+        return remote_lost(remote, "the node closed the connection");
     if (n < 0 && errno != EAGAIN && errno != EINTR)
-        return lost(remote, strerror(errno));
+        return remote_lost(remote, strerror(errno));
     remote->sent += n > 0 ? (size_t)n : 0;
     if (remote->sent == out->size)
         out->size = remote->sent = 0;
@@ -250,8 +236,8 @@ static bool take_frame(struct remote *remote, struct slice bytes)
 {
     struct frame frame;
     if (!frame_decode(bytes, &frame))
-        return turned_away(remote,
-                           "the node's answer is not MessagePack-RPC; is --node its RPC port?");
+        return remote_turned_away(
+            remote, "the node's answer is not MessagePack-RPC; is --node its RPC port?");
     if (frame.type != FRAME_ANSWER)
         return true;
     LIST_EACH(link, &remote->pending)
@@ -278,8 +264,8 @@ static bool take_frames(struct remote *remote)
         at += (size_t)size;
     }
     if (size < 0)
-        return turned_away(remote,
-                           "the node's answer is not MessagePack-RPC; is --node its RPC port?");
+        return remote_turned_away(
+            remote, "the node's answer is not MessagePack-RPC; is --node its RPC port?");
     memmove(data, data + at, remote->in.size - at);
     remote->in.size -= at;
     return true;
@@ -295,7 +281,7 @@ static bool take_sealed(struct remote *remote, struct slice bytes)
                        &remote->sealed);
         remote->in.size += got > 0 ? (size_t)got : 0;
     } while (got > 0 && tls_holds(remote->tls));
-    return got >= 0 || turned_away(remote, "the node has another secret: see --secret-file");
+    return got >= 0 || remote_turned_away(remote, "the node has another secret: see --secret-file");
 }
 
 static bool read_some(struct remote *remote)
@@ -305,11 +291,12 @@ static bool read_some(struct remote *remote)
     uint8_t *to = remote->tls ? sealed : remote->in.blob->data + remote->in.size;
     ssize_t n = read(remote->fd, to, READ_SIZE);
     if (n < 0)
-        return errno == EAGAIN || errno == EINTR || lost(remote, strerror(errno));
+        return errno == EAGAIN || errno == EINTR || remote_lost(remote, strerror(errno));
     if (n == 0 && remote->tls && !tls_ready(remote->tls))
-        return turned_away(remote, "the node has another secret, or none: see --secret-file");
+        return remote_turned_away(remote,
+                                  "the node has another secret, or none: see --secret-file");
     if (n == 0)
-        return lost(remote, "the node closed the connection");
+        return remote_lost(remote, "the node closed the connection");
     if (remote->tls == NULL)
         remote->in.size += (size_t)n;
     else if (!take_sealed(remote, slice_of(sealed, (size_t)n)))
@@ -357,9 +344,9 @@ bool remote_run(struct remote *remote, const bool *finished)
             poller.events |= POLLOUT;
         int n = poll(&poller, 1, wait);
         if (n < 0 && errno != EINTR)
-            return lost(remote, strerror(errno));
+            return remote_lost(remote, strerror(errno));
         if (n == 0 && (wait == answer_wait_ms(remote) || ends))
-            return lost(remote, "the node does not answer");
+            return remote_lost(remote, "the node does not answer");
         if (n <= 0)
             continue;
         if ((poller.revents & POLLOUT) != 0 && !write_some(remote))
@@ -390,198 +377,11 @@ bool remote_call(struct remote *remote, const struct toystore_request *request,
 {
     struct waiting waiting = {.seen = seen, .arg = arg};
     if (face_submit(remote, request, waited_for, &waiting) != 0)
-        return lost(remote, "the request is larger than a frame");
+        return remote_lost(remote, "the request is larger than a frame");
     return remote_run(remote, &waiting.finished);
 }
 
-struct raw {
-    struct remote *remote;
-    bool finished;
-    enum toystore_status status;
-    char *text;
-};
-
-static void raw_failed(struct raw *raw, const struct frame *frame)
-{
-    raw->status = frame->error_status;
-    raw->text = base_string(frame->error_message);
-}
-
-static void outcome_answered(struct pending *pending, const struct frame *frame)
-{
-    struct raw *raw = pending->done_arg;
-    bool sloppy = false;
-    raw->finished = true;
-    if (frame->failed)
-        raw_failed(raw, frame);
-    else
-        raw->status = remote_outcome(frame->result, &sloppy);
-    if (raw->status == TOYSTORE_OK && sloppy)
-        raw->text = base_string(slice_str("no quorum; others keep it until one can be reached"));
-}
-
-static void report_answered(struct pending *pending, const struct frame *frame)
-{
-    struct raw *raw = pending->done_arg;
-    struct report_reply reply;
-    raw->finished = true;
-    if (frame->failed) {
-        raw_failed(raw, frame);
-        return;
-    }
-    if (!report_reply_decode(frame->result, &reply)) {
-        raw->status = TOYSTORE_INVALID;
-        raw->text = base_string(slice_str("the node's report is malformed"));
-        return;
-    }
-    raw->status = (enum toystore_status)reply.status;
-    raw->text = base_string(reply.json);
-}
-
-static bool raw_call(struct remote *remote, enum wire_method method, struct buf *params,
-                     void (*answered)(struct pending *pending, const struct frame *frame),
-                     enum toystore_status *ret_status, char **ret_text)
-{
-    struct raw raw = {.remote = remote};
-    struct pending *pending = remote_send(remote, method, buf_slice(params));
-    buf_free(params);
-    pending->answered = answered;
-    pending->done_arg = &raw;
-    bool alive = remote_run(remote, &raw.finished);
-    *ret_status = raw.status;
-    *ret_text = raw.text;
-    return alive;
-}
-
-void remote_be_at(struct remote *remote, uint64_t at_us)
-{
-    remote->at_us = at_us;
-}
-
-bool remote_is_past(const struct remote *remote)
-{
-    return remote->at_us != 0;
-}
-
-void remote_be_patient(struct remote *remote, unsigned ms)
-{
-    remote->patience_ms = (int)ms;
-}
-
-void remote_be_strict(struct remote *remote)
-{
-    remote->strict = true;
-}
-
-static void pack_strict(struct buf *params, const struct remote *remote)
-{
-    pack_map(params, remote->strict);
-    if (remote->strict) {
-        pack_text(params, slice_str("strict"));
-        pack_bool(params, true);
-    }
-}
-
-bool remote_put(struct remote *remote, struct slice key, struct slice value,
-                enum toystore_status *ret_status, char **ret_message)
-{
-    struct buf params = {0};
-    pack_array(&params, 3);
-    pack_bytes(&params, key);
-    pack_bytes(&params, value);
-    pack_strict(&params, remote);
-    return raw_call(remote, METHOD_COORDINATE_PUT, &params, outcome_answered, ret_status,
-                    ret_message);
-}
-
-bool remote_delete(struct remote *remote, struct slice key, enum toystore_status *ret_status,
-                   char **ret_message)
-{
-    struct buf params = {0};
-    pack_array(&params, 2);
-    pack_bytes(&params, key);
-    pack_strict(&params, remote);
-    return raw_call(remote, METHOD_COORDINATE_DELETE, &params, outcome_answered, ret_status,
-                    ret_message);
-}
-
-bool remote_report(struct remote *remote, const char *what, struct slice argument,
-                   enum toystore_status *ret_status, char **ret_text)
-{
-    struct buf params = {0};
-    report_request_encode(&params,
-                          &(struct report_request){.what = slice_str(what), .argument = argument});
-    return raw_call(remote, METHOD_REPORT, &params, report_answered, ret_status, ret_text);
-}
-
-bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_status,
-                  char **ret_text)
-{
-    struct buf params = {0};
-    round_request_encode(&params, &(struct round_request){.begin = begin});
-    return raw_call(remote, METHOD_ROUND, &params, report_answered, ret_status, ret_text);
-}
-
-static void change_answered(struct pending *pending, const struct frame *frame)
-{
-    struct raw *raw = pending->done_arg;
-    struct change_reply reply;
-    raw->finished = true;
-    if (frame->failed) {
-        raw_failed(raw, frame);
-        return;
-    }
-    bool good = change_reply_decode(frame->result, &reply);
-    raw->status = good ? (enum toystore_status)reply.status : TOYSTORE_INVALID;
-    raw->text = base_string(good ? reply.message : slice_str("the node's answer is malformed"));
-}
-
-bool remote_change(struct remote *remote, const char *what, const char *member, bool force,
-                   bool accept_loss, enum toystore_status *ret_status, char **ret_message)
-{
-    struct buf params = {0};
-    change_request_encode(&params, &(struct change_request){.what = slice_str(what),
-                                                            .member = slice_str(member),
-                                                            .force = force,
-                                                            .accept_loss = accept_loss});
-    return raw_call(remote, METHOD_CHANGE, &params, change_answered, ret_status, ret_message);
-}
-
 /* ---- beginning and end ---- */
-
-static void hello_answered(struct pending *pending, const struct frame *frame)
-{
-    struct raw *raw = pending->done_arg;
-    struct hello_reply reply;
-    raw->finished = true;
-    if (frame->failed) {
-        raw_failed(raw, frame);
-    } else if (!hello_reply_decode(frame->result, &reply)) {
-        raw->status = TOYSTORE_INVALID;
-    } else {
-        raw->status = (enum toystore_status)reply.status;
-        raw->text = base_string(reply.message);
-        raw->remote->protocol = reply.version;
-    }
-}
-
-static bool say_hello(struct remote *remote)
-{
-    struct buf params = {0};
-    hello_request_encode(&params, &(struct hello_request){.version_low = PROTOCOL_VERSION_LOW,
-                                                          .version_high = PROTOCOL_VERSION_HIGH,
-                                                          .session = remote->session});
-    enum toystore_status status;
-    char *text;
-    bool alive = raw_call(remote, METHOD_HELLO, &params, hello_answered, &status, &text);
-    const char *why = text != NULL && text[0] ? text : toystore_status_meaning(status);
-    if (alive && (status == TOYSTORE_MISMATCH || status == TOYSTORE_INVALID))
-        alive = turned_away(remote, why);
-    else if (alive && status != TOYSTORE_OK)
-        alive = lost(remote, why);
-    free(text);
-    return alive;
-}
 
 static struct remote *open_with(const char *node, const struct guard *with, char *error,
                                 size_t error_size)
@@ -596,7 +396,8 @@ static struct remote *open_with(const char *node, const struct guard *with, char
     remote->tls = with ? tls_new(with, false) : NULL;
     if (remote->tls)
         take_sealed(remote, slice_of(NULL, 0)); /* begins */
-    if (getrandom(remote->session.bytes, SESSION_SIZE, 0) != SESSION_SIZE || !say_hello(remote)) {
+    if (getrandom(remote->session.bytes, SESSION_SIZE, 0) != SESSION_SIZE ||
+        !remote_say_hello(remote)) {
         snprintf(error, error_size, "%s: %s", node,
                  remote->error[0] ? remote->error : "no random numbers from the kernel");
         remote_close(remote);

@@ -1,0 +1,177 @@
+/* remote_methods: a node's methods other than Call, each asked and waited for.
+ *
+ * Enters from the commands; leaves to cli/remote.c. */
+#include "cli/remote_priv.h"
+
+#include "cli/results.h"
+
+#include "wire/pack.h"
+
+#include <stdlib.h>
+
+struct raw {
+    struct remote *remote;
+    bool finished;
+    enum toystore_status status;
+    char *text;
+};
+
+static void raw_failed(struct raw *raw, const struct frame *frame)
+{
+    raw->status = frame->error_status;
+    raw->text = base_string(frame->error_message);
+}
+
+static void outcome_answered(struct pending *pending, const struct frame *frame)
+{
+    struct raw *raw = pending->done_arg;
+    bool sloppy = false;
+    raw->finished = true;
+    if (frame->failed)
+        raw_failed(raw, frame);
+    else
+        raw->status = remote_outcome(frame->result, &sloppy);
+    if (raw->status == TOYSTORE_OK && sloppy)
+        raw->text = base_string(slice_str("no quorum; others keep it until one can be reached"));
+}
+
+static void report_answered(struct pending *pending, const struct frame *frame)
+{
+    struct raw *raw = pending->done_arg;
+    struct report_reply reply;
+    raw->finished = true;
+    if (frame->failed) {
+        raw_failed(raw, frame);
+        return;
+    }
+    if (!report_reply_decode(frame->result, &reply)) {
+        raw->status = TOYSTORE_INVALID;
+        raw->text = base_string(slice_str("the node's report is malformed"));
+        return;
+    }
+    raw->status = (enum toystore_status)reply.status;
+    raw->text = base_string(reply.json);
+}
+
+static bool raw_call(struct remote *remote, enum wire_method method, struct buf *params,
+                     void (*answered)(struct pending *pending, const struct frame *frame),
+                     enum toystore_status *ret_status, char **ret_text)
+{
+    struct raw raw = {.remote = remote};
+    struct pending *pending = remote_send(remote, method, buf_slice(params));
+    buf_free(params);
+    pending->answered = answered;
+    pending->done_arg = &raw;
+    bool alive = remote_run(remote, &raw.finished);
+    *ret_status = raw.status;
+    *ret_text = raw.text;
+    return alive;
+}
+
+static void pack_strict(struct buf *params, const struct remote *remote)
+{
+    pack_map(params, remote->strict);
+    if (remote->strict) {
+        pack_text(params, slice_str("strict"));
+        pack_bool(params, true);
+    }
+}
+
+bool remote_put(struct remote *remote, struct slice key, struct slice value,
+                enum toystore_status *ret_status, char **ret_message)
+{
+    struct buf params = {0};
+    pack_array(&params, 3);
+    pack_bytes(&params, key);
+    pack_bytes(&params, value);
+    pack_strict(&params, remote);
+    return raw_call(remote, METHOD_COORDINATE_PUT, &params, outcome_answered, ret_status,
+                    ret_message);
+}
+
+bool remote_delete(struct remote *remote, struct slice key, enum toystore_status *ret_status,
+                   char **ret_message)
+{
+    struct buf params = {0};
+    pack_array(&params, 2);
+    pack_bytes(&params, key);
+    pack_strict(&params, remote);
+    return raw_call(remote, METHOD_COORDINATE_DELETE, &params, outcome_answered, ret_status,
+                    ret_message);
+}
+
+bool remote_report(struct remote *remote, const char *what, struct slice argument,
+                   enum toystore_status *ret_status, char **ret_text)
+{
+    struct buf params = {0};
+    report_request_encode(&params,
+                          &(struct report_request){.what = slice_str(what), .argument = argument});
+    return raw_call(remote, METHOD_REPORT, &params, report_answered, ret_status, ret_text);
+}
+
+bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_status,
+                  char **ret_text)
+{
+    struct buf params = {0};
+    round_request_encode(&params, &(struct round_request){.begin = begin});
+    return raw_call(remote, METHOD_ROUND, &params, report_answered, ret_status, ret_text);
+}
+
+static void change_answered(struct pending *pending, const struct frame *frame)
+{
+    struct raw *raw = pending->done_arg;
+    struct change_reply reply;
+    raw->finished = true;
+    if (frame->failed) {
+        raw_failed(raw, frame);
+        return;
+    }
+    bool good = change_reply_decode(frame->result, &reply);
+    raw->status = good ? (enum toystore_status)reply.status : TOYSTORE_INVALID;
+    raw->text = base_string(good ? reply.message : slice_str("the node's answer is malformed"));
+}
+
+bool remote_change(struct remote *remote, const char *what, const char *member, bool force,
+                   bool accept_loss, enum toystore_status *ret_status, char **ret_message)
+{
+    struct buf params = {0};
+    change_request_encode(&params, &(struct change_request){.what = slice_str(what),
+                                                            .member = slice_str(member),
+                                                            .force = force,
+                                                            .accept_loss = accept_loss});
+    return raw_call(remote, METHOD_CHANGE, &params, change_answered, ret_status, ret_message);
+}
+
+static void hello_answered(struct pending *pending, const struct frame *frame)
+{
+    struct raw *raw = pending->done_arg;
+    struct hello_reply reply;
+    raw->finished = true;
+    if (frame->failed) {
+        raw_failed(raw, frame);
+    } else if (!hello_reply_decode(frame->result, &reply)) {
+        raw->status = TOYSTORE_INVALID;
+    } else {
+        raw->status = (enum toystore_status)reply.status;
+        raw->text = base_string(reply.message);
+        raw->remote->protocol = reply.version;
+    }
+}
+
+bool remote_say_hello(struct remote *remote)
+{
+    struct buf params = {0};
+    hello_request_encode(&params, &(struct hello_request){.version_low = PROTOCOL_VERSION_LOW,
+                                                          .version_high = PROTOCOL_VERSION_HIGH,
+                                                          .session = remote->session});
+    enum toystore_status status;
+    char *text;
+    bool alive = raw_call(remote, METHOD_HELLO, &params, hello_answered, &status, &text);
+    const char *why = text != NULL && text[0] ? text : toystore_status_meaning(status);
+    if (alive && (status == TOYSTORE_MISMATCH || status == TOYSTORE_INVALID))
+        alive = remote_turned_away(remote, why);
+    else if (alive && status != TOYSTORE_OK)
+        alive = remote_lost(remote, why);
+    free(text);
+    return alive;
+}
