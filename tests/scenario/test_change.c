@@ -298,9 +298,30 @@ static void an_address_names_its_only_member(void **state)
     cluster_stop();
 }
 
+/* The first has no seed: the others find it, and it has nobody left to ask. */
+static void who_was_found_does_not_say_that_nobody_answers(void **state)
+{
+    (void)state;
+    static const char warning[] = "remembered answers";
+    cluster_start(3);
+    cluster_run_ms(5000);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_kill(node);
+    cluster_restart(0);
+    cluster_logged(0, warning);
+    cluster_run_ms(9000); /* it says so every ten seconds */
+    assert_int_equal(cluster_logged(0, warning), 1);
+    cluster_restart(1);
+    cluster_restart(2);
+    cluster_run_ms(25000);
+    assert_int_equal(cluster_logged(0, warning), 0);
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_was_found_does_not_say_that_nobody_answers),
         cmocka_unit_test(who_leaves_leaves_nothing_behind),
         cmocka_unit_test(who_left_joins_again),
         cmocka_unit_test(three_two_one),

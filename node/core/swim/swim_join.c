@@ -259,7 +259,7 @@ void swim_view_changed(struct core *core)
 static void notice_waiting(struct core *core)
 {
     struct swim *swim = core->swim;
-    if (swim->join_tries < 2 || core->members->count == 1 ||
+    if (swim->join_tries < 2 || core->members->count == 1 || members_alive_count(core) > 1 ||
         (swim->noticed_us != 0 && core->now_us - swim->noticed_us < NOTICE_EVERY_MS * 1000ull))
         return;
     swim->noticed_us = core->now_us;
