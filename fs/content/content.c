@@ -233,8 +233,6 @@ void content_truncate(struct content *content, uint64_t size)
     bool grows = size > content->view.attributes.size;
     if (!grows)
         content->had_bytes = max_u64(content->had_bytes, content->view.extents.bytes);
-    if (size < content->view.attributes.size)
-        content_tell(content, CONTENT_CUT);
     if (size == 0)
         content->replacing = content->base.image.attributes.size > 0;
     content_change(content,
@@ -245,8 +243,6 @@ void content_truncate(struct content *content, uint64_t size)
 void content_punch(struct content *content, uint64_t offset, uint64_t size)
 {
     uint64_t end = min_u64(offset + size, content->view.attributes.size);
-    if (end > offset)
-        content_tell(content, CONTENT_CUT);
     content_change(content, (struct change){.type = CHANGE_PUNCH,
                                             .offset = offset,
                                             .length = end > offset ? end - offset : 0});

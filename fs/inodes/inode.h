@@ -209,11 +209,11 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 /* From now on, until the file is closed. True: it was not so before, and the kernel is told to drop
  * the pages that it has. */
 bool twins_begin(struct inode *inode);
-void twins_anew(struct inode *inode); /* the kernel zeroes parts of pages, and says nothing */
 void twins_end(struct inode *inode);
 /* The kernel's pages hold these bytes now. */
 void twins_read(struct inode *inode, uint64_t offset, const struct iovec *iov, size_t count);
 void twins_written(struct inode *inode, uint64_t offset, struct slice bytes);
+void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end);
 /* As content_write. */
 void twins_write_back(struct inode *inode, uint64_t offset, struct slice bytes);
 

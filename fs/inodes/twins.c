@@ -12,7 +12,7 @@
 
 #include <stdlib.h>
 
-enum { TWIN_SIZE = 4096, TWINS_MAX = 8192 };
+enum { TWIN_SIZE = 4096, TWINS_MAX = 8192, RUNS_MAX = 64, GAP_MAX = 15 };
 
 struct twins {
     struct map pages;   /* by their number */
@@ -46,12 +46,24 @@ void twins_end(struct inode *inode)
     inode->twins = NULL;
 }
 
-void twins_anew(struct inode *inode)
+static void zero_pages(struct map *pages, uint64_t first, uint64_t end)
+{
+    MAP_EACH(entry, pages)
+    {
+        uint64_t page;
+        memcpy(&page, map_key(entry).data, sizeof page);
+        uint64_t from = max_u64(first, page * TWIN_SIZE), to = min_u64(end, (page + 1) * TWIN_SIZE);
+        if (from < to)
+            memset((uint8_t *)entry->value + from % TWIN_SIZE, 0, to - from);
+    }
+}
+
+void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end)
 {
     if (inode->twins == NULL)
         return;
-    twins_end(inode);
-    twins_begin(inode);
+    zero_pages(&inode->twins->pages, first, end);
+    zero_pages(&inode->twins->leaving, first, end);
 }
 
 static uint8_t *twin_of(const struct twins *twins, uint64_t page)
@@ -140,14 +152,29 @@ void twins_written(struct inode *inode, uint64_t offset, struct slice bytes)
     take(inode->twins, offset, bytes, false);
 }
 
+static size_t count_runs(struct slice part, const uint8_t *before)
+{
+    size_t runs = 0;
+    for (size_t at = 0; at < part.size; at++)
+        runs += part.data[at] != before[at] && (at == 0 || part.data[at - 1] == before[at - 1]);
+    return runs;
+}
+
+/* Who has changed a page all over, as an array of counters, owns the few bytes between them, too.
+ * Each run takes a hundred bytes in the log. */
 static void write_differences(struct content *content, uint64_t offset, struct slice part,
                               const uint8_t *before)
 {
-    for (size_t at = 0; at < part.size; at++) {
-        size_t first = at;
-        while (at < part.size && part.data[at] != before[at])
-            at++;
-        content_write(content, offset + first, slice_of(part.data + first, at - first), false);
+    size_t gap = count_runs(part, before) > RUNS_MAX ? GAP_MAX : 0;
+    for (size_t first = 0; first < part.size; first++) {
+        if (part.data[first] == before[first])
+            continue;
+        size_t last = first;
+        for (size_t at = first + 1; at < part.size && at <= last + gap + 1; at++)
+            last = part.data[at] != before[at] ? at : last;
+        content_write(content, offset + first, slice_of(part.data + first, last + 1 - first),
+                      false);
+        first = last;
     }
 }
 

@@ -32,6 +32,8 @@ static struct locked *locked_of(struct inode *inode)
     struct locked *locked = base_alloc(sizeof *locked);
     *locked = (struct locked){.fs = fs, .inode = inode};
     locked->file = content && content->loaded ? content->file : inode->seen.file;
+    if (content && content->astray && content->writers > 0) /* it may be another inode's by now */
+        locked->file = fs->face.op_new(fs->face.arg);
     locked->alone = is_shared_memory(inode_key(inode));
     locked->brief = inode == fs->locks->turn;
     locked->beside = locked_beside(fs, inode_key(inode));
@@ -323,7 +325,7 @@ static void was_read(struct locked *locked, int error)
     lock_decide(locked);
     decide_whole(locked);
     bool had_no_twins = writes_beside_others(locked) && twins_begin(locked->inode);
-    if (!locked->whole || locked->next_whole) {
+    if (locked->next_whole || (!locked->whole && !had_no_twins)) {
         lock_write(locked, was_written);
         return;
     }

@@ -76,10 +76,12 @@ static void apply(struct changing *changing, bool awaited)
         struct change change = changing->changes[i];
         blob_ref(change.name);
         blob_ref(change.value);
-        if (change.type == CHANGE_TRUNCATE)
+        if (change.type == CHANGE_TRUNCATE) {
             content_truncate(content, change.offset);
-        else
+            twins_zeroed(changing->inode, change.offset, UINT64_MAX);
+        } else {
             content_change(content, change);
+        }
         if (change.type == CHANGE_TRUNCATE || (change.set & (SET_UID | SET_GID)))
             content_lose_privileges(content, false);
     }

@@ -52,9 +52,6 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
         while (!inode->gone)
             inode_unname(inode, inode_key(inode));
         break;
-    case CONTENT_CUT:
-        twins_anew(inode);
-        break;
     case CONTENT_CLOSED:
         twins_end(inode);
         inode->content = NULL;

@@ -48,6 +48,7 @@ static void allocate(const struct allocating *asked)
     uint64_t end = asked->offset + asked->size;
     uint64_t before = content->view.extents.bytes;
     content_punch(content, asked->offset, punches ? asked->size : 0);
+    twins_zeroed(handle->inode, asked->offset, punches ? end : asked->offset);
     quotas_follow(content, before);
     if (!(asked->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
         content_truncate(content, end);

@@ -39,8 +39,10 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
     directory_looked(lookup->fs, lookup->parent->id, lookup->key, inode);
     way_taken(lookup->parent, inode);
     struct open_retry *retry = lookup->whole ? open_retry_of(lookup->fs, lookup->thread) : NULL;
-    if (retry)
-        retry->node = inode ? inode->id : 0;
+    if (retry && inode)
+        retry->node = inode->id;
+    else if (retry)
+        retry->until_ns = 0;
     if (inode) {
         inode_told(inode);
         struct fs_answer answer = {.node = inode->id};

@@ -113,6 +113,11 @@ static void answer_open(struct opening *opening)
     opening_free(opening);
 }
 
+static bool is_to_change(const struct opening *opening)
+{
+    return (opening->flags & O_ACCMODE) != O_RDONLY || (opening->flags & O_TRUNC);
+}
+
 static void owned(void *arg, int error);
 
 /* Its maker has ended just now: that the same file still stands at the name will do. */
@@ -133,16 +138,19 @@ static void owned(void *arg, int error)
         inode_glance(opening->inode, 0, same_still, opening);
         return;
     }
+    if (error == 0 && content->astray && is_to_change(opening))
+        error = -ESTALE;
     bool empties = (opening->flags & O_TRUNC) && content->view.attributes.size > 0;
-    if (error == -ESTALE && opening->last_try && content->unlinked && !empties) {
-        content->astray = true; /* it was there a moment ago */
-    } else if (error < 0) {
+    if (error == -ESTALE && opening->last_try && content->astray && !empties)
+        error = 0; /* it was there a moment ago */
+    if (error < 0) {
         open_fail(opening, error);
         return;
     }
     if (opening->flags & O_TRUNC) {
         uint64_t before = content->view.extents.bytes;
         content_truncate(content, 0);
+        twins_zeroed(opening->inode, 0, UINT64_MAX);
         quotas_follow(content, before);
         content_lose_privileges(content, opening->caller.kills_set_id);
         /* Until then nobody else sees it half written. */
@@ -154,8 +162,7 @@ static void owned(void *arg, int error)
 static void open_loaded(void *arg, int error)
 {
     struct opening *opening = arg;
-    bool changes = (opening->flags & O_ACCMODE) != O_RDONLY || (opening->flags & O_TRUNC);
-    if (error == 0 && changes)
+    if (error == 0 && is_to_change(opening))
         own_before_change(opening->inode, owned, opening);
     else
         owned(opening, error);

@@ -64,6 +64,7 @@ static void recorded(void *arg, int error)
     owning->content->one_version = false;
     if (error < 0)
         owning->content->as_record = false;
+    owning->content->astray = owning->content->unlinked && !owning->content->removed;
     own_end(owning, owning->content->unlinked ? -ESTALE : 0);
 }
 

@@ -92,7 +92,6 @@ enum content_event {
     CONTENT_PUBLISHED, /* another one does */
     CONTENT_LOADED,    /* it shows a version of somebody else, with its own changes on top */
     CONTENT_LOST,      /* changes could not be published, and are gone */
-    CONTENT_CUT,       /* it is about to be cut short, or to get a hole */
     CONTENT_MOVED,     /* it was found at another name, or has another FILEID */
     CONTENT_RETIRED,   /* the session that has locked it is this mount's no more */
     CONTENT_GONE,      /* no name leads to it any more */

@@ -154,10 +154,20 @@ def mapped_ranges():
         for place, one in enumerate(ones):
             one.do(f"fcntl.lockf(fd, fcntl.LOCK_EX, 1, {place}); at[{place}] += 1")
         for place in (turn % 2, 1 - turn % 2):
+            if turn == 4 and place == 1:
+                ones[place].do("os.ftruncate(fd, 32768)")
             ones[place].do(f"at[{place}] += 1; fcntl.lockf(fd, fcntl.LOCK_UN, 1, {place})")
     for one in ones:
         counts = one.do("fcntl.lockf(fd, fcntl.LOCK_SH); answer = list(at[:2]); fcntl.lockf(fd, fcntl.LOCK_UN)")
         check(counts == "[12, 12]", f"mapped counters in one page are {counts}")
+    ones[0].do("fcntl.lockf(fd, fcntl.LOCK_EX, 1, 0); at[0] += 1")
+    ones[1].do("fcntl.lockf(fd, fcntl.LOCK_EX, 0, 100); at[100:8100:4] = bytes([7] * 2000)")
+    ones[0].do("fcntl.lockf(fd, fcntl.LOCK_UN)")
+    ones[1].do("fcntl.lockf(fd, fcntl.LOCK_UN)")
+    same = ones[0].do("fcntl.lockf(fd, fcntl.LOCK_SH); "
+                      "answer = at[:8100] == bytes([13, 12] + [0] * 98 + [7, 0, 0, 0] * 2000)")
+    check(same == "True", "an array of mapped counters is not as it was written")
+    for one in ones:
         one.end()
 
 

@@ -751,6 +751,21 @@ static void such_a_file_takes_no_writes_since_it_may_have_moved(void **state)
     both_show("lock", "3");
 }
 
+/* Its maker has moved it, and the name does not say so any more. A reader keeps its content. */
+static void nobody_opens_a_file_to_write_that_was_lost_from_sight(void **state)
+{
+    (void)state;
+    make(b, "log", "1");
+    uint64_t reader = open_file(a, "log", O_RDONLY), node = lookup(a, "log");
+    assert_int_equal(rename_name(b, "log", "log.1", 0), 0);
+    make(b, "log", "new");
+    for (uint32_t pid = 1; pid <= 2; pid++) {
+        fs_open(a, node, O_WRONLY, (struct fs_caller){.pid = pid}, keep, NULL);
+        assert_int_equal(ended(), -ESTALE);
+    }
+    release(a, reader);
+}
+
 /* Both have made it; `b` removes it while `a` goes over to that file. */
 static void a_lock_file_that_is_removed_at_once_is_closed_without_an_error(void **state)
 {
@@ -831,6 +846,7 @@ int main(void)
         TEST(who_loses_a_rename_leaves_no_name_that_counts),
         TEST(the_second_try_of_an_open_finds_what_its_lookup_has),
         TEST(such_a_file_takes_no_writes_since_it_may_have_moved),
+        TEST(nobody_opens_a_file_to_write_that_was_lost_from_sight),
         TEST(a_lock_file_that_is_removed_at_once_is_closed_without_an_error),
         TEST(a_late_page_of_a_mapping_does_not_fill_an_emptied_file),
     };
