@@ -187,6 +187,8 @@ static void record_deleted(void *arg, const struct toystore_result *result)
         return;
     }
     bool deleted = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    if (deleted)
+        burial->fs->deleted(burial->fs, &burial->version.file);
     if (deleted && is_bucket(&burial->version.file)) {
         bucket_gone(burial);
     } else if (result->status == TOYSTORE_OK && !result->sloppy) {

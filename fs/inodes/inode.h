@@ -37,6 +37,13 @@ struct way {
     uint64_t used_ns;    /* when somebody wanted to know something of it */
 };
 
+/* The last lookup that has found a file. */
+struct found_by {
+    uint32_t thread;
+    uint64_t key; /* a hash */
+    uint64_t at_ns;
+};
+
 /* A key that leads to an inode. */
 struct name {
     struct list link;
@@ -70,6 +77,7 @@ struct inode {
     uint64_t told;           /* the version whose attributes the kernel was told; 0: none */
     struct told_at told_at;  /* a directory, for good (inodes/told.c) */
     struct way way;
+    struct found_by found_by;
     bool shown;           /* there, to who looked last */
     uint64_t pages;       /* the version that the kernel's pages are of; 0: unknown */
     unsigned paged_opens; /* handles that read and write through them */

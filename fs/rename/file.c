@@ -336,7 +336,7 @@ static struct blob *relink_extra(const struct relink *relink)
     if (!kind_is_file(source->kind) && xattr_of_extra(blob_slice(source->extra)).size > 0)
         return blob_ref(source->extra);
     struct came came = {.replaces = !(relink->flags & FS_RENAME_NOREPLACE)};
-    if (source->kind == TOYSTORE_FILE)
+    if (kind_is_file(source->kind))
         came.copy_of = source->op;
     return moves_with_came(blob_slice(relink->target.extra), came);
 }

@@ -60,6 +60,14 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     }
 }
 
+/* Now nobody can give it a name any more. */
+static void record_deleted(struct fs *fs, const struct toystore_op *file)
+{
+    struct inode *inode = inode_of_file(fs, file);
+    if (inode && inode->gone && inode->content && inode->content->removed)
+        content_unlink(inode->content);
+}
+
 struct fs *fs_new(const struct fs_config *config)
 {
     struct fs *fs = base_alloc(sizeof *fs);
@@ -70,6 +78,7 @@ struct fs *fs_new(const struct fs_config *config)
     fs->told = fs_told;
     fs->parent_check = parent_check;
     fs->shows = content_shows;
+    fs->deleted = record_deleted;
     list_init(&fs->store.ahead);
     list_init(&fs->dirs);
     fs->chunks = chunks_new(fs->face.memory);

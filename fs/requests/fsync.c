@@ -71,6 +71,13 @@ static void add_bucket(struct firm *firm, const struct content *content)
             firm_record(firm, &bucket, (struct toystore_op){0});
 }
 
+/* What was deleted meanwhile cannot be synced, and need not. */
+static void all_synced(void *arg, int error)
+{
+    const struct syncing *syncing = arg;
+    sync_end(arg, syncing->content->unlinked ? 0 : error);
+}
+
 static void sync_all(struct syncing *syncing)
 {
     struct content *content = syncing->content;
@@ -85,7 +92,7 @@ static void sync_all(struct syncing *syncing)
     add_bucket(firm, content);
     if (base->reference)
         firm_whole(firm, &content->file, base->record_op, &base->image.extents);
-    firm_sync(firm, sync_end, syncing);
+    firm_sync(firm, all_synced, syncing);
 }
 
 static void sync_part_ended(void *arg, int error)

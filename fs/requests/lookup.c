@@ -7,7 +7,11 @@
 #include "quotas/quotas.h"
 #include "requests/requests.h"
 
+#include "base/hash.h"
+
 #include <stdlib.h>
+
+enum { LEAVING_PAUSE_MS = 5, LEAVING_MS = 1000 };
 
 struct lookup {
     struct fs *fs;
@@ -16,10 +20,11 @@ struct lookup {
     struct inode *parent; /* held */
     struct seen seen;     /* of a small file that is known under another name, too */
     uint64_t asked_ns;
-    uint32_t thread; /* that asks */
-    bool whole;      /* for an open that is tried again: see open_retry_of */
-    bool is_second;  /* that name stands as well */
-    unsigned waited; /* for quotas: first for which there are, then for what is used */
+    uint32_t thread;   /* that asks */
+    bool whole;        /* for an open that is tried again: see open_retry_of */
+    bool first_stands; /* see name_found_before */
+    bool is_second;    /* that name stands as well */
+    unsigned waited;   /* for quotas: first for which there are, then for what is used */
     fs_done_fn *done;
     void *arg;
 };
@@ -44,6 +49,8 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
     else if (retry)
         retry->until_ns = 0;
     if (inode) {
+        inode->found_by =
+            (struct found_by){lookup->thread, hash64(lookup->key), fs_now_ns(lookup->fs)};
         inode_told(inode);
         struct fs_answer answer = {.node = inode->id};
         inode_tell_since(inode, lookup->asked_ns, &answer.attr);
@@ -108,6 +115,15 @@ static struct inode *known_elsewhere(struct lookup *lookup, const struct seen *s
     return gone ? NULL : inode;
 }
 
+/* The file has left the name at which its thread has just found it: see name_found_before. */
+static void begin_anew(struct lookup *lookup)
+{
+    struct inode *inode = inode_of_file(lookup->fs, &lookup->seen.file);
+    if (inode)
+        inode->found_by = (struct found_by){0};
+    lookup_end(lookup, NULL, -ESTALE);
+}
+
 /* Has another mount renamed it? Then it goes along; else, since a rename that was cut short, the
  * name is a file of its own, with a number of its own, as long as both are known: mv, cp and diff
  * take two names with one number for the same file. */
@@ -118,6 +134,10 @@ static void old_name_seen(void *arg, int error, const struct seen *seen)
     if (inode_wait_moved(inode, lookup_ask, lookup))
         return;
     bool moved = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file));
+    if (moved && lookup->first_stands) {
+        begin_anew(lookup);
+        return;
+    }
     if (moved && inode) {
         inode_unname(inode, inode_key(inode));
         inode_name(inode, lookup->key);
@@ -174,6 +194,50 @@ static bool is_settled(struct lookup *lookup, struct inode *inode, int error,
     return false;
 }
 
+/* ---- Before a rename the kernel looks both names up; if they are one file, it says 0 and asks
+ * nobody. So of two mounts that make the same rename both would win. When the first name is gone by
+ * now, ESTALE has the kernel begin anew. ---- */
+
+/* The name at which this thread has just found the file that a rename has brought here. */
+static const struct name *name_found_before(const struct lookup *lookup, const struct seen *seen)
+{
+    const struct inode *inode = inode_of_file(lookup->fs, &seen->file);
+    struct came came;
+    if (inode == NULL || lookup->whole || lookup->first_stands || lookup->fs->config.exports ||
+        inode->found_by.thread != lookup->thread || inode->found_by.key == hash64(lookup->key) ||
+        lookup->asked_ns > inode->found_by.at_ns + FRESH_MS * 1000000ull ||
+        !moves_came(blob_slice(seen->extra), &came) || !came.replaces)
+        return NULL;
+    LIST_EACH(link, &inode->names)
+    {
+        const struct name *name = container_of(link, struct name, link);
+        if (hash64(name->key) == inode->found_by.key)
+            return name;
+    }
+    return NULL;
+}
+
+static void first_name_seen(void *arg, int error, const struct seen *seen)
+{
+    struct lookup *lookup = arg;
+    struct fs *fs = lookup->fs;
+    struct came came;
+    if (error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file))) {
+        begin_anew(lookup);
+        return;
+    }
+    /* A small file is two of them meanwhile. A rename that was cut short never ends. */
+    bool leaving = error == 0 && seen->kind == TOYSTORE_REFERENCE &&
+                   moves_came(blob_slice(lookup->seen.extra), &came) &&
+                   op_equal(&came.copy_of, &seen->op);
+    if (leaving && fs_now_ns(fs) - lookup->asked_ns < LEAVING_MS * 1000000ull) {
+        fs->face.after(fs->face.arg, LEAVING_PAUSE_MS, lookup_ask, lookup);
+        return;
+    }
+    lookup->first_stands = true;
+    lookup_ask(lookup);
+}
+
 static void lookup_looked(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
@@ -204,6 +268,12 @@ static void lookup_looked(void *arg, int error, const struct seen *seen)
             inode_glance(lookup->parent, 0, lookup_parent_seen, lookup);
         else
             lookup_absent(lookup);
+        return;
+    }
+    const struct name *first = name_found_before(lookup, seen);
+    if (first) {
+        seen_take(&lookup->seen, seen);
+        glance(fs, first->key, 0, first_name_seen, lookup);
         return;
     }
     const struct inode *known = known_elsewhere(lookup, seen);

@@ -292,7 +292,9 @@ void fs_gone(struct fs *fs, struct slice key, const struct seen *seen)
     inode_changed(inode, fs_wall_ns(fs));
     inode->seen.links = others;
     struct content *content = inode->content;
-    if (content && inode->gone && others == 0)
+    /* Another mount may be linking a file in a record just now, until that is deleted. */
+    bool linkable = seen->kind == TOYSTORE_REFERENCE && !seen->sibling && !seen_lost(seen);
+    if (content && inode->gone && others == 0 && !linkable)
         content_unlink(content);
     else if (content && !inode->gone && slice_equal(content->key, key))
         content_rename(content, inode_key(inode));

@@ -110,6 +110,7 @@ struct fs {
     void (*told)(struct inode *inode, struct content *content, enum content_event event);
     void (*parent_check)(struct fs *fs, struct slice key, void (*done)(void *arg), void *arg);
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
+    void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
     struct inode *root;
 
     /* Each room keeps its own part. */

@@ -42,6 +42,9 @@ static const struct fs_caller user = {.uid = 1000, .gid = 1000, .pid = 77, .kill
 static inline uint64_t lookup(struct fs *fs, const char *name)
 {
     fs_lookup(fs, FS_ROOT, name, user, keep, NULL);
+    if (ended() != -ESTALE)
+        return last.answer.error == 0 ? last.answer.node : 0;
+    fs_lookup(fs, FS_ROOT, name, user, keep, NULL); /* the kernel tries once more */
     return ended() == 0 ? last.answer.node : 0;
 }
 

@@ -713,6 +713,53 @@ static void who_loses_a_rename_leaves_no_name_that_counts(void **state)
     }
 }
 
+/* The kernel would say 0 to a rename from one name of a file to another. */
+static void the_same_rename_has_one_winner(void **state)
+{
+    (void)state;
+    static uint8_t bytes[100000];
+    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
+        struct fs_answer renamed = {.error = 1}, found = {.error = 1};
+        write_large(b, "job", bytes, sizeof bytes);
+        uint64_t node = lookup(a, "job");
+        fs_rename(b, FS_ROOT, "job", FS_ROOT, "working", 0, keep_answer, &renamed);
+        answer_some(steps);
+        fs_lookup(a, FS_ROOT, "working", user, keep_answer, &found);
+        pass_ms(100);
+        assert_int_equal(renamed.error, 0);
+        assert_true(found.error == -ENOENT || found.error == -ESTALE);
+        assert_true(lookup(a, "working") == node);
+        assert_int_equal(remove_file(b, "working"), 0);
+    }
+}
+
+static void a_file_that_is_linked_while_it_is_removed_keeps_what_is_written(void **state)
+{
+    (void)state;
+    static uint8_t bytes[100005];
+    unsigned kept = 0;
+    for (unsigned i = 0; i < 5; i++)
+        bytes[100000 + i] = (uint8_t) "more\n"[i];
+    for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
+        struct fs_answer removed = {.error = 1}, linked = {.error = 1};
+        write_large(a, "f", bytes, 100000);
+        uint64_t handle = open_file(a, "f", O_WRONLY | O_APPEND), node = lookup(b, "f");
+        fs_link(b, node, FS_ROOT, "kept", keep_answer, &linked);
+        answer_some(steps / 2);
+        fs_unlink(a, FS_ROOT, "f", keep_answer, &removed);
+        pass_ms(steps % 2 ? 20000 : 0);
+        assert_int_equal(removed.error, 0);
+        write_synced(a, handle, "more\n");
+        release(a, handle);
+        if (linked.error == 0) {
+            check_large(b, "kept", bytes, sizeof bytes);
+            assert_int_equal(remove_file(b, "kept"), 0);
+            kept++;
+        }
+    }
+    assert_true(kept > 0);
+}
+
 /* Looks the name up, and opens what was there before `b` has made another file there. */
 static int open_too_late(const char *name, int flags, const char *next)
 {
@@ -844,6 +891,8 @@ int main(void)
         TEST(a_file_that_is_opened_while_names_change_places_keeps_its_lines),
         TEST(a_name_counts_until_its_unlink_is_answered),
         TEST(who_loses_a_rename_leaves_no_name_that_counts),
+        TEST(the_same_rename_has_one_winner),
+        TEST(a_file_that_is_linked_while_it_is_removed_keeps_what_is_written),
         TEST(the_second_try_of_an_open_finds_what_its_lookup_has),
         TEST(such_a_file_takes_no_writes_since_it_may_have_moved),
         TEST(nobody_opens_a_file_to_write_that_was_lost_from_sight),
