@@ -93,6 +93,12 @@ bool content_nameless(const struct content *content)
     return content->unlinked || content->key.size == 0;
 }
 
+bool content_doomed(const struct content *content)
+{
+    return content->doomed_ns != 0 && !content->unlinked &&
+           fs_now_ns(content->fs) - content->doomed_ns < DOOMED_MS * 1000000ull;
+}
+
 bool content_made_in(const struct fs *fs, struct slice prefix)
 {
     LIST_EACH(link, &fs->contents->all)

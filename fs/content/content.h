@@ -70,11 +70,12 @@ struct content {
     bool as_record; /* its next version is in a file record, however small */
     bool moving;    /* it is being renamed here */
     struct toystore_op
-        orphan;     /* a record that was put here for a small file, whose name did not follow */
-    bool unsure;    /* another mount may move it, and does not know that it is open */
-    bool astray;    /* unlinked, but perhaps only moved: it takes no changes, which would be lost */
-    bool removed;   /* at one of its names, and here */
-    bool exclusive; /* its first version is put over nothing, or not at all */
+        orphan;   /* a record that was put here for a small file, whose name did not follow */
+    bool unsure;  /* another mount may move it, and does not know that it is open */
+    bool astray;  /* unlinked, but perhaps only moved: it takes no changes, which would be lost */
+    bool removed; /* at one of its names, and here */
+    uint64_t doomed_ns; /* when the last one that is known went so, of a file in a record; or 0 */
+    bool exclusive;     /* its first version is put over nothing, or not at all */
     struct toystore_op only_over; /* the version that it replaces, or it is not put; or none */
     bool one_version;             /* it is being given a record: with a majority or not at all */
     bool never_sloppy;            /* somebody has locked it: it has one version, or no new one */
@@ -125,6 +126,8 @@ void content_wait_loaded(struct content *content, void (*done)(void *arg, int er
 /* ---- content/content.c ---- */
 bool content_nameless(const struct content *content); /* the view is all there is of it */
 bool content_dirty(const struct content *content);    /* it has something to publish */
+/* Its record is about to be deleted, unless another mount is linking it: a moment will tell. */
+bool content_doomed(const struct content *content);
 /* Has this mount made a file in the directory that nobody else knows yet? */
 bool content_made_in(const struct fs *fs, struct slice prefix);
 /* The version that is published, as readers are told of it. */

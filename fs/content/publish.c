@@ -324,7 +324,8 @@ static void publication_look_again(void *arg)
 }
 
 /* While another version is being read, it would take that one's place unseen. A small file that is
- * being renamed stands at two names: other mounts may go on from the copy at the new one. */
+ * being renamed stands at two names: other mounts may go on from the copy at the new one. A record
+ * that is put again and again could not be deleted. */
 static void begin_after(void *arg, int error)
 {
     struct content *content = arg;
@@ -332,7 +333,7 @@ static void begin_after(void *arg, int error)
     (void)error; /* then it is over the version from before */
     if (content->loading)
         content_wait_loaded(content, begin_after, content);
-    else if (content->moving && !content->base.reference)
+    else if ((content->moving && !content->base.reference) || content_doomed(content))
         face->after(face->arg, MOVING_PAUSE_MS, publication_look_again, content_ref(content));
     else
         begin_over(content);

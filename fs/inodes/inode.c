@@ -122,6 +122,8 @@ void inode_name(struct inode *inode, struct slice key)
     }
     list_push_back(&inode->names, &name->link);
     inode->gone = inode->removed = false;
+    if (inode->content)
+        inode->content->doomed_ns = 0;
     inode->named_ns = fs_now_ns(inode->fs);
     map_put(&inode->fs->inodes->by_key, name->key, inode);
 }

@@ -13,7 +13,7 @@ bool inode_ahead(const struct inode *inode)
     const struct content *content = inode->content;
     return content && content->loaded &&
            (content_dirty(content) || content->publishing || content->unlinked ||
-            content->key.size == 0);
+            content->key.size == 0 || content_doomed(content));
 }
 
 struct following {

@@ -53,6 +53,8 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
             inode_unname(inode, inode_key(inode));
         break;
     case CONTENT_CLOSED:
+        if (content->doomed_ns != 0 && content->put_ns > content->doomed_ns)
+            reclaim_file(fs, &content->file); /* its own puts may have kept the record */
         twins_end(inode);
         inode->content = NULL;
         inode_release(inode);

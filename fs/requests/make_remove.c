@@ -296,6 +296,8 @@ void fs_gone(struct fs *fs, struct slice key, const struct seen *seen)
     bool linkable = seen->kind == TOYSTORE_REFERENCE && !seen->sibling && !seen_lost(seen);
     if (content && inode->gone && others == 0 && !linkable)
         content_unlink(content);
+    else if (content && inode->gone && others == 0)
+        content->doomed_ns = fs_now_ns(fs);
     else if (content && !inode->gone && slice_equal(content->key, key))
         content_rename(content, inode_key(inode));
     if (content)

@@ -228,6 +228,12 @@ static void open_looked(void *arg, int error, const struct seen *seen)
         inode_glance(inode, 0, emptied, opening);
         return;
     }
+    bool removed_here = inode->content && inode->content->loaded && inode->content->removed;
+    if (removed_here && (error == -ENOENT || error == -ESTALE)) {
+        opening->content = content_ref(inode->content); /* by /proc/PID/fd */
+        open_loaded(opening, 0);
+        return;
+    }
     if (error == -ENOENT || (error == 0 && !kind_is_file(seen->kind)))
         error = -ESTALE; /* the kernel looks it up again, and may create it */
     if (error < 0) {

@@ -747,7 +747,7 @@ static void a_file_that_is_linked_while_it_is_removed_keeps_what_is_written(void
         fs_link(b, node, FS_ROOT, "kept", keep_answer, &linked);
         answer_some(steps / 2);
         fs_unlink(a, FS_ROOT, "f", keep_answer, &removed);
-        pass_ms(steps % 2 ? 20000 : 0);
+        pass_ms(steps % 2 ? 20000 : 2 * DOOMED_MS);
         assert_int_equal(removed.error, 0);
         write_synced(a, handle, "more\n");
         release(a, handle);
@@ -758,6 +758,33 @@ static void a_file_that_is_linked_while_it_is_removed_keeps_what_is_written(void
         }
     }
     assert_true(kept > 0);
+}
+
+static bool is_a_sync(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_SYNC;
+}
+
+/* As /proc/PID/fd lets one; however long its record takes to go. */
+static void a_removed_file_can_be_opened_once_more(void **state)
+{
+    (void)state;
+    static uint8_t bytes[100000];
+    write_large(a, "f", bytes, sizeof bytes);
+    uint64_t handle = open_file(a, "f", O_RDWR), node = lookup(a, "f");
+    store.holds = is_a_sync;
+    assert_int_equal(remove_file(a, "f"), 0);
+    for (unsigned i = 0; i < 3; i++) {
+        fs_open(a, node, O_RDWR, user, keep, NULL);
+        assert_int_equal(ended(), 0);
+        release(a, last.answer.handle);
+        if (i == 1)
+            let_all_go();
+        pass_ms(2 * DOOMED_MS);
+    }
+    release(a, handle);
+    pass_ms(20000);
+    assert_int_equal(count_of(FILES_ROOM), 0);
 }
 
 /* Looks the name up, and opens what was there before `b` has made another file there. */
@@ -893,6 +920,7 @@ int main(void)
         TEST(who_loses_a_rename_leaves_no_name_that_counts),
         TEST(the_same_rename_has_one_winner),
         TEST(a_file_that_is_linked_while_it_is_removed_keeps_what_is_written),
+        TEST(a_removed_file_can_be_opened_once_more),
         TEST(the_second_try_of_an_open_finds_what_its_lookup_has),
         TEST(such_a_file_takes_no_writes_since_it_may_have_moved),
         TEST(nobody_opens_a_file_to_write_that_was_lost_from_sight),
