@@ -71,10 +71,10 @@ toystore --secret-file "$work/closed" secret --client "$work/client" >/dev/null 
 client get "$(host 1)" "$work/client" known | grep -q PLAIN-WORDS || fail "a client cannot read"
 client hello "$(host 1)" "$work/client" | grep -q "Coordinate methods alone" || fail "a client says Hello"
 
-# A thousand who say nothing.
-client silent "$(host 1)" 1000 &
+# A thousand who say nothing. While they still come, they push out who is slow to greet.
+client silent "$(host 1)" 1000 >"$work/silent" &
 pid_of[silent]=$!
-sleep 0.5
+wait_for 60 grep -q connected "$work/silent" || fail "the strangers do not come"
 start=$(now_ms)
 check_keys 1 before 5
 [ $(($(now_ms) - start)) -lt 3000 ] || fail "five gets take $(($(now_ms) - start)) ms beside silent strangers"

@@ -60,6 +60,7 @@ elif what == "relay":
         node.close()
 elif what == "silent":
     connections = [dial() for _ in range(int(sys.argv[3]))]
+    print("connected", flush=True)
     end = time.monotonic() + 20
     for connection in connections:
         connection.settimeout(max(0.1, end - time.monotonic()))
