@@ -212,8 +212,7 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
 /* `done` when the kernel has forgotten all that it was told to, maybe from inside. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
 
-/* ---- inodes/twins.c: of a page that the kernel writes back, only what was changed is written ----
- */
+/* ---- inodes/twins.c: of a page that is written back, only what was changed counts ---- */
 /* From now on, until the file is closed. True: it was not so before, and the kernel is told to drop
  * the pages that it has. */
 bool twins_begin(struct inode *inode);

@@ -7,7 +7,7 @@
  *
  * When twins become too many, the kernel drops its pages, and their twins go behind that.
  *
- * Enters from locks/locks.c, requests/read.c and requests/write.c; leaves to content/content.c. */
+ * Enters from locks/locks.c and the requests on open files; leaves to content/content.c. */
 #include "inodes/inode.h"
 
 #include <stdlib.h>

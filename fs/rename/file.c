@@ -479,8 +479,8 @@ static void relink_undone(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
     (void)result; /* written to meanwhile: then it stays */
-    if (relink->source.kind ==
-        TOYSTORE_REFERENCE) /* or the record would count that name for ever */
+    /* Or the record would count that name for ever. */
+    if (relink->source.kind == TOYSTORE_REFERENCE)
         links_settle(relink->fs, &relink->source.file, relink->to, NULL, NULL);
     relink_end(relink, relink->replaced ? -EAGAIN : -ENOENT);
 }
