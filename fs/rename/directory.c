@@ -10,8 +10,8 @@
 #include "chunks/links.h"
 #include "content/content.h"
 #include "entries/closing.h"
+#include "entries/decided.h"
 #include "entries/look.h"
-#include "entries/marks.h"
 #include "quotas/quotas.h"
 #include "requests/own.h"
 #include "requests/requests.h"
@@ -114,6 +114,22 @@ static void moving_wanted(void *arg, bool agreed)
 
 /* ---- what stands at both names ---- */
 
+/* Where a rename of this mount is about to leave that kind, this one need not wait for it: it takes
+ * the name over (rename/finish.c), or fails and looks then. */
+static void moving_look(struct fs_move *move, struct slice key, enum toystore_kind kind,
+                        look_done_fn *done)
+{
+    const struct decided *decided = decided_at(move->fs, key);
+    struct seen seen;
+    if (decided == NULL || decided->comes->kind != kind || move->exchange || move->tries > 0) {
+        look(move->fs, key, done, move);
+        return;
+    }
+    decided_seen(decided, &seen);
+    done(move, kind == TOYSTORE_TOMBSTONE ? -ENOENT : 0, &seen);
+    seen_free(&seen);
+}
+
 static void moving_source_seen(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;
@@ -131,7 +147,7 @@ static void moving_source_seen(void *arg, int error, const struct seen *seen)
 
 static void moving_look_source(struct fs_move *move)
 {
-    look(move->fs, move->from, moving_source_seen, move);
+    moving_look(move, move->from, TOYSTORE_DIRECTORY, moving_source_seen);
 }
 
 static void moving_turn_taken(void *arg, int error, struct turn *turn)
@@ -201,7 +217,7 @@ static void moving_target_seen(void *arg, int error, const struct seen *seen)
 
 static void moving_look_target(struct fs_move *move)
 {
-    look(move->fs, move->to, moving_target_seen, move);
+    moving_look(move, move->to, TOYSTORE_TOMBSTONE, moving_target_seen);
 }
 
 /* ---- nothing moves below itself ---- */

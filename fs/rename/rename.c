@@ -6,6 +6,7 @@
  *
  * Enters from mount/ops.c; leaves to these, and to entries/look.c. */
 #include "chunks/firm.h"
+#include "entries/decided.h"
 #include "entries/look.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
@@ -138,7 +139,10 @@ static void rename_begin(struct renaming *renaming, struct inode *source,
                 !target->seen.sibling && source->seen.kind != TOYSTORE_DIRECTORY &&
                 target->seen.kind != TOYSTORE_DIRECTORY && target->seen.value &&
                 !op_equal(&source->seen.file, &target->seen.file);
-    if (both)
+    const struct decided *decided = decided_at(renaming->fs, renaming->from);
+    if (decided && decided->comes->kind == TOYSTORE_DIRECTORY)
+        rename_directory(renaming);
+    else if (both)
         rename_this_file(renaming, &source->seen, &target->seen);
     else if (known)
         rename_source_seen(renaming, 0, &source->seen);

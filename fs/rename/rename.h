@@ -48,7 +48,7 @@ struct move_of {
 };
 /* -EAGAIN: something else stands at one of both names, and nothing was moved. A directory that
  * changes places with nothing has moved once that is decided: the rest is done behind the answer.
- */
+ * Source and target may be what decided_seen() says. */
 void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, int error),
                void *arg);
 /* A char device 0/0: what an overlay takes for "nothing here, whatever is below". */

@@ -4,46 +4,22 @@
  *   1. the old name says that it is being moved, and by which attempt;
  *   2. the new name claims it, over what stood there; the records of files that change places are
  *      put once more, so that nobody who has looked at the names before forgets one
- * (chunks/links.c);
+ *      (chunks/links.c);
  *   3. the old name says that it has moved, and which claim counts: this decides;
  *   4. the claim becomes what it claims; 5. the old name goes, or gets what stood at the new one.
  *
  * From 3 on anybody who meets a mark finishes it, before that anybody may undo it
- * (entries/marks.c). Who renames a directory knows all that others would have to read for 4 and 5;
- * where somebody comes between, and of names that change places, he cleans up like everybody.
- * He is answered before that: 4 and 5 are of no use to him. But who syncs one
- * of the names meanwhile, or what is below, waits for them, since a power loss may take the third
- * step back, and so does the next move between two parents, since it looks at the names above.
+ * (entries/marks.c).
  *
- * Enters from rename/directory.c; leaves to entries/marks.c. */
-#include "rename/rename.h"
-#include "chunks/firm.h"
+ * Enters from rename/directory.c; leaves to entries/marks.c, and for 4 and 5 to rename/finish.c. */
+#include "rename/steps.h"
 #include "chunks/links.h"
 #include "entries/look.h"
-#include "entries/marks.h"
 #include "store/ahead.h"
 
 #include <stdlib.h>
 
-struct moving_name {
-    struct fs *fs;
-    struct slice from, to;                  /* owned */
-    struct standing_at moved, over, behind; /* behind: what stands at the old name in the end */
-    struct toystore_op move, session, claim;
-    struct match source, target; /* what is replaced there */
-    bool tied;
-    bool exchange;
-    bool knows_home;
-    struct toystore_op home;    /* the version that said where the directory is, before step 3 */
-    struct turn **turn, *taken; /* taken: over from there */
-    struct firm_hold hold;
-    unsigned listed; /* names of the files that are in file records, so far */
-    int error;
-    void (*done)(void *arg, int error);
-    void *arg;
-};
-
-static void step_end(struct moving_name *moving, int error)
+void step_end(struct moving_name *moving, int error)
 {
     if (moving->done == NULL)
         firm_let(moving->fs, &moving->hold);
@@ -60,21 +36,10 @@ static void step_end(struct moving_name *moving, int error)
         ended.done(ended.arg, error);
 }
 
-static void answer_now(struct moving_name *moving)
+void step_put(struct moving_name *moving, enum moving_state state, toystore_done_fn *done,
+              void *arg)
 {
-    void (*done)(void *arg, int error) = moving->done;
-    moving->done = NULL;
-    moving->taken = *moving->turn;
-    *moving->turn = NULL;
-    moving->hold.names[0] = moving->from;
-    moving->hold.names[1] = moving->to;
-    firm_hold(moving->fs, &moving->hold);
-    done(moving->arg, 0);
-}
-
-static void step_put(struct moving_name *moving, bool at_source, enum moving_state state,
-                     toystore_done_fn *done)
-{
+    bool at_source = state != MOVING_CLAIM;
     struct moving_mark mark = {.state = state,
                                .move = moving->move,
                                .other = at_source ? moving->to : moving->from,
@@ -83,7 +48,14 @@ static void step_put(struct moving_name *moving, bool at_source, enum moving_sta
                                .comes = at_source ? &moving->behind : &moving->moved};
     moving_put(moving->fs, at_source ? moving->from : moving->to, &mark, NULL,
                at_source ? &moving->source : &moving->target,
-               moving->tied ? &moving->session : NULL, done, moving);
+               moving->tied ? &moving->session : NULL, done, arg);
+}
+
+void step_begin(struct moving_name *moving, toystore_done_fn *done, void *arg)
+{
+    if (moves_one_directory(moving))
+        ahead_home(moving->fs, &moving->moved.attributes.file);
+    step_put(moving, MOVING_BEGUN, done, arg);
 }
 
 /* ---- an answer is missing, or somebody came between ---- */
@@ -115,72 +87,19 @@ static void step_find(struct moving_name *moving, int error)
 
 /* ---- the steps ---- */
 
-static void step_settled(void *arg, int error)
-{
-    (void)error; /* it was decided: whoever meets a mark cleans up */
-    step_end(arg, 0);
-}
-
 static void undone_elsewhere(void *arg, int error)
 {
     (void)error;
     step_end(arg, -EAGAIN);
 }
 
-static void clean_up(struct moving_name *moving)
-{
-    moving_clean_up(moving->fs, moving->from, step_settled, moving);
-}
-
-static void old_name_put(void *arg, const struct toystore_result *result)
-{
-    if (result->status == TOYSTORE_OK)
-        step_end(arg, 0);
-    else
-        clean_up(arg);
-}
-
-static void new_name_put(void *arg, const struct toystore_result *result)
-{
-    struct moving_name *moving = arg;
-    if (result->status == TOYSTORE_OK)
-        moving_put(moving->fs, moving->from, NULL, &moving->behind, &moving->source, NULL,
-                   old_name_put, moving);
-    else
-        clean_up(moving);
-}
-
-static void step_home_said(void *arg, int error)
-{
-    struct moving_name *moving = arg;
-    match_of(&moving->target, &moving->claim, NULL);
-    if (error == 0)
-        moving_put(moving->fs, moving->to, NULL, &moving->moved, &moving->target, NULL,
-                   new_name_put, moving);
-    else
-        clean_up(moving);
-}
-
-static bool moves_one_directory(const struct moving_name *moving)
-{
-    return moving->moved.kind == TOYSTORE_DIRECTORY && !moving->exchange;
-}
-
 /* The claim stood at step 3, behind the look at the home: so that is not of a later rename. */
 static void decided(void *arg, const struct toystore_result *result)
 {
     struct moving_name *moving = arg;
-    if (result->status == TOYSTORE_OK) {
-        match_of(&moving->source, &result->op, NULL);
-        if (moving->knows_home)
-            home_say(moving->fs, &moving->moved.attributes.file, moving->to, &moving->home,
-                     step_home_said, moving);
-        else
-            clean_up(moving);
-        if (moves_one_directory(moving))
-            answer_now(moving);
-    } else if (result->status ==
-               TOYSTORE_CONFLICT) /* it was undone; what is there now others did */
+    if (result->status == TOYSTORE_OK)
+        finish_begin(moving, &result->op);
+    else if (result->status == TOYSTORE_CONFLICT) /* it was undone; others did what is there now */
         moving_settle(moving->fs, moving->from, undone_elsewhere, moving);
     else
         step_find(moving, error_of(result));
@@ -215,7 +134,7 @@ static void list_next(struct moving_name *moving)
                     first ? moving->to : moving->from, step_listed, moving);
         return;
     }
-    step_put(moving, true, MOVING_DONE, decided);
+    step_put(moving, MOVING_DONE, decided, moving);
 }
 
 static void step_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
@@ -227,7 +146,7 @@ static void step_home_read(void *arg, int error, struct slice key, const struct 
     list_next(moving);
 }
 
-static void claimed(void *arg, const struct toystore_result *result)
+void step_claimed(void *arg, const struct toystore_result *result)
 {
     struct moving_name *moving = arg;
     if (result->status == TOYSTORE_OK) {
@@ -244,12 +163,13 @@ static void claimed(void *arg, const struct toystore_result *result)
     }
 }
 
-static void begun(void *arg, const struct toystore_result *result)
+void step_begun(void *arg, const struct toystore_result *result)
 {
     struct moving_name *moving = arg;
     if (result->status == TOYSTORE_OK) {
         match_of(&moving->source, &result->op, NULL);
-        step_put(moving, false, MOVING_CLAIM, claimed);
+        if (!finish_hands_over(moving, moving->to, &moving->over))
+            step_put(moving, MOVING_CLAIM, step_claimed, moving);
     } else if (result->status == TOYSTORE_CONFLICT) {
         step_end(moving, -EAGAIN);
     } else {
@@ -310,7 +230,8 @@ void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, 
         moving->tied = true;
         moving->session = *of->session;
     }
-    if (moves_one_directory(moving))
-        ahead_home(fs, &moving->moved.attributes.file);
-    step_put(moving, true, MOVING_BEGUN, begun);
+    if (!op_none(&of->source->op))
+        step_begin(moving, step_begun, moving);
+    else if (!finish_hands_over(moving, moving->from, &moving->moved))
+        step_end(moving, -EAGAIN);
 }

@@ -82,6 +82,7 @@ struct fs *fs_new(const struct fs_config *config)
     fs->shows = content_shows;
     fs->deleted = record_deleted;
     list_init(&fs->store.ahead);
+    list_init(&fs->decided);
     list_init(&fs->dirs);
     fs->chunks = chunks_new(fs->face.memory);
     fs->contents = base_alloc(sizeof *fs->contents);

@@ -7,6 +7,7 @@
  *
  * Enters from mount/ops.c; leaves to chunks/links.c and content/publish.c. */
 #include "chunks/links.h"
+#include "entries/marks.h"
 #include "inodes/inode.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
@@ -21,6 +22,7 @@ struct linking {
     struct content *content;
     struct seen seen;
     unsigned tries;
+    bool settled; /* no rename was under way at the new name */
     fs_done_fn *done;
     void *arg;
 };
@@ -102,10 +104,18 @@ static void linking_stands(void *arg, int error, const struct links_record *reco
                     blob_slice(record ? record->value : linking->seen.value), counted, linking);
 }
 
+static void linking_again(void *arg, int error);
+
+/* What stood there may have been renamed, and only its mark was left. */
 static void linking_linked(void *arg, const struct toystore_result *result)
 {
     struct linking *linking = arg;
     struct fs *fs = linking->fs;
+    if (result->status == TOYSTORE_CONFLICT && places_move(fs) && !linking->settled) {
+        linking->settled = true;
+        moving_settle(fs, linking->key, linking_again, linking);
+        return;
+    }
     if (result->status != TOYSTORE_OK) { /* the record lists a name that does not refer to it */
         links_settle(fs, &linking->seen.file, linking->key, NULL, NULL);
         linking_end(linking, error_of(result));
@@ -133,7 +143,7 @@ static void linking_listed(void *arg, int error, const struct links_record *reco
     blob_unref(&extra);
 }
 
-static void linking_in_a_record(void *arg, int error)
+static void linking_again(void *arg, int error)
 {
     struct linking *linking = arg;
     if (error < 0)
@@ -152,7 +162,7 @@ static void linking_loaded(void *arg, int error)
     }
     content->as_record = true;
     content_change(content, (struct change){.type = CHANGE_SET});
-    content_publish(content, linking_in_a_record, linking);
+    content_publish(content, linking_again, linking);
 }
 
 static void linking_seen(void *arg, int error, const struct seen *seen)
@@ -184,16 +194,6 @@ static void linking_look_at(struct linking *linking)
         linking_end(linking, -ETIMEDOUT);
 }
 
-/* What others do not know yet they must see first. */
-static void linking_published(void *arg, int error)
-{
-    struct linking *linking = arg;
-    if (error < 0)
-        linking_end(linking, error);
-    else
-        linking_look_at(linking);
-}
-
 void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, fs_done_fn *done,
              void *arg)
 {
@@ -218,8 +218,8 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
     inode_hold(inode);
     if (first)
         name_first(linking);
-    else if (inode_ahead(inode))
-        content_publish(inode->content, linking_published, linking);
+    else if (inode_ahead(inode)) /* what others do not know yet they must see first */
+        content_publish(inode->content, linking_again, linking);
     else
         linking_look_at(linking);
 }

@@ -1,6 +1,7 @@
 /* lookup: from a name to an inode, and the end of the kernel's interest in one.
  *
  * Enters from mount/ops.c; leaves to listing/plus.c and entries/look.c. */
+#include "entries/decided.h"
 #include "entries/look.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
@@ -294,6 +295,37 @@ static void lookup_ask(void *arg)
         glance(lookup->fs, lookup->key, 0, lookup_looked, lookup);
 }
 
+/* ---- A directory was renamed here a moment ago, and both names still have their marks: the kernel
+ * is told what it knows already. ---- */
+
+static const struct decided *decided_as_known(const struct lookup *lookup)
+{
+    const struct decided *decided = decided_at(lookup->fs, lookup->key);
+    const struct inode *inode = inode_at(lookup->fs, lookup->key);
+    if (decided == NULL || inode != directory_told_at(lookup->fs, lookup->parent->id, lookup->key))
+        return NULL;
+    bool known = inode ? op_equal(&inode->seen.file, &decided->comes->attributes.file)
+                       : decided->comes->kind == TOYSTORE_TOMBSTONE;
+    return known ? decided : NULL;
+}
+
+static void lookup_decided(void *arg, bool stands)
+{
+    struct lookup *lookup = arg;
+    struct inode *inode = inode_at(lookup->fs, lookup->key);
+    const struct decided *decided = stands ? decided_as_known(lookup) : NULL;
+    if (decided == NULL) {
+        lookup_ask(lookup);
+    } else if (inode) {
+        decided_seen(decided, &lookup->seen);
+        inode_saw(inode, &lookup->seen);
+        inode_hold(inode);
+        lookup_end(lookup, inode, 0);
+    } else {
+        lookup_absent(lookup);
+    }
+}
+
 void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_caller caller,
                fs_done_fn *done, void *arg)
 {
@@ -328,8 +360,11 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     lookup->thread = caller.pid;
     lookup->whole = open_retry_of(fs, caller.pid) != NULL;
     inode = lookup->whole ? NULL : dirs_lookup(parent, key, caller.pid);
+    const struct decided *decided = decided_as_known(lookup);
     if (inode)
         lookup_end(lookup, inode, 0);
+    else if (decided)
+        decided_stands(fs, decided, lookup_decided, lookup);
     else
         lookup_ask(lookup);
 }

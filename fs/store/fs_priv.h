@@ -126,6 +126,7 @@ struct fs {
     } store;
     struct chunks *chunks;       /* chunks/segments.h */
     uint64_t moves_again_ns;     /* until then directories cannot be renamed (entries/place.c) */
+    struct list decided;         /* entries/decided.h */
     struct contents *contents;   /* content/content.h */
     struct inodes *inodes;       /* inodes/inode.h */
     struct list dirs;            /* that are open (listing/readdir.c) */

@@ -34,7 +34,7 @@ foreach name : [
        suite: 'scenario', timeout: 120)
 endforeach
 # With the file layer on top.
-foreach name : ['bury', 'round_trips', 'sum', 'quota']
+foreach name : ['bury', 'renamed', 'round_trips', 'sum', 'quota']
   test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c', 'mounted.c', 'cluster.c',
                                       include_directories: include, link_with: [fs_lib, core_lib, store_lib],
                                       dependencies: [cmocka, rocksdb, threads]),

@@ -312,6 +312,29 @@ int mounted_rmdir(struct mounted *mounted, const char *path)
     return ended(mounted);
 }
 
+int mounted_chmod(struct mounted *mounted, const char *path, mode_t mode)
+{
+    fs_setattr(mounted->fs, mounted_node(mounted, path), 0, &(struct stat){.st_mode = mode},
+               FS_SET_MODE, user, keep, mounted);
+    return ended(mounted);
+}
+
+mode_t mounted_mode(struct mounted *mounted, const char *path)
+{
+    return mounted_stat(mounted, path) == 0 ? mounted->answer.attr.st_mode : 0;
+}
+
+int mounted_link(struct mounted *mounted, const char *from, const char *to)
+{
+    uint64_t directory, node, linked = mounted_node(mounted, from);
+    char name[256];
+    int error = find(mounted, to, &directory, name, &node);
+    if (error != -ENOENT)
+        return error == 0 ? -EEXIST : error;
+    fs_link(mounted->fs, linked, directory, name, keep, mounted);
+    return ended(mounted);
+}
+
 int mounted_rename(struct mounted *mounted, const char *from, const char *to)
 {
     uint64_t directories[2] = {0}, node;

@@ -30,6 +30,9 @@ int mounted_close(struct mounted *mounted, uint64_t handle);
 int mounted_mkdir(struct mounted *mounted, const char *path);
 int mounted_unlink(struct mounted *mounted, const char *path);
 int mounted_rmdir(struct mounted *mounted, const char *path);
+int mounted_chmod(struct mounted *mounted, const char *path, mode_t mode);
+mode_t mounted_mode(struct mounted *mounted, const char *path); /* 0: there is none */
+int mounted_link(struct mounted *mounted, const char *from, const char *to);
 int mounted_rename(struct mounted *mounted, const char *from, const char *to);
 
 #endif

@@ -99,7 +99,13 @@ static void rename_directory(unsigned number)
     must(mounted_rename(mounted, name_of("dir", number), name_of("moved", number)));
 }
 
-/* Each one waits until the one before has cleaned up. */
+static void rename_directory_and_enter(unsigned number)
+{
+    rename_directory(number);
+    must(mounted_stat(mounted, name_of("moved", number)));
+}
+
+/* Each one takes both names over from the one before; every eighth waits for its end. */
 static void rename_directory_again(unsigned number)
 {
     static bool is_there;
@@ -211,7 +217,8 @@ static const struct operation {
     {"rmdir", prepare_directory, remove_directory, 40, 50},
     {"rename a file", prepare_file, rename_file, 31, 41},
     {"rename a directory", prepare_directory, rename_directory, 45, 55},
-    {"rename a directory to and fro", prepare_directory, rename_directory_again, 90, 55},
+    {"rename a directory to and fro", prepare_directory, rename_directory_again, 60, 55},
+    {"rename a directory, and enter it", prepare_directory, rename_directory_and_enter, 45, 55},
     {"new file and fsync", NULL, sync_new, 16, 26},
     {"rename a directory, new file and fsync", prepare_directory, rename_directory_and_sync_new, 61,
      71},

@@ -2,9 +2,11 @@
  * while nodes, the mounts in them and the network fail (PROTOCOL 11). When all is quiet:
  *   - whatever was made, and acknowledged, is there: none of it stands below a directory that is
  * gone, or below itself, where nobody can reach it;
- *   - nothing is at two places. */
+ *   - nothing is at two places;
+ *   - the home of a directory says where it is. */
 #include "sim/movers.h"
-#include "store/fs_priv.h"
+#include "entries/marks.h"
+#include "inodes/inode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,6 +41,11 @@ void movers_new(struct sim *sim)
     prng_seed(&sim->movers->prng, ~sim->seed * 5);
 }
 
+void movers_hurry(struct sim *sim)
+{
+    sim->movers->hasty = true;
+}
+
 void movers_free(struct movers *movers)
 {
     if (movers == NULL)
@@ -63,6 +70,8 @@ static void rest_a_while(struct sim *sim, struct mover_worker *worker)
     sim_at(sim, sim->now_us + 1 + pause_us, begin)->a = (uint64_t)(worker - sim->movers->workers);
 }
 
+static void go_on(struct sim *sim, struct sim_event *event);
+
 static void acted(void *arg, const struct fs_answer *answer)
 {
     struct mover_worker *worker = arg;
@@ -72,8 +81,12 @@ static void acted(void *arg, const struct fs_answer *answer)
               (unsigned)(worker - sim->movers->workers), answer->error);
     struct mover_note *note = &sim->movers->notes[worker->note];
     note->told = note->told || (heard && worker->act == ACT_NOTE);
-    sim->movers->renamed += heard && worker->act == ACT_RENAME;
-    rest_a_while(sim, worker);
+    bool renamed = heard && worker->act == ACT_RENAME;
+    sim->movers->renamed += renamed;
+    if (renamed && sim->movers->hasty && between(sim, 0, 4) > 0)
+        sim_at(sim, sim->now_us + 1, go_on)->a = (uint64_t)(worker - sim->movers->workers);
+    else
+        rest_a_while(sim, worker);
 }
 
 static void act(struct mover_worker *worker)
@@ -158,6 +171,43 @@ static void draw(struct sim *sim, struct mover_worker *worker)
     worker->act = acts[between(sim, 0, ARRAY_COUNT(acts) - 1)];
     if (worker->act == ACT_NOTE && sim->movers->note_count == MOVER_NOTES_MAX)
         worker->act = ACT_RENAME;
+}
+
+static void looked_up_both(void *arg, const struct fs_answer *answer)
+{
+    struct mover_worker *worker = arg;
+    if (worker->act == ACT_NOTE && (answer->error < 0 || !S_ISDIR(answer->attr.st_mode))) {
+        rest_a_while(worker->mount->sim, worker);
+        return;
+    }
+    if (worker->act == ACT_NOTE)
+        worker->parents[0] = answer->node;
+    fs_lookup(worker->mount->fs, worker->parents[1], worker->names[1], user, looked_up, worker);
+}
+
+/* Back again, or with one of both names and another one, or below the new name. */
+static void go_on(struct sim *sim, struct sim_event *event)
+{
+    struct mover_worker *worker = &sim->movers->workers[event->a], before = *worker;
+    if (sim->movers->stopped || worker->mount->dead) {
+        rest_a_while(sim, worker);
+        return;
+    }
+    draw(sim, worker);
+    worker->mount = before.mount;
+    uint64_t way = between(sim, 0, 4);
+    unsigned first = worker->act == ACT_MAKE ? 0 : 1;
+    worker->parents[0] = before.parents[first];
+    worker->parents[1] = before.parents[!first];
+    if (way != 0)
+        worker->names[0] = before.names[first];
+    if (way != 1)
+        worker->names[1] = before.names[!first];
+    if (way == 4)
+        worker->act = ACT_RENAME;
+    worker->paths[0][0] = worker->paths[1][0] = '\0';
+    fs_lookup(worker->mount->fs, worker->parents[0], worker->names[0], user, looked_up_both,
+              worker);
 }
 
 /* Workers meet in the mounts of a few nodes. */
@@ -319,12 +369,26 @@ static void opened(void *arg, const struct fs_answer *answer)
     list(look);
 }
 
+static void home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
+{
+    struct mover_look *look = arg;
+    struct fs *fs = look->mount->fs;
+    uint64_t node = now_listed(look)->node;
+    (void)said;
+    check_error(look, &(struct fs_answer){.error = error}, "the home of");
+    if (key.size > 0 && !slice_equal(key, inode_key(inode_get(fs, node))))
+        sim_fail(look->mount->sim, "%s is not where its home says: %.*s", now_listed(look)->name,
+                 (int)key.size, (const char *)key.data);
+    fs_opendir(fs, node, user, opened, look);
+}
+
 static void found(void *arg, const struct fs_answer *answer)
 {
     struct mover_look *look = arg;
     check_error(look, answer, "a lookup of");
     now_listed(look)->node = answer->node;
-    fs_opendir(look->mount->fs, answer->node, user, opened, look);
+    struct fs *fs = look->mount->fs;
+    home_of(fs, &inode_get(fs, answer->node)->seen.file, home_read, look);
 }
 
 static void check_notes(struct sim *sim)

@@ -37,7 +37,7 @@ struct movers {
     struct mover_worker *workers;
     struct mover_note notes[MOVER_NOTES_MAX];
     unsigned note_count, renamed;
-    bool stopped;
+    bool stopped, hasty;
     struct mover_look *look; /* at everything, once all is quiet */
     struct writers *writers; /* NULL: nobody keeps files open */
 };

@@ -16,13 +16,15 @@ struct mortal {
     struct fs *fs;
     uint8_t session;
     size_t requests, dies_at; /* this request and all later ones never reach the store; 0: none */
+    size_t overtakes;         /* but for this one */
 };
 
 static struct mortal mounts[MOUNTS + 1]; /* the last one looks at everything at the end */
 
 static bool dead(const struct mortal *mortal)
 {
-    return mortal->dies_at != 0 && mortal->requests >= mortal->dies_at;
+    return mortal->dies_at != 0 && mortal->requests >= mortal->dies_at &&
+           mortal->requests != mortal->overtakes;
 }
 
 static int mortal_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
@@ -202,13 +204,10 @@ static void check_tree(uint64_t seed)
 
 static size_t moved;
 
-static void run(uint64_t seed, bool deadly)
+static void begin_cluster(uint64_t seed)
 {
-    struct prng prng;
-    struct act acts[ACTS];
     store_open();
     store.session = 20;
-    prng_seed(&prng, seed);
     note_count = 0;
     for (unsigned i = 0; i <= MOUNTS; i++)
         mortal_begin(&mounts[i], (uint8_t)(21 + i));
@@ -216,8 +215,29 @@ static void run(uint64_t seed, bool deadly)
         store.protocol = i < DIRS / 2 ? 2 : 3; /* some are older than the first rename */
         make_directory(mounts[0].fs, i);
     }
-    store.prng = prng;
+    prng_seed(&store.prng, seed);
     store.shuffled = true;
+}
+
+static void check_and_end(uint64_t seed)
+{
+    pass_ms(10000);
+    check_tree(seed);
+    store.fail_at = 0;
+    for (size_t i = 0; i <= MOUNTS; i++) {
+        mounts[i].dies_at = 0;
+        drain(mounts[i].fs);
+        fs_free(mounts[i].fs);
+    }
+    store_close();
+}
+
+static void run(uint64_t seed, bool deadly)
+{
+    struct prng prng;
+    struct act acts[ACTS];
+    begin_cluster(seed);
+    prng_seed(&prng, seed);
     for (int round = 0; round < 3; round++) {
         if (deadly && round == 1)
             mounts[0].dies_at = mounts[0].requests + 1 + prng_below(&prng, 60);
@@ -230,15 +250,7 @@ static void run(uint64_t seed, bool deadly)
             moved += acts[i].error == 0 && acts[i].note == NULL;
         }
     }
-    pass_ms(10000);
-    check_tree(seed);
-    store.fail_at = 0;
-    for (size_t i = 0; i <= MOUNTS; i++) {
-        mounts[i].dies_at = 0;
-        drain(mounts[i].fs);
-        fs_free(mounts[i].fs);
-    }
-    store_close();
+    check_and_end(seed);
 }
 
 static void nothing_is_lost_or_seen_twice(void **state)
@@ -256,11 +268,58 @@ static void not_even_when_a_mount_dies(void **state)
         run(seed, true);
 }
 
+/* ---- each rename begins with the answer to the one before, and takes its names over ---- */
+
+static const char *const row[][2] = {{"a", "x"}, {"x", "a"}, {"a", "y"}, {"y", "z"},
+                                     {"e", "y"}, {"y", "e"}, {"z", "y"}};
+static size_t row_done;
+
+static void row_goes_on(void *arg, const struct fs_answer *answer)
+{
+    if (answer && (answer->error < 0 || ++row_done == ARRAY_COUNT(row)))
+        return;
+    fs_rename(arg, FS_ROOT, row[row_done][0], FS_ROOT, row[row_done][1], 0, row_goes_on, arg);
+}
+
+/* The other mount works in "a" all the while, and must find it wherever it has gone. */
+static size_t run_row(uint64_t seed, size_t dies_at, size_t overtakes)
+{
+    begin_cluster(seed);
+    struct mortal *mover = &mounts[0];
+    uint64_t node = child(mounts[1].fs, FS_ROOT, "a");
+    size_t before = mover->requests;
+    mover->dies_at = dies_at ? before + dies_at : 0;
+    mover->overtakes = overtakes ? mover->dies_at + overtakes : 0;
+    row_done = 0;
+    row_goes_on(mover->fs, NULL);
+    pass_ms(10000);
+    size_t requests = mover->requests - before;
+    struct act act = {.note = note_new(0)};
+    fs_mknod(mounts[1].fs, node, act.note->name, S_IFREG | 0644, 0, user, act_done, &act);
+    pass_ms(10000);
+    assert_true(act.note->told);
+    check_and_end(seed);
+    return requests;
+}
+
+static void nor_in_a_row_of_renames(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        size_t requests = run_row(seed, 0, 0);
+        assert_int_equal(row_done, ARRAY_COUNT(row));
+        for (size_t dies_at = 1; dies_at <= requests; dies_at++)
+            for (size_t overtakes = 0; overtakes <= 3; overtakes++)
+                run_row(seed, dies_at, overtakes);
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_is_lost_or_seen_twice),
         cmocka_unit_test(not_even_when_a_mount_dies),
+        cmocka_unit_test(nor_in_a_row_of_renames),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
