@@ -4,12 +4,12 @@
  *
  * They are only for the process that has the directory open, since another's lookup must see what
  * was changed elsewhere a moment ago. What readdirplus gives to the kernel is everybody's, so it
- * holds for hardly longer than its reader needs for a bufferful, and is given only to one that was
- * seen to look. Nor is an entry shown from the listing when that is older than what a lookup saw
- * may be, when a name in the directory was put here meanwhile (a mount reads its own writes), when
- * the file is open here, or when it is a directory, since a walk through one that is gone would
- * make names below it. A name that has vanished is never an error: glibc would end the directory
- * there.
+ * holds for hardly longer than its reader needs for the few entries of one answer, and is given
+ * only to one that was seen to look. Nor is an entry shown from the listing when that is older than
+ * what a lookup saw may be, when a name in the directory was put here meanwhile (a mount reads its
+ * own writes), when the file is open here, or when it is a directory, since a walk through one that
+ * is gone would make names below it. A name that has vanished is never an error: glibc would end
+ * the directory there.
  *
  * Enters from listing/readdir.c and requests/lookup.c; leaves to inodes/inode.c, and to
  * store/ahead.c for the file records. */

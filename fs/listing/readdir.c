@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 enum { LIST_LIMIT = 1024, LIST_LIMIT_LOOKED = 256, TOLD_US = 2000 };
+enum { TOLD_MAX = 20 }; /* entries that a quick reader looks at while their attributes hold */
 enum { RENAMES_MAX = 100 };
 enum { COOKIE_DOT = 1, COOKIE_DOT_DOT = 2 };
 
@@ -16,6 +17,7 @@ struct listing {
     struct fs *fs;
     uint64_t handle, offset, asked_ns;
     unsigned plus; /* entries that are wanted with attributes */
+    bool few;      /* TOLD_MAX of them are answered; it comes again for more */
     size_t pending;
     unsigned renames; /* that were waited for */
     fs_entry_fn *entry;
@@ -109,11 +111,16 @@ static void answer_entries(void *arg)
         free(listing);
         return;
     }
-    for (size_t i = 0; i < handle->dir->count; i++) {
+    size_t left = listing->few ? TOLD_MAX : SIZE_MAX;
+    for (size_t i = 0; i < handle->dir->count && left > 0; i++) {
         const struct dir_entry *entry = &handle->dir->entries[i];
-        if (entry->cookie > listing->offset && !readdir_answer_one(listing, handle, entry))
+        if (entry->cookie <= listing->offset)
+            continue;
+        if (!readdir_answer_one(listing, handle, entry))
             break;
+        left--;
     }
+    handle->dir->cut = left == 0;
     answer_ok(listing->done, listing->arg);
     free(listing);
 }
@@ -154,6 +161,13 @@ static bool dir_has(const struct dir *dir, uint64_t offset)
     if (!dir->valid || offset < dir->after)
         return false;
     return !dir->more || (dir->count > 0 && dir->entries[dir->count - 1].cookie > offset);
+}
+
+/* All that the directory had was given. */
+static bool dir_ends(const struct dir *dir, uint64_t offset)
+{
+    return dir_has(dir, offset) &&
+           (dir->count == 0 || dir->entries[dir->count - 1].cookie <= offset);
 }
 
 static void list_more(struct listing *listing);
@@ -316,7 +330,11 @@ void fs_readdir(struct fs *fs, uint64_t id, uint64_t offset, unsigned plus, fs_e
     listing->offset = offset <= COOKIE_DOT_DOT ? 0 : offset;
     if (!handle->dir->looked)
         listing->plus = 0;
-    if (from_begin || (listing->plus && !dir_holds(handle->dir, FRESH_MS)))
+    /* The first few show whether it looks at them. Who is slow, or changes what it reads, gets the
+     * rest of a bufferful as it was listed: on a disk, too, a small directory is read at once. */
+    bool slow = listing->plus && !dir_holds(handle->dir, FRESH_MS);
+    listing->few = from_begin ? plus > 0 : listing->plus && !slow;
+    if (from_begin || (slow && !handle->dir->cut && !dir_ends(handle->dir, listing->offset)))
         dir_clear(handle->dir);
     if (handle->inode->control)
         list_conflicts(listing, handle->dir);

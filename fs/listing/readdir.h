@@ -27,6 +27,7 @@ struct dir {
     size_t ahead;          /* the file records of the entries before it were asked for */
     uint64_t after, at_ns; /* at_ns: when it was answered */
     bool valid, more;
+    bool cut;    /* the last answer had only a few, though there was room */
     bool looked; /* who reads it looks at what it reads */
 };
 

@@ -227,6 +227,56 @@ static void a_reader_sees_what_its_own_mount_changes(void **state)
     fs_releasedir(a, handle);
 }
 
+/* Returns a handle whose reader has got the first few of 100 names, and looked at one. */
+static uint64_t begin_to_look_at_hundred(void)
+{
+    char name[16];
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(name, sizeof name, "f%u", i);
+        make_file(a, name, 1);
+    }
+    uint64_t handle = open_root(b);
+    read_dir(b, handle, 0, 200);
+    assert_int_equal(got.count, 2 + 20);
+    assert_int_equal(look_up(b, got.entries[2].name, reader), 0);
+    return handle;
+}
+
+/* Attributes hold for 2 ms: of a whole bufferful most would be asked for again. */
+static void who_looks_is_given_a_few_at_a_time(void **state)
+{
+    (void)state;
+    uint64_t handle = begin_to_look_at_hundred();
+    size_t requests = store.requests;
+    for (unsigned i = 0; i < 4; i++) {
+        read_dir(b, handle, got.next, 200);
+        assert_int_equal(got.count, 20);
+        assert_int_equal(got.nodes, 20);
+    }
+    assert_int_equal(store.requests, requests);
+    fs_releasedir(b, handle);
+}
+
+/* As a script does that renames each name it reads. */
+static void who_changes_a_small_directory_reads_it_as_it_was(void **state)
+{
+    (void)state;
+    char name[16];
+    uint64_t handle = begin_to_look_at_hundred();
+    for (unsigned i = 0; i < 20; i++) {
+        snprintf(name, sizeof name, "new%u", i);
+        make_file(b, name, 1);
+    }
+    read_dir(b, handle, got.next, 200);
+    assert_int_equal(got.count, 80);
+    assert_int_equal(got.nodes, 0);
+    size_t requests = store.requests;
+    read_dir(b, handle, got.next, 200);
+    assert_int_equal(got.count, 0);
+    assert_int_equal(store.requests, requests);
+    fs_releasedir(b, handle);
+}
+
 static void an_unreadable_file_record_keeps_no_name_back(void **state)
 {
     (void)state;
@@ -377,6 +427,8 @@ int main(void)
         TEST(nobody_else_is_told_what_one_was_listed),
         TEST(a_reader_sees_what_its_own_mount_changes),
         TEST(who_looks_at_one_large_file_has_the_next_ones_asked_for),
+        TEST(who_looks_is_given_a_few_at_a_time),
+        TEST(who_changes_a_small_directory_reads_it_as_it_was),
         TEST(an_unreadable_file_record_keeps_no_name_back),
         TEST(large_directories_are_listed_whole),
         TEST(a_directory_is_remembered_until_all_its_touches_are_answered),
