@@ -127,17 +127,53 @@ static void compare(struct event *event)
                      a->uid != b->uid || a->gid != b->gid;
 }
 
-/* Of a directory its home says where it is, if it was ever renamed. */
-static void homed(void *arg, int error, struct slice key, const struct toystore_op *said)
+/* ---- of a directory its home says where it is, if it was ever renamed ---- */
+
+static void came_known(void *arg, int error, struct slice key, const struct toystore_op *said)
 {
     struct event *event = arg;
     (void)said;
-    if (error == 0 && key.size > 0 && event->arrived)
-        event->came = true;
-    else if (error == 0 && key.size > 0 && !slice_equal(key, event->key))
-        event->went = slice_of(base_string(key), key.size);
+    event->came = error == 0 && key.size > 0;
     event_known(event);
 }
+
+static void ask_came(struct event *event)
+{
+    if (event->arrived && event->is.kind == TOYSTORE_DIRECTORY)
+        home_of(event->news->fs, &event->is.file, came_known, event);
+    else
+        event_known(event);
+}
+
+static void went_known(void *arg, int error, struct slice key, const struct toystore_op *said);
+
+/* It may be on its way from there: nobody is told of a rename that begins on the mark of another.
+ */
+static void went_seen(void *arg, int error, const struct seen *seen)
+{
+    struct event *event = arg;
+    event->heard_ns = fs_now_ns(event->news->fs); /* the other end is about to be known, too */
+    if (error == 0 && op_equal(&seen->file, &event->was.file))
+        ask_came(event);
+    else
+        home_of(event->news->fs, &event->was.file, went_known, event);
+}
+
+static void went_known(void *arg, int error, struct slice key, const struct toystore_op *said)
+{
+    struct event *event = arg;
+    if (error < 0 || key.size == 0 || slice_equal(key, event->key) ||
+        op_equal(said, &event->home)) {
+        ask_came(event);
+        return;
+    }
+    event->home = *said;
+    slice_free(event->went);
+    event->went = slice_of(base_string(key), key.size);
+    glance(event->news->fs, event->went, 0, went_seen, event);
+}
+
+/* ---- the look ---- */
 
 static void look_now(void *arg);
 
@@ -180,12 +216,10 @@ static void looked(void *arg, int error, const struct seen *seen)
     if (event->arrived && kind_is_file(event->is.kind))
         event->came = moves_came(blob_slice(seen->extra), &came);
     event->linked = seen->links > 1;
-    if (event->arrived && event->is.kind == TOYSTORE_DIRECTORY)
-        home_of(news->fs, &event->is.file, homed, event);
-    else if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
-        home_of(news->fs, &event->was.file, homed, event);
+    if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
+        home_of(news->fs, &event->was.file, went_known, event);
     else
-        event_known(event);
+        ask_came(event);
 }
 
 static void look_now(void *arg)

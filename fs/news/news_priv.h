@@ -53,10 +53,11 @@ struct event {
     struct stood was, is;
     /* Steps that are still to be taken: */
     bool left, arrived, written, changed;
-    struct slice went; /* owned: where what has left is now; NULL: nowhere, or nobody knows */
-    bool came;         /* what has arrived was somewhere else before, */
-    bool linked;       /* or is there still */
-    bool unwanted;     /* nobody watched it yet: who begins to may have to hear of it */
+    struct slice went;       /* owned: where what has left is now; NULL: nowhere, or nobody knows */
+    struct toystore_op home; /* the version that has said so, of a directory */
+    bool came;               /* what has arrived was somewhere else before, */
+    bool linked;             /* or is there still */
+    bool unwanted;           /* nobody watched it yet: who begins to may have to hear of it */
 };
 
 /* What is told of a name last. */

@@ -149,6 +149,7 @@ bool finish_hands_over(struct moving_name *moving, struct slice key,
         is_new_name(finishing) != (wanted == &moving->moved))
         return false;
     finishing->next = moving;
-    moving->taken_over = finishing->of->taken_over + 1;
+    if (moving->taken_over <= finishing->of->taken_over)
+        moving->taken_over = finishing->of->taken_over + 1;
     return true;
 }

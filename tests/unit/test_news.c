@@ -148,6 +148,34 @@ static void directories_move(void **state)
     assert_string_equal(heard(), "gone e");
 }
 
+static void move_next(void *arg, const struct fs_answer *answer)
+{
+    const char *const *names = arg;
+    assert_int_equal(answer->error, 0);
+    fs_rename(there, FS_ROOT, names[0], FS_ROOT, names[1], 0, keep, NULL);
+}
+
+/* The second begins with the answer to the first, and takes a name over from it. */
+static void move_twice(const char *from, const char *to, const char *next[2])
+{
+    fs_rename(there, FS_ROOT, from, FS_ROOT, to, 0, move_next, next);
+    assert_int_equal(ended(), 0);
+}
+
+static void directories_move_one_after_the_other(void **state)
+{
+    (void)state;
+    fs_mkdir(there, FS_ROOT, "live", 0755, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    fs_mkdir(there, FS_ROOT, "new", 0755, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    heard();
+    move_twice("live", "old", (const char *[]){"new", "live"});
+    assert_string_equal(heard(), "moved live old, moved new live");
+    move_twice("old", "older", (const char *[]){"older", "oldest"});
+    assert_string_equal(heard(), "moved old oldest");
+}
+
 static void what_comes_from_where_nobody_looks_has_moved(void **state)
 {
     (void)state;
@@ -200,6 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(each_change_is_one_step),
         TEST(directories_move),
+        TEST(directories_move_one_after_the_other),
         TEST(what_comes_from_where_nobody_looks_has_moved),
         TEST(several_changes_are_one),
         TEST(what_was_changed_since_is_told),
