@@ -72,13 +72,12 @@ static bool a_durable_put_waits_for_two_disks(void)
 }
 
 /* It leads nothing that the others can lead, and nobody waits for it. */
-static void a_node_that_is_far_slows_nobody(void **state)
+static void far_one_among(unsigned way_us)
 {
-    (void)state;
-    enum { FAR_US = 25000, AT_ONCE_US = 5000 };
+    enum { FAR_US = 25000, WAYS = 10 };
     char key[16];
     cluster_start(3);
-    cluster_delay(500);
+    cluster_delay(way_us);
     cluster_far(2, FAR_US);
     unsigned client = cluster_join_client();
     cluster_run_ms(20000);
@@ -87,9 +86,16 @@ static void a_node_that_is_far_slows_nobody(void **state)
         uint64_t begun_us = cluster_now_us();
         assert_int_equal(cluster_put(client, key, "1"), TOYSTORE_OK);
         assert_true(shows(cluster_get(client, key), "1"));
-        assert_in_range(cluster_now_us() - begun_us, 0, AT_ONCE_US);
+        assert_in_range(cluster_now_us() - begun_us, 0, WAYS * way_us);
     }
     cluster_stop();
+}
+
+static void a_node_that_is_far_slows_nobody(void **state)
+{
+    (void)state;
+    far_one_among(500);
+    far_one_among(2500); /* none of them is near */
 }
 
 #ifdef TOYSTORE_BREAKABLE

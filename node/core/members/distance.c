@@ -1,13 +1,13 @@
-/* distance: how far the other members are, by the pings that they have answered, and whether a
- * storing member is far from most of the others, as it says in its gossip. Such a one is asked last
- * and leads nothing that a nearer owner can lead (view_first): else one site far away slows
+/* distance: how far the other members are, by the pings that they have answered, and how far a
+ * storing member is from most of the others, as it says in its gossip. A much farther one is asked
+ * last and leads nothing that a nearer owner can lead (view_first): else one site far away slows
  * everybody.
  *
  * Enters from swim_probe.c; asked by coordinators and by who asks them. */
 #include "core/members/members_priv.h"
 #include "core/members/protocol.h"
 
-enum { FAR_US = 3000, NEAR_US = 2000 };
+enum { FAR_US = 3000, FAR_MIN = 2 };
 
 /* A ping that found this node or the other one busy says nothing of the way between them. */
 uint64_t members_distance_us(const struct core *core, node_id id)
@@ -19,15 +19,18 @@ uint64_t members_distance_us(const struct core *core, node_id id)
     return least;
 }
 
-bool members_far(const struct core *core, node_id id)
+unsigned members_far(const struct core *core, node_id id)
 {
     const struct member *member = members_find(core, id);
-    return member != NULL && member->far && protocol_allows(core, PROTOCOL_FAR);
+    return member != NULL && protocol_allows(core, PROTOCOL_FAR) ? member->far : 0;
 }
 
-static bool is_far_from_most(const struct core *core)
+/* What it has said it takes back only when it is a third nearer. */
+static bool is_far_from_most(const struct core *core, unsigned step)
 {
-    uint64_t limit_us = core->self.far ? NEAR_US : FAR_US;
+    uint64_t limit_us = (uint64_t)FAR_US << (step - FAR_MIN);
+    if (core->self.far >= step)
+        limit_us -= limit_us / 3;
     size_t others = 0, far = 0;
     for (size_t i = 1; i < core->members->count; i++) {
         const struct member_entry *m = core->members->list[i];
@@ -42,7 +45,10 @@ static bool is_far_from_most(const struct core *core)
 bool distance_heard(struct core *core, struct member_entry *m, uint64_t trip_us)
 {
     m->trips_us[m->trip_count++ % TRIPS_KEPT] = trip_us;
-    bool far = core->config.storing && is_far_from_most(core);
+    uint8_t far = 0;
+    for (uint8_t step = FAR_MIN;
+         step <= FAR_MAX && core->config.storing && is_far_from_most(core, step); step++)
+        far = step;
     bool changed = far != core->self.far;
     core->self.far = far;
     return changed;

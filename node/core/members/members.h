@@ -20,8 +20,9 @@ const struct condition *members_condition(const struct core *core, node_id id);
 void condition_heard(struct condition *known, const struct condition *said);
 /* Of a datagram to it and back, microseconds: the shortest of the last few; 0: not known, or itself. */
 uint64_t members_distance_us(const struct core *core, node_id id);
-/* It is far from most others, as it says: the owners that are not go before it. */
-bool members_far(const struct core *core, node_id id);
+/* How far it is from most others, as it says. 0: near; 2: more than 3 ms there and back, and each
+ * further step is twice as far. */
+unsigned members_far(const struct core *core, node_id id);
 /* A request to this member went unanswered: it is probed next. */
 void members_doubt(struct core *core, node_id id);
 

@@ -70,7 +70,7 @@ static inline bool state_is_alive(enum toystore_member_state state)
     return state == TOYSTORE_ALIVE || state == TOYSTORE_SUSPECT;
 }
 
-/* It has answered a ping after so long. True: this node has come nearer to the others, or is far now. */
+/* It has answered a ping after so long. True: this node has come nearer to the others, or is farther now. */
 bool distance_heard(struct core *core, struct member_entry *m, uint64_t trip_us);
 
 /* gone.c */

@@ -10,6 +10,8 @@ struct condition {
     bool disk_full;                /* as this node judges it (members/condition.c) */
 };
 
+enum { FAR_MAX = 15 };
+
 struct member {
     node_id id;
     struct session session; /* of the process */
@@ -23,7 +25,7 @@ struct member {
     uint8_t cluster[CLUSTER_ID_SIZE]; /* zero: not in one yet */
     uint32_t layout_newest;           /* newest layout it knows */
     bool keeps;                       /* it left, and still has data or hints on its disk */
-    bool far;                         /* from most other storing members (members/distance.c) */
+    uint8_t far;                      /* from most other storing members (members/distance.c) */
     uint64_t state_since_us;          /* this node's clock */
 };
 

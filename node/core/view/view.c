@@ -312,10 +312,15 @@ void view_note_speaks(struct core *core, uint32_t partition, node_id id)
 
 uint32_t view_first(const struct core *core, const struct electorate *electorate, uint32_t mask)
 {
+    unsigned nearest = FAR_MAX;
+    for (uint32_t left = mask; left != 0; left &= left - 1) {
+        unsigned far = members_far(core, electorate->members[__builtin_ctz(left)]);
+        nearest = far < nearest ? far : nearest;
+    }
     for (uint32_t left = mask; left != 0; left &= left - 1)
-        if (!members_far(core, electorate->members[__builtin_ctz(left)]))
+        if (members_far(core, electorate->members[__builtin_ctz(left)]) <= nearest + 1)
             return left & -left;
-    return mask & -mask;
+    return 0;
 }
 
 bool view_holds(const struct core *core, uint32_t partition)

@@ -98,8 +98,8 @@ struct view_held {
 void view_note_held(struct core *core, const struct view_held *held, size_t count,
                     struct resume resume);
 
-/* Which of `mask`, members of the electorate, goes before the others: the first in rank that is not far
- * from most others, as a bit. It leads if it can be reached, and is asked first. */
+/* Which of `mask`, members of the electorate, goes before the others: the first in rank that is not much
+ * farther from most others than the nearest of them, as a bit. It leads if it can be reached, and is asked first. */
 uint32_t view_first(const struct core *core, const struct electorate *electorate, uint32_t mask);
 
 /* Can this owner be asked for the partition: rpc_reachable and not known to be mute for it. */
