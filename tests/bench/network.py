@@ -105,9 +105,9 @@ def measure_operations():
             for when in operation.took:
                 if operation.prepare:
                     operation.prepare(operation.name_of(when, number))
-    for number in range(times):  # each in a directory that nothing was asked of meanwhile
-        time.sleep(IDLE_S)
-        for operation in OPERATIONS:
+    for operation in OPERATIONS:
+        for number in range((times + 2) // 3):
+            time.sleep(IDLE_S)  # before each: else one would ask for what the next ones need
             operation.measure("idle", number)
     for operation in OPERATIONS:
         redirect(operation.directory + "/warm")
