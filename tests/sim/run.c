@@ -59,7 +59,7 @@ static void safety_phase(struct sim *sim)
 
 /* A leader's one round has a turn above 0, other rounds begin with turn 0. (Who leads begins anew
  * when the epoch rises, as for a collection.) */
-static void put_twice(struct sim *sim)
+static bool second_put_is_led(struct sim *sim)
 {
     struct ballot ballots[2];
     for (unsigned i = 0; i < 2; i++) {
@@ -67,7 +67,17 @@ static void put_twice(struct sim *sim)
         wait_for(sim, calls_open, 20 * SECOND, "a put at the end");
         ballots[i] = check_last_ballot(sim);
     }
-    if (ballots[1].turn == 0 && era_compare(ballots[0].era, ballots[1].era) == 0)
+    return ballots[1].turn > 0 || era_compare(ballots[0].era, ballots[1].era) != 0;
+}
+
+/* Who has missed the gossip that a member is far no more differs on who is first, until the next
+ * full exchange. */
+static void put_twice(struct sim *sim)
+{
+    if (second_put_is_led(sim))
+        return;
+    sim_loop_until(sim, sim->now_us + 35 * SECOND);
+    if (!second_put_is_led(sim))
         sim_fail(sim, "the second put of a key takes more than one round");
 }
 
