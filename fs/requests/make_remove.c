@@ -3,6 +3,7 @@
  * Making is if-absent, burying is if-match on the version that was seen: one winner, always.
  *
  * Enters from mount/ops.c; leaves to entries/look.c, chunks/links.c and store/submit.c. */
+#include "chunks/firm.h"
 #include "chunks/links.h"
 #include "entries/look.h"
 #include "entries/closing.h"
@@ -152,6 +153,13 @@ static void make_again(void *arg, int error)
         put_made(making);
 }
 
+/* A rename of this mount has taken its mark away from the name. */
+static void make_behind(void *arg, int error)
+{
+    (void)error; /* the put shows what is left */
+    put_made(arg);
+}
+
 /* A directory whose entries could have too long a key needs a place of its own for them. */
 static bool is_deep(const struct making *making)
 {
@@ -195,7 +203,7 @@ static void make_put(struct fs *fs, uint64_t parent_id, const char *name, mode_t
     seen->value = blob_copy(value);
     if (is_deep(making))
         places_want(fs, place_wanted, making);
-    else
+    else if (!firm_wait(fs, key, make_behind, making))
         put_made(making);
 }
 

@@ -105,6 +105,24 @@ static void rename_directory_and_enter(unsigned number)
     must(mounted_stat(mounted, name_of("moved", number)));
 }
 
+static void rename_directory_and_make_another(unsigned number)
+{
+    rename_directory(number);
+    prepare_directory(number);
+}
+
+static void rename_directory_and_another_there(unsigned number)
+{
+    rename_directory(number);
+    must(mounted_rename(mounted, name_of("next", number), name_of("dir", number)));
+}
+
+static void prepare_two_directories(unsigned number)
+{
+    prepare_directory(number);
+    must(mounted_mkdir(mounted, name_of("next", number)));
+}
+
 /* Each one takes both names over from the one before; every eighth waits for its end. */
 static void rename_directory_again(unsigned number)
 {
@@ -219,6 +237,10 @@ static const struct operation {
     {"rename a directory", prepare_directory, rename_directory, 45, 55},
     {"rename a directory to and fro", prepare_directory, rename_directory_again, 60, 55},
     {"rename a directory, and enter it", prepare_directory, rename_directory_and_enter, 45, 55},
+    {"rename a directory, mkdir at its name", prepare_directory, rename_directory_and_make_another,
+     105, 115},
+    {"rename a directory, another to its name", prepare_two_directories,
+     rename_directory_and_another_there, 105, 115},
     {"new file and fsync", NULL, sync_new, 16, 26},
     {"rename a directory, new file and fsync", prepare_directory, rename_directory_and_sync_new, 61,
      71},
