@@ -278,6 +278,11 @@ int64_t directory_time(struct fs *fs, struct slice directory, int64_t known_ns);
  * its way any more, maybe from inside. */
 void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg);
+/* It is about to be removed, which a put of its times would spoil: the next one waits anew, and
+ * `done` comes when none is under way. touch_now(): it stays after all. */
+void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                   void *arg);
+void touch_now(struct fs *fs, struct slice directory);
 /* Puts the directory's times now, durably, if they wait. `done` when none is on its way any more,
  * maybe from inside. */
 void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),

@@ -210,6 +210,24 @@ static void touch_early(struct touched *touched)
     touch_due(touched);
 }
 
+void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                   void *arg)
+{
+    struct touched *touched = map_get(&fs->inodes->touched, directory);
+    if (touched && touched->timer) {
+        fs->face.cancel(fs->face.arg, touched->timer);
+        touched->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, touch_due, touched);
+    }
+    wait_for_puts(touched, done, arg);
+}
+
+void touch_now(struct fs *fs, struct slice directory)
+{
+    struct touched *touched = map_get(&fs->inodes->touched, directory);
+    if (touched && touched->timer)
+        touch_early(touched);
+}
+
 void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                 void *arg)
 {

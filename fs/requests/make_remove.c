@@ -240,7 +240,8 @@ struct burying {
     struct seen seen;    /* what is to be buried */
     struct inode *inode; /* held: a file with several names */
     unsigned tries;
-    uint64_t shown; /* rmdir: the kernel takes it for the directory */
+    uint64_t shown;      /* rmdir: the kernel takes it for the directory */
+    struct blob *prefix; /* rmdir: of the directory whose times wait */
     fs_done_fn *done;
     void *arg;
 };
@@ -252,7 +253,10 @@ static void bury_end(struct burying *burying, int error)
         burying->inode->unlinked_ns = error == 0 ? fs_now_ns(burying->fs) : 0;
         inode_release(burying->inode);
     }
+    if (burying->prefix && error < 0)
+        touch_now(burying->fs, blob_slice(burying->prefix));
     burying->done(burying->arg, &answer);
+    blob_unref(&burying->prefix);
     seen_free(&burying->seen);
     slice_free(burying->key);
     free(burying);
@@ -496,6 +500,12 @@ static void rmdir_look(struct burying *burying)
     glance(burying->fs, burying->key, 0, rmdir_seen, burying);
 }
 
+static void rmdir_untouched(void *arg, int error)
+{
+    (void)error; /* of its times */
+    rmdir_look(arg);
+}
+
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
 {
     struct burying *burying = burying_new(fs, parent, name, done, arg);
@@ -504,8 +514,10 @@ void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done
     burying->shown = directory_shown_at(fs, parent, burying->key);
     const struct inode *inode = inode_at(fs, burying->key);
     struct slice prefix = inode ? inode_prefix(inode) : burying->key;
-    if (content_made_in(fs, prefix))
+    if (content_made_in(fs, prefix)) {
         bury_end(burying, -ENOTEMPTY);
-    else
-        rmdir_look(burying);
+        return;
+    }
+    burying->prefix = blob_copy(prefix);
+    touch_put_off(fs, prefix, rmdir_untouched, burying);
 }

@@ -447,11 +447,35 @@ static void many_files_take_no_more_than_each_of_them(void **state)
     cluster_stop();
 }
 
+/* As rm -r does it. The put of the directory's times is due half a second after the unlink. */
+static void rmdir_is_not_spoilt_by_the_times_of_its_directory(void **state)
+{
+    (void)state;
+    enum { FAR_US = 20000 };
+    cluster_start(3);
+    cluster_delay(FAR_US);
+    mounted = mounted_new(cluster_join_client());
+    cluster_run_ms(10000);
+    for (unsigned pause_ms = 300; pause_ms <= 600; pause_ms += 20) {
+        must(mounted_mkdir(mounted, "/tree"));
+        redirect("/tree/file");
+        cluster_run_ms(1000);
+        must(mounted_unlink(mounted, "/tree/file"));
+        cluster_run_ms(pause_ms);
+        uint64_t begun_us = cluster_now_us();
+        must(mounted_rmdir(mounted, "/tree"));
+        assert_in_range((cluster_now_us() - begun_us) * 10 / (2 * FAR_US), 0, 70);
+    }
+    mounted_free(mounted);
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(operations_take_no_more_round_trips_than_they_should),
         cmocka_unit_test(many_files_take_no_more_than_each_of_them),
+        cmocka_unit_test(rmdir_is_not_spoilt_by_the_times_of_its_directory),
         cmocka_unit_test(a_lock_changes_hands),
         cmocka_unit_test(a_lock_changes_hands_at_once),
         cmocka_unit_test(a_directory_is_empty_once_its_last_one_is_renamed),
