@@ -126,6 +126,26 @@ done
 ts 1 history --forget docs/key && fail "it is forgotten twice"
 ts 1 get --at "$then" docs/large | cmp - "$top/docs/large" || fail "another file was forgotten"
 
+# A moment in the middle of a directory's rename has it at one of both names.
+mkdir -p "$top/moves/here"
+echo inside >"$top/moves/here/file"
+began=$(moment)
+python3 -c 'import os, sys, time
+os.chdir(sys.argv[1])
+end = time.time() + 8
+while time.time() < end:
+    os.rename("here", "there")
+    os.rename("there", "here")' "$top/moves" || fail "the directory cannot be renamed"
+ended=$(moment)
+moments=$(ts 1 history | awk -v from="$began" -v to="$ended" '$1 > from && $1 < to { print $1 }')
+[ -n "$moments" ] || fail "no moment between $began and $ended"
+for at in $moments; do
+    name=$(ts 1 ls --at "$at" moves)
+    [ "$name" = here/ ] || [ "$name" = there/ ] || fail "at $at there is: $name"
+    [ "$(ts 2 get --at "$at" "moves/${name}file")" = inside ] || fail "at $at $name is not whole"
+    [ "$(cat "$top/.toystore/at/$at/moves/"*/file)" = inside ] || fail "at $at the mount shows another"
+done
+
 # A moment with a name stays.
 ts 1 snapshot release-1 || fail "no snapshot"
 ts 1 config history off && fail "the past is given up with a snapshot in it"

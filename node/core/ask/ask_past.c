@@ -1,9 +1,11 @@
 /* ask_past: what was to be seen at a moment of the past (PROTOCOL 12). A key's record says it, or
  * names a copy, which is fetched. A listing goes through all names that the directory has had
- * lately, deleted ones too, and looks what each was then.
+ * lately, deleted ones too, and looks what each was then. The mark of a rename that was under way
+ * then will never go: it is shown as what it stood for (PROTOCOL 11).
  *
  * Enters from: ask.c. Leaves to: coord_get.c, coord_list.c, coord_fetch.c. */
 #include "core/ask/ask_priv.h"
+#include "wire/messages.h"
 
 #include <stdlib.h>
 
@@ -17,7 +19,9 @@ struct ask_past {
     struct arena arena;
     uint64_t deadline_us;
 
-    struct toystore_version shown; /* its value is being fetched */
+    struct toystore_version shown; /* its value is being fetched, or it is a mark */
+    struct moving mark;            /* in the arena */
+    bool with_marks;               /* it is the other end of one */
 
     struct toystore_entry *entries; /* of a page; kind TOMBSTONE: it was not there */
     size_t count, at, open;
@@ -29,6 +33,7 @@ struct ask_past {
 struct past_look {
     pool_handle past;
     size_t index;
+    struct toystore_request get; /* its key is in the arena of the page */
 };
 
 static void past_end(struct core *core, struct ask_past *past, const struct toystore_result *result)
@@ -43,7 +48,110 @@ static unsigned left_ms(const struct core *core, const struct ask_past *past)
     return until_ms(core, past->deadline_us, GET_DEADLINE_MS);
 }
 
+static struct ask_past *past_new(struct core *core, const struct toystore_request *request,
+                                 ask_done_fn *done, uint64_t handle)
+{
+    pool_handle own;
+    struct ask_past *past = pool_new(&core->asks->pasts, &own);
+    if (past == NULL) {
+        ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
+        return NULL;
+    }
+    past->handle = own;
+    past->done = done;
+    past->done_handle = handle;
+    request_copy(&past->arena, request, &past->request);
+    unsigned ms = request->deadline_ms ? request->deadline_ms : (unsigned)GET_DEADLINE_MS;
+    past->deadline_us = core->now_us + 1000ull * ms;
+    return past;
+}
+
+/* ---- a rename that was under way ---- */
+
+static void got(struct core *core, uint64_t handle, const struct toystore_result *result);
+
+static bool is_mark(const struct toystore_result *result)
+{
+    return result->status == TOYSTORE_OK && result->version_count > 0 &&
+           result->versions[0].kind == TOYSTORE_DIRECTORY &&
+           (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING);
+}
+
+static void mark_unread(struct core *core, struct ask_past *past, enum toystore_status status)
+{
+    past_end(core, past,
+             &(struct toystore_result){.status = status,
+                                       .message = "a rename that was under way cannot be read"});
+}
+
+static void show_standing(struct core *core, struct ask_past *past, bool decided)
+{
+    struct standing standing;
+    struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
+    if (!standing_decode(decided ? past->mark.comes : past->mark.here, &standing) ||
+        standing.kind > TOYSTORE_INTERNAL || (standing.attributes.flags & TOYSTORE_FLAG_MOVING)) {
+        mark_unread(core, past, TOYSTORE_IO);
+        return;
+    }
+    if (standing.kind != TOYSTORE_TOMBSTONE) {
+        past->shown.kind = (enum toystore_kind)standing.kind;
+        past->shown.attributes = standing.attributes;
+        past->shown.value = slice_to_public(standing.value);
+        past->shown.extra = slice_to_public(standing.extra);
+        result.status = TOYSTORE_OK;
+        result.versions = &past->shown;
+        result.version_count = 1;
+    }
+    past_end(core, past, &result);
+}
+
+static void other_end_found(struct core *core, uint64_t handle,
+                            const struct toystore_result *result)
+{
+    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct op_id claim = op_from_public(past->shown.op);
+    struct moving other;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
+        mark_unread(core, past, result->status);
+    else
+        show_standing(core, past,
+                      is_mark(result) &&
+                          moving_decode(slice_public(result->versions[0].value), &other) &&
+                          other.state == MOVING_DONE && op_id_equal(&other.claim, &claim));
+}
+
+static void judge_mark(struct core *core, struct ask_past *past, struct toystore_version mark)
+{
+    past->shown = mark;
+    if (!moving_decode(arena_copy(&past->arena, slice_public(mark.value)), &past->mark)) {
+        mark_unread(core, past, TOYSTORE_IO);
+        return;
+    }
+    if (past->mark.state != MOVING_CLAIM) {
+        show_standing(core, past, past->mark.state == MOVING_DONE);
+        return;
+    }
+    struct toystore_request get = {.type = TOYSTORE_GET_AT,
+                                   .key = slice_to_public(past->mark.other),
+                                   .op = past->request.op,
+                                   .deadline_ms = left_ms(core, past)};
+    struct ask_past *other = past_new(core, &get, other_end_found, past->handle);
+    if (other == NULL)
+        return;
+    other->with_marks = true;
+    coord_get(core, &other->request, got, other->handle);
+}
+
 /* ---- one key ---- */
+
+static void key_found(struct core *core, struct ask_past *past,
+                      const struct toystore_result *result)
+{
+    if (is_mark(result) && !past->with_marks)
+        judge_mark(core, past, result->versions[0]);
+    else
+        past_end(core, past, result);
+}
 
 static void copy_fetched(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
@@ -55,14 +163,14 @@ static void copy_fetched(struct core *core, uint64_t handle, const struct toysto
         found.versions = &past->shown;
         found.version_count = 1;
     }
-    past_end(core, past, &found);
+    key_found(core, past, &found);
 }
 
 static void got(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct ask_past *past = pool_get(&core->asks->pasts, handle);
     if (result->status != TOYSTORE_OK || !result->more) {
-        past_end(core, past, result);
+        key_found(core, past, result);
         return;
     }
     char text[PART_KEY_SIZE_MAX];
@@ -105,6 +213,10 @@ static void looked(struct core *core, uint64_t handle, const struct toystore_res
     const struct past_look *look = pool_get(&core->asks->past_looks, handle);
     struct ask_past *past = pool_get(&core->asks->pasts, look->past);
     struct toystore_entry *entry = &past->entries[look->index];
+    if (is_mark(result)) {
+        ask_past(core, &look->get, looked, handle);
+        return;
+    }
     pool_delete(&core->asks->past_looks, handle);
     entry->kind = TOYSTORE_TOMBSTONE;
     if (result->status == TOYSTORE_OK) {
@@ -125,7 +237,6 @@ static bool look_at(struct core *core, struct ask_past *past, size_t index)
     struct past_look *look = pool_new(&core->asks->past_looks, &own);
     if (look == NULL)
         return false;
-    *look = (struct past_look){past->handle, index};
     struct slice directory = slice_public(past->request.key);
     struct slice name = slice_public(past->entries[index].name);
     struct buf key = {0};
@@ -134,9 +245,11 @@ static bool look_at(struct core *core, struct ask_past *past, size_t index)
         buf_append(&key, "/", 1);
     buf_append(&key, name.data, name.size);
     struct toystore_request get = {.type = TOYSTORE_GET_AT,
-                                   .key = slice_to_public(buf_slice(&key)),
+                                   .key =
+                                       slice_to_public(arena_copy(&past->arena, buf_slice(&key))),
                                    .op = past->request.op,
                                    .deadline_ms = left_ms(core, past)};
+    *look = (struct past_look){past->handle, index, get};
     past->open++;
     coord_get(core, &get, looked, own);
     buf_free(&key);
@@ -179,22 +292,13 @@ static void list(struct core *core, struct ask_past *past)
 void ask_past(struct core *core, const struct toystore_request *request, ask_done_fn *done,
               uint64_t handle)
 {
-    pool_handle own;
-    struct ask_past *past = pool_new(&core->asks->pasts, &own);
-    if (past == NULL) {
-        ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
+    struct ask_past *past = past_new(core, request, done, handle);
+    if (past == NULL)
         return;
-    }
-    past->handle = own;
-    past->done = done;
-    past->done_handle = handle;
-    request_copy(&past->arena, request, &past->request);
-    unsigned ms = request->deadline_ms ? request->deadline_ms : (unsigned)GET_DEADLINE_MS;
-    past->deadline_us = core->now_us + 1000ull * ms;
     if (request->type == TOYSTORE_LIST_AT)
         list(core, past);
     else
-        coord_get(core, &past->request, got, own);
+        coord_get(core, &past->request, got, past->handle);
 }
 
 void ask_past_init(struct asks *asks)

@@ -165,8 +165,6 @@ bool raw_walk_begin(struct core *core, struct raw *raw)
 
 /* ---- a rename is under way there: fs/entries/marks.h has the marks ---- */
 
-enum { MOVING_DONE = 2, MOVING_CLAIM = 3 };
-
 static void take_standing(struct core *core, struct raw *raw, struct slice bytes)
 {
     struct standing standing;
