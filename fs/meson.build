@@ -96,12 +96,9 @@ fs_names = [
   'store/siblings.c',
   'store/submit.c',
   'store/xattr_row.c',
-  'transfer/path.c',
-  'transfer/quota.c',
-  'transfer/pax.c',
-  'transfer/transfer.c',
   ]
-fs_sources = files(fs_names)
+subdir('transfer')
+fs_sources = files(fs_names) + transfer_sources
 fs_lib = static_library('toystore_fs', fs_sources, include_directories: include,
   link_with: [rules_lib, wire_lib, base_lib], pic: true)
 

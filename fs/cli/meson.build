@@ -1,9 +1,7 @@
 # The command line; wants fs_lib, the pure part of the file layer, and wire_lib.
 libarchive = dependency('libarchive')
-cli_sources = files(
-  'acl_text.c',
-  'archived.c',
-  'backup.c',
+subdir('backup')
+cli_sources = backup_sources + files(
   'change.c',
   'cli.c',
   'config.c',
@@ -20,16 +18,11 @@ cli_sources = files(
   'remote_methods.c',
   'render.c',
   'repair.c',
-  'restore.c',
   'results.c',
   'secret.c',
-  'stamps.c',
   'toystore.c',
-  'tree.c',
-  'undelete.c',
   'value.c',
   'verdict.c',
-  'walk.c',
   'watch.c',
   )
 toystore_cli = executable('toystore', cli_sources, include_directories: include,
