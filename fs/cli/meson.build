@@ -1,7 +1,11 @@
 # The command line; wants fs_lib, the pure part of the file layer, and wire_lib.
 libarchive = dependency('libarchive')
 subdir('backup')
-cli_sources = backup_sources + files(
+# The parsers of arguments need neither a node nor the file layer.
+cli_parse_sources = files(
+  'parse/size.c',
+  )
+cli_sources = backup_sources + cli_parse_sources + files(
   'change.c',
   'cli.c',
   'config.c',

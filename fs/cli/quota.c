@@ -2,10 +2,10 @@
  * cluster's settings, and mounts look at it while they write. */
 #include "cli/quota.h"
 
+#include "cli/parse/size.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -250,22 +250,25 @@ json_t *quotas_read(struct cli *cli)
 
 /* ---- setting ---- */
 
-/* "50G": of 1024 each, as df -h has them. */
-static bool read_size(const char *text, uint64_t *ret)
+/* Reads SIZE and FILES. Returns false after printing the cause. */
+static bool read_limits(const struct cli *cli, struct quota_item *ret)
 {
-    static const char units[] = "KMGTPE";
-    char *end;
-    errno = 0;
-    unsigned long long number = strtoull(text, &end, 10);
-    const char *unit = *end ? strchr(units, toupper((unsigned char)*end)) : NULL;
-    int shift = unit ? 10 * (int)(unit - units + 1) : 0;
-    if (unit)
-        end++;
-    if (!isdigit((unsigned char)text[0]) || errno != 0 || *end != '\0' || number == 0 ||
-        number > UINT64_MAX >> shift)
+    bool removes = strcmp(cli->argv[2], "none") == 0;
+    const char *why = removes ? NULL : size_parse(cli->argv[2], &ret->bytes);
+    if (why == NULL && !removes && ret->bytes == 0)
+        why = "a quota is at least 1 byte; \"none\" removes it";
+    if (why != NULL) {
+        fprintf(stderr, "toystore: invalid size \"%s\": %s\n", cli->argv[2], why);
         return false;
-    *ret = number << shift;
-    return true;
+    }
+    if (cli->argc < 4)
+        return true;
+    why = removes ? "\"none\" removes both limits" : size_parse_count(cli->argv[3], &ret->files);
+    if (why == NULL && ret->files == 0)
+        why = "omit it to allow any number of files";
+    if (why != NULL)
+        fprintf(stderr, "toystore: invalid number of files \"%s\": %s\n", cli->argv[3], why);
+    return why == NULL;
 }
 
 /* That of the directory. To end one, the path that is listed will do, too: its directory may be
@@ -343,18 +346,8 @@ int run_quota(struct cli *cli)
     static struct list list;
     struct quota_item wanted = {.bytes = 0};
     bool ends = cli->argc > 2 && strcmp(cli->argv[2], "none") == 0;
-    if (cli->argc > 2 && !ends && !read_size(cli->argv[2], &wanted.bytes)) {
-        fprintf(stderr,
-                "toystore: a quota is none, or a size like 50G: a whole number, then K, M, G, T or "
-                "nothing; not %s\n",
-                cli->argv[2]);
+    if (cli->argc > 2 && !read_limits(cli, &wanted))
         return EXIT_USAGE;
-    }
-    if (cli->argc > 3 && (ends || !read_size(cli->argv[3], &wanted.files))) {
-        fprintf(stderr, "toystore: a number of files is wanted behind a size, not %s\n",
-                cli->argv[3]);
-        return EXIT_USAGE;
-    }
     if (!is_understood(cli))
         return cli->exit_status;
     char *path = base_string(slice_str(cli->argc > 1 ? cli->argv[1] : ""));

@@ -1,0 +1,5 @@
+foreach name : ['parse_size']
+  test(name, executable('test_' + name, 'test_' + name + '.c', cli_parse_sources,
+    include_directories: include, link_with: base_lib, dependencies: cmocka),
+    suite: 'unit', timeout: 60)
+endforeach
