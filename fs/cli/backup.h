@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_BACKUP_H
 
 #include "cli/remote.h"
-#include "cli/stamps.h"
+#include "cli/backup/index.h"
 
 /* In an increment, first: a file with the names that are gone, each closed by a NUL. The store has
  * no such name. */

@@ -1,4 +1,4 @@
-/* archived: see archived.h.
+/* archived: see tar_xattr.h.
  *
  * libarchive's own programs, and toystore before it had pax.h, write each attribute twice: as
  * SCHILY.xattr.NAME and as LIBARCHIVE.xattr.NAME, both with %XX for all odd bytes. libarchive
@@ -6,9 +6,9 @@
  * "=".
  *
  * Enters from restore.c; leaves to acl_text.h. */
-#include "cli/archived.h"
+#include "cli/backup/tar_xattr.h"
 
-#include "cli/acl_text.h"
+#include "cli/backup/acl_text.h"
 
 #include "store/acl.h"
 

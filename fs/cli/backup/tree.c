@@ -1,4 +1,4 @@
-#include "cli/tree.h"
+#include "cli/backup/tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>

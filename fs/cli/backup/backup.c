@@ -4,11 +4,11 @@
  * Enters from toystore.c; leaves to tree.h, and by pax.h and output.h to the archive. */
 #include "cli/backup.h"
 
-#include "cli/acl_text.h"
+#include "cli/backup/acl_text.h"
 #include "cli/cli.h"
 #include "cli/output.h"
-#include "cli/stamps.h"
-#include "cli/walk.h"
+#include "cli/backup/index.h"
+#include "cli/backup/walk.h"
 
 #include "base/map.h"
 #include "rules/key.h"

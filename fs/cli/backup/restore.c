@@ -1,12 +1,12 @@
 /* restore: a tar stream becomes files again, with all that it says of them. Directories get their
  * times last, since what is made in them changes these.
  *
- * Enters from toystore.c; leaves to tree.h, archived.h and libarchive. This takes names as the
+ * Enters from toystore.c; leaves to tree.h, tar_xattr.h and libarchive. This takes names as the
  * bytes that they are, since the program has no locale. */
-#include "cli/archived.h"
+#include "cli/backup/tar_xattr.h"
 #include "cli/backup.h"
 #include "cli/cli.h"
-#include "cli/tree.h"
+#include "cli/backup/tree.h"
 
 #include "base/buf.h"
 #include "store/acl.h"

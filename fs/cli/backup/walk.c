@@ -1,5 +1,5 @@
 /* walk: enters from backup.c; leaves to tree.h. */
-#include "cli/walk.h"
+#include "cli/backup/walk.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -1,7 +1,7 @@
 /* acl_text: see acl_text.h.
  *
- * Enters from pax.c and archived.c; leaves to libarchive, which reads the text. */
-#include "cli/acl_text.h"
+ * Enters from pax.c and tar_xattr.c; leaves to libarchive, which reads the text. */
+#include "cli/backup/acl_text.h"
 
 #include "store/acl.h"
 

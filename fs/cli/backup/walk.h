@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_WALK_H
 #define TOYSTORE_FS_WALK_H
 
-#include "cli/tree.h"
+#include "cli/backup/tree.h"
 
 struct looked_up;
 

@@ -2,7 +2,7 @@
  *
  * The file: a line that says what it is, the directory, then for each name its path and its stamp,
  * all closed by a NUL. */
-#include "cli/stamps.h"
+#include "cli/backup/index.h"
 
 #include <fcntl.h>
 #include <stdio.h>
