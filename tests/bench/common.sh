@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034 # the scripts that source this file use its variables
 # common.sh: what run, curves and cluster share: medians, loads, and the subjects that are measured.
 # Sourced first by each of them; BUILD names the build directory (default: ./build).
 #
@@ -42,6 +43,7 @@ end_cluster() {
 
 make_passthrough() {
     [ ! -x "$work/passthrough_ll" ] || return 0
+    # shellcheck disable=SC2046 # a list of flags
     gcc -O2 -D_FILE_OFFSET_BITS=64 /usr/share/doc/libfuse3-dev/examples/passthrough_ll.c \
         -o "$work/passthrough_ll" $(pkg-config --cflags --libs fuse3) >"$work/gcc.out" 2>&1 ||
         die "passthrough_ll does not compile: $(tail -n 3 "$work/gcc.out")"

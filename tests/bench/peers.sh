@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154 # the script that sources this file sets variables for it
 # peers.sh: other stores as subjects of common.sh, with three copies of everything, as Debian packages
 # them. All of their processes run on this machine, in the namespaces of the bench.
 
@@ -19,7 +20,7 @@ start_peer() { # NAME COMMAND...
     local name=$1
     shift
     "$@" </dev/null >>"$work/$name.log" 2>&1 &
-    pid_of[$name]=$!
+    pid_of["$name"]=$!
 }
 
 # A peer's own way to end: what it has not written yet it may write.

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # shares variables with the script that sources it
 # rows.sh: what tests/bench/run measures, and the table that it prints.
 #
 # A row: what it is | unit | its figures. A figure in s or MiB is better when it is smaller.
@@ -79,8 +80,8 @@ small_files() { # DIR THREADS
     local name
     mkdir "$1/small"
     for name in create stat read unlink; do
-        rate "$name,$2" "$1/small" $name "$files" "$2" || break
-        [ $name = unlink ] || sleep $pause
+        rate "$name,$2" "$1/small" "$name" "$files" "$2" || break
+        [ $name = unlink ] || sleep "$pause"
     done
     rm -rf "$1/small"
 }
@@ -137,7 +138,7 @@ source_tree() { # DIR
 large_directory() { # DIR
     mkdir "$1/many"
     timed dir-create "${limit[@]}" "$load" "$1/many" touch "$entries" 1
-    sleep $pause
+    sleep "$pause"
     timed dir-list "${limit[@]}" ls -l "$1/many/t0"
     rate dir-move "$1/many" move 100 1
     timed dir-remove "${limit[@]}" rm -r "$1/many/t0"

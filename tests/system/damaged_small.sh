@@ -13,7 +13,7 @@ for n in {10..49}; do
 done
 umount "$work/m"
 stop_node 1
-for run in 1 2; do # what the log holds goes to tables
+for _ in 1 2; do # what the log holds goes to tables
     start_node 1
     wait_for 20 settled 1 1 || die "node 1 does not come back"
     stop_node 1
@@ -70,7 +70,7 @@ wait_for 20 ts 1 status || fail "not all is well without the damaged files"
 # The table that holds the directory cannot be opened at all: what stands in the log is found below it.
 ts 1 put old/before x
 stop_node 1
-for run in 1 2; do
+for _ in 1 2; do
     start_node 1
     wait_for 20 settled 1 1 || die "node 1 does not come back"
     stop_node 1

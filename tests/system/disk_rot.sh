@@ -22,7 +22,7 @@ prepare() { # young or old: in the first run all is in the log, later most of it
         put_all 1 $((20 * run)) $((20 * run + 20))
         stop_node 1
     done
-    rm -rf "$work/$1"
+    rm -rf "${work:?}/$1"
     mv "$work/d1" "$work/$1"
 }
 # One of the sorts below; `table` is the largest, START both of its kind.
@@ -75,6 +75,7 @@ row() { # AGE SORT HOW [LEAST]: so many keys must be right, or all
     if ! starts; then # it must say what helps
         LC_ALL=C sed -n "s/.*\(anew\|here\): //p" "$work/n1.log" | tail -n 1 >"$work/command"
         [ -s "$work/command" ] || fail "$row: does not start, and names no command: $(tail -n 1 "$work/n1.log")"
+        # shellcheck source=/dev/null
         . "$work/command"
         if ! starts; then
             fail "$row: '$(cat "$work/command")' does not help: $(tail -n 1 "$work/n1.log")"
@@ -95,6 +96,7 @@ aside_is_told() {
     says_aside() { ts 1 status 2>&1 >/dev/null | grep -o "rm -r $work/d1/aside-[^)]*" >"$work/command"; }
     wait_for 20 says_aside || fail "status does not name what was put aside: $(ts 1 status 2>&1)"
     ts 1 status >/dev/null 2>&1 && fail "status is well with something aside"
+    # shellcheck source=/dev/null
     . "$work/command"
     says_aside && fail "status names it when it is gone: $(ts 1 status 2>&1 >/dev/null)"
     wait_for 20 ts 1 status || fail "not all is well when it is removed"
@@ -118,7 +120,7 @@ if [ -n "${TOYSTORE_LONG:-}" ]; then
                 row $age $sort $how
             done
             row $age log $how 0
-            row $age value $how $([ $age = young ] && echo 22 || echo 62)
+            row $age value $how "$([ $age = young ] && echo 22 || echo 62)"
         done
         for n in 1 2 3 4 5 6; do row old table$n $how 20; done
     done

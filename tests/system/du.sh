@@ -15,6 +15,7 @@ same() { # I DIR
     [ -n "$ours" ] && [ "$ours" = "$theirs" ] || { echo "$2: $ours bytes at node $1, and $theirs by du"; return 1; }
 }
 
+# shellcheck disable=SC1083 # a brace expansion
 mkdir -p "$top/tree/"{deep/er/still,$'odd\nname','a b'} "$top/other"
 head -c 3000000 /dev/urandom >"$top/tree/large"
 head -c 40000 /dev/urandom >"$top/tree/deep/er/middle"

@@ -150,6 +150,7 @@ count_with_locks() {
     echo 0 >count
     for i in 1 2 3 4; do
         for _ in {1..25}; do
+            # shellcheck disable=SC2016 # the inner shell expands it
             flock count.lock sh -c 'echo $(($(cat count) + 1)) >count'
             echo "a line of $i" >>log
         done &

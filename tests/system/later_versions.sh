@@ -12,12 +12,12 @@ write_on() { # until $work/enough is there; the number of the last one written i
     local n
     for ((n = 0; ; n++)); do
         [ ! -e "$work/enough" ] || return 0
-        echo "value of w/$n" >"$work/m/w/$n" || { echo "$n: $?" >>"$work/refused"; return 1; }
+        echo "value of w/$n" >"$work/m/w/$n" || { echo "$n" >>"$work/refused"; return 1; }
         echo "$n" >>"$work/written"
         sleep 0.03
     done
 }
-written() { cat "$work/written" 2>/dev/null | wc -l; }
+written() { wc -l 2>/dev/null <"$work/written" || echo 0; }
 mkdir "$work/m/w" || die "mkdir"
 write_on &
 writer=$!

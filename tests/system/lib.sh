@@ -86,11 +86,11 @@ host() { echo "127.0.0.$(($1 + 1))"; } # node 1 is 127.0.0.2
 # start_node I [options]: a storing node in $work/dI; node 1 founds, the others are seeded by it
 # unless a --seed is given. TOYSTORED may name another build. Fast gossip, as fits the loopback.
 start_node() {
-    local i=$1 seed=()
+    local i=$1 seed_option=()
     shift
-    [ "$i" = 1 ] || [[ " $* " == *" --seed "* ]] || seed=(--seed "$(host 1)")
+    [ "$i" = 1 ] || [[ " $* " == *" --seed "* ]] || seed_option=(--seed "$(host 1)")
     ${within[$i]:-} "${TOYSTORED:-toystored}" --data "$work/d$i" --host "$(host "$i")" --name "n$i" --probe-interval 200 \
-        --handoff-interval 200 "${seed[@]}" "$@" >>"$work/n$i.log" 2>&1 &
+        --handoff-interval 200 "${seed_option[@]}" "$@" >>"$work/n$i.log" 2>&1 &
     pid_of[$i]=$!
 }
 

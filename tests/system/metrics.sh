@@ -31,6 +31,7 @@ ts 1 backup /dev/null || fail "backup: status $?"
 curl -sf "$url" >"$work/text"
 # The rules and the board that come with the package ask for what is there.
 service=$(dirname "$0")/../../fs/service
+# shellcheck disable=SC2013 # names of metrics are single words
 for name in $(grep -oh 'toystore_[a-z0-9_]*' "$service/alerts.yml" "$service/grafana.json" | sed -E 's/_(bucket|count)$//' | sort -u); do
     grep -q "^# TYPE $name " "$work/text" || fail "there is no metric $name"
 done

@@ -11,6 +11,7 @@ a=$work/a b=$work/b
 is() { # WHAT EXPECTED GOT
     [ "$3" = "$2" ] || fail "$1: '$3' instead of '$2'"
 }
+# shellcheck disable=SC2005,SC2046 # joins the lines with spaces
 lines() { echo $(cat "$@"); }
 
 # ---- a mount that is killed under its writers; the other parts run meanwhile ----

@@ -75,7 +75,7 @@ start_service() {
     : >"$work/told"
     # shellcheck disable=SC2046
     setpriv --reuid "$(setting User)" --regid "$(setting Group)" --clear-groups env -i $(setting Environment) \
-        NOTIFY_SOCKET=$notify_socket STATE_DIRECTORY="/var/lib/$(setting StateDirectory)" \
+        NOTIFY_SOCKET="$notify_socket" STATE_DIRECTORY="/var/lib/$(setting StateDirectory)" \
         $(setting ExecStart) 2>>"$work/service.log" &
     pid_of[service]=$!
 }
@@ -91,6 +91,7 @@ toystore put greeting hello || fail "the service does not serve"
 [ "$(stat -c %U $data/node)" = toystore ] || fail "the data is not in $data/node"
 for night in 1 2; do
     sleep 1 # names are times
+    # shellcheck disable=SC2091 # runs the command of the unit
     $(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/toystore-backup.service) || fail "backup $night: status $?"
 done
 toystore restore /var/backups/toystore/* found || fail "restore of the backups: status $?"
@@ -160,6 +161,7 @@ complete_words() { # WORD...: what bash offers for the last one
     _toystore "$1" "${*: -1}" "${*: -2:1}"
     echo "${COMPREPLY[*]}"
 }
+# shellcheck source=/dev/null
 . /usr/share/bash-completion/completions/toystore
 [ "$(complete_words toystore --node 127.0.0.1 rep)" = "replace repair" ] || fail "completion of commands"
 [ "$(complete_words toystored --log-level w)" = warning ] || fail "completion of values"

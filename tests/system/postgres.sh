@@ -32,6 +32,7 @@ kill_server() {
     local parent=${pid_of[postgres]} children
     kill -STOP "$parent" 2>/dev/null # no new ones
     children=$(ps -o pid= --ppid "$parent")
+    # shellcheck disable=SC2086 # a list of process ids
     kill -9 "$parent" $children 2>/dev/null
     wait "$parent" 2>/dev/null
     gone() { ! ps -o stat= -p "$(xargs <<<"$children" | tr ' ' ,)" | grep -v Z; }

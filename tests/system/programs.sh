@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154 # lib.sh and the trap set the variables
 # programs.sh: where other people's programs are tested. Sourced after lib.sh, by tests whose checks
 # take a directory.
 #

@@ -10,7 +10,8 @@ write_secret() { # LINE...
 (umask 077 && echo "$one" >"$work/former")
 write_secret "$one" open
 
-for i in 1 2 3; do start_node $i --secret-file "$secret_file" $([ $i != 1 ] || echo --http 8001); done
+start_node 1 --secret-file "$secret_file" --http 8001
+for i in 2 3; do start_node $i --secret-file "$secret_file"; done
 for i in 1 2 3; do wait_for 30 settled $i 3 || die "no cluster"; done
 start_mount m --seed "$(host 1)" --secret-file "$secret_file"
 write_on() {
@@ -38,6 +39,7 @@ toystore --node "$(host 1)" ls >/dev/null 2>&1 && fail "who has no secret is sti
 round=1
 for lines in "$one $two" "$two $one" "$two"; do
     round=$((round + 1))
+    # shellcheck disable=SC2086 # one argument for each line
     write_secret $lines
     wait_for 20 all_have_read $round || fail "not all have read the file after round $round"
     for i in 1 2 3; do ts $i put "round$round/$i" value || fail "put at node $i in round $round"; done

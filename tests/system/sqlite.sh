@@ -135,7 +135,7 @@ wal_is_for_one_mount
 killed_writer 1234 "$work/alone" wal
 killed_writer root "$work/client" delete
 for journal in wal delete ${TOYSTORE_LONG:+truncate persist}; do
-    killed_mount alone $journal
-    killed_mount client $journal
+    killed_mount alone "$journal"
+    killed_mount client "$journal"
 done
 true
