@@ -1,18 +1,37 @@
-/* ask_answer: what a coordinator made of a put, and what its asker makes of that: done, refused (of
- * which a retry must be sure), taken back and given to the next owner, or never begun there. That it
- * is done the owners may tell sooner (PROTOCOL 4, told).
+/* ask_answer: handles a coordinator's reply to a forwarded put (PROTOCOL 4). The put succeeds, is
+ * refused, or is sent to the next replica. Replicas may also report success directly (TOLD).
  *
- * Enters from: FORWARD's answer (coord_put.c), TOLD. Leaves to: ask_put.c. */
+ * An op is never applied twice. Every reply either proves that its try left the op nowhere, or
+ * leaves the op in doubt for good. An op gets a new id only while no try is in doubt. */
 #include "core/ask/ask_put.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/key.h"
 
-/* The op never began there. */
-static void not_taken(struct ask_put *put, const struct given *given)
+/* True if the reply proves that this try has left the op in no register, and never will. A
+ * coordinator that has sent an accept with the op replies INDETERMINATE instead of any of these. */
+static bool left_no_trace(const struct given *given, enum toystore_status status)
 {
-    assert(!given->open && put->taken > 0);
-    put->taken--;
+    switch (status) {
+    case TOYSTORE_CONFLICT:
+    case TOYSTORE_NOT_FOUND:
+    case TOYSTORE_IS_DIRECTORY:
+        return !given->again; /* the register records the refusal of a repeated op */
+    case TOYSTORE_TOO_LARGE:
+    case TOYSTORE_RETIRED:
+    case TOYSTORE_TOO_LATE:
+    case TOYSTORE_NOT_APPLIED:
+    case TOYSTORE_STALE:
+    case TOYSTORE_NOT_LEADER:
+    case TOYSTORE_MUTE:
+    case TOYSTORE_BUSY:
+    case TOYSTORE_UNKNOWN:
+    case TOYSTORE_NO_SPACE:
+    case TOYSTORE_IO:
+        return true;
+    default:
+        return false;
+    }
 }
 
 static void done(struct core *core, struct ask_put *put, const struct forward_reply *reply)
@@ -36,12 +55,11 @@ static void refused(struct core *core, struct ask_put *put, struct given *given,
         return;
     }
     if (put->unsure) {
-        put->maybe = true;
         if (!ask_any_open(put))
             ask_finish_failed(core, put);
         return;
     }
-    if (given->again || (put->taken == 1 && !put->maybe)) {
+    if (given->again || !ask_in_doubt(put)) {
         struct toystore_result result = {.status = (enum toystore_status)reply->status};
         struct record record = {0};
         if (reply->record.size > 0 && record_decode(&put->arena, reply->record, &record) == 0)
@@ -54,26 +72,30 @@ static void refused(struct core *core, struct ask_put *put, struct given *given,
         ask_move(core, put, ASK_ROUTE);
 }
 
-/* What no chain remembers: true of this try, and nothing is known of the others. */
+/* A refusal that no register records. It is the result of the put only if no other try is in
+ * doubt. */
 static void turned_down(struct core *core, struct ask_put *put, enum toystore_status status)
 {
-    if (put->taken == 1 && !put->maybe) {
+    if (!ask_in_doubt(put))
         ask_finish_status(core, put, status);
-        return;
-    }
-    put->maybe = true;
-    if (!ask_any_open(put))
+    else if (!ask_any_open(put))
         ask_finish_failed(core, put);
+}
+
+static void start_new_pass(struct core *core, struct ask_put *put, unsigned state)
+{
+    for (unsigned i = 0; i < put->given_count; i++)
+        put->given[i].tried = false;
+    ask_move(core, put, state);
 }
 
 static void new_name(struct core *core, struct ask_put *put, unsigned state)
 {
-    put->taken = 0;
+    assert(!ask_in_doubt(put));
+    put->repeated = false;
     put->foreign_op = false;
     put->name.era = (struct era){0};
-    for (unsigned i = 0; i < put->given_count; i++)
-        put->given[i].tried = false;
-    ask_move(core, put, state);
+    start_new_pass(core, put, state);
 }
 
 /* This node was taken for dead, or an earlier put of its session is a sibling that stays. What has
@@ -83,7 +105,7 @@ void ask_retired(struct core *core, struct ask_put *put)
 {
     session_renew(core, &put->name.id.session);
     bool renewed = session_compare(&put->name.id.session, &core->session) != 0;
-    if (!renewed || put->foreign_op || put->bound || put->taken > 1 || put->maybe ||
+    if (!renewed || put->foreign_op || put->bound || ask_in_doubt(put) ||
         ++put->renames >= ROUNDS_MAX) {
         turned_down(core, put, TOYSTORE_RETIRED);
         return;
@@ -93,7 +115,20 @@ void ask_retired(struct core *core, struct ask_put *put)
     new_name(core, put, ASK_WAITING);
 }
 
-/* Older than its key's chain, and never applied: a new op with a later time and era. */
+/* An op of an older era than the key's chain is refused because it may have been applied and
+ * deleted, and its tombstone collected. If the partition has not been collected since the op's era,
+ * that did not happen: the coordinator's majority would have shown the op. The majority has also
+ * promised a ballot of the present era, so the op can only be chosen in that era or a later one.
+ * It may therefore keep its id and take the chain's era. Sloppy copies have no such promise. */
+static bool may_advance_era(const struct ask_put *put, const struct forward_reply *reply)
+{
+    return !put->stored && !put->unsure && era_compare(put->name.era, reply->era) < 0 &&
+           era_compare(reply->view.collected, put->name.era) <= 0;
+}
+
+/* The op is older than its key's chain, so this coordinator cannot tell whether it was applied
+ * before. If it exists nowhere, it is replaced by a new op with a later time and era. Otherwise
+ * the replies of the other coordinators decide, unless only its era is in the way. */
 static void too_late(struct core *core, struct ask_put *put, const struct forward_reply *reply)
 {
     if (put->asks_only) {
@@ -102,22 +137,23 @@ static void too_late(struct core *core, struct ask_put *put, const struct forwar
     }
     core_hybrid_told(core, reply->floor_us);
     put->floor_us = max_u64(put->floor_us, reply->floor_us);
-    if (put->taken > 1 || put->maybe || ++put->renames >= ROUNDS_MAX) {
-        put->maybe = true;
-        ask_without_majority(core, put);
-        return;
-    }
     put->stale_view = reply->view;
-    new_name(core, put, ASK_STALE);
+    if (!ask_in_doubt(put) && ++put->renames < ROUNDS_MAX) {
+        new_name(core, put, ASK_STALE);
+    } else if (may_advance_era(put, reply)) {
+        put->name.era = reply->era;
+        start_new_pass(core, put, ASK_STALE);
+    } else if (put->stored || era_compare(put->name.era, reply->era) >= 0) {
+        ask_without_majority(core, put);
+    } else if (!ask_any_open(put)) { /* a sloppy put of an older era would be refused too */
+        ask_move(core, put, ASK_PAUSE);
+    }
 }
 
 static void answered(struct core *core, struct ask_put *put, struct given *given,
                      const struct forward_reply *reply)
 {
     switch ((enum toystore_status)reply->status) {
-    case TOYSTORE_OK:
-        done(core, put, reply);
-        return;
     case TOYSTORE_CONFLICT:
     case TOYSTORE_NOT_FOUND:
     case TOYSTORE_IS_DIRECTORY:
@@ -133,12 +169,8 @@ static void answered(struct core *core, struct ask_put *put, struct given *given
         put->stale_from = given->id;
         too_late(core, put, reply);
         return;
-    case TOYSTORE_NOT_APPLIED:
-        ask_without_majority(core, put);
-        return;
     case TOYSTORE_STALE:
     case TOYSTORE_NOT_LEADER:
-        not_taken(put, given);
         given->tried = reply->status == TOYSTORE_NOT_LEADER;
         put->stale_view = reply->view;
         put->stale_from = given->id;
@@ -146,7 +178,6 @@ static void answered(struct core *core, struct ask_put *put, struct given *given
         return;
     case TOYSTORE_MUTE:
         view_note_mute(core, put->partition, given->id);
-        not_taken(put, given);
         ask_move(core, put, ASK_ROUTE);
         return;
     case TOYSTORE_BUSY:
@@ -154,11 +185,9 @@ static void answered(struct core *core, struct ask_put *put, struct given *given
     case TOYSTORE_NO_SPACE:
     case TOYSTORE_IO:
         put->last = (enum toystore_status)reply->status;
-        not_taken(put, given);
         ask_move(core, put, ASK_ROUTE);
         return;
     default:
-        put->maybe = true;
         ask_without_majority(core, put);
         return;
     }
@@ -170,25 +199,20 @@ void ask_answer(struct core *core, uint64_t handle, uint64_t index, const struct
     if (!put || put->op.answered)
         return;
     struct given *given = &put->given[index];
-    given->open = false;
+    given->state = GIVEN_IDLE;
     struct forward_reply reply;
     bool good = answer->status == TOYSTORE_OK && forward_reply_decode(answer->result, &reply);
-    if (put->op.state != ASK_GIVEN) { /* it has gone on without this answer */
-        if (good && reply.status == TOYSTORE_OK)
-            ask_finish_status(core, put, TOYSTORE_OK);
-        else
-            put->maybe = put->maybe || answer->sent;
+    if (good && reply.status == TOYSTORE_OK) {
+        done(core, put, &reply);
         return;
     }
-    if (good) {
-        answered(core, put, given, &reply);
-        return;
-    }
-    if (answer->sent)
+    if (good ? !left_no_trace(given, (enum toystore_status)reply.status) : answer->sent)
         put->maybe = true;
-    else
-        not_taken(put, given);
-    if (!ask_any_open(put))
+    if (put->op.state != ASK_GIVEN) /* the put has gone on without this reply */
+        return;
+    if (good)
+        answered(core, put, given, &reply);
+    else if (!ask_any_open(put))
         ask_move(core, put, ASK_ROUTE);
 }
 

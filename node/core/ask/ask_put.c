@@ -15,6 +15,8 @@
 
 #include <stdlib.h>
 
+enum { REPLY_MS = 100 }; /* for a coordinator's reply to arrive after its deadline */
+
 #define STATE(name) ASK_##name
 #define TO(name)    (1u << ASK_##name)
 #define ON          (TO(WAITING) | TO(ROUTE) | TO(PAUSE) | TO(STALE) | TO(SLOPPY) | TO(DONE))
@@ -42,18 +44,13 @@ static struct ask_put *ask_of(struct operation *operation)
     return container_of(operation, struct ask_put, op);
 }
 
-/* Of one session's puts of a key the first in their line is under way, and no other; and each
- * coordinator that may still make it counts, so that nobody is told that it has not happened. */
+/* Invariant: of one session's puts to a key, only the first in the queue is running. */
 static bool ask_holds(struct operation *operation)
 {
     const struct ask_put *put = ask_of(operation);
-    unsigned open = 0;
-    for (unsigned i = 0; i < put->given_count; i++)
-        open += put->given[i].open;
     if (operation->state == ASK_WAITING || operation->state == ASK_DONE)
         return operation->answered == (operation->state == ASK_DONE);
-    return !operation->answered && put->line && put->line->waiting.next == &put->link &&
-           open <= put->taken;
+    return !operation->answered && put->line && put->line->waiting.next == &put->link;
 }
 
 OPERATION_TABLE_THAT(ask_table, "ask", ASK_STATES, ask_holds)
@@ -71,9 +68,17 @@ void ask_move(struct core *core, struct ask_put *put, unsigned state)
 bool ask_any_open(const struct ask_put *put)
 {
     for (unsigned i = 0; i < put->given_count; i++)
-        if (put->given[i].open)
+        if (put->given[i].state == GIVEN_OPEN)
             return true;
     return false;
+}
+
+bool ask_in_doubt(const struct ask_put *put)
+{
+    for (unsigned i = 0; i < put->given_count; i++)
+        if (put->given[i].state != GIVEN_IDLE)
+            return true;
+    return put->maybe || put->stored;
 }
 
 /* ---- the end ---- */
@@ -152,6 +157,7 @@ static void ask_free(struct core *core, struct ask_put *put)
 {
     tell_memory(core, put);
     timer_cancel(core, &put->timer);
+    timer_cancel(core, &put->overdue);
     timer_cancel(core, &put->deadline);
     arena_free(&put->arena);
     pool_delete(&core->asks->puts, put->op.handle);
@@ -187,7 +193,7 @@ void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *
     }
     put->absent = result->status == TOYSTORE_NOT_FOUND && put->request.change == TOYSTORE_TOUCH;
     put->sure = (result->status == TOYSTORE_OK || (put->absent && !put->maybe)) &&
-                put->taken == 1 && !put->stored;
+                !put->repeated && !put->stored;
     if (put->line && (result->status == TOYSTORE_OK || result->status == TOYSTORE_INDETERMINATE))
         last_put_note(core, line_name(put), put->name.id.sequence);
     result->op = op_to_public(put->name.id);
@@ -207,7 +213,7 @@ void ask_finish_failed(struct core *core, struct ask_put *put)
 {
     if (put->op.state == ASK_SLOPPY) /* a sloppy put is under way */
         put->stored = true;
-    if (put->maybe || put->taken > 1 || ask_any_open(put) || put->stored)
+    if (ask_in_doubt(put))
         ask_finish_status(core, put, TOYSTORE_INDETERMINATE);
     else if (put->last == TOYSTORE_NO_SPACE || put->last == TOYSTORE_IO)
         ask_finish_status(core, put, put->last);
@@ -265,7 +271,7 @@ static void name_op(struct core *core, struct ask_put *put)
  */
 static bool is_outdated(const struct core *core, const struct ask_put *put)
 {
-    return put->taken == 0 && !put->maybe && !put->stored &&
+    return !ask_in_doubt(put) &&
            era_compare(put->name.era, view_era(view_of(core, put->partition))) < 0;
 }
 
@@ -288,7 +294,7 @@ static struct given *next_owner(struct core *core, struct ask_put *put,
     while (left != 0) {
         uint32_t first = view_first(core, electorate, left);
         struct given *given = given_of(put, electorate->members[__builtin_ctz(first)]);
-        if (given && !given->open && !given->tried)
+        if (given && given->state == GIVEN_IDLE && !given->tried)
             return given;
         left &= ~first;
     }
@@ -380,6 +386,30 @@ static bool no_owner_left(struct core *core, struct ask_put *put,
            core->now_us - put->alone_us >= COORD_LOST_FORWARD_MS * 1000ull;
 }
 
+static void on_overdue(struct core *core, struct timer *timer);
+
+static void set_overdue_timer(struct core *core, struct ask_put *put)
+{
+    uint64_t first_us = UINT64_MAX;
+    for (unsigned i = 0; i < put->given_count; i++)
+        if (put->given[i].state == GIVEN_OPEN)
+            first_us = min_u64(first_us, put->given[i].due_us);
+    put->overdue.handle = put->op.handle;
+    if (first_us != UINT64_MAX)
+        timer_set(core, &put->overdue, first_us, on_overdue);
+}
+
+static void on_overdue(struct core *core, struct timer *timer)
+{
+    struct ask_put *put = ask_find(core, timer->handle);
+    for (unsigned i = 0; i < put->given_count; i++)
+        if (put->given[i].state == GIVEN_OPEN && put->given[i].due_us <= core->now_us)
+            put->given[i].state = GIVEN_OVERDUE;
+    set_overdue_timer(core, put);
+    if (put->op.state == ASK_GIVEN && !ask_any_open(put))
+        ask_move(core, put, ASK_ROUTE);
+}
+
 static void ask_route(struct core *core, struct operation *operation)
 {
     struct ask_put *put = ask_of(operation);
@@ -400,11 +430,15 @@ static void ask_route(struct core *core, struct operation *operation)
         return;
     }
     unsigned ms = forward_ms(core, put, &electorate);
-    given->open = given->tried = true;
-    given->again = put->taken > 0;
-    put->taken++;
-    rpc_call(core, given->id, METHOD_FORWARD, pack_forward(core, put, given->again, ms), ms + 100,
-             ask_answer, put->op.handle, (uint64_t)(given - put->given));
+    given->again = ask_in_doubt(put);
+    given->state = GIVEN_OPEN;
+    given->tried = true;
+    given->due_us = core->now_us + 1000ULL * (ms + REPLY_MS);
+    put->repeated = put->repeated || given->again;
+    rpc_call(core, given->id, METHOD_FORWARD, pack_forward(core, put, given->again, ms),
+             until_ms(core, put->deadline_us, 60000) + REPLY_MS, ask_answer, put->op.handle,
+             (uint64_t)(given - put->given));
+    set_overdue_timer(core, put);
     put->coordinator = given->id;
     put->slow_us = core->now_us + 1000ull * half_ms(put, ms, REPLICA_TIMEOUT_MS);
     ask_move(core, put, ASK_GIVEN);
@@ -446,7 +480,7 @@ static void next_pass(struct core *core, struct timer *timer)
 static void ask_pause(struct core *core, struct operation *operation)
 {
     struct ask_put *put = ask_of(operation);
-    if (put->taken == 0 && (put->last == TOYSTORE_NO_SPACE || put->last == TOYSTORE_IO)) {
+    if (!ask_in_doubt(put) && (put->last == TOYSTORE_NO_SPACE || put->last == TOYSTORE_IO)) {
         ask_finish_status(core, put, put->last);
         return;
     }
@@ -490,7 +524,7 @@ static void sloppy_done(struct core *core, uint64_t handle, const struct toystor
         put->maybe = put->stored = true;
     /* A coordinator that is gone may have applied the put, which then stands in its own way here:
      * a majority will know. */
-    bool earlier = result->status != TOYSTORE_OK && (put->maybe || put->taken > 1);
+    bool earlier = result->status != TOYSTORE_OK && ask_in_doubt(put);
     if (earlier || result->status == TOYSTORE_NOT_APPLIED) {
         ask_move(core, put, ASK_PAUSE);
     } else if (result->status == TOYSTORE_RETIRED) {
@@ -535,7 +569,6 @@ static bool first_try(const struct core *core, const struct ask_put *put,
 static void find_earlier_try(struct core *core, struct ask_put *put)
 {
     const struct retry *tried = retry_find(core->coord, &put->name.id);
-    put->taken = 1;
     put->maybe = true;
     if (tried) {
         put->name = tried->op;

@@ -9,7 +9,12 @@
 /* One coordinator that the op was given to. */
 struct given {
     node_id id;
-    bool open;  /* no answer yet */
+    enum {
+        GIVEN_IDLE,   /* no request is outstanding */
+        GIVEN_OPEN,   /* the put waits for its reply */
+        GIVEN_OVERDUE /* the put goes on without it, but a late reply may still end the doubt */
+    } state;
+    uint64_t due_us; /* when an open request becomes overdue */
     bool again; /* it was told that it is not the first */
     bool tried; /* in this pass over the owners */
 };
@@ -46,7 +51,7 @@ struct ask_put {
     bool sloppy_may, foreign_op;
     bool bound; /* to the session in which it was asked for: never begun anew in another */
     struct op_id caller_op; /* sequence 0: the caller named none */
-    unsigned taken;         /* coordinators that have the op, or may */
+    bool repeated;          /* sent to a coordinator while an earlier try was in doubt */
     unsigned renames;
     struct given given[ELECTORATE_MAX];
     unsigned given_count;
@@ -57,7 +62,7 @@ struct ask_put {
     uint64_t slow_us;    /* and from when on another one is, though that one is alive */
     struct ballot told;  /* in which it was accepted */
     uint32_t told_by;    /* by these of its owners, as they have told this node themselves */
-    struct timer timer, deadline;
+    struct timer timer, overdue, deadline;
     uint64_t deadline_us;
     uint64_t alone_us; /* since when no owner can be asked; 0: one can */
 };
@@ -76,6 +81,9 @@ enum {
 struct ask_put *ask_find(struct core *core, uint64_t handle);
 void ask_move(struct core *core, struct ask_put *put, unsigned state);
 bool ask_any_open(const struct ask_put *put);
+/* True if a try has applied the op or still may: a coordinator has not answered yet, or its answer
+ * did not rule that out. While this is false the op exists nowhere, and may be given a new id. */
+bool ask_in_doubt(const struct ask_put *put);
 /* The next in its line may go on. */
 void ask_leave_line(struct core *core, struct ask_put *put);
 
