@@ -77,7 +77,9 @@ static void trim(void *arg)
     struct inodes *inodes = arg;
     inodes->trim_timer = 0;
     inodes->freed = 0;
+#ifdef __GLIBC__
     malloc_trim(0);
+#endif
 }
 
 void inode_forgotten(struct inode *inode)

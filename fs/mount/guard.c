@@ -7,14 +7,13 @@
  *
  * Enters from mount/mount.toystore.c and mount/session.c; leaves to the kernel. */
 #include "mount/guard.h"
+#include "mount/syscalls.h"
 
 #include <fcntl.h>
-#include <linux/mount.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 /* Not SIGTERM, which a service manager sends to each process of a service. */
@@ -53,7 +52,7 @@ _Noreturn static void watch(int from)
     prctl(PR_SET_PDEATHSIG, SIGNAL_ENDED);
     prctl(PR_SET_NAME, "toystore guard");
     dup2(from, 0);
-    close_range(1, ~0u, 0);
+    sys_close_range(1, ~0u, 0);
     if (chdir("/") == 0 && read(0, &device, sizeof device) == sizeof device)
         file = open_abort(device);
     if (file >= 0 && sigwait(&ended, &signal) == 0 && write(file, "1", 1) == 1)

@@ -12,11 +12,9 @@
  * Enters from mount/notify.c; leaves to the kernel. */
 #include "mount/replay.h"
 #include "mount/namespace.h"
+#include "mount/syscalls.h"
 
 #include <fcntl.h>
-#include <linux/close_range.h>
-#include <linux/mount.h>
-#include <linux/openat2.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -25,7 +23,6 @@
 #include <sys/eventfd.h>
 #include <sys/inotify.h>
 #include <sys/random.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -98,10 +95,9 @@ static void open_root(struct replay *replay)
     const char *mountpoint = replay->config.mountpoint;
     struct mount_attr writable = {.attr_clr = MOUNT_ATTR_RDONLY};
     replay->steps = 0;
-    replay->root = (int)syscall(SYS_open_tree, AT_FDCWD, mountpoint,
-                                OPEN_TREE_CLONE | (unsigned)OPEN_TREE_CLOEXEC);
+    replay->root = sys_clone_mount(AT_FDCWD, mountpoint, 0);
     if (replay->root >= 0)
-        syscall(SYS_mount_setattr, replay->root, "", AT_EMPTY_PATH, &writable, sizeof writable);
+        sys_mount_setattr(replay->root, "", AT_EMPTY_PATH, writable);
     else /* not root's */
         replay->root = open(mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
@@ -119,7 +115,7 @@ static int open_directory(struct replay *replay, const char *path, _Atomic(uint6
     struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
     struct stat attr;
-    int directory = (int)syscall(SYS_openat2, replay->root, path[0] ? path : ".", &how, sizeof how);
+    int directory = sys_openat2(replay->root, path[0] ? path : ".", how);
     replay->proved = 0;
     if (directory >= 0)
         fstatat(directory, replay->secret, &attr, AT_SYMLINK_NOFOLLOW);
@@ -246,8 +242,8 @@ static struct news_step *next(struct replay *replay)
 /* All that it has open from now on. */
 static bool close_others(int kept)
 {
-    return close_range((unsigned)kept + 1, ~0u, CLOSE_RANGE_UNSHARE) == 0 &&
-           (kept <= 3 || close_range(3, (unsigned)kept - 1, 0) == 0);
+    return sys_close_range((unsigned)kept + 1, ~0u, CLOSE_RANGE_UNSHARE) == 0 &&
+           (kept <= 3 || sys_close_range(3, (unsigned)kept - 1, 0) == 0);
 }
 
 static void find_top(struct replay *replay)

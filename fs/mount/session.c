@@ -14,15 +14,14 @@
 #include "mount/ops.h"
 #include "mount/pages.h"
 #include "mount/pasts.h"
+#include "mount/syscalls.h"
 #include "mount/untrue.h"
 #include "store/node_face.h"
 
 #include <fcntl.h>
-#include <linux/mount.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 enum { REQUESTS_A_TURN = 64, SWEEP_MS = 1000, READ_AHEAD_KIB = 1024, REFUSE_POLL_MS = 10 };
@@ -168,8 +167,9 @@ static void log_line(void *arg, int level, const char *line)
 /* No two mounts have the same; never 0, which is the root's. */
 static uint32_t generation_now(void)
 {
-    uint32_t generation = (uint32_t)toystore_now_ns();
-    getentropy(&generation, sizeof generation);
+    uint32_t generation;
+    if (getentropy(&generation, sizeof generation) != 0)
+        generation = (uint32_t)toystore_now_ns();
     return (generation & INT32_MAX) | 1;
 }
 
@@ -219,7 +219,7 @@ static int restrict_mount(const struct session_config *config)
                                             (config->read_only ? MOUNT_ATTR_RDONLY : 0)};
     if (change.attr_set == 0)
         return 0;
-    return (int)syscall(SYS_mount_setattr, AT_FDCWD, mountpoint, 0, &change, sizeof change);
+    return sys_mount_setattr(AT_FDCWD, mountpoint, 0, change);
 }
 
 struct mounting {

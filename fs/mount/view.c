@@ -3,13 +3,11 @@
  * Enters from mount/mount.toystore.c; leaves to the kernel. */
 #include "mount/view.h"
 #include "mount/namespace.h"
+#include "mount/syscalls.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 struct taking {
@@ -35,10 +33,8 @@ static void take(void *arg)
     struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
     int whole = open(taking->view->mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int directory = (int)syscall(SYS_openat2, whole, taking->view->directory, &how, sizeof how);
-    taking->tree = directory < 0 ? -1
-                                 : open_tree(directory, "",
-                                             AT_EMPTY_PATH | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    int directory = sys_openat2(whole, taking->view->directory, how);
+    taking->tree = directory < 0 ? -1 : sys_clone_mount(directory, "", AT_EMPTY_PATH);
     if (taking->tree < 0)
         taking->tree = -errno;
     if (directory >= 0)
@@ -51,9 +47,7 @@ static void put(void *arg)
 {
     struct taking *taking = arg;
     int tree = taking->tree;
-    taking->tree = move_mount(tree, "", AT_FDCWD, taking->view->mountpoint, MOVE_MOUNT_F_EMPTY_PATH)
-                       ? -errno
-                       : 0;
+    taking->tree = sys_attach_mount(tree, taking->view->mountpoint) ? -errno : 0;
     close(tree);
 }
 
