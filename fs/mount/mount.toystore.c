@@ -375,6 +375,7 @@ int main(int argc, char **argv)
     struct mount mount = {.background = {.ready_fd = -1}, .namespace = NAMESPACE_OWN};
     char error[1000] = "";
     int status = 0;
+    background_prepare();
     process_prepare();
     switch (mount_options_parse(&mount.options, argc, argv, error, sizeof error)) {
     case PARSE_WRONG:

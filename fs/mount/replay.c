@@ -239,11 +239,13 @@ static struct news_step *next(struct replay *replay)
     return step;
 }
 
-/* All that it has open from now on. */
+/* Gives the thread a private descriptor table that contains only `kept`. Descriptors 0 to 2 must go
+ * too: redirecting them when the process goes to the background does not reach this table, so the
+ * caller's pipe would stay open until the unmount. */
 static bool close_others(int kept)
 {
     return sys_close_range((unsigned)kept + 1, ~0u, CLOSE_RANGE_UNSHARE) == 0 &&
-           (kept <= 3 || sys_close_range(3, (unsigned)kept - 1, 0) == 0);
+           (kept == 0 || sys_close_range(0, (unsigned)kept - 1, 0) == 0);
 }
 
 static void find_top(struct replay *replay)
