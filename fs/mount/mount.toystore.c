@@ -9,6 +9,7 @@
 #include "mount/guard.h"
 #include "mount/namespace.h"
 #include "mount/point.h"
+#include "mount/proc.h"
 #include "mount/session.h"
 #include "mount/view.h"
 
@@ -377,6 +378,7 @@ int main(int argc, char **argv)
     int status = 0;
     background_prepare();
     process_prepare();
+    proc_prepare();
     switch (mount_options_parse(&mount.options, argc, argv, error, sizeof error)) {
     case PARSE_WRONG:
         status = fail(&mount, error, EXIT_USAGE);

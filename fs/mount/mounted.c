@@ -2,6 +2,7 @@
  *
  * Enters from mount/session.c and mount/point.c; leaves to /proc. */
 #include "mount/mounted.h"
+#include "mount/proc.h"
 
 #include <dirent.h>
 #include <limits.h>
@@ -38,8 +39,8 @@ static void read_mounts(const char *process, void (*each)(void *arg, struct moun
 {
     char path[300], *line = NULL;
     size_t size = 0;
-    snprintf(path, sizeof path, "/proc/%s/mountinfo", process);
-    FILE *file = fopen(path, "re");
+    snprintf(path, sizeof path, "%s/mountinfo", process);
+    FILE *file = proc_fopen(path);
     while (file && getline(&line, &size, file) > 0) {
         struct mount_line mount;
         const char *dash = strstr(line, " - ");

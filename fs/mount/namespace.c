@@ -1,6 +1,7 @@
 /* namespace: see mount/namespace.h. Only a thread that shares its root and working directory
  * with no other can enter a mount namespace, so each call has a thread of its own. */
 #include "mount/namespace.h"
+#include "mount/proc.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -51,7 +52,7 @@ static void copy(void *arg)
     int *ret = arg;
     *ret = -1;
     if (unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0)
-        *ret = open("/proc/thread-self/ns/mnt", O_RDONLY | O_CLOEXEC);
+        *ret = proc_open("thread-self/ns/mnt");
     if (*ret < 0)
         *ret = -errno;
 }
