@@ -5,6 +5,7 @@
  *
  * Enters from mount/request.c; leaves to /proc. */
 #include "mount/caller.h"
+#include "mount/proc.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -37,30 +38,52 @@ bool status_is_killed(const char *status)
     return (pending & ~taken & ~harmless()) != 0;
 }
 
-uint32_t process_of(uint32_t thread)
+/* The number that follows `name` in /proc/THREAD/status, or 0. */
+static uint32_t status_number(uint32_t thread, const char *name)
 {
-    char path[64], line[256];
-    unsigned process = 0;
-    snprintf(path, sizeof path, "/proc/%u/status", thread);
-    FILE *file = thread ? fopen(path, "re") : NULL;
+    char line[256];
+    uint32_t number = 0;
+    FILE *file = proc_fopen_of(thread, "status");
     if (file == NULL)
         return 0;
-    while (fgets(line, sizeof line, file) && sscanf(line, "Tgid: %u", &process) != 1)
-        ;
+    while (fgets(line, sizeof line, file))
+        if (strncmp(line, name, strlen(name)) == 0) {
+            number = (uint32_t)strtoul(line + strlen(name), NULL, 10);
+            break;
+        }
     fclose(file);
-    return process;
+    return number;
 }
 
-bool caller_killed(uint32_t thread)
+uint32_t process_of(uint32_t thread)
 {
-    char path[64], *status = NULL;
+    return status_number(thread, "Tgid:");
+}
+
+uint32_t process_parent(uint32_t process)
+{
+    return status_number(process, "PPid:");
+}
+
+uint32_t process_thread_count(uint32_t process)
+{
+    return status_number(process, "Threads:");
+}
+
+bool process_has_ended(uint32_t process)
+{
+    return kill((pid_t)process, 0) != 0 && errno == ESRCH;
+}
+
+enum caller_state caller_state(uint32_t thread)
+{
+    char *status = NULL;
     size_t size = 0;
-    snprintf(path, sizeof path, "/proc/%u/status", thread);
-    FILE *file = thread ? fopen(path, "re") : NULL;
+    FILE *file = proc_fopen_of(thread, "status");
     if (file == NULL)
-        return false;
+        return CALLER_HIDDEN;
     bool killed = getdelim(&status, &size, 0, file) > 0 && status_is_killed(status);
     fclose(file);
     free(status);
-    return killed;
+    return killed ? CALLER_KILLED : CALLER_ALIVE;
 }

@@ -1,13 +1,26 @@
-/* caller: what becomes of a thread that waits for an answer of ours, as /proc shows it. */
+/* What /proc says about the thread that made a FUSE request.
+ *
+ * A request's pid is a thread id. It is 0 if the caller is outside the mount's PID namespace, and
+ * /proc may hide a caller whose pid is known. No user of these functions may lose data then. */
 #ifndef TOYSTORE_FS_MOUNT_CALLER_H
 #define TOYSTORE_FS_MOUNT_CALLER_H
 
 #include "base/base.h"
 
-/* A signal that ends the thread is on its way to it, or has ended it: it may be closing its files.
- * `thread` is a request's pid; 0, or one that /proc does not show: unknown, and false. */
-bool caller_killed(uint32_t thread);
-uint32_t process_of(uint32_t thread);      /* 0, where /proc does not show it: it may have ended */
-bool status_is_killed(const char *status); /* the same, of the contents of /proc/PID/status */
+enum caller_state {
+    CALLER_ALIVE,
+    CALLER_KILLED, /* a fatal signal is pending, or the thread is closing its files after one */
+    CALLER_HIDDEN  /* /proc does not show the thread */
+};
+enum caller_state caller_state(uint32_t thread);
+/* True if the contents of /proc/PID/status show a fatal signal. */
+bool status_is_killed(const char *status);
+
+/* These return 0 if /proc does not show the thread or process, for example because it has ended. */
+uint32_t process_of(uint32_t thread);
+uint32_t process_parent(uint32_t process);
+uint32_t process_thread_count(uint32_t process);
+
+bool process_has_ended(uint32_t process);
 
 #endif

@@ -80,6 +80,7 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
         break;
     case FUSE_OPEN:
         extra.kills_set_id = (open_flags(bytes, size) & FUSE_OPEN_KILL_SUIDGID) != 0;
+        extra.repeatable = protocol_does(bytes, size) == PROTOCOL_READS;
         break;
     case FUSE_WRITE:
         extra.kills_set_id = (write_flags(bytes, size) & FUSE_WRITE_KILL_SUIDGID) != 0;
@@ -91,6 +92,17 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
         if (protocol->long_setxattr)
             extra.kills_set_gid =
                 (shorten_setxattr(bytes, size) & FUSE_SETXATTR_ACL_KILL_SGID) != 0;
+        break;
+    case FUSE_LOOKUP:
+    case FUSE_GETATTR:
+    case FUSE_READLINK:
+    case FUSE_OPENDIR:
+    case FUSE_READDIR:
+    case FUSE_READDIRPLUS:
+    case FUSE_STATFS:
+    case FUSE_GETXATTR:
+    case FUSE_LISTXATTR:
+        extra.repeatable = true;
         break;
     default:
         break;

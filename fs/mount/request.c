@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
-enum { CALLER_CHECK_MS = 200, SWEEP_GRACE_MS = 5000, STATFS_BLOCK = 4096 };
+enum { CALLER_CHECK_MS = 200, HIDDEN_GRACE_MS = 1000, SWEEP_GRACE_MS = 5000, STATFS_BLOCK = 4096 };
 
 /* So long the kernel may answer from the attributes that it was told with a name, in seconds. Each
  * walk along a path looks its last name up again, and what changes otherwise is taken back by
@@ -35,13 +35,17 @@ static void watch_caller(struct request *request);
 
 /* Only a caller that is being killed is told EINTR: any other would ask again, and the first
  * request happens all the same. The kernel tells us of the first signal only, so we look for a kill
- * from then on. */
+ * from then on.
+ *
+ * If the caller is hidden, a kill looks like any other signal. A request that changes nothing then
+ * fails after a grace period; one that changes something must run to its end. */
 static void look_after_caller(void *arg)
 {
     struct request *request = arg;
     request->timer = 0;
-    uint32_t thread = (uint32_t)fuse_req_ctx(request->req)->pid;
-    if (caller_killed(thread)) {
+    request->interrupted_ms += CALLER_CHECK_MS;
+    enum caller_state state = caller_state((uint32_t)fuse_req_ctx(request->req)->pid);
+    if (state == CALLER_KILLED || (state == CALLER_HIDDEN && request->repeatable && request->interrupted_ms >= HIDDEN_GRACE_MS)) {
         fuse_reply_err(request->req, EINTR);
         answered(request);
     } else {
@@ -74,6 +78,7 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
         (struct request){.ops = ops, .fs = ops->fs, .view = ops->view, .req = req, .reply = reply};
     if (file)
         request->file = *file;
+    request->repeatable = ops->extra.repeatable;
     request->begun_ns = ops->face.now_ns(ops->face.arg);
     list_push_back(&ops->requests, &request->link);
     fuse_req_interrupt_func(req, interrupted, request);

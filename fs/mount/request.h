@@ -33,6 +33,8 @@ struct request {
     enum reply reply;
     struct fuse_file_info file;
     uint64_t begun_ns, timer;
+    bool repeatable;     /* as in struct protocol_extra */
+    unsigned interrupted_ms; /* time since the caller received a signal */
     bool waits;          /* for a lock: as long as it takes, or until a signal comes */
     struct fs_lock lock; /* that is asked for */
     uint64_t node;       /* of that file */

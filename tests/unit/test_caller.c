@@ -59,9 +59,10 @@ static void real_threads(void **state)
     sigaddset(&set, SIGUSR1);
     sigprocmask(SIG_BLOCK, &set, NULL);
     raise(SIGUSR1); /* pending, and blocked */
-    assert_false(caller_killed((uint32_t)getpid()));
-    assert_false(caller_killed(0));
-    assert_false(caller_killed(UINT32_MAX));
+    assert_int_equal(caller_state((uint32_t)getpid()), CALLER_ALIVE);
+    assert_int_equal(caller_state(0), CALLER_HIDDEN);
+    assert_int_equal(caller_state(UINT32_MAX), CALLER_HIDDEN);
+    assert_int_equal(process_parent((uint32_t)getpid()), getppid());
 }
 
 int main(void)
