@@ -111,6 +111,20 @@ bool content_made_in(const struct fs *fs, struct slice prefix)
     return false;
 }
 
+void content_note_changer(struct content *content, uint32_t thread)
+{
+    struct changers *changers = &content->changers;
+    if (!content_dirty(content))
+        *changers = (struct changers){0};
+    for (size_t i = 0; i < changers->count; i++)
+        if (changers->threads[i] == thread)
+            return;
+    if (thread == 0 || changers->count == CHANGERS_MAX)
+        changers->anybody = true;
+    else
+        changers->threads[changers->count++] = thread;
+}
+
 bool content_dirty(const struct content *content)
 {
     if (content_nameless(content))

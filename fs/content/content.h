@@ -36,6 +36,16 @@ struct contents {
     size_t losses_untold;  /* since then */
 };
 
+/* The threads whose changes are in the log. A process that releases a lock publishes the files that
+ * its threads have changed (locks/sight.c). */
+enum { CHANGERS_MAX = 8 };
+struct changers {
+    uint32_t threads[CHANGERS_MAX];
+    size_t count;
+    bool
+        anybody; /* a thread is unknown, or there are too many: every process counts as a changer */
+};
+
 struct content {
     struct fs *fs;
     struct list link;    /* in fs->contents->all */
@@ -82,10 +92,10 @@ struct content {
     bool lock_lost; /* others may have locked it since: the log is not to be published */
     bool unlocking; /* others may lock it next: its log is published now, or lost */
     struct toystore_op locked_by; /* its puts are of this session alone, which has locked it */
-    uint32_t changer;             /* the thread that has written last */
-    bool held;                    /* published when it is flushed, and never before */
-    uint64_t had_bytes;           /* the most that it stored before it was cut short here */
-    bool replacing;               /* the log begins with a truncation of what is not empty */
+    struct changers changers;
+    bool held;          /* published when it is flushed, and never before */
+    uint64_t had_bytes; /* the most that it stored before it was cut short here */
+    bool replacing;     /* the log begins with a truncation of what is not empty */
     bool publishing;
     unsigned syncing; /* who wait until it is durable: so is what is put meanwhile */
     int64_t made_ns;  /* when it was made here */
@@ -139,6 +149,8 @@ bool content_matches(const struct content *content, const struct seen *seen);
 uint64_t content_version(const struct content *content); /* a hash of what is published */
 bool content_small(const struct content *content);       /* one record would hold it */
 
+/* Records that `thread` (0: unknown) is about to add to the log. */
+void content_note_changer(struct content *content, uint32_t thread);
 /* Adds to the log and to the view. */
 void content_change(struct content *content, struct change change);
 void content_write(struct content *content, uint64_t offset, struct slice data, bool append);

@@ -264,9 +264,9 @@ bool name_mounted(const struct fs *fs, struct slice name);
 
 /* ---- requests/change.c ---- */
 /* Takes over what the changes refer to. `by_handle`: through an open file, whose close tells of
- * failures. -EPERM, -EROFS: it cannot be changed. */
+ * failures. `thread` makes the change; 0: unknown. -EPERM, -EROFS: it cannot be changed. */
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
-                  void (*done)(void *arg, int error), void *arg);
+                  uint32_t thread, void (*done)(void *arg, int error), void *arg);
 
 /* ---- inodes/touched.c: the times of directories, which follow what happens in them ---- */
 /* An entry of the directory was made, or has gone, at that time; so far the directory says that it

@@ -117,8 +117,8 @@ static void turn_renewed(void *arg, int error)
     struct renewing *renewing = arg;
     struct locked *locked = renewing->locked;
     locked->renewing--;
-    locked->seen =
-        locked->seen || (error == 0 && locked->whole && renewing->taken == locked->taken);
+    if (error == 0 && locked->whole && renewing->taken == locked->taken)
+        locked->renewed[locked->renewed_count++ % LOCK_RENEWED_MAX] = renewing->asking->lock.pid;
     if (error < 0 || renewing->asking->done == NULL)
         turn_give_back(locked, &renewing->asking->lock);
     else
@@ -127,16 +127,27 @@ static void turn_renewed(void *arg, int error)
     free(renewing);
 }
 
+static bool is_renewed(const struct locked *locked, uint32_t process)
+{
+    for (size_t i = 0; i < min_size(locked->renewed_count, LOCK_RENEWED_MAX); i++)
+        if (locked->renewed[i] == process || locked->renewed[i] == 0) /* 0 renews all files */
+            return true;
+    return false;
+}
+
+/* While this mount has the file whole, no other mount writes under the lock. Each process must
+ * still catch up once, because it may have other files open than the one that locked first. */
 static void granted(struct locked *locked, struct asking *asking)
 {
-    if (locked->whole && locked->seen && asking->done) {
+    if (locked->whole && is_renewed(locked, asking->lock.pid) && asking->done) {
         turn_answer(asking, 0);
         return;
     }
     struct renewing *renewing = base_alloc(sizeof *renewing);
     *renewing = (struct renewing){locked, asking, locked->whole ? locked->taken : 0};
     locked->renewing++;
-    sight_renew(locked->inode, asking->lock.pid, turn_renewed, renewing);
+    bool current = locked->whole && locked->renewed_count > 0;
+    sight_renew(locked->inode, current, asking->lock.pid, turn_renewed, renewing);
 }
 
 static void turn_answer_one(struct locked *locked, struct asking *asking)
@@ -241,7 +252,8 @@ static void was_written(struct locked *locked, int error)
         return;
     }
     take_next(locked);
-    locked->seen = locked->seen && locked->whole && locked->next_whole;
+    if (!locked->whole || !locked->next_whole)
+        locked->renewed_count = 0;
     bool takes = !locked->whole && locked->next_whole;
     locked->taken += takes;
     if (takes && locked->inode->brief_takes > 0)

@@ -52,8 +52,10 @@ void sight_publish(struct inode *inode, const struct fs_lock *lock,
 /* The same, of what these processes owe. */
 void sight_publish_owed(struct inode *inode, const uint32_t *processes, size_t count,
                         void (*done)(void *arg, int error), void *arg);
-/* The file, and others that the process has open, show their newest versions. */
-void sight_renew(struct inode *inode, uint32_t pid, void (*done)(void *arg, int error), void *arg);
+/* Loads the newest version of the locked file, unless it is `current`, and of the other files that
+ * the process (0: unknown) may have open. */
+void sight_renew(struct inode *inode, bool current, uint32_t pid,
+                 void (*done)(void *arg, int error), void *arg);
 
 /* ---- locks/ended.c ---- */
 enum session_state { SESSION_UNKNOWN, SESSION_LIVES, SESSION_ENDED };

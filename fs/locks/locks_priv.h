@@ -16,7 +16,8 @@ enum {
     LOCK_ASK_MS = 3000,    /* the record's owners have so long to answer */
     LOCK_TURNS_MAX = 1000, /* against others, one after the other */
     LOCK_BRIEF_TAKES = 8,  /* of a file, since another mount was seen there */
-    LOCK_OWING_MAX = 64    /* processes */
+    LOCK_OWING_MAX = 64,   /* processes */
+    LOCK_RENEWED_MAX = 256 /* processes */
 };
 
 enum asked {
@@ -56,22 +57,24 @@ struct locked {
     struct toystore_op session;     /* under which this mount stands there, */
     struct toystore_op trying;      /* or may stand */
     bool kept;                      /* as whole, and other mounts are refused */
-    bool whole;                     /* this mount has the file for itself, */
-    unsigned taken;                 /* for the time of this number, */
+    bool whole;                     /* this mount has the file for itself */
+    unsigned taken;                 /* counts how often it was taken whole */
     uint32_t owing[LOCK_OWING_MAX]; /* see locks_owe */
     size_t owing_count;
-    bool seen;      /* has looked at it since, */
-    bool asked_for; /* and somebody else wants it */
-    bool stands;    /* the record has entries of this mount, */
-    bool doubtful;  /* a put of the record may yet come into force, until a later one has */
-    bool stale;     /* which do not say what is held */
-    bool brief;     /* it is given back at once */
-    bool alone;     /* two mounts must not lock it at the same time */
-    bool silent;    /* the mount that has it whole did not answer in time */
-    bool unsure;    /* whether all that stand in the record live */
-    bool read;      /* `others` is what the record says, as of just now */
-    bool guessed;   /* this turn has not read the record: only its put shows what that said */
-    bool leased;    /* the last look was to get a lease on the record */
+    /* Processes whose open files were renewed since the file was taken whole; see granted(). */
+    uint32_t renewed[LOCK_RENEWED_MAX];
+    size_t renewed_count; /* may exceed the array, which is then a ring */
+    bool asked_for;       /* another mount wants the file */
+    bool stands;          /* the record has entries of this mount, */
+    bool doubtful;        /* a put of the record may yet come into force, until a later one has */
+    bool stale;           /* which do not say what is held */
+    bool brief;           /* it is given back at once */
+    bool alone;           /* two mounts must not lock it at the same time */
+    bool silent;          /* the mount that has it whole did not answer in time */
+    bool unsure;          /* whether all that stand in the record live */
+    bool read;            /* `others` is what the record says, as of just now */
+    bool guessed;         /* this turn has not read the record: only its put shows what that said */
+    bool leased;          /* the last look was to get a lease on the record */
     bool turning, again, watching, ends;
     bool next_whole, next_kept, next_wants;
     struct lock next_wanted;

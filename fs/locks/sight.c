@@ -11,6 +11,8 @@
 
 #include <stdlib.h>
 
+enum { LINEAGE_MAX = 64 };
+
 struct sight {
     struct inode *inode; /* held: the locked file */
     uint32_t process;
@@ -44,20 +46,55 @@ uint32_t sight_process(const struct fs *fs, uint32_t thread)
     return fs->config.process_of ? fs->config.process_of(thread) : thread;
 }
 
-/* Who wrote to it may have been a thread that has ended. */
+/* Errs towards true: an unknown process (0) may be any, and a thread may have ended. */
 static bool wrote(uint32_t process, const struct content *content)
 {
-    uint32_t writer = sight_process(content->fs, content->changer);
-    return writer == process || writer == 0;
+    const struct changers *changers = &content->changers;
+    if (process == 0 || changers->anybody || changers->count == 0)
+        return true;
+    for (size_t i = 0; i < changers->count; i++) {
+        uint32_t writer = sight_process(content->fs, changers->threads[i]);
+        if (writer == process || writer == 0)
+            return true;
+    }
+    return false;
 }
 
-/* That of many handles is asked for at each lock. */
-static bool opened(uint32_t process, struct handle *handle)
+/* A process and its ancestors, from any of which it may have inherited an open file. */
+struct lineage {
+    uint32_t processes[LINEAGE_MAX];
+    size_t count;
+    bool traced; /* the ancestors were read; before that, count is 1 */
+};
+
+static bool lineage_has(struct lineage *lineage, const struct fs *fs, uint32_t process)
 {
+    while (!lineage->traced && lineage->count < LINEAGE_MAX) {
+        uint32_t parent = fs->config.process_parent(lineage->processes[lineage->count - 1]);
+        if (parent == 0)
+            break;
+        lineage->processes[lineage->count++] = parent;
+    }
+    lineage->traced = true;
+    for (size_t i = 0; i < lineage->count; i++)
+        if (lineage->processes[i] == process)
+            return true;
+    return lineage->count == LINEAGE_MAX;
+}
+
+/* Errs towards true. FUSE reports only who opened a file, not who has inherited it; a handle that
+ * outlives its opener belongs to some descendant that has a new parent by now. */
+static bool may_have_open(struct lineage *lineage, struct handle *handle)
+{
+    const struct fs *fs = handle->inode->fs;
+    uint32_t process = lineage->processes[0];
     if (!handle->traced)
-        handle->process = sight_process(handle->inode->fs, handle->pid);
+        handle->process = sight_process(fs, handle->pid);
     handle->traced = true;
-    return handle->process == process || handle->process == 0;
+    if (process == 0 || handle->process == 0 || handle->process == process)
+        return true;
+    return fs->config.process_parent && (lineage_has(lineage, fs, handle->process) ||
+                                         fs->config.process_has_ended(handle->process));
 }
 
 /* ---- releasing ---- */
@@ -186,14 +223,17 @@ static void renewal_renew(struct sight *sight, struct inode *inode, bool locked)
     content_publish(content, renewal_published, renewal);
 }
 
-void sight_renew(struct inode *inode, uint32_t pid, void (*done)(void *arg, int error), void *arg)
+void sight_renew(struct inode *inode, bool current, uint32_t pid,
+                 void (*done)(void *arg, int error), void *arg)
 {
     struct fs *fs = inode->fs;
     struct sight *sight = sight_new(inode, pid, done, arg);
-    renewal_renew(sight, inode, true);
+    struct lineage lineage = {.processes = {pid}, .count = 1};
+    if (!current)
+        renewal_renew(sight, inode, true);
     for (size_t i = 0; i < fs->inodes->handles.capacity; i++) {
         struct handle *handle = fs->inodes->handles.objects[i];
-        if (handle && handle->content && handle->inode != inode && opened(pid, handle))
+        if (handle && handle->content && handle->inode != inode && may_have_open(&lineage, handle))
             renewal_renew(sight, handle->inode, false);
     }
     sight_end(sight);

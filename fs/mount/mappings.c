@@ -7,6 +7,8 @@
  *
  * Enters from mount/session.c, on a thread of mount/pages.c; leaves to the kernel. */
 #include "mount/mappings.h"
+#include "mount/caller.h"
+#include "mount/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -64,16 +66,17 @@ static bool write_back(uint32_t process, const struct mapping *mapping)
 
 bool mappings_write_back(uint32_t process, unsigned device)
 {
-    char path[64], *line = NULL;
-    size_t size = 0;
+    char *line = NULL;
+    size_t size = 0, lines = 0;
     bool all = true;
     unsigned long long last = 0; /* a file may be mapped in many pieces */
-    snprintf(path, sizeof path, "/proc/%u/maps", process);
-    FILE *maps = process ? fopen(path, "re") : NULL;
-    if (maps == NULL)
-        return process && errno == ENOENT; /* it has ended, and the kernel has done it */
+    if (process == 0 || device == 0)
+        return false;
+    FILE *maps = proc_fopen_of(process, "maps");
+    if (maps == NULL) /* the kernel writes back the mappings of a process that ends */
+        return process_has_ended(process);
     setvbuf(maps, NULL, _IOFBF, MAPS_BUFFER);
-    while (getline(&line, &size, maps) > 0) {
+    for (; getline(&line, &size, maps) > 0; lines++) {
         struct mapping mapping;
         if (!parse(line, &mapping) || mapping.allowed[3] != 's' || mapping.major != 0 ||
             mapping.minor != device || mapping.inode == last)
@@ -83,5 +86,6 @@ bool mappings_write_back(uint32_t process, unsigned device)
     }
     free(line);
     fclose(maps);
-    return all;
+    /* The list is also empty when only the first thread has ended. */
+    return lines > 0 ? all : process_thread_count(process) <= 1;
 }

@@ -15,10 +15,9 @@
 struct drop {
     struct list link;
     uint64_t node, offset, size;
-    char *name;       /* to be forgotten, in the directory `node`; NULL: pages are */
-    bool writes_back; /* nothing is forgotten: see pages_write_back */
-    uint32_t process;
-    bool skip; /* there is nothing to tell the kernel */
+    char *name;              /* to be forgotten, in the directory `node`; NULL: pages are */
+    void (*call)(void *arg); /* if set, nothing is forgotten: see pages_call() */
+    bool skip;               /* there is nothing to tell the kernel */
     void (*done)(void *arg);
     void *arg;
 };
@@ -62,8 +61,8 @@ static void tell_kernel(const struct pages_config *config, const struct drop *dr
 {
     if (drop->skip)
         return;
-    if (drop->writes_back)
-        config->write_back(config->arg, drop->process, drop->node);
+    if (drop->call)
+        drop->call(drop->arg);
     else if (drop->name)
         config->forget(config->arg, drop->node, drop->name);
     else
@@ -125,12 +124,10 @@ void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t si
     enqueue(pages, drop);
 }
 
-void pages_write_back(struct pages *pages, uint32_t process, uint64_t node,
-                      void (*done)(void *done_arg), void *done_arg)
+void pages_call(struct pages *pages, void (*call)(void *arg), void (*done)(void *arg), void *arg)
 {
     struct drop *drop = base_alloc(sizeof *drop);
-    *drop = (struct drop){
-        .writes_back = true, .process = process, .node = node, .done = done, .arg = done_arg};
+    *drop = (struct drop){.call = call, .done = done, .arg = arg};
     enqueue(pages, drop);
 }
 

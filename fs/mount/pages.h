@@ -10,7 +10,6 @@ struct pages_config {
     /* Tells the kernel, and returns when the pages are gone. Called on a thread of its own. */
     void (*drop)(void *arg, uint64_t node, uint64_t offset, uint64_t size);
     void (*forget)(void *arg, uint64_t parent, const char *name); /* the same, of a name */
-    void (*write_back)(void *arg, uint32_t process, uint64_t node);
     /* Runs `call` on the thread that serves the kernel's requests. -EBUSY: not yet; another error:
      * that thread has ended. */
     int (*post)(void *arg, void (*call)(void *call_arg), void *call_arg);
@@ -22,10 +21,9 @@ int pages_new(const struct pages_config *config, struct pages **ret_pages); /* -
  * and waits for readers: their requests must be answered meanwhile, and may not wait for `done`. */
 void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t size,
                 void (*done)(void *done_arg), void *done_arg);
-/* Posts `done` when what the process has changed through mappings was written. Its files are opened
- * for that, and an OPEN may wait for pages_drop: so this wants a `pages` of its own, too. */
-void pages_write_back(struct pages *pages, uint32_t process, uint64_t node,
-                      void (*done)(void *done_arg), void *done_arg);
+/* Runs `call` on the thread, then posts `done`. A call that opens files of the mount needs a
+ * `pages` of its own, because an OPEN may wait for pages_drop(). */
+void pages_call(struct pages *pages, void (*call)(void *arg), void (*done)(void *arg), void *arg);
 /* Who looks for a name beside it has the kernel's lock: nobody that waits for pages_drop may stand
  * behind this, so it wants a `pages` of its own. */
 void pages_forget(struct pages *pages, uint64_t parent, const char *name);

@@ -45,7 +45,8 @@ static void look_after_caller(void *arg)
     request->timer = 0;
     request->interrupted_ms += CALLER_CHECK_MS;
     enum caller_state state = caller_state((uint32_t)fuse_req_ctx(request->req)->pid);
-    if (state == CALLER_KILLED || (state == CALLER_HIDDEN && request->repeatable && request->interrupted_ms >= HIDDEN_GRACE_MS)) {
+    if (state == CALLER_KILLED || (state == CALLER_HIDDEN && request->repeatable &&
+                                   request->interrupted_ms >= HIDDEN_GRACE_MS)) {
         fuse_reply_err(request->req, EINTR);
         answered(request);
     } else {

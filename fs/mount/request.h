@@ -33,14 +33,14 @@ struct request {
     enum reply reply;
     struct fuse_file_info file;
     uint64_t begun_ns, timer;
-    bool repeatable;     /* as in struct protocol_extra */
+    bool repeatable;         /* as in struct protocol_extra */
     unsigned interrupted_ms; /* time since the caller received a signal */
-    bool waits;          /* for a lock: as long as it takes, or until a signal comes */
-    struct fs_lock lock; /* that is asked for */
-    uint64_t node;       /* of that file */
-    bool closes;         /* a FLUSH: its caller may have ended */
-    size_t room;         /* readdir, extended attributes: bytes that the caller takes */
-    char *entries;       /* readdir */
+    bool waits;              /* for a lock: as long as it takes, or until a signal comes */
+    struct fs_lock lock;     /* that is asked for */
+    uint64_t node;           /* of that file */
+    bool closes;             /* a FLUSH: its caller may have ended */
+    size_t room;             /* readdir, extended attributes: bytes that the caller takes */
+    char *entries;           /* readdir */
     size_t entries_used;
     uint64_t *nodes; /* readdirplus: looked up by the entries */
     size_t node_count;

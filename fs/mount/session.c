@@ -117,20 +117,41 @@ static void drop_now(void *arg, uint64_t node, uint64_t offset, uint64_t size)
     fuse_lowlevel_notify_inval_inode(session->fuse, node, (off_t)offset, (off_t)size);
 }
 
+/* One request to write back the shared mappings of a process. */
+struct write_back {
+    struct session *session;
+    uint32_t process;
+    bool complete; /* every mapping of the process was found and written back */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+/* Runs on a thread of mount/pages.c. */
+static void write_back_run(void *arg)
+{
+    struct write_back *request = arg;
+    request->session->ops.writer_back = gettid();
+    request->complete = mappings_write_back(request->process, request->session->device);
+}
+
+static void write_back_on_done(void *arg)
+{
+    struct write_back request = *(struct write_back *)arg;
+    free(arg);
+    if (request.complete)
+        request.done(request.arg);
+    else
+        fs_write_back_all(request.session->ops.fs, request.done, request.arg);
+}
+
 static void write_back(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
                        void *done_arg)
 {
     struct session *session = arg;
-    pages_write_back(session->mappings, process, node, done, done_arg);
-}
-
-/* On a thread of mount/pages.c. What is dropped is written back first. */
-static void write_back_now(void *arg, uint32_t process, uint64_t node)
-{
-    struct session *session = arg;
-    session->ops.writer_back = gettid();
-    if (!mappings_write_back(process, session->device))
-        fuse_lowlevel_notify_inval_inode(session->fuse, node, 0, 0);
+    struct write_back *request = base_alloc(sizeof *request);
+    (void)node; /* it is among the mappings of the process, or among all files */
+    *request = (struct write_back){session, process, .done = done, .arg = done_arg};
+    pages_call(session->mappings, write_back_run, write_back_on_done, request);
 }
 
 static void forget(void *arg, uint64_t parent, const char *name)
@@ -192,6 +213,8 @@ static void make_fs(struct session *session)
                                .locks = session->config.locks == LOCKS_CLUSTER,
                                .ends_session = true,
                                .process_of = process_of,
+                               .process_parent = process_parent,
+                               .process_has_ended = process_has_ended,
                                .forget = forget,
                                .mounted = mounted,
                                .log = log_line,
@@ -292,11 +315,8 @@ int session_new(const struct session_config *config, struct session **ret_sessio
     struct session *session = base_alloc(sizeof *session);
     session->config = *config;
     make_fs(session);
-    const struct pages_config pages = {.drop = drop_now,
-                                       .forget = forget_now,
-                                       .write_back = write_back_now,
-                                       .post = post,
-                                       .arg = session};
+    const struct pages_config pages = {
+        .drop = drop_now, .forget = forget_now, .post = post, .arg = session};
     int result = pages_new(&pages, &session->pages);
     if (result == 0)
         result = pages_new(&pages, &session->names);

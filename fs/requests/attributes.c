@@ -145,17 +145,16 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
     *setting = (struct setting){.inode = inode, .done = done, .arg = arg};
     inode_hold(inode);
     struct handle *handle = handle_id ? handle_get(fs, handle_id) : NULL;
-    if (handle && handle->content && truncates) {
+    if (handle && handle->content && truncates)
         handle->written = true;
-        handle->content->changer = caller.pid;
-    }
     struct change changes[2] = {{.type = CHANGE_TRUNCATE, .offset = (uint64_t)attr->st_size},
                                 change_of(fs, attr, set, caller)};
     /* Nothing to set is a change, too: chown(path, -1, -1), seen in st_ctime and by set-id bits. */
     if (set == 0 && inode->seen.kind != TOYSTORE_DIRECTORY)
         changes[1].set = CLEAR_SET_ID;
     size_t count = truncates && changes[1].set ? 2 : 1;
-    inode_change(inode, truncates ? changes : changes + 1, count, handle != NULL, set_end, setting);
+    inode_change(inode, truncates ? changes : changes + 1, count, handle != NULL, caller.pid,
+                 set_end, setting);
 }
 
 /* ---- readlink ---- */

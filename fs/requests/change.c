@@ -22,6 +22,7 @@ struct changing {
     struct change changes[CHANGES_MAX_EACH];
     size_t count;
     bool by_handle;
+    uint32_t thread;
     unsigned tries;
     void (*done)(void *arg, int error);
     void *arg;
@@ -71,6 +72,7 @@ static void apply(struct changing *changing, bool awaited)
 {
     struct content *content = changing->content;
     uint64_t before = content->view.extents.bytes;
+    content_note_changer(content, changing->thread);
     content->awaited = awaited;
     for (size_t i = 0; i < changing->count; i++) {
         struct change change = changing->changes[i];
@@ -265,12 +267,17 @@ static void change_begin(void *arg, int error)
 }
 
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
-                  void (*done)(void *arg, int error), void *arg)
+                  uint32_t thread, void (*done)(void *arg, int error), void *arg)
 {
     struct fs *fs = inode->fs;
     struct changing *changing = base_alloc(sizeof *changing);
-    *changing = (struct changing){
-        .fs = fs, .inode = inode, .count = count, .by_handle = by_handle, .done = done, .arg = arg};
+    *changing = (struct changing){.fs = fs,
+                                  .inode = inode,
+                                  .count = count,
+                                  .by_handle = by_handle,
+                                  .thread = thread,
+                                  .done = done,
+                                  .arg = arg};
     assert(count <= CHANGES_MAX_EACH);
     bool times = false;
     for (size_t i = 0; i < count; i++) {

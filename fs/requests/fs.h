@@ -93,6 +93,10 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
                   void *arg);
 /* Who waits for a lock with this argument is told -EINTR now. */
 void fs_lock_forget(struct fs *fs, const void *arg);
+/* Makes the kernel write back and drop the pages of every file that may be mapped for writing. This
+ * is the fallback when the mappings of a process that releases a lock cannot be found. `done` may
+ * be called before the function returns. */
+void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg);
 
 /* ---- extended attributes, of files and all else; flags are those of setxattr(2) ---- */
 enum { FS_XATTR_KILLS_SET_GID = 1 << 16 }; /* and this: an access ACL takes S_ISGID with it */

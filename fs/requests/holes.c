@@ -20,6 +20,7 @@ struct allocating {
     int mode;
     uint64_t offset, size;
     bool set_id_goes;
+    uint32_t thread;
     fs_done_fn *done;
     void *arg;
 };
@@ -47,6 +48,7 @@ static void allocate(const struct allocating *asked)
     bool punches = (asked->mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0;
     uint64_t end = asked->offset + asked->size;
     uint64_t before = content->view.extents.bytes;
+    content_note_changer(content, asked->thread);
     content_punch(content, asked->offset, punches ? asked->size : 0);
     twins_zeroed(handle->inode, asked->offset, punches ? end : asked->offset);
     quotas_follow(content, before);
@@ -93,7 +95,7 @@ static void room_told(void *arg, const struct fs_answer *answer)
 void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg)
 {
-    struct allocating asked = {fs, id, mode, offset, size, caller.uid != 0, done, arg};
+    struct allocating asked = {fs, id, mode, offset, size, caller.uid != 0, caller.pid, done, arg};
     int error = holes_check(handle_get(fs, id), &asked);
     if (error < 0) {
         answer_error(error, done, arg);

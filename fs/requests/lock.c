@@ -139,6 +139,44 @@ void fs_lock_forget(struct fs *fs, const void *arg)
     }
 }
 
+/* ---- mappings of an unknown process ---- */
+
+struct write_back_all {
+    size_t pending;
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void write_back_all_on_dropped(void *arg)
+{
+    struct write_back_all *all = arg;
+    if (--all->pending > 0)
+        return;
+    all->done(all->arg);
+    free(all);
+}
+
+/* A writable shared mapping needs a handle opened with O_RDWR, and keeps that handle open. */
+void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg)
+{
+    struct write_back_all *all = base_alloc(sizeof *all);
+    struct map dropped = {0};
+    *all = (struct write_back_all){.pending = 1, .done = done, .arg = arg};
+    for (size_t i = 0; i < fs->inodes->handles.capacity; i++) {
+        const struct handle *handle = fs->inodes->handles.objects[i];
+        if (handle == NULL || handle->content == NULL || (handle->flags & O_ACCMODE) != O_RDWR)
+            continue;
+        struct slice node = slice_of(&handle->inode->id, sizeof handle->inode->id);
+        if (map_get(&dropped, node))
+            continue;
+        map_put(&dropped, node, handle->inode);
+        all->pending++;
+        inode_drop_pages(handle->inode, 0, 0, write_back_all_on_dropped, all);
+    }
+    map_free(&dropped);
+    write_back_all_on_dropped(all);
+}
+
 /* ---- files that are being closed ---- */
 
 struct closing {

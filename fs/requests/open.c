@@ -149,6 +149,7 @@ static void owned(void *arg, int error)
     }
     if (opening->flags & O_TRUNC) {
         uint64_t before = content->view.extents.bytes;
+        content_note_changer(content, opening->caller.pid);
         content_truncate(content, 0);
         twins_zeroed(opening->inode, 0, UINT64_MAX);
         quotas_follow(content, before);
@@ -325,6 +326,7 @@ static struct opening *open_new(struct inode *parent, struct slice key, mode_t m
         inode_name(inode, key);
     inode_hold(inode); /* until it is closed */
     inode->content = content_unborn(fs, inode, key, &attributes, xattrs);
+    content_note_changer(inode->content, caller.pid);
     inode_is_file(inode, &attributes.file);
     opening->content = inode->content;
     opening->made = true;

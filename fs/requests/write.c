@@ -23,6 +23,7 @@ struct writing {
     size_t size;
     int flags;
     int error;
+    uint32_t thread; /* that made the change; 0: unknown */
     bool set_id_goes, writes_back;
     unsigned waited; /* for quotas: first for which there are, then for what is used */
     fs_done_fn *done;
@@ -126,6 +127,7 @@ static void write_now(struct writing *writing, struct slice data)
         write_end(writing, 0);
         return;
     }
+    content_note_changer(content, writing->thread);
     uint64_t before = content->view.extents.bytes;
     bool lost = handle->truncated > content->lost_from && handle->truncated <= content->lost;
     if (handle->truncates && lost) {
@@ -248,17 +250,20 @@ void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, in
     }
     if (flags & O_APPEND)
         offset = handle->content->view.attributes.size;
-    handle->content->changer = caller.pid;
     if (offset > FILE_SIZE_MAX - data.size) {
         answer_error(-EFBIG, done, arg);
         return;
     }
+    /* The pid of a write-back names the thread that caused it, not the one that changed the page.
+     */
+    uint32_t thread = caller.writes_back ? 0 : caller.pid;
     struct writing *writing = base_alloc(sizeof *writing);
     *writing = (struct writing){.fs = fs,
                                 .handle = id,
                                 .offset = offset,
                                 .size = data.size,
                                 .flags = flags | (handle->flags & (O_SYNC | O_DSYNC)),
+                                .thread = thread,
                                 .set_id_goes = caller.kills_set_id,
                                 .writes_back = caller.writes_back,
                                 .done = done,

@@ -51,7 +51,7 @@ static void change(struct fs *fs, uint64_t id, const char *name, struct change c
     }
     struct setting *setting = base_alloc(sizeof *setting);
     *setting = (struct setting){done, arg};
-    inode_change(inode, &change, 1, false, xattr_set_end, setting);
+    inode_change(inode, &change, 1, false, 0, xattr_set_end, setting);
 }
 
 void fs_setxattr(struct fs *fs, uint64_t id, const char *name, struct slice value, int flags,

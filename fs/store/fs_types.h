@@ -43,6 +43,9 @@ struct fs_config {
     bool ends_session; /* which the nodes clear up after: see fs_drain */
     /* The process that a thread is of; 0: unknown, since it has ended. NULL: each is its own. */
     uint32_t (*process_of)(uint32_t thread);
+    /* Both or neither; NULL: processes do not inherit open files. The parent is 0 if unknown. */
+    uint32_t (*process_parent)(uint32_t process);
+    bool (*process_has_ended)(uint32_t process);
     /* Has the kernel forget a name, some time; NULL: it remembers none. */
     void (*forget)(void *arg, uint64_t parent, const char *name);
     /* May something be mounted on a file or directory of this name, or below it? NULL: no. */
