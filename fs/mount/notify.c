@@ -12,6 +12,7 @@
 #include <sched.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 struct notify {
     struct notify_config config;
@@ -21,6 +22,8 @@ struct notify {
     bool busy, ending;     /* a step is being made; none is made any more */
     pthread_mutex_t mutex; /* of `closed` */
     bool closed;
+    bool warned_hidden;
+    _Atomic(uint32_t) denied; /* the process for warn_denied() */
 };
 
 /* Nothing is posted once notify_close has returned. */
@@ -107,10 +110,35 @@ static void watches_found(void *arg, const struct news_watch *watches, size_t co
         free(found);
 }
 
+static void warn_denied(void *arg)
+{
+    const struct notify *notify = arg;
+    fs_log(notify->config.fs, 1,
+           "process %u uses this mount, but /proc/%u/fd may not be read, so its inotify watches "
+           "miss changes from other machines; %s",
+           notify->denied, notify->denied,
+           geteuid() == 0 ? "start the mount's container with --cap-add SYS_PTRACE"
+                          : "mount as root");
+}
+
+static void watches_denied(void *arg, uint32_t process)
+{
+    struct notify *notify = arg;
+    notify->denied = process;
+    while (post(notify, warn_denied, notify) == -EBUSY)
+        sched_yield();
+}
+
 void notify_asked(struct notify *notify, uint32_t thread)
 {
-    if (notify && notify->watchers)
-        watchers_asked(notify->watchers, thread);
+    if (notify == NULL || notify->watchers == NULL || watchers_asked(notify->watchers, thread) ||
+        notify->warned_hidden)
+        return;
+    notify->warned_hidden = true;
+    fs_log(notify->config.fs, 1,
+           "a program uses this mount, but the mount's /proc does not show it, so its inotify "
+           "watches miss changes from other machines; start the mount's container with --pid=host "
+           "(Kubernetes: hostPID), or mount on the host");
 }
 
 struct replay *notify_replay(const struct notify *notify)
@@ -130,7 +158,7 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
                                          .namespace = config->namespace,
                                          .is_part = config->is_part};
     const struct watchers_config watchers = {
-        .device = config->device, .found = watches_found, .arg = notify};
+        .device = config->device, .found = watches_found, .denied = watches_denied, .arg = notify};
     notify->news = news_new(&news);
     news_at_top(notify->news, config->is_part ? 0 : FS_ROOT);
     int error = replay_new(&replay, &notify->replay);

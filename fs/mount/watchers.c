@@ -1,54 +1,72 @@
-/* watchers: see mount/watchers.h.
+/* Watch discovery; see watchers.h. Watches belong to a process, and are found in three ways:
  *
- * Who adds a watch looks the file up first. So the files that a process has open are looked at
- * shortly after it has asked for something: soon at first, then ever less often if there is no
- * watch. What that misses (a process in another container; a file that the kernel knew) is found by
- * looking at all processes now and then.
+ * 1. Adding a watch looks the file up. So a process is inspected shortly after each of its
+ *    requests, and then at doubling intervals, since the request may have been slow.
+ * 2. A child inherits the watches of its parent. When an inspected process ends or drops watches,
+ *    as a daemon's parent does, all processes that are new since the last scan are inspected.
+ * 3. The kernel may add a watch from cached attributes, without a request of that process. So all
+ *    processes are scanned every few seconds while the mount is in use.
  *
- * Enters from mount/notify.c; leaves to /proc. */
+ * Each result says since when the watch may have existed, so that changes in between are reported
+ * too. Each of the three pauses for COST times the CPU time that it last took. */
 #include "mount/watchers.h"
+#include "mount/caller.h"
+#include "mount/proc.h"
 
-#include "base/hash.h"
 #include "base/map.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
-enum { ASKERS_MAX = 8192, WATCHES_MAX = 1 << 20 };
+enum { PROCESSES_MAX = 8192, THREAD_SLOTS = 256, COST = 200 };
 
 #define MS              1000000ull
 #define SOON_NS         (10 * MS)
-#define REST_NS_MAX     (1000 * MS) /* between two looks at one that watches nothing, */
-#define REST_WATCHER_NS (100 * MS)  /* and at one that does */
-#define STILL_NS        (2000 * MS) /* so often those are looked at in any case */
+#define CACHED_NS       (50 * MS) /* after a request, the kernel may add watches without another */
+#define REST_NS_MAX     (1000 * MS) /* between inspections of a busy process without watches */
+#define REST_WATCHER_NS (100 * MS)  /* the same, with watches */
+#define STILL_NS        (2000 * MS) /* between inspections of an idle process with watches */
 #define FORGET_NS       (60000 * MS)
-#define ALL_NS          (60000 * MS) /* so often all processes are, if somebody has asked, */
-#define ALL_UNKNOWN_NS  (2000 * MS)  /* or somebody who cannot be seen has */
-enum { COST = 200 /* looking takes no more than this part of the time */ };
+#define FULL_SCAN_NS    (2000 * MS)
+#define THREAD_SLOT_NS  (2000 * MS) /* thread ids are not reused this quickly */
 
-/* Somebody who has asked. */
-struct asker {
-    uint32_t thread;
-    uint64_t due_ns; /* when it is looked at next; 0: once it has asked again */
-    uint64_t looked_ns, rest_ns, asked_ns;
-    int64_t since_ns; /* by the wall clock: what it watched then is known */
-    struct news_watch *watches;
-    size_t count;
+struct process {
+    uint32_t pid;
+    bool ended;      /* its watches count until the next scan has looked for heirs */
+    uint64_t due_ns; /* of the next inspection; 0: none is planned */
+    uint64_t inspected_ns, rest_ns, asked_ns;
+    int64_t since_ns; /* wall clock: a watch that is not in `list` was added after this */
+    struct watch_list list;
+};
+
+struct scan {
+    uint64_t due_ns; /* 0: none is planned */
+    uint64_t not_before_ns;
+    int64_t since_ns; /* wall clock: the watches that it looks for were added after this */
+};
+
+struct thread_slot {
+    uint32_t thread, process;
+    uint64_t until_ns;
 };
 
 struct watchers {
     struct watchers_config config;
+    struct thread_slot threads[THREAD_SLOTS]; /* a cache of process_of(), for watchers_asked() */
     pthread_t thread;
-    pthread_mutex_t mutex; /* of all below */
+    /* These belong to `thread`. */
+    uint32_t *scanned; /* the pids of the last scan, ascending */
+    size_t scanned_count;
+    bool differs, denied;
+    int64_t differs_since_ns;
+
+    pthread_mutex_t mutex; /* protects all below */
     pthread_cond_t changed;
-    struct map askers; /* thread -> struct asker */
-    uint64_t all_due_ns, all_looked_ns, all_cost_ns;
-    uint64_t told; /* a hash of what was told last */
+    struct map processes; /* pid -> struct process; only `thread` removes entries */
+    struct scan heirs, full;
+    uint64_t asked_ns;
     bool ending;
 };
 
@@ -59,103 +77,48 @@ static uint64_t clock_ns(clockid_t clock)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
-/* ---- one process ---- */
-
-/* A file handle of FUSE: the upper half of the node, then the lower one, each as it is in memory.
- */
-static bool node_of(const char *hex, uint64_t *ret)
+static int64_t wall_ns(void)
 {
-    uint32_t halves[2];
-    for (size_t i = 0; i < sizeof halves; i++) {
-        unsigned byte;
-        if (sscanf(hex + 2 * i, "%2x", &byte) != 1)
-            return false;
-        ((uint8_t *)halves)[i] = (uint8_t)byte;
+    return (int64_t)clock_ns(CLOCK_REALTIME);
+}
+
+/* ---- the table of processes; the mutex is held ---- */
+
+/* NULL if the table is full; the full scan then finds the watches later. */
+static struct process *process_get(struct watchers *watchers, uint32_t pid)
+{
+    struct slice key = slice_of(&pid, sizeof pid);
+    struct process *process = map_get(&watchers->processes, key);
+    if (process || watchers->processes.count == PROCESSES_MAX)
+        return process;
+    process = base_alloc(sizeof *process);
+    process->pid = pid;
+    map_put(&watchers->processes, key, process);
+    return process;
+}
+
+static void process_free(struct watchers *watchers, struct process *process)
+{
+    map_remove(&watchers->processes, slice_of(&process->pid, sizeof process->pid));
+    free(process->list.watches);
+    free(process);
+}
+
+/* The processes that have ended, or else those that are due. The caller frees the array. */
+static struct process **processes_select(const struct watchers *watchers, bool ended,
+                                         size_t *ret_count)
+{
+    struct process **selected =
+        base_alloc((watchers->processes.count + 1) * sizeof(struct process *));
+    uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
+    *ret_count = 0;
+    MAP_EACH(entry, &watchers->processes)
+    {
+        struct process *process = entry->value;
+        if (ended ? process->ended : process->due_ns != 0 && process->due_ns <= now_ns)
+            selected[(*ret_count)++] = process;
     }
-    *ret = (uint64_t)halves[0] << 32 | halves[1];
-    return true;
-}
-
-static const char *behind(const char *line, const char *word)
-{
-    const char *at = strstr(line, word);
-    return at ? at + strlen(word) : NULL;
-}
-
-bool watchers_parse(const char *line, unsigned device, struct news_watch *ret)
-{
-    const char *mounted = behind(line, " sdev:"), *events = behind(line, " mask:"),
-               *handle = behind(line, " f_handle:");
-    if ((strncmp(line, "inotify ", 8) != 0 && strncmp(line, "fanotify ", 9) != 0) || !mounted ||
-        !events || !handle || strtoul(mounted, NULL, 16) != device)
-        return false;
-    ret->events = (uint32_t)strtoul(events, NULL, 16);
-    return node_of(handle, &ret->node);
-}
-
-static void read_watches(const struct watchers *watchers, struct asker *asker, const char *path)
-{
-    char *line = NULL;
-    size_t size = 0;
-    struct news_watch watch;
-    FILE *file = fopen(path, "re");
-    while (file && getline(&line, &size, file) > 0) {
-        if (!watchers_parse(line, watchers->config.device, &watch) || asker->count == WATCHES_MAX)
-            continue;
-        if ((asker->count & (asker->count + 1)) == 0) /* room for twice as many */
-            asker->watches =
-                base_realloc(asker->watches, (2 * asker->count + 2) * sizeof *asker->watches);
-        asker->watches[asker->count++] = watch;
-    }
-    free(line);
-    if (file)
-        fclose(file);
-}
-
-/* False: it has ended, or is somebody else's. */
-static bool look_at(const struct watchers *watchers, struct asker *asker)
-{
-    char path[300], target[32];
-    snprintf(path, sizeof path, "/proc/%u/fd", asker->thread);
-    DIR *files = opendir(path);
-    const struct dirent *entry;
-    while (files && (entry = readdir(files)) != NULL) {
-        ssize_t size = readlinkat(dirfd(files), entry->d_name, target, sizeof target - 1);
-        target[size > 0 ? size : 0] = 0;
-        if (strcmp(target, "anon_inode:inotify") != 0 &&
-            strcmp(target, "anon_inode:[fanotify]") != 0)
-            continue;
-        snprintf(path, sizeof path, "/proc/%u/fdinfo/%s", asker->thread, entry->d_name);
-        read_watches(watchers, asker, path);
-    }
-    if (files)
-        closedir(files);
-    return files != NULL;
-}
-
-/* ---- those who have asked; with the mutex held ---- */
-
-static struct slice thread_slice(const uint32_t *thread)
-{
-    return slice_of(thread, sizeof *thread);
-}
-
-static struct asker *asker_new(struct watchers *watchers, uint32_t thread)
-{
-    if (watchers->askers.count == ASKERS_MAX)
-        return NULL;
-    struct asker *asker = base_alloc(sizeof *asker);
-    asker->thread = thread;
-    asker->since_ns = (int64_t)clock_ns(CLOCK_REALTIME);
-    map_put(&watchers->askers, thread_slice(&thread), asker);
-    return asker;
-}
-
-static void asker_free(struct watchers *watchers, struct asker *asker)
-{
-    map_remove(&watchers->askers, thread_slice(&asker->thread));
-    free(asker->watches);
-    free(asker);
+    return selected;
 }
 
 static void wake_at(struct watchers *watchers, uint64_t *due_ns, uint64_t at_ns)
@@ -166,123 +129,222 @@ static void wake_at(struct watchers *watchers, uint64_t *due_ns, uint64_t at_ns)
     pthread_cond_signal(&watchers->changed);
 }
 
-void watchers_asked(struct watchers *watchers, uint32_t thread)
+static void scan_plan(struct watchers *watchers, struct scan *scan, uint64_t at_ns,
+                      int64_t since_ns)
+{
+    if (scan->due_ns == 0 || since_ns < scan->since_ns)
+        scan->since_ns = since_ns;
+    wake_at(watchers, &scan->due_ns, max_u64(at_ns, scan->not_before_ns));
+}
+
+bool watchers_asked(struct watchers *watchers, uint32_t thread)
 {
     uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
+    struct thread_slot *slot = &watchers->threads[thread % THREAD_SLOTS];
+    if (slot->thread != thread || now_ns >= slot->until_ns)
+        *slot = (struct thread_slot){thread, process_of(thread), now_ns + THREAD_SLOT_NS};
     pthread_mutex_lock(&watchers->mutex);
-    struct asker *asker = thread ? map_get(&watchers->askers, thread_slice(&thread)) : NULL;
-    if (asker == NULL && thread != 0)
-        asker = asker_new(watchers, thread);
-    if (asker) {
-        asker->asked_ns = now_ns;
-        wake_at(watchers, &asker->due_ns,
-                max_u64(now_ns + SOON_NS, asker->looked_ns + asker->rest_ns));
+    struct process *process = slot->process ? process_get(watchers, slot->process) : NULL;
+    if (process) {
+        /* The last inspection has seen all watches that earlier requests led to. */
+        if (process->asked_ns == 0 || process->inspected_ns > process->asked_ns + CACHED_NS)
+            process->since_ns = wall_ns();
+        process->asked_ns = now_ns;
+        process->ended = false;
+        wake_at(watchers, &process->due_ns,
+                max_u64(now_ns + SOON_NS, process->inspected_ns + process->rest_ns));
     }
-    uint64_t rest_ns = max_u64(asker ? ALL_NS : ALL_UNKNOWN_NS, watchers->all_cost_ns * COST);
-    wake_at(watchers, &watchers->all_due_ns,
-            max_u64(now_ns + SOON_NS, watchers->all_looked_ns + rest_ns));
+    watchers->asked_ns = now_ns;
+    if (watchers->full.due_ns == 0)
+        scan_plan(watchers, &watchers->full, now_ns + CACHED_NS, wall_ns());
     pthread_mutex_unlock(&watchers->mutex);
+    return slot->process != 0;
 }
 
-/* Takes over what was found. True: there is something new, or less. */
-static bool take(struct watchers *watchers, struct asker *asker, struct asker *found, bool there)
+/* ---- inspecting; the mutex is held, but released while /proc is read ---- */
+
+static void note_difference(struct watchers *watchers, int64_t since_ns)
 {
-    uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), cost_ns = now_ns - found->looked_ns;
-    bool differs = asker->count != found->count ||
-                   (found->count > 0 && memcmp(asker->watches, found->watches,
-                                               found->count * sizeof *found->watches) != 0);
-    free(asker->watches);
-    asker->watches = found->watches;
-    asker->count = found->count;
-    asker->looked_ns = now_ns;
-    if (!there || (asker->count == 0 && now_ns - asker->asked_ns > FORGET_NS)) {
-        asker_free(watchers, asker);
-        return differs;
-    }
-    uint64_t most_ns = asker->count > 0 ? REST_WATCHER_NS : REST_NS_MAX;
-    asker->rest_ns = differs ? SOON_NS : min_u64(2 * asker->rest_ns + SOON_NS, most_ns);
-    asker->rest_ns = max_u64(asker->rest_ns, cost_ns * COST);
-    if (asker->due_ns == 0)
-        asker->due_ns = now_ns + (asker->count > 0 ? max_u64(STILL_NS, cost_ns * COST) : FORGET_NS);
-    return differs;
+    if (!watchers->differs || since_ns < watchers->differs_since_ns)
+        watchers->differs_since_ns = since_ns;
+    watchers->differs = true;
 }
 
-/* The mutex is let go while it looks. */
-static bool look(struct watchers *watchers, struct asker *asker, int64_t *since_ns)
+static void process_plan(struct watchers *watchers, struct process *process, bool differs,
+                         uint64_t cost_ns)
 {
-    uint32_t thread = asker->thread;
-    int64_t now_ns = (int64_t)clock_ns(CLOCK_REALTIME);
-    struct asker found = {.thread = thread, .looked_ns = clock_ns(CLOCK_MONOTONIC)};
-    asker->due_ns = 0;
+    uint64_t now_ns = process->inspected_ns, idle_ns = now_ns - min_u64(now_ns, process->asked_ns);
+    bool watches = process->list.count > 0;
+    if (!watches && idle_ns > FORGET_NS) {
+        process_free(watchers, process);
+        return;
+    }
+    uint64_t most_ns = watches ? REST_WATCHER_NS : REST_NS_MAX;
+    process->rest_ns = differs ? SOON_NS : min_u64(2 * process->rest_ns + SOON_NS, most_ns);
+    process->rest_ns = max_u64(process->rest_ns, cost_ns * COST);
+    uint64_t wait_ns = watches ? min_u64(idle_ns, STILL_NS) : idle_ns;
+    wake_at(watchers, &process->due_ns, now_ns + max_u64(wait_ns, process->rest_ns));
+}
+
+/* May free the process. */
+static void process_inspect(struct watchers *watchers, struct process *process)
+{
+    struct watch_list list = {0};
+    uint64_t begun_cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    int64_t begun_wall_ns = wall_ns(), since_ns = process->since_ns;
+    process->due_ns = 0;
     pthread_mutex_unlock(&watchers->mutex);
-    bool there = look_at(watchers, &found);
+    enum watch_list_result result = watch_list_read(&list, process->pid, watchers->config.device);
+    if (result == WATCH_LIST_DENIED && !watchers->denied) {
+        watchers->denied = true;
+        watchers->config.denied(watchers->config.arg, process->pid);
+    }
     pthread_mutex_lock(&watchers->mutex);
-    if (asker->since_ns < *since_ns || *since_ns == 0)
-        *since_ns = asker->since_ns;
-    asker->since_ns = now_ns;
-    return take(watchers, asker, &found, there);
+    process->inspected_ns = clock_ns(CLOCK_MONOTONIC);
+    if (result == WATCH_LIST_ENDED || list.count < process->list.count)
+        scan_plan(watchers, &watchers->heirs, process->inspected_ns, since_ns);
+    if (result == WATCH_LIST_ENDED) {
+        process->ended = true;
+        free(list.watches);
+        return;
+    }
+    bool differs = !watch_list_equal(&list, &process->list);
+    if (differs)
+        note_difference(watchers, since_ns);
+    free(process->list.watches);
+    process->list = list;
+    process->since_ns = begun_wall_ns;
+    process_plan(watchers, process, differs, clock_ns(CLOCK_THREAD_CPUTIME_ID) - begun_cpu_ns);
+}
+
+static void inspect_due(struct watchers *watchers)
+{
+    size_t count;
+    struct process **due = processes_select(watchers, false, &count);
+    for (size_t i = 0; i < count; i++)
+        process_inspect(watchers, due[i]);
+    free(due);
+}
+
+/* ---- scanning ---- */
+
+static int compare_pids(const void *a, const void *b)
+{
+    uint32_t first = *(const uint32_t *)a, second = *(const uint32_t *)b;
+    return (first > second) - (first < second);
+}
+
+/* The mutex is not held. */
+static void scan_process(struct watchers *watchers, uint32_t pid, int64_t since_ns)
+{
+    struct watch_list list = {0};
+    watch_list_read(&list, pid, watchers->config.device);
+    pthread_mutex_lock(&watchers->mutex);
+    struct process *process = list.count > 0 ? process_get(watchers, pid) : NULL;
+    if (process && !watch_list_equal(&list, &process->list)) {
+        process->ended = false;
+        if (process->asked_ns == 0 || process->since_ns < since_ns)
+            process->since_ns = since_ns;
+        process_inspect(watchers, process);
+    }
+    pthread_mutex_unlock(&watchers->mutex);
+    free(list.watches);
+}
+
+/* The mutex is not held. */
+static void scan_processes(struct watchers *watchers, bool full, int64_t since_ns)
+{
+    uint32_t *pids = NULL;
+    size_t count = 0;
+    DIR *processes = proc_matches_pids() ? opendir("/proc") : NULL;
+    const struct dirent *entry;
+    while (processes && (entry = readdir(processes)) != NULL) {
+        uint32_t pid = (uint32_t)strtoul(entry->d_name, NULL, 10);
+        if (pid == 0)
+            continue;
+        if ((count & (count + 1)) == 0) /* double the array */
+            pids = base_realloc(pids, (2 * count + 2) * sizeof pid);
+        pids[count++] = pid;
+        if (full || watchers->scanned_count == 0 ||
+            !bsearch(&pid, watchers->scanned, watchers->scanned_count, sizeof pid, compare_pids))
+            scan_process(watchers, pid, since_ns);
+    }
+    if (processes)
+        closedir(processes);
+    free(watchers->scanned);
+    watchers->scanned = pids;
+    watchers->scanned_count = count;
+}
+
+static void forget_ended(struct watchers *watchers)
+{
+    size_t count;
+    struct process **ended = processes_select(watchers, true, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (ended[i]->list.count > 0)
+            note_difference(watchers, wall_ns());
+        process_free(watchers, ended[i]);
+    }
+    free(ended);
+}
+
+/* A full scan finds heirs too, and so takes the place of a scan that is planned for them. */
+static void scan_run(struct watchers *watchers, struct scan *scan)
+{
+    bool full = scan == &watchers->full;
+    uint64_t begun_ns = clock_ns(CLOCK_MONOTONIC), begun_cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    int64_t begun_wall_ns = wall_ns(), since_ns = scan->since_ns;
+    if (watchers->heirs.due_ns != 0 && watchers->heirs.since_ns < since_ns)
+        since_ns = watchers->heirs.since_ns;
+    watchers->heirs.due_ns = 0;
+    pthread_mutex_unlock(&watchers->mutex);
+    scan_processes(watchers, full, since_ns);
+    pthread_mutex_lock(&watchers->mutex);
+    forget_ended(watchers);
+    uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
+    uint64_t cost_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID) - begun_cpu_ns;
+    scan->not_before_ns = now_ns + max_u64(full ? FULL_SCAN_NS : SOON_NS, cost_ns * COST);
+    if (!full)
+        return;
+    scan->due_ns = 0;
+    if (watchers->asked_ns + CACHED_NS > begun_ns)
+        scan_plan(watchers, scan, now_ns, begun_wall_ns);
 }
 
 /* ---- the thread ---- */
 
-static void look_for_more(struct watchers *watchers)
-{
-    uint64_t begun_ns = clock_ns(CLOCK_MONOTONIC);
-    pthread_mutex_unlock(&watchers->mutex);
-    DIR *processes = opendir("/proc");
-    const struct dirent *entry;
-    while (processes && (entry = readdir(processes)) != NULL) {
-        struct asker found = {.thread = (uint32_t)strtoul(entry->d_name, NULL, 10)};
-        if (found.thread == 0)
-            continue;
-        look_at(watchers, &found);
-        pthread_mutex_lock(&watchers->mutex);
-        if (found.count > 0 && !map_get(&watchers->askers, thread_slice(&found.thread))) {
-            struct asker *asker = asker_new(watchers, found.thread);
-            if (asker)
-                asker->due_ns = begun_ns;
-        }
-        pthread_mutex_unlock(&watchers->mutex);
-        free(found.watches);
-    }
-    if (processes)
-        closedir(processes);
-    pthread_mutex_lock(&watchers->mutex);
-    watchers->all_looked_ns = clock_ns(CLOCK_MONOTONIC);
-    watchers->all_cost_ns = watchers->all_looked_ns - begun_ns;
-    watchers->all_due_ns = 0;
-}
-
-static struct asker *first_due(const struct watchers *watchers)
-{
-    struct asker *first = NULL;
-    MAP_EACH(entry, &watchers->askers)
-    {
-        struct asker *asker = entry->value;
-        if (asker->due_ns != 0 && (first == NULL || asker->due_ns < first->due_ns))
-            first = asker;
-    }
-    return first;
-}
-
-static void tell(struct watchers *watchers, int64_t since_ns)
+static void report(struct watchers *watchers)
 {
     size_t count = 0;
-    MAP_EACH(entry, &watchers->askers)
-    count += ((struct asker *)entry->value)->count;
+    MAP_EACH(entry, &watchers->processes)
+    count += ((struct process *)entry->value)->list.count;
     struct news_watch *watches = base_alloc((count + 1) * sizeof *watches);
     count = 0;
-    MAP_EACH(entry, &watchers->askers)
+    MAP_EACH(entry, &watchers->processes)
     {
-        const struct asker *asker = entry->value;
-        if (asker->count > 0)
-            memcpy(watches + count, asker->watches, asker->count * sizeof *watches);
-        count += asker->count;
+        const struct watch_list *list = &((struct process *)entry->value)->list;
+        if (list->count > 0)
+            memcpy(watches + count, list->watches, list->count * sizeof *watches);
+        count += list->count;
     }
+    watchers->differs = false;
     pthread_mutex_unlock(&watchers->mutex);
-    watchers->config.found(watchers->config.arg, watches, count, since_ns);
+    watchers->config.found(watchers->config.arg, watches, count, watchers->differs_since_ns);
     free(watches);
     pthread_mutex_lock(&watchers->mutex);
+}
+
+static uint64_t or_never(uint64_t due_ns)
+{
+    return due_ns ? due_ns : UINT64_MAX;
+}
+
+static uint64_t next_inspection_ns(const struct watchers *watchers)
+{
+    uint64_t due_ns = UINT64_MAX;
+    MAP_EACH(entry, &watchers->processes)
+    due_ns = min_u64(due_ns, or_never(((struct process *)entry->value)->due_ns));
+    return due_ns;
 }
 
 static void wait_until(struct watchers *watchers, uint64_t at_ns)
@@ -298,24 +360,20 @@ static void wait_until(struct watchers *watchers, uint64_t at_ns)
 static void *work(void *arg)
 {
     struct watchers *watchers = arg;
-    int64_t since_ns = 0;
-    bool differs = false;
     pthread_mutex_lock(&watchers->mutex);
     while (!watchers->ending) {
-        struct asker *asker = first_due(watchers);
-        uint64_t due_ns = asker ? asker->due_ns : UINT64_MAX, now_ns = clock_ns(CLOCK_MONOTONIC);
-        if (asker && due_ns <= now_ns) {
-            differs = look(watchers, asker, &since_ns) || differs;
-        } else if (differs) {
-            tell(watchers, since_ns);
-            differs = false;
-        } else if (watchers->all_due_ns != 0 && watchers->all_due_ns <= now_ns) {
-            look_for_more(watchers);
-        } else {
-            since_ns = 0;
-            wait_until(watchers,
-                       watchers->all_due_ns ? min_u64(due_ns, watchers->all_due_ns) : due_ns);
-        }
+        uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), inspection_ns = next_inspection_ns(watchers);
+        uint64_t full_ns = or_never(watchers->full.due_ns),
+                 heirs_ns = or_never(watchers->heirs.due_ns);
+        uint64_t due_ns = min_u64(inspection_ns, min_u64(full_ns, heirs_ns));
+        if (watchers->differs)
+            report(watchers);
+        else if (due_ns > now_ns)
+            wait_until(watchers, due_ns);
+        else if (due_ns == inspection_ns)
+            inspect_due(watchers);
+        else
+            scan_run(watchers, due_ns == full_ns ? &watchers->full : &watchers->heirs);
     }
     pthread_mutex_unlock(&watchers->mutex);
     return NULL;
@@ -349,13 +407,14 @@ void watchers_free(struct watchers *watchers)
     pthread_cond_signal(&watchers->changed);
     pthread_mutex_unlock(&watchers->mutex);
     pthread_join(watchers->thread, NULL);
-    MAP_EACH(entry, &watchers->askers)
+    MAP_EACH(entry, &watchers->processes)
     {
-        struct asker *asker = entry->value;
-        free(asker->watches);
-        free(asker);
+        struct process *process = entry->value;
+        free(process->list.watches);
+        free(process);
     }
-    map_free(&watchers->askers);
+    map_free(&watchers->processes);
+    free(watchers->scanned);
     pthread_cond_destroy(&watchers->changed);
     pthread_mutex_destroy(&watchers->mutex);
     free(watchers);

@@ -1,28 +1,28 @@
-/* watchers: which files and directories of the mount programs of this machine watch, with inotify
- * or fanotify. FUSE does not say that, but /proc does. */
+/* Finds the files and directories of the mount that local programs watch with inotify or fanotify.
+ * FUSE does not report watches, so a thread reads them from /proc. */
 #ifndef TOYSTORE_FS_MOUNT_WATCHERS_H
 #define TOYSTORE_FS_MOUNT_WATCHERS_H
 
-#include "news/news.h"
-
-#include "base/base.h"
+#include "mount/watch_list.h"
 
 struct watchers;
 
+/* Both callbacks run on the thread of this module. */
 struct watchers_config {
-    unsigned device; /* the minor number of what is mounted */
-    /* All that are watched now, when that has changed, on a thread of its own. `since_ns`: by the
-     * wall clock, when it was looked at before. */
+    unsigned device; /* the minor device number of the mount */
+    /* Reports all current watches after any change. New ones were added no earlier than `since_ns`
+     * (wall clock). */
     void (*found)(void *arg, const struct news_watch *watches, size_t count, int64_t since_ns);
+    /* Called at most once: a process uses the mount, but its watches may not be read. */
+    void (*denied)(void *arg, uint32_t process);
     void *arg;
 };
 
 int watchers_new(const struct watchers_config *config, struct watchers **ret_watchers);
-void watchers_free(struct watchers *watchers); /* `found` is called no more */
-/* This thread has looked for something, as whoever begins to watch does. */
-void watchers_asked(struct watchers *watchers, uint32_t thread);
+void watchers_free(struct watchers *watchers); /* no callback runs after this */
 
-/* A line of /proc/PID/fdinfo/FD: is it of something in this mount? */
-bool watchers_parse(const char *line, unsigned device, struct news_watch *ret);
+/* Notes that `thread` has looked up a file, as adding a watch does. Call it from one thread only,
+ * before answering the request. Returns false if /proc does not show the caller. */
+bool watchers_asked(struct watchers *watchers, uint32_t thread);
 
 #endif
