@@ -411,6 +411,15 @@ bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void 
     return false;
 }
 
+void quotas_expire(struct fs *fs)
+{
+    if (fs->quotas == NULL)
+        return;
+    fs->quotas->looked_ns = 0;
+    for (size_t i = 0; i < fs->quotas->count; i++)
+        fs->quotas->all[i]->answered_ns = 0;
+}
+
 bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg)
 {
     if (fs->quotas == NULL)

@@ -26,6 +26,9 @@ bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void 
 /* The same for the list of all quotas, which writes take as it is while it is read again. */
 bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg);
 
+/* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
+void quotas_expire(struct fs *fs);
+
 /* Something in the directory was made (`count` 1), or has gone (-1), of so many stored bytes. */
 void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes);
 /* What the content holds has changed; before that it had so many stored bytes. */

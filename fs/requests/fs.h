@@ -58,6 +58,9 @@ void fs_setattr(struct fs *fs, uint64_t node, uint64_t handle, const struct stat
 void fs_readlink(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 
 /* ---- files: flags are those of open(2) ---- */
+/* With O_TRUNC: the caller publishes once, and checks then whether the file still has its name. The
+ * open therefore gives a small file no record (requests/own.c), which would change its version. */
+enum { FS_OPEN_WHOLE = 1 << 30 };
 void fs_open(struct fs *fs, uint64_t node, int flags, struct fs_caller caller, fs_done_fn *done,
              void *arg);
 void fs_create(struct fs *fs, uint64_t parent, const char *name, mode_t mode, int flags,
@@ -116,6 +119,10 @@ void fs_mkdir(struct fs *fs, uint64_t parent, const char *name, mode_t mode,
 void fs_symlink(struct fs *fs, uint64_t parent, const char *name, const char *target,
                 struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
+/* Like fs_unlink(), but -ECANCELED unless the file has this version (that of its file record, if it
+ * has one). */
+void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
+                       const struct toystore_op *version, fs_done_fn *done, void *arg);
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };
 void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_parent,

@@ -236,9 +236,10 @@ void fs_symlink(struct fs *fs, uint64_t parent, const char *name, const char *ta
 
 struct burying {
     struct fs *fs;
-    struct slice key;    /* owned */
-    struct seen seen;    /* what is to be buried */
-    struct inode *inode; /* held: a file with several names */
+    struct slice key;                /* owned */
+    struct seen seen;                /* what is to be buried */
+    struct inode *inode;             /* held: a file with several names */
+    struct toystore_op only_version; /* none: any */
     unsigned tries;
     uint64_t shown;      /* rmdir: the kernel takes it for the directory */
     struct blob *prefix; /* rmdir: of the directory whose times wait */
@@ -391,6 +392,9 @@ static void bury_seen(void *arg, int error, const struct seen *seen)
     struct burying *burying = arg;
     if (error == 0 && seen->kind == TOYSTORE_DIRECTORY)
         error = -EISDIR;
+    if (error == 0 && !op_none(&burying->only_version) &&
+        !op_equal(&burying->only_version, op_none(&seen->record_op) ? &seen->op : &seen->record_op))
+        error = -ECANCELED;
     if (error < 0) {
         bury_end(burying, error);
         return;
@@ -437,6 +441,16 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
     } else {
         bury_look(burying);
     }
+}
+
+void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
+                       const struct toystore_op *version, fs_done_fn *done, void *arg)
+{
+    struct burying *burying = burying_new(fs, parent, name, done, arg);
+    if (burying == NULL)
+        return;
+    burying->only_version = *version;
+    bury_look(burying);
 }
 
 /* ---- rmdir: look at it, close it (entries/closing.c), bury it, look once more whether somebody

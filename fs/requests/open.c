@@ -163,7 +163,7 @@ static void owned(void *arg, int error)
 static void open_loaded(void *arg, int error)
 {
     struct opening *opening = arg;
-    if (error == 0 && is_to_change(opening))
+    if (error == 0 && is_to_change(opening) && !(opening->flags & FS_OPEN_WHOLE))
         own_before_change(opening->inode, owned, opening);
     else
         owned(opening, error);
