@@ -18,7 +18,6 @@ void firm_segment(struct firm *firm, struct segment *segment); /* a chunk or a p
 void firm_whole(struct firm *firm, const struct toystore_op *file, struct toystore_op version,
                 const struct extent_map *map);
 
-enum { DURABLE_PUT_MS = 10000 }; /* the time of a put and that of a sync */
 /* A durable put of a name or record has made this version. */
 void firm_stands(struct fs *fs, struct slice key, struct toystore_op version);
 /* This version of a file's record was made durable, and all that it names. */

@@ -87,13 +87,12 @@ static inline bool publish_again(struct publication *publication)
     return false;
 }
 
-/* Who waits for a sync need not ask for one behind the put: that is durable when it is answered,
- * and has the time of both. */
+/* If a caller waits for a sync, the put itself is made durable, which saves a separate sync. Like
+ * every other request it may take the whole timeout of the mount. */
 static inline void publish_durably(struct publication *publication,
                                    struct toystore_request *request)
 {
     publication->durable = request->durable = publication->content->syncing > 0;
-    request->deadline_ms = request->durable ? DURABLE_PUT_MS : 0;
 }
 
 /* A durable put of `key` may stand, and only its sync has failed: whoever has asked for that is

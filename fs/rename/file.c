@@ -366,7 +366,6 @@ static void relink_put(struct relink *relink)
     /* That of a large file is synced with its record. */
     relink->durable = source->kind != TOYSTORE_REFERENCE && !firm_pauses(fs);
     request.durable = relink->durable;
-    request.deadline_ms = relink->durable ? DURABLE_PUT_MS : 0;
     fs_submit(fs, &request, relink_linked, relink);
 }
 
