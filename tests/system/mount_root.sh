@@ -56,7 +56,7 @@ ended() { ! grep -q "State:.[^Z]" "/proc/${pid_of[p]}/status"; }
 wait_for 20 ended || die "its process goes on"
 wait "${pid_of[p]}" || fail "its process ends with $?"
 [ -z "$(ls -A "$p")" ] || fail "something is left: $(ls -A "$p")"
-grep -c "fuse.toystore" /proc/mounts | grep -qx 1 || fail "mounts are left: $(cat /proc/mounts)"
+grep -c " $work/.* fuse.toystore" /proc/mounts | grep -qx 1 || fail "mounts are left: $(cat /proc/mounts)"
 
 # What a killed process leaves is taken away by the next mount; a signal ends one well.
 start_mount p --seed "$(host 1)" --root=other/pictures
