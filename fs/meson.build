@@ -129,6 +129,7 @@ kernel_lib = static_library('toystore_kernel', files('mount/caller.c', 'mount/fu
 mount_sources = files(
   'mount/background.c',
   'mount/guard.c',
+  'mount/identity.c',
   'mount/mount.toystore.c',
   'mount/mounted.c',
   'mount/namespace.c',

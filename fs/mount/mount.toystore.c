@@ -14,6 +14,7 @@
 #include "mount/view.h"
 
 #include "process.h"
+#include "secret/secrets.h"
 
 #include <jansson.h>
 #include <pthread.h>
@@ -32,7 +33,7 @@ enum { START_POLL_MS = 100, REFUSED_MS = 2000, END_GRACE_S = 40 };
 struct mount {
     struct mount_options options;
     struct background background;
-    char *mountpoint, *fuse_options;
+    char *mountpoint, *fuse_options, *secret_file;
     int namespace;
     struct toystore *node;
     struct session *session;
@@ -183,6 +184,8 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     const char *secret = mount->options.more.secret_file;
     if (secret && (result = toystore_secret_file(mount->node, secret, error, error_size)) < 0)
         return result;
+    if (secret || access(SECRET_FILE, R_OK) == 0)
+        mount->secret_file = realpath(secret ? secret : SECRET_FILE, NULL);
     if (mount->options.more.http && (result = http_start_by(mount->node, &mount->options.more,
                                                             &mount->http, error, error_size)) < 0)
         return result;
@@ -233,6 +236,7 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
 {
     struct session_config config = {.node = mount->node,
                                     .mountpoint = mount->mountpoint,
+                                    .secret_file = mount->secret_file,
                                     .fuse_options = mount->fuse_options,
                                     .namespace = mount->namespace,
                                     .no_symlinks = mount->options.no_symlinks,
@@ -391,6 +395,7 @@ int main(int argc, char **argv)
     }
     free(mount.mountpoint);
     free(mount.fuse_options);
+    free(mount.secret_file);
     mount_options_free(&mount.options);
     return status;
 }

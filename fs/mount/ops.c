@@ -3,12 +3,14 @@
  * Enters from mount/session.c (FUSE); leaves to requests/fs.h, which answers through
  * mount/request.c. */
 #include "mount/caller.h"
+#include "mount/identity.h"
 #include "mount/request.h"
 #include "mount/pasts.h"
 #include "store/acl.h"
 
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <stdlib.h>
 #include <sys/file.h>
 
 void ops_init(struct ops *ops)
@@ -187,7 +189,7 @@ static void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
         fuse_reply_open(req, file);
         return;
     }
-    fs_open(fs_of(req), ino, file->flags, caller_of(req), request_done,
+    fs_open(fs_of(req), ino, file->flags & ~FS_OPEN_WHOLE, caller_of(req), request_done,
             request_begin(req, REPLY_OPEN, file));
 }
 
@@ -395,13 +397,29 @@ static void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const 
                 request_begin(req, REPLY_ERROR, NULL));
 }
 
+static void answer_identity(struct request *request, fuse_ino_t node)
+{
+    const struct ops *ops = request->ops;
+    uint64_t number = fs_inode_number(request->fs, node);
+    char *json =
+        number ? identity_json(ops->node, ops->secret_file, request_ino(request, number)) : NULL;
+    struct fs_answer answer = {.error = number == 0 ? -ESTALE : -EIO};
+    if (json)
+        answer = (struct fs_answer){.bytes = slice_str(json)};
+    request_done(request, &answer);
+    free(json);
+}
+
 static void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
     if (refuses(req, name))
         return;
     struct request *request = request_begin(req, REPLY_XATTR, NULL);
     request->room = size;
-    fs_getxattr(request->fs, ino, name, request_done, request);
+    if (strcmp(name, IDENTITY_XATTR) == 0)
+        answer_identity(request, ino);
+    else
+        fs_getxattr(request->fs, ino, name, request_done, request);
 }
 
 static void op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)

@@ -20,7 +20,9 @@ struct ops {
     struct pasts *pasts;
     struct notify *notify; /* NULL: with notify=off */
     struct store_face face;
-    struct list requests; /* under way, oldest first */
+    struct toystore *node;
+    const char *secret_file; /* an absolute path; NULL: none */
+    struct list requests;    /* under way, oldest first */
     unsigned timeout_ms;
     enum locks_where locks;
     bool acl;                     /* the kernel enforces access control lists */

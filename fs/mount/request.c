@@ -135,11 +135,15 @@ uint64_t request_node(const struct request *request, uint64_t node)
     return node ? node | request->view : 0;
 }
 
+uint64_t request_ino(const struct request *request, uint64_t ino)
+{
+    return request->view ? ino ^ (hash64(slice_of(&request->view, sizeof request->view)) | 2) : ino;
+}
+
 struct stat request_attr(const struct request *request, const struct stat *attr)
 {
     struct stat shown = *attr;
-    if (request->view != 0)
-        shown.st_ino ^= hash64(slice_of(&request->view, sizeof request->view)) | 2;
+    shown.st_ino = request_ino(request, attr->st_ino);
     return ops_attr(request->ops, &shown);
 }
 

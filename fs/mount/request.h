@@ -54,6 +54,7 @@ void request_done(void *arg, const struct fs_answer *answer);
 
 /* How the kernel knows them: a file of the past is another one than that of today. */
 uint64_t request_node(const struct request *request, uint64_t node);
+uint64_t request_ino(const struct request *request, uint64_t ino); /* before -o inode32 */
 struct stat request_attr(const struct request *request, const struct stat *attr);
 
 struct fs *fs_of(fuse_req_t req);

@@ -220,6 +220,8 @@ static void make_fs(struct session *session)
                                .log = log_line,
                                .arg = session};
     session->ops = (struct ops){.face = face,
+                                .node = session->config.node,
+                                .secret_file = session->config.secret_file,
                                 .timeout_ms = session->config.timeout_ms,
                                 .locks = session->config.locks,
                                 .acl = session->config.acl,

@@ -9,6 +9,7 @@ struct session;
 struct session_config {
     struct toystore *node;
     const char *mountpoint;
+    const char *secret_file;  /* an absolute path; NULL: none */
     const char *fuse_options; /* comma-separated, for the kernel and fusermount3 */
     int namespace;            /* that the mount point is in: mount/namespace.h */
     bool no_symlinks;         /* -o nosymfollow */

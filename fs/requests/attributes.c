@@ -55,6 +55,15 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     inode_follow(inode, seen, attr_followed, getting);
 }
 
+uint64_t fs_inode_number(struct fs *fs, uint64_t node)
+{
+    const struct inode *inode = inode_get(fs, node);
+    struct stat attr = {0};
+    if (inode)
+        inode_stat(inode, &attr);
+    return attr.st_ino;
+}
+
 void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);

@@ -40,6 +40,8 @@ void fs_note_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *a
 uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the node ends with the mount */
 /* So many bytes of this machine's memory are free: some may be taken to keep what is read. */
 void fs_spare(struct fs *fs, uint64_t bytes);
+/* The st_ino of a node, from local memory; 0 if the node is unknown. */
+uint64_t fs_inode_number(struct fs *fs, uint64_t node);
 /* handle 0: none. */
 void fs_getattr(struct fs *fs, uint64_t node, uint64_t handle, fs_done_fn *done, void *arg);
 

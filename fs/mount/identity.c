@@ -1,0 +1,26 @@
+/* The value of the attribute toystore.mount; see identity.h. */
+#include "mount/identity.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+char *identity_json(struct toystore *node, const char *secret_file, uint64_t ino)
+{
+    char *report = toystore_report(node, "status"), *result = NULL;
+    json_t *status = report ? json_loads(report, 0, NULL) : NULL;
+    json_t *path = secret_file ? json_string(secret_file) : NULL; /* NULL if not UTF-8 */
+    json_t *identity = json_pack("{sOsOso}", "cluster", json_object_get(status, "cluster"),
+                                 "rpc_address", json_object_get(status, "rpc_address"),
+                                 "secret_file", path ? path : json_string(""));
+    /* Jansson has no unsigned 64-bit integers, so the inode number is added as text. */
+    char *members = identity ? json_dumps(identity, JSON_EMBED) : NULL;
+    if (members && asprintf(&result, "{%s, \"ino\": %" PRIu64 "}", members, ino) < 0)
+        result = NULL;
+    free(members);
+    json_decref(identity);
+    json_decref(status);
+    free(report);
+    return result;
+}
