@@ -342,6 +342,34 @@ static bool is_restored(const struct boot *boot, struct slice key)
     return boot->lost && core_start_keeps(key);
 }
 
+/* Stops the node, before it writes anything, if the identity is that of a later version. The store
+ * checks its checksums, so an identity that names a later version is not corrupt. */
+static bool refuse_downgrade(struct core *core, struct slice identity)
+{
+    uint64_t needed = identity_newer_protocol(core, identity);
+    if (needed != 0)
+        core_stop(core, -EPROTO,
+                  "the data directory is of a newer toystore: its cluster uses protocol version "
+                  "%llu, and this program supports up to %u. Keep the directory, and install the "
+                  "newer version again",
+                  (unsigned long long)needed, core->protocol.speaks);
+    return needed != 0;
+}
+
+/* Returns false after stopping the node. */
+static bool restore_or_stop(struct core *core, struct slice key, struct slice value)
+{
+    if (slice_equal(key, slice_str(META_IDENTITY)) && refuse_downgrade(core, value))
+        return false;
+    if (is_restored(core->boot, key) || restore_pair(core, key, value))
+        return true;
+    core_stop(core, -EUCLEAN,
+              "the data directory is damaged: the node's record \"%.*s\" cannot be decoded. Keep "
+              "the directory; start with an empty --data and use `toystore replace`",
+              (int)min_size(key.size, 64), (const char *)key.data);
+    return false;
+}
+
 static void scan_meta(struct core *core, struct slice after);
 
 static void on_meta(struct core *core, const struct core_event *event, struct resume resume)
@@ -350,15 +378,8 @@ static void on_meta(struct core *core, const struct core_event *event, struct re
     if (scan_failed(core, event))
         return;
     for (size_t i = 0; i < event->pair_count; i++)
-        if (!is_restored(core->boot, event->pairs[i].key) &&
-            !restore_pair(core, event->pairs[i].key, event->pairs[i].value)) {
-            core_stop(core, -EUCLEAN,
-                      "the data directory is damaged, or of a newer toystore: \"%.*s\" cannot be "
-                      "read",
-                      (int)min_size(event->pairs[i].key.size, 64),
-                      (const char *)event->pairs[i].key.data);
+        if (!restore_or_stop(core, event->pairs[i].key, event->pairs[i].value))
             return;
-        }
     if (event->more && event->pair_count > 0) {
         scan_meta(core, event->pairs[event->pair_count - 1].key);
         return;
@@ -414,6 +435,8 @@ static void on_identity(struct core *core, const struct core_event *event, struc
         return;
     }
     struct slice stored = blob_slice(event->bytes);
+    if (refuse_downgrade(core, stored) || refuse_downgrade(core, kept_identity(core)))
+        return;
     int64_t later = identity_compare(kept_identity(core), stored);
     /* Of a store that lost something, anything may be of an earlier time. */
     core->boot->lost = later > 0 || (later != INT64_MIN && core->config.store_repaired);

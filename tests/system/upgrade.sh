@@ -106,6 +106,8 @@ stop_node 3 || fail "node 3: status $?"
 "$old/toystored_old" --data "$work/d3" --host "$(host 3)" >"$work/back.out" 2>&1 &&
     fail "an old node runs on the data of the new version"
 grep -q "of a newer toystore" "$work/back.out" || fail "it does not say why: $(cat "$work/back.out")"
+grep -q "damaged" "$work/back.out" && fail "a downgrade is called damage: $(cat "$work/back.out")"
+grep -q "install the newer version" "$work/back.out" || fail "no remedy: $(cat "$work/back.out")"
 start_node 3
 wait_for 30 settled 3 3 || fail "node 3 is not back"
 speaks 3 "$newest" || fail "node 3 went back to the old version"

@@ -288,6 +288,27 @@ static void test_identity_lost(void **state)
     assert_int_equal(node.stop_status, -EUCLEAN);
 }
 
+static void start_with_identity(struct slice identity)
+{
+    struct batch batch = {0};
+    kill_it();
+    batch_put(&batch, TOYSTORE_META, slice_str("identity"), identity);
+    write_pair(&batch.writes[0]);
+    batch_free(&batch);
+    start("boot 1");
+    assert_true(node.stopped);
+    assert_false(node.noted);
+}
+
+static void test_downgrade_is_not_damage(void **state)
+{
+    (void)state;
+    start_with_identity(slice_str("\x92\x63\xc0")); /* [99, nil] */
+    assert_int_equal(node.stop_status, -EPROTO);
+    start_with_identity(slice_str("\x92\x01\xc0")); /* [1, nil] */
+    assert_int_equal(node.stop_status, -EUCLEAN);
+}
+
 /* The directory that turned out to be a copy begins empty at its next start, in the same cluster.
  */
 static void test_reset(void **state)
@@ -342,6 +363,7 @@ int main(void)
         TEST(test_killed_in_the_same_boot),
         TEST(test_killed_by_power),
         TEST(test_identity_lost),
+        TEST(test_downgrade_is_not_damage),
         TEST(test_reset),
         TEST(test_nothing_after_the_mark),
         TEST(test_client_needs_no_disk),

@@ -34,6 +34,17 @@ int64_t identity_compare(struct slice kept, struct slice stored)
     return id == stored_id ? (int64_t)(incarnation - stored_incarnation) : INT64_MIN;
 }
 
+uint64_t identity_newer_protocol(const struct core *core, struct slice value)
+{
+    struct cursor cursor = cursor_of(value);
+    uint32_t count;
+    uint64_t format;
+    /* Only the first field keeps its meaning in later formats. */
+    if (!cursor_array(&cursor, &count) || count == 0 || !cursor_u64(&cursor, &format))
+        return 0;
+    return format > core->protocol.speaks ? format : 0;
+}
+
 bool identity_restore(struct core *core, struct slice value)
 {
     struct cursor cursor = cursor_of(value);

@@ -10,6 +10,8 @@
 /* How many starts, or refutations, is `kept` later than `stored`? INT64_MIN: it is of another node, or
  * cannot be read; INT64_MAX: the other cannot. */
 int64_t identity_compare(struct slice kept, struct slice stored);
+/* The protocol version that a stored identity requires, if this build does not speak it; else 0. */
+uint64_t identity_newer_protocol(const struct core *core, struct slice value);
 bool identity_restore(struct core *core, struct slice value);
 void identity_put(const struct core *core, struct batch *batch);
 /* Every start appends a nonce, so that copies of a directory can be told from each other. */
