@@ -88,6 +88,9 @@ static void carry_out(struct driver *driver, struct action *action)
     case ACTION_ROOM:
         ledger_room_action(&driver->ledger, action);
         break;
+    case ACTION_PURGE:
+        ledger_purge_action(&driver->ledger, action);
+        break;
     case ACTION_REPLY:
         embed_reply(&driver->embed, action);
         break;

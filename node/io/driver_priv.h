@@ -41,6 +41,7 @@ enum {
 
 struct ledger_waiter {
     struct resume resume;
+    struct ledger_purge *purge; /* not NULL: no commit waits, but this purge */
     int status;
     bool durable;
     bool written; /* it is in the store, whatever the status says */
@@ -95,6 +96,7 @@ struct ledger {
     uv_work_t work;
     uv_timer_t sync_timer;
     struct ledger_names names;
+    struct list purges; /* unfinished ACTION_PURGE requests, oldest first */
     bool dirty, values_dirty, sync_running;
     bool sync_log; /* the one that runs is of the log alone */
     uint64_t values_synced_ms;
@@ -109,6 +111,7 @@ void ledger_commit_action(struct ledger *ledger, struct action *action);
 void ledger_load_action(struct ledger *ledger, const struct action *action);
 void ledger_scan_action(struct ledger *ledger, const struct action *action);
 void ledger_room_action(struct ledger *ledger, const struct action *action);
+void ledger_purge_action(struct ledger *ledger, struct action *action);
 /* Writes the groups whose large values are there; wait: all groups. */
 void ledger_flush(struct ledger *ledger);
 void ledger_flush_all(struct ledger *ledger);

@@ -18,6 +18,7 @@ void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_s
 {
     *ledger = (struct ledger){.driver = driver, .store = store, .data = data};
     list_init(&ledger->groups);
+    list_init(&ledger->purges);
     pthread_mutex_init(&ledger->mutex, NULL);
     pthread_cond_init(&ledger->job_ended, NULL);
     ledger_sync_init(ledger);
@@ -289,7 +290,9 @@ bool ledger_deliver(struct ledger *ledger)
     while (ledger->done.first < ledger->done.count) {
         struct ledger_waiter waiter = ledger->done.items[ledger->done.first++];
         any = true;
-        if (waiter.resume.fn != NULL)
+        if (waiter.purge != NULL)
+            ledger_purge_synced(waiter.purge, waiter.status);
+        else if (waiter.resume.fn != NULL)
             driver_event(ledger->driver, &(struct core_event){.type = EVENT_COMMITTED,
                                                               .resume = waiter.resume,
                                                               .status = waiter.status,
@@ -413,6 +416,7 @@ void ledger_free(struct ledger *ledger)
         group_free(ledger->spare);
     buf_free(&ledger->name);
     ledger_names_free(ledger);
+    ledger_purge_free(ledger);
     blob_unref(&ledger->start_bytes);
     start_file_free(&ledger->start);
     free(ledger->done.items);

@@ -27,6 +27,11 @@ void ledger_names_unread(struct ledger *ledger);
 void ledger_names_synced(struct ledger *ledger);
 void ledger_names_free(struct ledger *ledger);
 
+/* ledger_purge.c */
+void ledger_purge_synced(struct ledger_purge *purge, int status);
+void ledger_purge_cancel(struct ledger *ledger); /* the node stops */
+void ledger_purge_free(struct ledger *ledger);   /* after the loop has ended */
+
 void ledger_sync_init(struct ledger *ledger);
 void ledger_soil(struct ledger *ledger);        /* something was written */
 void ledger_sync_wanted(struct ledger *ledger); /* somebody may wait for a sync */

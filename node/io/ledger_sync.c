@@ -116,6 +116,7 @@ bool ledger_busy(const struct ledger *ledger)
 
 void ledger_close(struct ledger *ledger)
 {
+    ledger_purge_cancel(ledger);
     ledger_flush_all(ledger);
     bool soiled = ledger->store != NULL && (ledger->dirty || ledger->values_dirty);
     if (soiled && ledger->store->ops->sync(ledger->store) < 0)

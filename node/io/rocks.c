@@ -20,6 +20,11 @@ static const char *const family_names[ROCKS_FAMILIES] = {
     [TOYSTORE_HINTS] = "hints",     [TOYSTORE_META] = "meta",     [ROCKS_FILES] = "default",
 };
 
+const char *rocks_family_name(size_t family)
+{
+    return family_names[family];
+}
+
 enum {
     BLOCK_CACHE_SIZE = 12 << 20,
     METADATA_BLOCK_SIZE = 4 << 10,

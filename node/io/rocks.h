@@ -30,7 +30,10 @@ struct rocks {
     atomic_int mend_status;   /* and why */
     atomic_uint openings;     /* how often it was closed to be opened again */
     atomic_ullong logs_ended; /* all logs with a lower number are written and synced */
+    atomic_bool purge_cancelled; /* see rocks_purge_cancel() */
 };
+
+const char *rocks_family_name(size_t family);
 
 /* Errors as toystore_store_ops.open. */
 /* ROCKS_NEW: where there is no database an empty one is made. ROCKS_TORN: the log counts up

@@ -6,6 +6,7 @@
  * a value file. The family ROCKS_FILES repeats the references by (space, key), in the same batch:
  * it tells cheaply which file a write replaces, and at open which files nothing names. */
 #include "io/store_rocksdb.h"
+#include "io/rocks_purge.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -210,6 +211,18 @@ void rocksdb_names_made(struct toystore_store *store)
 void rocksdb_names_synced(struct toystore_store *store)
 {
     rocks_mended(&rocksdb_of(store)->rocks, TOYSTORE_LISTING);
+}
+
+/* ---- purging old values ---- */
+
+int rocksdb_records_purge(struct toystore_store *store, struct slice *keys, size_t count)
+{
+    return rocks_purge(&rocksdb_of(store)->rocks, TOYSTORE_RECORDS, keys, count);
+}
+
+void rocksdb_purge_cancel(struct toystore_store *store)
+{
+    rocks_purge_cancel(&rocksdb_of(store)->rocks);
 }
 
 /* ---- syncing ---- */

@@ -15,6 +15,11 @@ int rocksdb_names_drop(struct toystore_store *store);
 void rocksdb_names_made(struct toystore_store *store);
 void rocksdb_names_synced(struct toystore_store *store);
 
+/* Of store_rocksdb: rocks_purge() and rocks_purge_cancel() for keys of TOYSTORE_RECORDS. Replaced
+ * value files are not their job: the next sync deletes those. */
+int rocksdb_records_purge(struct toystore_store *store, struct slice *keys, size_t count);
+void rocksdb_purge_cancel(struct toystore_store *store);
+
 const struct toystore_store_ops *store_by_name(const char *name); /* NULL: no such */
 
 static inline struct slice slice_from(struct toystore_bytes bytes)

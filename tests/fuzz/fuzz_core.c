@@ -96,6 +96,10 @@ static void act(struct world *world, struct action *action)
         event.room_size = event.room_free = 1 << 30;
         deliver(world, &event);
         break;
+    case ACTION_PURGE:
+        event.type = EVENT_PURGED;
+        deliver(world, &event);
+        break;
     case ACTION_READY:
         world->ready = true;
         break;

@@ -500,6 +500,9 @@ static void act(unsigned node, struct action *action)
     case ACTION_SCAN:
         scan(node, action);
         break;
+    case ACTION_PURGE:
+        deliver(node, EVENT_PURGED, 10)->resume = action->resume;
+        break;
     case ACTION_REPLY:
         if (answer_asked(action))
             break;

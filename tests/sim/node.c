@@ -105,6 +105,7 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
     case ACTION_COMMIT:
     case ACTION_SCAN:
     case ACTION_ROOM:
+    case ACTION_PURGE:
         store_act(sim, node, action);
         break;
     case ACTION_REPLY:

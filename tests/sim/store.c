@@ -106,6 +106,9 @@ static void run(struct sim *sim, struct sim_event *event)
         run_scan(sim, node, &event->action);
     else if (event->action.type == ACTION_ROOM)
         run_room(sim, node, &event->action);
+    else if (event->action.type == ACTION_PURGE) /* the simulated disk has no files to search */
+        node_deliver(sim, node,
+                     &(struct core_event){.type = EVENT_PURGED, .resume = event->action.resume});
     else
         run_commit(sim, node, &event->action);
 }

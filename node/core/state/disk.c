@@ -111,3 +111,15 @@ void disk_room(struct core *core, struct resume resume)
     struct action *action = core_act(core, ACTION_ROOM);
     action->resume = resume;
 }
+
+void disk_purge(struct core *core, const struct slice *keys, size_t count, struct resume resume)
+{
+    if (!core->config.storing) {
+        answer_soon(core, EVENT_PURGED, 0, resume);
+        return;
+    }
+    struct action *action = core_act(core, ACTION_PURGE);
+    action->resume = resume;
+    for (size_t i = 0; i < count; i++)
+        batch_remove(&action->batch, TOYSTORE_RECORDS, keys[i]);
+}

@@ -26,4 +26,15 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
 /* How large the store's disk is: EVENT_ROOM. */
 void disk_room(struct core *core, struct resume resume);
 
+/* Removes from the data directory every value of these keys of TOYSTORE_RECORDS that commits made
+ * before this call have overwritten or deleted. Present values stay; key names, sizes and times may
+ * remain too. Copies the keys. Each call flushes the store, so pass many keys at once. The work runs
+ * off the event loop and rewrites about one table per level for each key.
+ *
+ * `resume` gets EVENT_PURGED, unless the node stops first; a restart does not resume the work.
+ * event->aside, if not NULL, names directories left by a repair, which may still hold the values.
+ * event->status is 0, -ENOTSUP for a custom store, or an error after which the call may be
+ * repeated: -ENOSPC, -EIO, -EUCLEAN, -EBUSY. */
+void disk_purge(struct core *core, const struct slice *keys, size_t count, struct resume resume);
+
 #endif

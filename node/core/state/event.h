@@ -51,6 +51,7 @@ enum event_type {
     EVENT_SCANNED,   /* resume, status, pairs, more */
     EVENT_ROOM, /* resume (or none: unasked), status, room_size, room_free, damaged, names_missing,
                    aside */
+    EVENT_PURGED, /* resume, status, aside: see disk_purge() */
     EVENT_CALL, /* call, request: from the embedding API */
     EVENT_CHANGE, /* call, change: answered like EVENT_CALL, once the wish is durable */
     EVENT_LEAVE   /* end well: nothing new is taken, calls under way are answered, the others
@@ -86,7 +87,7 @@ struct core_event {
     uint64_t room_size, room_free; /* bytes of the store's disk, and those still to be had */
     bool damaged;       /* ROOM: a part of the store cannot be read, and is repaired at a start */
     bool names_missing; /* ROOM: the listing was damaged, and is being made anew */
-    const char *aside;  /* ROOM: where starts have kept what was damaged, or NULL; borrowed */
+    const char *aside;  /* ROOM, PURGED: where repairs have kept old files, or NULL; borrowed */
     uint64_t call;
     const struct toystore_request *request; /* borrowed */
     const struct core_change *change;       /* borrowed */
@@ -104,6 +105,7 @@ enum action_type {
     ACTION_COMMIT,   /* resume, batch, durable */
     ACTION_SCAN,     /* resume, space, key <= k < end (empty: to the end), limit pairs at most */
     ACTION_ROOM,     /* resume: how much room the store's disk has */
+    ACTION_PURGE,    /* resume, batch: only its keys count; see disk_purge() */
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
