@@ -160,7 +160,7 @@ static size_t added_bytes(const struct batch *batch)
 static bool too_much(struct ledger *ledger, const struct batch *batch)
 {
     size_t added = added_bytes(batch);
-    if (added <= TINY)
+    if (added <= TINY || batch->need != BATCH_ADDS)
         return false;
     ledger->unmeasured += added;
     if (added > SMALL || ledger->unmeasured > UNMEASURED_MAX || ledger->room < ledger->reserve)

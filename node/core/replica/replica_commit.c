@@ -51,6 +51,8 @@ static void collect_listing(struct replica_op *op)
     buf_free(&index);
 }
 
+/* What a deletion may add to a record: a tombstone, or the empty version of a truncated file. */
+enum { REWRITE_VALUE_MAX = 256, REWRITE_GROWTH_MAX = 1024 };
 enum { PART_SIZE_MIN = 16 * 1024 }; /* a smaller record is copied behind its head */
 
 static void collect_entry(const struct core *core, struct replica_op *op, const struct entry *entry)
@@ -107,6 +109,7 @@ void replica_grave_before(const struct core *core, struct replica_op *op)
     const struct replica_work *work = &op->work;
     op->conflicted = replica_conflicted(op);
     op->promised_before = work->entry.promised;
+    op->version_before = work->record.reg.version.op;
     op->past_due_before = past_due(core, &work->record);
     if (op->depth == REPLICA_DECODED)
         op->grave_before = grave_of(work->key, &op->promised_before, &work->record);
@@ -128,6 +131,22 @@ static void collect_grave(struct core *core, struct replica_op *op, const struct
     grave_write(core, work->key, &op->grave_before, &op->grave_after, &work->batch);
 }
 
+/* A deletion keeps the old value in the record for snapshots, a promise writes the record again,
+ * and expiry shrinks it. All three must work on a full disk, since they are the way to free it. */
+static enum batch_need need_of(const struct replica_op *op, struct slice record)
+{
+    const struct version *version = &op->work.record.reg.version;
+    if (slice_equal(op->work.key, slice_str(KEY_HISTORY)))
+        return BATCH_ESSENTIAL;
+    if (op->depth != REPLICA_DECODED)
+        return slice_equal(record, op->before) ? BATCH_REWRITES : BATCH_ADDS;
+    bool same_payload = version->value.size <= REWRITE_VALUE_MAX ||
+                        op_id_equal(&version->op, &op->version_before);
+    return same_payload && record.size <= op->before.size + REWRITE_GROWTH_MAX && op->before.size > 0
+               ? BATCH_REWRITES
+               : BATCH_ADDS;
+}
+
 static void collect_write(struct core *core, struct replica_op *op)
 {
     struct replica_work *work = &op->work;
@@ -144,6 +163,7 @@ static void collect_write(struct core *core, struct replica_op *op)
             entry.record = buf_slice(&encoded);
         }
     }
+    work->batch.need = need_of(op, entry.record);
     collect_entry(core, op, &entry);
     collect_grave(core, op, &entry);
     late_follow(core, work->key, op->past_due_before, past_due(core, &work->record), &work->batch);

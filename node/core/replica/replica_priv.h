@@ -46,6 +46,7 @@ struct replica_op {
     bool digest_changed;      /* or the mark of damage was made or taken back */
     struct hash128 token_id, digest_before, digest_after;
     struct ballot promised_before;
+    struct op_id version_before;
     uint64_t past_due_before;
     struct grave grave_before, grave_after; /* what the index of graves says of the key */
     bool conflicted;                        /* the record had several versions before */

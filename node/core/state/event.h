@@ -116,10 +116,19 @@ enum action_type {
                         now, and says why; given once */
 };
 
+/* Decides whether a full disk may refuse a batch. */
+enum batch_need {
+    BATCH_ADDS,     /* new data: refused once only the reserve is left */
+    BATCH_REWRITES, /* replaces one record by one with the same payload or less, as a deletion does
+                       that keeps the old value for a snapshot: never refused for its size */
+    BATCH_ESSENTIAL /* cluster settings, without which no space can be freed: never refused */
+};
+
 /* Writes that are made together or not at all. Filled with batch_put and batch_remove. */
 struct batch {
     struct batch_write *writes;
     size_t count, capacity;
+    enum batch_need need;
 };
 
 struct batch_write {
