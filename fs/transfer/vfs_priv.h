@@ -1,0 +1,204 @@
+/* Internals shared by the vfs*.c files. */
+#ifndef TOYSTORE_FS_TRANSFER_VFS_PRIV_H
+#define TOYSTORE_FS_TRANSFER_VFS_PRIV_H
+
+#include "base/arena.h"
+#include "inodes/inode.h"
+#include "requests/fs.h"
+#include "transfer/vfs.h"
+
+enum {
+    VFS_CHANGED_MAX = 64, /* directories kept referenced until their times are stored */
+    VFS_TRIES_MAX = 16,   /* of a call that races with other clients */
+    VFS_PIECE_SIZE = 512 * 1024,
+    VFS_WHY_SIZE = 320
+};
+
+/* Holds one lookup count of an inode. Like a dentry, it keeps its parent: quotas and the revival of
+ * a removed directory need all ancestors. */
+struct vfs_node {
+    struct list link; /* in vfs->nodes */
+    struct vfs *vfs;
+    struct vfs_node *parent;
+    uint64_t id;
+    unsigned refs;
+};
+
+/* Counts of noteworthy answers from the store. A call compares them with those at its start. */
+struct vfs_marks {
+    uint64_t failures, sloppy;
+};
+
+struct vfs {
+    struct vfs_config config;
+    struct fs *fs;
+    struct vfs_node root;
+    struct list nodes;
+    struct vfs_node *changed[VFS_CHANGED_MAX]; /* a ring */
+    size_t changed_next;
+    uint32_t listings; /* gives each listing a caller id of its own */
+    unsigned large_files;
+    unsigned timeout_ms; /* in force now */
+
+    struct vfs_marks marks;
+    enum toystore_status failure; /* the most recent one */
+    char failure_text[VFS_WHY_SIZE / 2];
+
+    void (*freed)(void *arg);
+    void *freed_arg;
+};
+
+struct vfs_file {
+    struct vfs *vfs;
+    struct vfs_node *node;
+    uint64_t handle;
+    struct toystore_op version; /* that is being read */
+    bool large;                 /* counted in vfs->large_files */
+
+    /* Only while writing. */
+    struct vfs_node *at; /* the path as given */
+    char *text;
+    unsigned flags;
+    struct vfs_node *dir;  /* where the name is */
+    char *name;            /* NULL: the file is open for reading */
+    struct vfs_node *old;  /* what had the name at the start; may be NULL */
+    struct toystore_op id; /* FILEID, if this vfs creates the file */
+    enum vfs_existing existing;
+    struct vfs_condition condition;
+    uint64_t written, allowance; /* bytes so far; most that quotas allow */
+    int error;                   /* of a write */
+    struct vfs_marks marks;
+};
+
+struct vfs_call;
+typedef void vfs_step_fn(struct vfs_call *call);
+/* Creates a new entry of call->dir exclusively, and answers `done` with the call as its argument.
+ */
+typedef void vfs_entry_fn(struct vfs_call *call, const char *name, fs_done_fn *done);
+
+/* One call of the API. Its steps form a chain that ends in exactly one vfs_finish(). */
+struct vfs_call {
+    struct vfs *vfs;
+    vfs_done_fn *done;
+    void *arg;
+    struct arena arena; /* copies of arguments, and the result's data */
+    struct vfs_result result;
+    struct vfs_marks marks;
+    bool starting;        /* the caller is still inside the API function */
+    vfs_step_fn *restart; /* after a race with another client; NULL: the race is an error */
+    unsigned tries;
+    unsigned rounds; /* see vfs_trampoline() */
+    vfs_step_fn *bounced;
+    vfs_step_fn *next;   /* after the helper that is running: walk, quotas or attributes */
+    const char *context; /* what failed, if it was not the object of the call */
+
+    /* The path, and what vfs_walk() found. The call owns all node references. */
+    struct vfs_path path;
+    char *rest;
+    size_t unmade_size; /* a component is only created if fewer bytes than this follow it */
+    unsigned links_followed, mkdir_races, quota_waits;
+    struct vfs_node *dir;  /* NULL: the path has no last component, like "" or "a/.." */
+    char *name;            /* the last component */
+    struct vfs_node *node; /* NULL: nothing has that name */
+    struct slice key;      /* see vfs_find_key() */
+    vfs_step_fn *walked;
+    vfs_step_fn *on_corrupt; /* runs instead if the only copy of the last name is corrupt */
+
+    /* Arguments and state of individual calls. */
+    struct vfs_file *file;
+    struct vfs_attributes attributes;
+    enum vfs_existing existing;
+    struct vfs_condition condition;
+    struct slice data;
+    uint64_t offset, allowance;
+    bool closes_file; /* however the call ends */
+    vfs_entry_fn *create;
+    vfs_step_fn *placed;
+    const char *temporary; /* the name of `made` until it replaces `node`; or NULL */
+    struct vfs_node *made; /* the new object */
+    struct slice names;    /* of extended attributes that are still to be visited */
+    size_t index;
+    void *state; /* in the arena */
+};
+
+/* ---- vfs.c ---- */
+extern const struct fs_caller vfs_caller;
+struct vfs_call *vfs_call_new(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+void vfs_call_start(struct vfs_call *call, vfs_step_fn *first);
+/* Like vfs_call_start(), for a call that can begin again, and that changes the store if `writes`.
+ */
+void vfs_call_start_restartable(struct vfs_call *call, vfs_step_fn *first, bool writes);
+/* Ends the call. -ESTALE, a race with another client, restarts it if that is possible. */
+void vfs_finish(struct vfs_call *call, int error);
+/* Restarts the call after a race; ends it with `error` if it has been tried too often. */
+void vfs_retry(struct vfs_call *call, int error);
+/* The store's failure behind `error`, or OK. */
+enum toystore_status vfs_cause(const struct vfs_call *call, int error);
+/* Runs the next round of a loop whose requests may be answered at once, on a bounded stack. */
+void vfs_trampoline(struct vfs_call *call, vfs_step_fn *step);
+/* Removes the first string from a list of NUL-terminated ones, and returns it. */
+const char *vfs_names_pop(struct slice *names);
+char *vfs_text(struct vfs_call *call, struct slice text); /* a copy in the arena */
+/* Takes over the lookup count that came with an entry. */
+struct vfs_node *vfs_node_new(struct vfs_node *parent, uint64_t id);
+/* Takes over `node`, and drops the previous reference. */
+void vfs_node_set(struct vfs_node **slot, struct vfs_node *node);
+struct inode *vfs_inode(const struct vfs_node *node);
+mode_t vfs_kind(const struct vfs_node *node); /* S_IFMT bits */
+struct toystore_op vfs_version(const struct vfs_node *node);
+/* Makes `node` the file that the result describes. */
+void vfs_describe(struct vfs_call *call, struct vfs_node *node);
+/* To be called before an entry of the directory is created or removed. */
+void vfs_directory_changes(struct vfs_node *dir);
+
+/* ---- vfs_store.c ---- */
+struct store_face vfs_store_face(struct vfs *vfs);
+
+/* ---- vfs_walk.c: an error ends the call; otherwise `next` runs ---- */
+enum {
+    VFS_WALK_PARENT = 1 << 8, /* do not look up the last component */
+    VFS_WALK_EXISTS = 1 << 9, /* -ENOENT unless call->node is set */
+    VFS_WALK_BLIND = 1 << 10  /* continue without a node if no replica of the name answers */
+};
+void vfs_walk(struct vfs_call *call, unsigned flags, vfs_step_fn *next);
+/* Sets call->key to the key of call->name in call->dir. */
+int vfs_find_key(struct vfs_call *call);
+/* Reads what a new entry of call->dir depends on: the directory's attributes, and its quotas. */
+void vfs_prepare_directory(struct vfs_call *call, vfs_step_fn *next);
+
+/* ---- vfs_read.c ---- */
+struct vfs_file *vfs_file_new(struct vfs_node *node, uint64_t handle);
+struct content *vfs_content(const struct vfs_file *file);
+void vfs_file_reaches(struct vfs_file *file, uint64_t size);
+void vfs_file_free(struct vfs_file *file);
+
+/* ---- vfs_write.c: vfs_create() in two steps ---- */
+struct vfs_call *vfs_create_call(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
+                                 const struct vfs_condition *condition, vfs_done_fn *done,
+                                 void *arg);
+void vfs_create_start(struct vfs_call *call);
+
+/* ---- vfs_attributes.c ---- */
+void vfs_attributes_copy(struct vfs_call *call, const struct vfs_attributes *attributes);
+/* Applies call->attributes to call->made. Calls `next` with call->result.error set or 0. */
+void vfs_attributes_apply(struct vfs_call *call, vfs_step_fn *next);
+
+/* ---- vfs_place.c ---- */
+/* Gives an object the name call->name in call->dir, where call->node is now, as call->existing
+ * says. `create` makes a new entry exclusively; call->attributes are then applied to it. Calls
+ * `next` with call->result.error set or 0. */
+void vfs_place(struct vfs_call *call, vfs_entry_fn *create, vfs_step_fn *next);
+/* A vfs_entry_fn that makes the name a hard link to call->made. */
+void vfs_link_entry(struct vfs_call *call, const char *name, fs_done_fn *done);
+
+/* ---- vfs_remove.c ---- */
+static inline bool vfs_is_conditional(const struct vfs_condition *condition)
+{
+    return condition->exists || !op_none(&condition->if_version);
+}
+/* Is call->node what call->condition asks for? */
+bool vfs_condition_holds(const struct vfs_call *call);
+/* Overwrites or deletes a name whose only copy is corrupt, without reading it. Ends the call. */
+void vfs_replace_corrupt(struct vfs_call *call, enum toystore_change change, struct slice value);
+
+#endif
