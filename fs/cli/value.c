@@ -1,55 +1,121 @@
-/* value: put, get and rm. A file put here and one copied into a mount are the same file: whatever
- * is more than a value goes by transfer/transfer.h. */
+/* The commands put, get and rm. They work through transfer/vfs.h, and so act like `cat > KEY`,
+ * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
+ * atomic, and is not refused by quotas. */
 #include "cli/cli.h"
-#include "transfer/transfer.h"
+#include "transfer/vfs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { LOOK_MS = 1000 };
+enum { QUORUM_TIMEOUT_MS = 5000 };
 
-static void note_file(void *arg, const struct toystore_result *result)
+/* One command, and the result of its latest call. */
+struct command {
+    struct cli *cli;
+    struct vfs *vfs;
+    struct vfs_path path;
+    bool answered;
+    bool disconnected;
+    struct vfs_result result; /* of its pointers only `file` and `why` are valid */
+    char why[400];
+    char key[TOYSTORE_KEY_SIZE_MAX + 1];
+};
+
+static void command_on_result(void *arg, const struct vfs_result *result)
 {
-    struct cli *cli = arg;
-    const struct toystore_version *version =
-        result->status == TOYSTORE_OK && result->version_count > 0 ? &result->versions[0] : NULL;
-    cli->stands_file = version && (version->kind == TOYSTORE_REFERENCE || version->extra.size > 0);
-    cli->looked = true;
+    struct command *command = arg;
+    command->answered = true;
+    command->result = *result;
+    snprintf(command->why, sizeof command->why, "%s", result->error < 0 ? result->why : "");
+    command->result.why = command->why;
+    if (result->bytes.size > 0)
+        snprintf(command->key, sizeof command->key, "%s", (const char *)result->bytes.data);
 }
 
-static void stop_looking(void *arg)
+/* Waits for the call that was just started. True if it succeeded. */
+static bool command_wait(struct command *command)
 {
-    struct cli *cli = arg;
-    cli->looked = true;
+    command->answered = false;
+    command->disconnected = !remote_run(command->cli->remote, &command->answered);
+    return !command->disconnected && command->result.error == 0;
 }
 
-/* Does a file stand there that has chunks, other names, access lists or extended attributes? A
- * plain put makes it one without. That is also done where no quorum says in time what stands
- * there: a put needs none. */
-static bool stands_file(struct cli *cli)
+static struct command command_begin(struct cli *cli, unsigned path_flags)
 {
-    char *key;
-    if (cli_look_for(cli, cli->argv[1], &key) < 0)
-        return false; /* its directory is missing */
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = cli_key(key), .strict = cli->strict};
-    struct store_face face = remote_face(cli->remote);
-    int error = face.submit(face.arg, &request, note_file, cli);
-    free(key);
-    if (error != 0)
-        return false;
-    face.after(face.arg, LOOK_MS, stop_looking, cli);
-    return remote_run(cli->remote, &cli->looked) && cli->stands_file;
+    struct vfs_config config = {.face = remote_face(cli->remote),
+                                .snapshot = remote_is_past(cli->remote),
+                                .quotas = VFS_QUOTAS_COUNT,
+                                .timeout_ms = QUORUM_TIMEOUT_MS};
+    return (struct command){
+        .cli = cli, .vfs = vfs_new(&config), .path = {.text = cli->argv[1], .flags = path_flags}};
+}
+
+static int exit_status_of(const struct vfs_result *result)
+{
+    if (result->status != TOYSTORE_OK)
+        return cli_exit_of(result->status);
+    switch (result->error) {
+    case -EXDEV:
+    case -ELOOP:
+    case -ENXIO:
+    case -EAGAIN:
+    case -ESTALE:
+    case -EROFS:
+        return EXIT_NO;
+    case -EPERM:
+        return EXIT_USAGE;
+    default:
+        return cli_exit_of_errno(result->error);
+    }
+}
+
+static const char *reason_of(const struct vfs_result *result)
+{
+    switch (result->error) {
+    case -ENOENT:
+        return toystore_status_meaning(TOYSTORE_NOT_FOUND);
+    case -EISDIR:
+        return toystore_status_meaning(TOYSTORE_IS_DIRECTORY);
+    case -ENXIO:
+        return "the key is a FIFO, socket or device, which has no stored contents";
+    case -EXDEV:
+        return "a symbolic link in this path is absolute or leads out of the store; use a mount";
+    default:
+        return result->why;
+    }
+}
+
+static void command_on_freed(void *arg)
+{
+    *(bool *)arg = true;
+}
+
+/* Reports a failure of the latest call, and returns the exit status. */
+static int command_end(struct command *command, bool writes)
+{
+    struct cli *cli = command->cli;
+    if (command->disconnected) /* calls are in progress, so the vfs cannot be freed */
+        return writes ? cli_finish_put(cli, false) : cli_finish(cli, false);
+    if (command->result.error < 0)
+        cli_complain(cli->argv[1], reason_of(&command->result));
+    else if (writes && command->result.sloppy)
+        cli_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
+                                   "replicas can be reached");
+    bool freed = false;
+    vfs_free(command->vfs, command_on_freed, &freed);
+    remote_run(cli->remote, &freed); /* only directory times and cleanup depend on it */
+    return exit_status_of(&command->result);
 }
 
 /* ---- put ---- */
 
-static ssize_t read_all(int fd, void *buffer, size_t size)
+/* Fills the buffer unless the input ends. Returns the size, or a negative errno. */
+static ssize_t read_input(uint8_t *buffer, size_t size)
 {
     size_t done = 0;
     while (done < size) {
-        ssize_t n = read(fd, (char *)buffer + done, size - done);
+        ssize_t n = read(STDIN_FILENO, buffer + done, size - done);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
@@ -61,185 +127,127 @@ static ssize_t read_all(int fd, void *buffer, size_t size)
     return (ssize_t)done;
 }
 
-/* What was read to find out whether the value is small, then the rest of standard input. */
-struct source {
-    const char *head;
-    size_t head_size, given;
-    bool more;
-};
-
-static ssize_t source_read(void *arg, void *buffer, size_t size)
+/* Stores the full buffer, and then the rest of standard input. Returns an error of the input. */
+static int put_stream(struct command *command, uint8_t *buffer)
 {
-    struct source *source = arg;
-    size_t n = min_size(size, source->head_size - source->given);
-    if (n > 0) {
-        memcpy(buffer, source->head + source->given, n);
-        source->given += n;
-        return (ssize_t)n;
+    vfs_create(command->vfs, command->path, VFS_OVERWRITE, NULL, command_on_result, command);
+    if (!command_wait(command))
+        return 0;
+    struct vfs_file *file = command->result.file;
+    ssize_t size = VFS_PUT_MAX;
+    for (uint64_t offset = 0; size > 0; size = read_input(buffer, VFS_PUT_MAX)) {
+        vfs_write(file, offset, slice_of(buffer, (size_t)size), command_on_result, command);
+        if (!command_wait(command))
+            break;
+        offset += (uint64_t)size;
     }
-    return source->more ? read_all(STDIN_FILENO, buffer, size) : 0;
-}
-
-struct transfer_wait {
-    bool finished;
-    int error;
-};
-
-static void transfer_done(void *arg, int error)
-{
-    struct transfer_wait *wait = arg;
-    wait->finished = true;
-    wait->error = error;
-}
-
-static int transfer_end(struct cli *cli, struct transfer_wait *wait)
-{
-    if (!remote_run(cli->remote, &wait->finished))
-        return cli_complain(cli->node, remote_error(cli->remote));
-    if (cli->output_error < 0)
-        return cli_complain_of_file("-", cli->output_error);
-    if (wait->error != 0)
-        cli_complain(cli->argv[1], strerror(-wait->error));
-    return cli_exit_of_errno(wait->error);
-}
-
-static int put_large(struct cli *cli, struct source *source)
-{
-    struct store_face face = remote_face(cli->remote);
-    struct transfer_wait wait = {0};
-    transfer_put(&face, slice_str(cli->argv[1]), source_read, source, transfer_done, &wait);
-    int status = transfer_end(cli, &wait);
-    return wait.finished ? status : EXIT_INDETERMINATE;
-}
-
-/* The one end of a put and a delete; one without a quorum is told of, though it is kept. */
-static int outcome_end(struct cli *cli, bool alive, enum toystore_status status, char *message)
-{
-    if (alive && status == TOYSTORE_OK && message)
-        fprintf(stderr, "toystore: %s: %s\n", cli->argv[1], message);
-    else if (alive)
-        cli_explain(cli, status, message);
-    free(message);
-    cli->exit_status = cli_exit_of(status);
-    return cli_finish_put(cli, alive);
-}
-
-static int put_small(struct cli *cli, struct slice value)
-{
-    if (stands_file(cli)) {
-        struct source source = {.head = (const char *)value.data, .head_size = value.size};
-        return put_large(cli, &source);
+    if (size == 0) {
+        vfs_commit(file, NULL, command_on_result, command);
+        command_wait(command);
+    } else if (!command->disconnected) {
+        vfs_close(file);
     }
-    enum toystore_status status = TOYSTORE_INDETERMINATE;
-    char *message = NULL;
-    bool alive = remote_put(cli->remote, slice_str(cli->argv[1]), value, &status, &message);
-    return outcome_end(cli, alive, status, message);
+    return size < 0 ? (int)size : 0;
+}
+
+static void put_whole(struct command *command, struct slice value)
+{
+    vfs_put(command->vfs, command->path, VFS_OVERWRITE, NULL, value, command_on_result, command);
+    command_wait(command);
+}
+
+static int put_input(struct command *command)
+{
+    uint8_t *buffer = base_alloc(VFS_PUT_MAX);
+    ssize_t size = read_input(buffer, VFS_PUT_MAX);
+    int error = size < 0 ? (int)size : 0;
+    if (size == VFS_PUT_MAX)
+        error = put_stream(command, buffer);
+    else if (size >= 0)
+        put_whole(command, slice_of(buffer, (size_t)size));
+    free(buffer);
+    return error;
 }
 
 int run_put(struct cli *cli)
 {
-    if (cli->argc == 3 && strlen(cli->argv[2]) <= TRANSFER_INLINE_MAX)
-        return put_small(cli, slice_str(cli->argv[2]));
-    if (cli->argc == 3) {
-        struct source source = {.head = cli->argv[2], .head_size = strlen(cli->argv[2])};
-        return put_large(cli, &source);
+    if (cli->argc == 3 && strlen(cli->argv[2]) > VFS_PUT_MAX) {
+        cli_complain(cli->argv[1], "the value is larger than 1 MiB; give it on standard input");
+        return EXIT_USAGE;
     }
-    char *head = base_alloc(TRANSFER_INLINE_MAX + 1);
-    ssize_t n = read_all(STDIN_FILENO, head, TRANSFER_INLINE_MAX + 1);
-    int status;
-    struct source source = {.head = head, .head_size = n > 0 ? (size_t)n : 0, .more = true};
-    if (n < 0)
-        status = cli_complain_of_file("standard input", (int)n);
-    else if (n <= TRANSFER_INLINE_MAX)
-        status = put_small(cli, slice_of(head, (size_t)n));
+    struct command command = command_begin(cli, VFS_FOLLOW | VFS_MAKE_PARENTS);
+    int input_error = 0;
+    if (cli->argc == 3)
+        put_whole(&command, slice_str(cli->argv[2]));
     else
-        status = put_large(cli, &source);
-    free(head);
-    return status;
+        input_error = put_input(&command);
+    int status = command_end(&command, input_error == 0);
+    return input_error < 0 ? cli_complain_of_file("standard input", input_error) : status;
 }
 
 /* ---- get ---- */
 
-static int write_out(void *arg, const void *data, size_t size)
+static void get_on_versions(void *arg, const struct toystore_result *result)
 {
-    struct cli *cli = arg;
-    if (fwrite(data, 1, size, stdout) != size)
-        cli->output_error = -errno;
-    return cli->output_error;
+    const struct cli *cli = arg;
+    if (result->status == TOYSTORE_OK && result->version_count > 1)
+        fprintf(stderr,
+                "toystore: %s: %zu versions exist after a network partition; this is the first. A "
+                "mount shows all of them in .toystore/conflicts\n",
+                cli->argv[1], result->version_count);
 }
 
-struct got {
-    struct cli *cli;
-    bool large; /* more than a record: by transfer */
-};
-
-static void get_seen(void *arg, const struct toystore_result *result)
+/* False if the connection was lost. */
+static bool get_warn(struct command *command)
 {
-    struct got *got = arg;
-    got->cli->exit_status = cli_exit_of(result->status);
-    if (result->status != TOYSTORE_OK || result->version_count == 0) {
-        cli_explain(got->cli, result->status, result->message);
-        return;
+    struct cli *cli = command->cli;
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(command->key)};
+    if (command->result.sloppy)
+        cli_complain(cli->argv[1], "no quorum; this may not be the newest value");
+    if (command->result.siblings)
+        command->disconnected = !remote_call(cli->remote, &get, get_on_versions, cli);
+    return !command->disconnected;
+}
+
+/* Returns an error of the output. */
+static int get_copy(struct command *command, struct vfs_file *file, uint64_t size)
+{
+    enum { PIECE_SIZE = 512 * 1024 };
+    size_t piece_size = (size_t)min_u64(size, PIECE_SIZE);
+    uint8_t *piece = base_alloc(piece_size + 1);
+    int error = 0;
+    for (uint64_t offset = 0; offset < size && error == 0; offset += command->result.size) {
+        vfs_read(file, offset, piece, piece_size, command_on_result, command);
+        if (!command_wait(command))
+            break;
+        if (fwrite(piece, 1, command->result.size, stdout) != command->result.size)
+            error = -errno;
     }
-    const struct toystore_version *version = &result->versions[0];
-    if (result->sloppy)
-        fprintf(stderr, "toystore: %s: no quorum; this may not be the newest value\n",
-                got->cli->argv[1]);
-    if (result->version_count > 1)
-        fprintf(stderr,
-                "toystore: %s: %zu versions stand beside each other; this is the first. A put "
-                "replaces them all; a mount shows each as a file, below .toystore/conflicts\n",
-                got->cli->argv[1], result->version_count);
-    if (version->kind == TOYSTORE_REFERENCE) {
-        got->large = true;
-    } else if (version->kind == TOYSTORE_DIRECTORY) {
-        cli_explain(got->cli, TOYSTORE_IS_DIRECTORY, NULL);
-        got->cli->exit_status = EXIT_NO;
-    } else if (write_out(got->cli, version->value.data, version->value.size) != 0) {
-        got->cli->exit_status = cli_complain_of_file("-", got->cli->output_error);
-    }
+    free(piece);
+    return error;
 }
 
 int run_get(struct cli *cli)
 {
-    struct got got = {.cli = cli};
-    char *key;
-    if (!cli_find(cli, cli->argv[1], &key))
-        return cli->exit_status;
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = cli_key(key), .strict = cli->strict};
-    bool alive = remote_call(cli->remote, &request, get_seen, &got);
-    free(key);
-    if (!alive)
-        return cli_finish(cli, false);
-    if (!got.large)
-        return cli->exit_status;
-    struct store_face face = remote_face(cli->remote);
-    struct transfer_wait wait = {0};
-    transfer_get(&face, slice_str(cli->argv[1]), write_out, cli, transfer_done, &wait);
-    return transfer_end(cli, &wait);
+    struct command command = command_begin(cli, VFS_FOLLOW);
+    vfs_open(command.vfs, command.path, command_on_result, &command);
+    if (command_wait(&command)) {
+        struct vfs_file *file = command.result.file;
+        if (get_warn(&command))
+            cli->output_error = get_copy(&command, file, (uint64_t)command.result.attr.st_size);
+        if (!command.disconnected)
+            vfs_close(file);
+    }
+    int status = command_end(&command, false);
+    return cli->output_error < 0 ? cli_complain_of_file("-", cli->output_error) : status;
 }
 
 /* ---- rm ---- */
 
-/* Only a mount's own steps are safe against those who make a file there at the same moment. */
-static int remove_directory(struct cli *cli)
-{
-    struct store_face face = remote_face(cli->remote);
-    struct transfer_wait wait = {0};
-    transfer_rmdir(&face, slice_str(cli->argv[1]), transfer_done, &wait);
-    int status = transfer_end(cli, &wait);
-    return wait.finished ? status : EXIT_INDETERMINATE;
-}
-
 int run_rm(struct cli *cli)
 {
-    enum toystore_status status = TOYSTORE_INDETERMINATE;
-    char *message = NULL;
-    bool alive = remote_delete(cli->remote, slice_str(cli->argv[1]), &status, &message);
-    if (alive && status == TOYSTORE_IS_DIRECTORY && cli->argv[1][0] != 0) {
-        free(message);
-        return remove_directory(cli);
-    }
-    return outcome_end(cli, alive, status, message);
+    struct command command = command_begin(cli, VFS_FOLLOW_PARENTS);
+    vfs_remove(command.vfs, command.path, VFS_REMOVE, NULL, command_on_result, &command);
+    command_wait(&command);
+    return command_end(&command, true);
 }

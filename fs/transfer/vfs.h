@@ -75,7 +75,7 @@ struct vfs_result {
     int xattr_error;
 
     struct vfs_file *file; /* open, create: the caller owns it */
-    struct slice bytes;    /* readlink, resolve; a NUL follows */
+    struct slice bytes;    /* readlink: the target; resolve, open: the key. A NUL follows */
     uint64_t size;         /* read: bytes read; seek: the offset */
     const struct vfs_entry *entries;
     const struct vfs_xattr *xattrs;

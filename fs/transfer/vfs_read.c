@@ -51,6 +51,8 @@ static void open_on_opened(void *arg, const struct fs_answer *answer)
     if (answer->error == 0) {
         struct vfs_file *file = call->result.file = vfs_file_new(call->node, answer->handle);
         vfs_describe(call, call->node);
+        if (call->dir && vfs_find_key(call) == 0)
+            call->result.bytes = call->key;
         file->version = call->result.version;
         vfs_file_reaches(file, (uint64_t)call->result.attr.st_size);
     }
