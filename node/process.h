@@ -15,10 +15,12 @@ static inline void process_prepare(void)
         files.rlim_cur = files.rlim_max < wanted ? files.rlim_max : wanted;
         setrlimit(RLIMIT_NOFILE, &files);
     }
+#ifdef __GLIBC__
     mallopt(M_ARENA_MAX, 2);
     /* A chunk's memory is used again, not given back and asked for page by page. */
     mallopt(M_MMAP_THRESHOLD, 4 << 20);
     mallopt(M_TRIM_THRESHOLD, 16 << 20);
+#endif
 }
 
 #endif

@@ -12,7 +12,7 @@
 
 typedef struct posix_acl_xattr_entry entry;
 
-enum { HEAD_SIZE = sizeof(struct posix_acl_xattr_header), NONE = 0 };
+enum { HEAD_SIZE = sizeof(struct posix_acl_xattr_header), NONE = 0, PERMISSION_BITS = 0777 };
 
 static size_t entry_count(struct slice acl)
 {
@@ -127,10 +127,10 @@ static bool is_more_than_mode(struct slice acl)
 struct blob *acl_inherit(struct slice default_acl, uint32_t umask, uint32_t *mode)
 {
     if (!acl_valid(default_acl)) {
-        *mode &= ~(umask & ACCESSPERMS);
+        *mode &= ~(umask & PERMISSION_BITS);
         return NULL;
     }
-    *mode &= ~(uint32_t)ACCESSPERMS | mode_of(default_acl);
+    *mode &= ~(uint32_t)PERMISSION_BITS | mode_of(default_acl);
     return is_more_than_mode(default_acl) ? acl_chmod(default_acl, *mode) : NULL;
 }
 
@@ -138,6 +138,6 @@ int acl_set_access(struct slice access_acl, uint32_t *mode)
 {
     if (!acl_valid(access_acl))
         return -EINVAL;
-    *mode = (*mode & ~(uint32_t)ACCESSPERMS) | mode_of(access_acl);
+    *mode = (*mode & ~(uint32_t)PERMISSION_BITS) | mode_of(access_acl);
     return is_more_than_mode(access_acl);
 }

@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -17,6 +18,10 @@
 #include "io/log_mark.h"
 #include "io/log_mend.h"
 #include "io/table_mend.h"
+
+#ifndef RENAME_EXCHANGE
+#define RENAME_EXCHANGE (1 << 1)
+#endif
 
 enum {
     BATCH_SIZE = 1 << 20,
@@ -269,7 +274,9 @@ static int mend(struct repair *repair, bool used, char *error, size_t error_size
 /* One step: a crash leaves the old or the new one in place, whole. */
 static int take_place(const char *made, const char *path, const char *old)
 {
-    if (rename(made, old) < 0 || renameat2(AT_FDCWD, old, AT_FDCWD, path, RENAME_EXCHANGE) < 0)
+    /* musl has no renameat2(). */
+    if (rename(made, old) < 0 ||
+        syscall(SYS_renameat2, AT_FDCWD, old, AT_FDCWD, path, RENAME_EXCHANGE) < 0)
         return -errno;
     return 0;
 }
