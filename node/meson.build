@@ -1,3 +1,6 @@
+# xxHash installs its run-time choice of vector instructions only as a build option.
+has_dispatch = host_machine.cpu_family() == 'x86_64' and cc.has_function('XXH3_64bits_dispatch',
+  prefix: '#include <xxh_x86dispatch.h>', dependencies: xxhash)
 base_lib = static_library('base', files(
   'base/arena.c',
   'base/base.c',
@@ -12,7 +15,7 @@ base_lib = static_library('base', files(
   'base/text.c',
   'base/utc.c',
   ), include_directories: include, dependencies: xxhash,
-  pic: true)
+  c_args: has_dispatch ? '-DHAVE_XXH_X86DISPATCH' : [], pic: true)
 
 # One file a line, in order, here and below.
 wire_sources = files(
@@ -233,7 +236,10 @@ store_sources = files(
   'io/value_files.c',
   'io/value_files_sync.c',
   )
+has_identity_option = cc.has_header_symbol('rocksdb/c.h', 'rocksdb_options_set_write_identity_file',
+  dependencies: rocksdb)
 store_lib = static_library('store', store_sources, include_directories: include,
+  c_args: has_identity_option ? '-DHAVE_ROCKSDB_IDENTITY_OPTION' : [],
   link_with: base_lib, dependencies: [rocksdb, threads], pic: true)
 
 io_sources = files(

@@ -2,7 +2,7 @@
 
 /* States on the stack: the library is of the same package as its header. */
 #define XXH_STATIC_LINKING_ONLY
-#if defined(__x86_64__)
+#ifdef HAVE_XXH_X86DISPATCH
 #include <xxhash.h>
 /* Chooses by the processor: twice as fast on large values as what the compiler may assume. */
 #include <xxh_x86dispatch.h>

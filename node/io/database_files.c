@@ -150,6 +150,11 @@ static bool current_is_good(const char *path)
     return named && access(name, F_OK) == 0;
 }
 
+static uint64_t manifest_number(const char *name)
+{
+    return is_manifest(name) ? strtoull(name + strlen("MANIFEST-"), NULL, 10) : 0;
+}
+
 int database_mend_current(const char *path)
 {
     char newest[32] = "", name[PATH_MAX + 16];
@@ -158,7 +163,7 @@ int database_mend_current(const char *path)
     DIR *folder = opendir(path);
     for (struct dirent *item; folder != NULL && (item = readdir(folder)) != NULL;)
         if (is_manifest(item->d_name) && strlen(item->d_name) < sizeof newest &&
-            strcmp(item->d_name, newest) > 0)
+            manifest_number(item->d_name) > manifest_number(newest))
             memcpy(newest, item->d_name, strlen(item->d_name) + 1);
     if (folder != NULL)
         closedir(folder);

@@ -5,15 +5,17 @@
  * A log is blocks of 32 KiB. A record is a masked CRC-32C of type and data, the data's size, the
  * type, and the data; none crosses the end of a block, whose last bytes may be too few for one. */
 #include "io/log_mend.h"
+#include "io/rocks.h"
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 enum { BLOCK_SIZE = 32 << 10, HEAD_SIZE = 7, TYPE_AT = 6, TYPE_WHOLE = 1, TYPE_LAST = 4 };
 /* With less data than this a record is no batch. */
-enum { EMPTY_SIZE_MAX = HEAD_SIZE + 11 };
+enum { EMPTY_SIZE_MAX = HEAD_SIZE + 11, LOG_NUMBER_SIZE = 4 };
 
 /* ---- records ---- */
 
@@ -44,16 +46,30 @@ static size_t size_of(const uint8_t *record)
     return HEAD_SIZE + record[4] + ((size_t)record[5] << 8);
 }
 
-static bool is_whole(const uint8_t *record, size_t left)
+static bool checksum_matches(const uint8_t *record, size_t size, size_t left)
 {
-    uint8_t type = left < HEAD_SIZE ? 0 : record[TYPE_AT];
-    if (type < TYPE_WHOLE || type > TYPE_LAST || size_of(record) > left)
+    if (size > left)
         return false;
-    uint32_t sum = checksum(record, size_of(record));
+    uint32_t sum = checksum(record, size);
     for (int i = 0; i < 4; i++)
         if (record[i] != (uint8_t)(sum >> 8 * i))
             return false;
     return true;
+}
+
+static bool is_whole(const uint8_t *record, size_t left)
+{
+    uint8_t type = left < HEAD_SIZE ? 0 : record[TYPE_AT];
+    return type >= TYPE_WHOLE && type <= TYPE_LAST &&
+           checksum_matches(record, size_of(record), left);
+}
+
+/* An intact record of another type. In a recycled log the header also has the log's number. */
+static bool is_foreign(const uint8_t *record, size_t left)
+{
+    return record[TYPE_AT] > TYPE_LAST &&
+           (checksum_matches(record, size_of(record), left) ||
+            checksum_matches(record, size_of(record) + LOG_NUMBER_SIZE, left));
 }
 
 static void put_empty(uint8_t *record, size_t size)
@@ -129,6 +145,46 @@ static uint64_t first_damaged(int fd)
     }
     free(block);
     return found;
+}
+
+/* Returns the type of the first foreign record, or 0. */
+static unsigned first_foreign_type(int fd)
+{
+    uint8_t *block = base_alloc(BLOCK_SIZE);
+    unsigned type = 0;
+    ssize_t size = BLOCK_SIZE;
+    for (off_t at = 0; type == 0 && size == BLOCK_SIZE; at += size) {
+        size = pread(fd, block, BLOCK_SIZE, at);
+        for (ssize_t in = 0; type == 0 && in + HEAD_SIZE <= size;) {
+            if (is_foreign(block + in, (size_t)(size - in)))
+                type = block[in + TYPE_AT];
+            in += (ssize_t)size_of(block + in);
+        }
+    }
+    free(block);
+    return type;
+}
+
+int log_check_formats(const char *database, char *error, size_t error_size)
+{
+    unsigned type = 0;
+    DIR *folder = opendir(database);
+    for (struct dirent *item; folder != NULL && type == 0 && (item = readdir(folder)) != NULL;) {
+        const char *suffix = strrchr(item->d_name, '.');
+        if (suffix == NULL || strcmp(suffix, ".log") != 0)
+            continue;
+        int fd = openat(dirfd(folder), item->d_name, O_RDONLY | O_CLOEXEC);
+        if (fd < 0)
+            continue; /* opening or repairing the database reports that */
+        type = first_foreign_type(fd);
+        close(fd);
+        if (type != 0)
+            snprintf(error, error_size, "db/%s has a record of type %u" ROCKS_TOO_NEW, item->d_name,
+                     type);
+    }
+    if (folder != NULL)
+        closedir(folder);
+    return type == 0 ? 0 : -EPROTO;
 }
 
 bool log_is_torn(const char *database, uint64_t number, uint64_t size)

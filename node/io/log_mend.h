@@ -6,6 +6,10 @@
 
 #include "base/base.h"
 
+/* Returns -EPROTO, with the file's name in `error`, if a log has an intact record of a type that we
+ * never write. The functions below would take that record for corruption. */
+int log_check_formats(const char *database, char *error, size_t error_size);
+
 /* All logs of a database that is not open, in place: to be given a copy. */
 int log_mend(const char *database);
 

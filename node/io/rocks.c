@@ -4,6 +4,7 @@
 #include "io/rocks.h"
 #include "io/database_files.h"
 #include "io/log_mark.h"
+#include "io/table_mend.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -35,6 +36,7 @@ enum {
     WAL_BYTES_PER_SYNC = 1 << 20,
     COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
     OPEN_FILES_MAX = 512,
+    CHECKSUM_XXH3 = 4,
     PROBE_SIZE = 256 << 10,
     MEND_PAUSE_MS = 2000,     /* between attempts to open it again after an error */
     FULL_DISK_LEFT = 4 << 20, /* an error with less room than this is called a full disk */
@@ -72,12 +74,23 @@ bool rocks_is_marked(const char *directory)
     return access(path, F_OK) == 0;
 }
 
+/* RocksDB calls it corruption when a MANIFEST record, whose checksum is right, has a field from a
+ * later version. */
+static bool is_newer_manifest(const char *text)
+{
+    return strstr(text, "VersionEdit") != NULL &&
+           (strstr(text, "unknown tag") != NULL || strstr(text, "not supported") != NULL);
+}
+
 /* Copies the text to `error` (may be NULL) and frees it. */
 static int status_of(const struct rocks *rocks, char *text, char *error, size_t error_size)
 {
     int status = -EIO;
     struct statvfs disk;
-    if (strncmp(text, "Corruption", 10) == 0 || strstr(text, "Column family not found") != NULL)
+    bool newer = is_newer_manifest(text);
+    if (newer)
+        status = -EPROTO;
+    else if (strncmp(text, "Corruption", 10) == 0 || strstr(text, "Column family not found") != NULL)
         status = -EUCLEAN; /* a family that is not there has gone with a part of the MANIFEST */
     else if (strstr(text, "Column famil") != NULL)
         status = -EPROTO; /* families that this version does not know */
@@ -86,7 +99,8 @@ static int status_of(const struct rocks *rocks, char *text, char *error, size_t 
     else if (statvfs(rocks->path, &disk) == 0 && disk.f_bavail * disk.f_frsize < FULL_DISK_LEFT)
         status = -ENOSPC;
     if (error != NULL)
-        snprintf(error, error_size, "%s", text);
+        snprintf(error, error_size, "%s",
+                 newer ? "db/MANIFEST has a later format" ROCKS_TOO_NEW : text);
     rocksdb_free(text);
     return status;
 }
@@ -98,10 +112,48 @@ int rocks_error(struct rocks *rocks, size_t family, char *text)
     return status_of(rocks, text, NULL, 0);
 }
 
+/* The defaults change with the version of RocksDB. Our repair code parses these files, and a data
+ * directory must be able to move to a machine with an older library. */
+static void pin_table_format(rocksdb_block_based_table_options_t *table)
+{
+    rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
+    rocksdb_block_based_options_set_checksum(table, CHECKSUM_XXH3);
+}
+
+static void pin_log_format(rocksdb_options_t *options)
+{
+    rocksdb_options_set_recycle_log_file_num(options, 0);
+    rocksdb_options_set_wal_compression(options, rocksdb_no_compression);
+#ifdef HAVE_ROCKSDB_IDENTITY_OPTION
+    rocksdb_options_set_write_identity_file(options, 1); /* log_mark.c reads it */
+#endif
+}
+
+bool rocks_reads_table_format(uint32_t version)
+{
+    char *text = NULL;
+    rocksdb_env_t *memory = rocksdb_create_mem_env();
+    rocksdb_options_t *options = rocksdb_options_create();
+    rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
+    rocksdb_block_based_options_set_format_version(table, (int)version);
+    rocksdb_options_set_block_based_table_factory(options, table);
+    rocksdb_options_set_env(options, memory);
+    rocksdb_options_set_create_if_missing(options, 1);
+    rocksdb_t *db = rocksdb_open(options, "/probe", &text);
+    if (db != NULL)
+        rocksdb_close(db);
+    rocksdb_free(text);
+    rocksdb_block_based_options_destroy(table);
+    rocksdb_options_destroy(options);
+    rocksdb_env_destroy(memory);
+    return db != NULL;
+}
+
 static void make_options(struct rocks *rocks)
 {
     rocks->cache = rocksdb_cache_create_lru(BLOCK_CACHE_SIZE);
     rocks->table = rocksdb_block_based_options_create();
+    pin_table_format(rocks->table);
     rocksdb_block_based_options_set_block_cache(rocks->table, rocks->cache);
     rocksdb_block_based_options_set_cache_index_and_filter_blocks(rocks->table, 1);
     rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(rocks->table, 1);
@@ -116,6 +168,7 @@ static void make_options(struct rocks *rocks)
                                                   rocksdb_filterpolicy_create_bloom_full(10));
     rocksdb_options_t *options = rocks->options = rocksdb_options_create();
     rocksdb_options_set_block_based_table_factory(options, rocks->table);
+    pin_log_format(options);
     rocksdb_options_set_paranoid_checks(options, 1);
     rocksdb_options_set_write_buffer_size(options, MEMTABLE_SIZE);
     rocksdb_options_set_db_write_buffer_size(options, MEMTABLES_SIZE);

@@ -34,6 +34,13 @@ struct rocks {
 };
 
 const char *rocks_family_name(size_t family);
+/* The end of the message for a file that a later RocksDB has written. */
+#define ROCKS_TOO_NEW                                                                              \
+    ", which this program's RocksDB cannot read. Keep the directory, and run the build that last " \
+    "used it, or one with a newer RocksDB"
+
+/* Whether the linked RocksDB supports this format of tables. Does not touch the disk. */
+bool rocks_reads_table_format(uint32_t version);
 
 /* Errors as toystore_store_ops.open. */
 /* ROCKS_NEW: where there is no database an empty one is made. ROCKS_TORN: the log counts up

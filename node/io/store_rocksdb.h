@@ -33,6 +33,8 @@ int rocksdb_store_open(const char *directory, char *error, size_t error_size,
 int rocksdb_store_repair(const char *directory, char *error, size_t error_size);
 /* The parts of the two above. */
 int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t error_size);
+/* -EPROTO if the directory, a table or a log has a format that a repair would misread. */
+int rocksdb_check_formats(const char *directory, char *error, size_t error_size);
 /* Opens what stands in `directory`, which is locked. */
 int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
                        size_t error_size);

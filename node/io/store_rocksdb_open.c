@@ -10,7 +10,9 @@
 #include "io/database_files.h"
 #include "io/lock_file.h"
 #include "io/log_mark.h"
+#include "io/log_mend.h"
 #include "io/store_rocksdb.h"
+#include "io/table_mend.h"
 
 /* *ret_known: the file is there, so the database was once complete. */
 static int check_format(const char *directory, bool *ret_known, char *error, size_t error_size)
@@ -132,6 +134,17 @@ void rocksdb_close_parts(struct rocksdb_store *self)
     value_files_close(&self->files);
 }
 
+int rocksdb_check_formats(const char *directory, char *error, size_t error_size)
+{
+    char path[PATH_MAX];
+    bool has_format;
+    snprintf(path, sizeof path, "%s/db", directory);
+    int status = check_format(directory, &has_format, error, error_size);
+    if (status == 0)
+        status = table_check_formats(path, error, error_size);
+    return status == 0 ? log_check_formats(path, error, error_size) : status;
+}
+
 int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
                        size_t error_size)
 {
@@ -140,6 +153,9 @@ int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *
     int status = check_format(directory, &has_format, error, error_size);
     bool known = has_format || was_complete(directory);
     snprintf(path, sizeof path, "%s/db", directory);
+    /* RocksDB opens most tables only when it needs them, so it would notice too late. */
+    if (status == 0 && known)
+        status = table_check_formats(path, error, error_size);
     if (status == 0 && known)
         status = check_database(path, error, error_size);
     if (status == 0 && known)
@@ -154,6 +170,8 @@ int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *
     }
     snprintf(path, sizeof path, "%s/db", directory);
     status = rocks_open(&self->rocks, path, known ? ROCKS_OLD : ROCKS_NEW, error, error_size);
+    if (status == -EUCLEAN && log_check_formats(path, error, error_size) < 0)
+        status = -EPROTO;
     if (status == -EUCLEAN && log_mark_torn(path))
         status = rocks_open(&self->rocks, path, ROCKS_TORN, error, error_size);
     if (status < 0) {

@@ -143,7 +143,9 @@ int rocksdb_store_repair(const char *directory, char *error, size_t error_size)
     int status = rocksdb_take_lock(directory, &lock_fd, error, error_size);
     if (status < 0)
         return status;
-    status = repair_locked(directory, error, error_size);
+    status = rocksdb_check_formats(directory, error, error_size);
+    if (status == 0)
+        status = repair_locked(directory, error, error_size);
     lock_file_release(&lock_fd);
     return status;
 }

@@ -1,3 +1,6 @@
 test('purge', executable('test_purge', 'test_purge.c', include_directories: include,
                          link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
      suite: 'unit', timeout: 120)
+test('database_formats', executable('test_formats', 'test_formats.c', include_directories: include,
+                                    link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 60)
