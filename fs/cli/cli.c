@@ -2,6 +2,7 @@
 #include "cli/cli.h"
 #include "transfer/transfer.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -160,4 +161,19 @@ int cli_finish_put(struct cli *cli, bool alive)
     if (!alive)
         cli_complain(cli->node, remote_error(cli->remote));
     return alive ? cli->exit_status : EXIT_INDETERMINATE;
+}
+
+bool cli_is_ready(const struct cli *cli)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    if (!remote_report(cli->remote, "status", slice_str(""), &status, &text))
+        return true; /* the connection broke, as the command will find */
+    json_t *report = status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
+    bool ready = !json_is_false(json_object_get(report, "ready"));
+    json_decref(report);
+    free(text);
+    if (!ready)
+        cli_complain(cli->argv[0], "this node is not in a cluster yet");
+    return ready;
 }

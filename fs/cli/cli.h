@@ -23,10 +23,14 @@ struct cli {
     struct secret_wanted secret;
     const char *index; /* of backups */
     bool json, strict, plan;
-    bool details;   /* ls -l */
-    const char *at; /* a moment of the past */
-    bool release;   /* a snapshot */
-    bool forget;    /* history: takes it out of all moments */
+    bool details;     /* ls -l */
+    const char *at;   /* a moment of the past */
+    bool release;     /* a snapshot */
+    bool forget;      /* history: takes it out of all moments */
+    bool acknowledge; /* history --acknowledge */
+    bool live;        /* backup --live */
+    const char *only; /* restore --only: a name in the archive, not a key */
+    bool help, version;
     struct change_options change;
     int argc; /* the command and its words */
     char **argv;
@@ -67,6 +71,8 @@ void cli_explain(const struct cli *cli, enum toystore_status status, const char 
  * broke may have happened. */
 int cli_finish(struct cli *cli, bool alive);
 int cli_finish_put(struct cli *cli, bool alive);
+/* Returns false, after printing the cause, if the node has not joined a cluster yet. */
+bool cli_is_ready(const struct cli *cli);
 
 /* The commands; the exit status. value.c: */
 int run_put(struct cli *cli);
@@ -80,5 +86,21 @@ int run_config(struct cli *cli);
 int run_du(struct cli *cli);
 /* quota.c: */
 int run_quota(struct cli *cli);
+/* cluster.c: */
+int run_report(struct cli *cli); /* the report named like the command */
+int run_ring(struct cli *cli);
+int run_repair(struct cli *cli);
+int run_status(struct cli *cli);
+int run_leave(struct cli *cli);
+int run_join(struct cli *cli);
+int run_remove(struct cli *cli);
+int run_replace(struct cli *cli);
+/* secret.c: */
+int run_secret(struct cli *cli);
+/* help.c: */
+int run_help(struct cli *cli);
+/* backup.h: */
+int run_backup(struct cli *cli);
+int run_restore(struct cli *cli);
 
 #endif

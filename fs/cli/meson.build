@@ -4,14 +4,18 @@ subdir('backup')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
   'parse/size.c',
+  'parse/typo.c',
   )
 cli_sources = backup_sources + cli_parse_sources + files(
   'change.c',
   'cli.c',
+  'cluster.c',
+  'command.c',
   'config.c',
   'connect.c',
   'dial.c',
   'du.c',
+  'help.c',
   'history.c',
   'kept.c',
   'list.c',

@@ -124,8 +124,10 @@ static int give(const struct secrets *secrets, const struct secret_wanted *wante
     return status;
 }
 
-int secret_run(const char *secret_file, const struct secret_wanted *wanted)
+int run_secret(struct cli *cli)
 {
+    const char *secret_file = cli->secret_file;
+    const struct secret_wanted *wanted = &cli->secret;
     char text[64], error[400];
     struct secrets secrets;
     if (wanted->client == NULL && !wanted->http) {

@@ -11,8 +11,4 @@ struct secret_wanted {
     const char *below;  /* or work below this directory alone; NULL: everywhere */
 };
 
-/* Prints a new secret; or what is wanted, by the one in the file (NULL: /etc/toystore/secret).
- * Returns an exit status. */
-int secret_run(const char *secret_file, const struct secret_wanted *wanted);
-
 #endif

@@ -1,35 +1,41 @@
-# Completion of bash for toystore, toystored and mount.toystore. Options and commands are read from the
-# program's own --help.
+# Bash completion for toystore, toystored and mount.toystore. Options and commands are read from the
+# program's --help; keys, members and snapshots from the cluster.
 
-_toystore_option_values() { # OPTION HELP: words that the help lists for it, as one|other
+_toystore_option_values() { # OPTION HELP: the values that the help lists as one|other
     sed -nE "s/^ *$1 ([a-z]+(\|[a-z]+)+) .*/\1/p" <<<"$2" | tr '|' ' '
 }
 
-# What stands before the cursor, as the shell will give it to the program; bash itself parts words at colons.
+# Sets `typed` to the words before the cursor. COMP_WORDS will not do, because bash splits it at colons.
 _toystore_words() {
     local line=${COMP_LINE:0:COMP_POINT}
     read -ra typed <<<"$line"
     [[ $line != *[[:space:]] ]] || typed+=("")
 }
 
-# The command and how many words came behind it, options aside; and how to ask the same node.
+# Sets `command`, `words` (the number of its operands so far) and `ask` (the options that select a node).
 _toystore_parse() {
     local index
     command='' words=0 ask=()
     for ((index = 1; index < ${#typed[@]} - 1; index++)); do
         case ${typed[index]} in
         --node | --secret-file) ask+=("${typed[index]}" "${typed[++index]}") ;;
-        --wait | --client | --below) ((index++)) ;;
+        --wait | --client | --below | --at | --index | --only) ((index++)) ;;
         -*) ;;
-        *) [ -z "$command" ] && command=${typed[index]} || ((words++)) ;;
+        *) if [ -z "$command" ]; then command=${typed[index]}; else ((words++)); fi ;;
         esac
     done
 }
 
-# A dead node keeps nobody waiting at the prompt.
+# The timeout keeps a dead node from blocking the prompt.
 _toystore_ask() { timeout 2 "$program" "${ask[@]}" "$@" 2>/dev/null </dev/null; }
 
-_toystore_keys() { # WORD: names in the directory that it stands in
+_toystore_keys() { # WORD: the keys that begin with it, or local files if it is a local path
+    case $1 in
+    /* | ./* | ../* | \~*)
+        _toystore_files "$1"
+        return
+        ;;
+    esac
     local directory=
     [[ $1 != */* ]] || directory=${1%/*}/
     local name
@@ -46,6 +52,13 @@ _toystore_members() {
     mapfile -t COMPREPLY < <(compgen -W "$names" -- "$1")
 }
 
+_toystore_snapshots() { # WORD FIELD: 1 for times and names, 2 for names only
+    local word
+    while read -r word; do
+        [[ $word != "$1"* ]] || COMPREPLY+=("$word")
+    done < <(_toystore_ask history | awk -v first="$2" '{ for (i = first; i <= NF; i++) print $i }')
+}
+
 _toystore_files() {
     mapfile -t COMPREPLY < <(compgen -f -- "$1")
     compopt -o filenames 2>/dev/null
@@ -53,8 +66,10 @@ _toystore_files() {
 
 _toystore_arguments() { # WORD
     case $command-$words in
-    -*) mapfile -t COMPREPLY < <(compgen -W "$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<<"$help")" -- "$1") ;;
-    get-0 | put-0 | rm-0 | ls-0 | du-0 | quota-0 | stat-0 | locate-0 | backup-1 | restore-1) _toystore_keys "$1" ;;
+    -* | help-0) mapfile -t COMPREPLY < <(compgen -W "$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<<"$help")" -- "$1") ;;
+    get-0 | put-0 | rm-0 | ls-0 | du-0 | quota-0 | stat-0 | locate-0) _toystore_keys "$1" ;;
+    history-0 | undelete-0 | backup-1 | restore-1) _toystore_keys "$1" ;;
+    snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;
     backup-0 | restore-0) _toystore_files "$1" ;;
     remove-0 | replace-[01]) _toystore_members "$1" ;;
     config-0) mapfile -t COMPREPLY < <(compgen -W "$(_toystore_ask config | sed 's/ .*//')" -- "$1") ;;
@@ -62,7 +77,7 @@ _toystore_arguments() { # WORD
     esac
 }
 
-# The words of -o, as the help has them; several have commas between them.
+# The mount options that the help lists for -o. WORD may hold several, separated by commas.
 _toystore_mount_options() { # WORD HELP
     local before=${1%"${1##*,}"} words
     words=$(sed -n '/^  -o /,/name=value/ { s/^  -o//; s/, and the node.*//; s/,/\n/gp }' <<<"$2" |
@@ -77,8 +92,17 @@ _toystore() {
     COMPREPLY=()
     _toystore_words
     help=$("$program" --help 2>/dev/null) || return 0
+    if [ "${program##*/}" = toystore ]; then
+        _toystore_parse
+        # The options of a command are in its own help.
+        [ -z "$command" ] || help+=$'\n'$("$program" help "$command" 2>/dev/null | grep '^  -')
+    fi
     case $before in
-    --config | --secret-file)
+    --at)
+        _toystore_snapshots "$word" 1
+        return 0
+        ;;
+    --config | --secret-file | --index)
         _toystore_files "$word"
         return 0
         ;;
@@ -87,7 +111,6 @@ _toystore() {
         return 0
         ;;
     --below)
-        _toystore_parse
         _toystore_keys "$word"
         return 0
         ;;
@@ -103,7 +126,7 @@ _toystore() {
             mapfile -t COMPREPLY < <(compgen -W "$values" -- "$word")
             return 0
         fi
-        # An option with a value in capitals: nothing is known of it.
+        # The option takes a free value, which the help shows in capitals.
         grep -qE -- "(^ *|\[)$before [A-Z]" <<<"$help" && return 0
         ;;
     esac
@@ -117,9 +140,8 @@ _toystore() {
         compopt -o filenames 2>/dev/null
         ;;
     toystore)
-        _toystore_parse
         _toystore_arguments "${typed[-1]}"
-        # bash replaces what stands behind the last colon.
+        # bash replaces only the text after the last colon.
         [[ ${typed[-1]} != *:* ]] || COMPREPLY=("${COMPREPLY[@]#"${typed[-1]%:*}:"}")
         ;;
     esac

@@ -66,7 +66,7 @@ refused 1 "" toystore --node "$(host 1):3001" get no/such/key
 refused 1 "there is nothing under this key" toystore --node "$(host 1):3001" ls no/such
 refused 1 "it is no directory" toystore --node "$(host 1):3001" ls k
 refused 3 "" toystore --node "$(host 9):3001" get k
-refused 2 "want HOST" toystore --node ":3001" get k
+refused 2 "use HOST" toystore --node ":3001" get k
 [ "$(toystore --node "$(host 1)" get k)" = v ] || fail "--node without a port"
 refused 1 "-o locks: must be locks=cluster, locks=local or locks=none" mount.toystore "$work" -o locks=global
 refused 1 "-o cache: must be cache=lease or cache=none" mount.toystore "$work" -o cache=all

@@ -25,6 +25,12 @@ cd "$work" && touch archive.tar
 offers "restore arch" archive.tar
 offers "backup archive.tar pho" "phone photos/"
 offers "--lo" ""
+offers "help re" "remove replace repair restore"
+offers "remove n1 --f" --force
+offers "get --f" ""
+offers "get --at 2h ph" "phone photos/"
+offers "undelete photos/t" photos/two
+offers "get ./arch" ./archive.tar
 COMP_LINE="toystore --node $(host 1):3001 secret --http --below pho" COMPREPLY=()
 COMP_POINT=${#COMP_LINE}
 _toystore toystore pho --below

@@ -1,0 +1,21 @@
+/* Finds the valid words that a mistyped word is closest to. Pure. */
+#ifndef TOYSTORE_CLI_PARSE_TYPO_H
+#define TOYSTORE_CLI_PARSE_TYPO_H
+
+#include "base/base.h"
+
+enum { TYPO_CLOSEST_MAX = 3 };
+
+/* Set `word`, and zero the rest. */
+struct typo {
+    struct slice word;
+    const char *closest[TYPO_CLOSEST_MAX]; /* all equally close */
+    size_t count, distance;
+};
+
+/* Records `suggestion` (borrowed) if the word is close to `candidate` and to no other one closer.
+ * Close means a prefix, or one edit away; two for words of five letters or more. Case is ignored.
+ */
+void typo_consider(struct typo *typo, const char *candidate, const char *suggestion);
+
+#endif
