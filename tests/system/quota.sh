@@ -110,10 +110,10 @@ expect() { # STATUS WORDS ARGUMENTS...
     got=$?
     [ "$got" = "$status" ] && [[ $said == *"$words"* ]] || fail "$*: status $got, \"$said\""
 }
-expect 2 "a size like 50G" quota photos many
-expect 2 "a size like 50G" quota photos 0
-expect 2 "a size like 50G" quota photos 99999999999999999999G
-expect 2 "a number of files" quota photos 50G few
+expect 2 "such as 500M" quota photos many
+expect 2 "at least 1 byte" quota photos 0
+expect 2 "less than 16E" quota photos 99999999999999999999G
+expect 2 "invalid number of files" quota photos 50G few
 expect 2 "quota wants" quota photos 50G 5 6
 expect 1 "no directory" quota photos/after 50G
 expect 1 "nothing under this key" quota nowhere 50G
