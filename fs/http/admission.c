@@ -94,7 +94,7 @@ static void refuse(const struct right *right, struct exchange *exchange)
 
 bool admission_check(const struct admission *admission, struct exchange *exchange)
 {
-    const char *named = exchange_header(exchange, "Host");
+    const char *named = exchange->host;
     char host[HOST_SIZE] = "";
     struct right right;
     bool limited = false;

@@ -1,8 +1,8 @@
-/* archive: a directory and all below it as a tar file, made while it is sent: a page of names at a
- * time, and of each file what the client has room for.
+/* GET /DIR/?tar: a directory tree as a tar file, produced while it is sent.
  *
- * Enters from listing.c, then from libmicrohttpd, which wants bytes, and from the node, which has
- * them. */
+ * Each call of the content reader that finds nothing to send starts one step: list a page of names,
+ * look at one entry, or read one piece of a file. A file that has been removed since it was listed
+ * is left out. Any other error breaks the connection, so that a partial archive is recognizable. */
 #include "http/escape.h"
 #include "http/exchange.h"
 #include "transfer/pax.h"
@@ -10,47 +10,62 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ENTRIES = 1000, BLOCK = 64 * 1024 };
+enum { BLOCK = 64 * 1024 };
 
-/* A directory that is being gone through. */
+/* A directory that is being traversed. */
 struct level {
     struct level *above;
-    char *path; /* in the archive, "" or with a slash at its end */
-    struct toystore_entry *entries;
-    size_t count, next;
-    uint64_t after; /* what is listed next */
+    struct vfs_node *node;
+    char *path;       /* in the archive: empty, or with a trailing slash */
+    struct buf names; /* of the current page: 'f' for a regular file or '-', the name, a NUL */
+    size_t next;      /* offset in `names` */
+    uint64_t after;   /* cookie of the next page */
     bool more;
 };
 
 struct archive {
-    struct level *level; /* the deepest one */
-    struct toystore_entry *entry;
-    char *path;    /* of the present entry */
-    uint64_t left; /* bytes that its header has promised */
-    bool ended, failed;
+    struct level *level; /* the deepest one; NULL at the end */
+    const char *name;    /* of the current entry, in level->names */
+    bool ended;
 };
 
-static void level_clear(struct level *level)
+static char *path_of(const struct archive *archive, bool directory)
 {
-    for (size_t i = 0; i < level->count; i++) {
-        union {
-            const void *shown;
-            void *owned;
-        } name = {.shown = level->entries[i].name.data};
-        free(name.owned);
-    }
-    free(level->entries);
-    level->entries = NULL;
-    level->count = level->next = 0;
+    size_t size = strlen(archive->level->path) + strlen(archive->name) + 2;
+    char *path = base_alloc(size);
+    snprintf(path, size, "%s%s%s", archive->level->path, archive->name, directory ? "/" : "");
+    return path;
 }
 
-static void leave(struct archive *archive)
+/* Takes over `path`. */
+static void level_enter(struct archive *archive, struct vfs_node *node, char *path)
+{
+    struct level *level = base_alloc(sizeof *level);
+    *level = (struct level){
+        .above = archive->level, .node = vfs_node_ref(node), .path = path, .more = true};
+    archive->level = level;
+}
+
+static void level_leave(struct archive *archive)
 {
     struct level *level = archive->level;
     archive->level = level->above;
-    level_clear(level);
+    vfs_node_unref(level->node);
+    buf_free(&level->names);
     free(level->path);
     free(level);
+}
+
+static void level_take(struct level *level, const struct vfs_result *page)
+{
+    level->names.size = level->next = 0;
+    for (size_t i = 0; i < page->count; i++) {
+        const struct vfs_entry *entry = &page->entries[i];
+        buf_append(&level->names, S_ISREG(entry->attr.st_mode) ? "f" : "-", 1);
+        buf_append(&level->names, entry->name, strlen(entry->name) + 1);
+    }
+    level->after = page->next;
+    level->more = page->next != 0;
 }
 
 void archive_free(struct archive *archive)
@@ -58,231 +73,143 @@ void archive_free(struct archive *archive)
     if (archive == NULL)
         return;
     while (archive->level)
-        leave(archive);
-    free(archive->path);
+        level_leave(archive);
     free(archive);
 }
 
-/* Where it stands in the store; to be freed. */
-static char *place_of(const struct exchange *exchange, const char *path)
+/* ---- steps ---- */
+
+static struct vfs_path entry_path(const struct archive *archive)
 {
-    size_t room = strlen(exchange->path) + strlen(path) + 2;
-    char *place = base_alloc(room);
-    snprintf(place, room, "%s%s%s", exchange->path, exchange->path[0] && path[0] ? "/" : "", path);
-    size_t size = strlen(place);
-    if (size > 0 && place[size - 1] == '/')
-        place[size - 1] = '\0';
-    return place;
+    return (struct vfs_path){.at = archive->level->node, .text = archive->name};
 }
 
-/* ---- headers ---- */
-
-static void add_header(struct exchange *exchange, uint64_t size, const char *target)
+static void add_header(struct exchange *exchange, const struct stat *attr, const char *target)
 {
-    const struct archive *archive = exchange->archive;
-    const struct toystore_attributes *from = &archive->entry->attributes;
-    struct pax_entry entry = {.path = archive->path,
-                              .target = target,
-                              .attr = {.st_mode = from->mode,
-                                       .st_uid = from->uid,
-                                       .st_gid = from->gid,
-                                       .st_size = (off_t)size,
-                                       .st_rdev = S_ISREG(from->mode) ? 0 : from->rdev}};
-    entry.attr.st_mtim.tv_sec = from->mtime_ns / 1000000000;
-    entry.attr.st_mtim.tv_nsec = from->mtime_ns % 1000000000;
+    char *path = path_of(exchange->archive, S_ISDIR(attr->st_mode));
+    struct pax_entry entry = {.path = path, .target = target, .attr = *attr};
+    if (!S_ISREG(attr->st_mode))
+        entry.attr.st_size = 0;
     entry.attr.st_atim = entry.attr.st_mtim;
     pax_begin(&exchange->piece, &entry);
+    free(path);
 }
 
-static void fill_block(struct exchange *exchange, uint64_t size)
+static void step_end(struct exchange *exchange, int error)
 {
-    static const uint8_t zeros[PAX_BLOCK];
-    buf_append(&exchange->piece, zeros, -size % PAX_BLOCK);
-}
-
-/* ---- a file ---- */
-
-static int opened(void *arg, struct transfer_file *file)
-{
-    struct exchange *exchange = arg;
-    if (exchange->gone)
-        return -ECANCELED;
-    exchange->archive->entry->attributes.size = exchange->archive->left = file->size;
-    exchange->archive->entry->attributes.mtime_ns = file->mtime_ns;
-    add_header(exchange, file->size, NULL);
-    return 0;
-}
-
-static int take_bytes(void *arg, const void *data, size_t size)
-{
-    struct exchange *exchange = arg;
-    if (exchange->gone || size > exchange->archive->left)
-        return -ECANCELED;
-    buf_append(&exchange->piece, data, size);
-    exchange->archive->left -= size;
-    exchange->transfer_waits = true;
+    exchange->broken = exchange->broken || (error < 0 && error != -ENOENT);
     exchange_wake(exchange);
-    return -EAGAIN;
 }
 
-/* What is cut off shows that it is; a file that has gone since it was listed is left out. */
-static void got(void *arg, int error)
+static void step_on_read(void *arg, const struct vfs_result *result)
 {
     struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
+    download_took(exchange, result);
+    exchange_wake(exchange);
+}
+
+static void step_on_opened(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    exchange->file = result->file;
+    if (!exchange_returned(exchange))
+        return;
+    if (result->error == 0) {
+        add_header(exchange, &result->attr, NULL);
+        exchange->offset = 0;
+        exchange->end = (uint64_t)result->attr.st_size;
+    }
+    step_end(exchange, result->error);
+}
+
+static void step_on_readlink(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
+    if (result->error == 0)
+        add_header(exchange, &result->attr, (const char *)result->bytes.data);
+    step_end(exchange, result->error);
+}
+
+static void step_on_stat(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
     struct archive *archive = exchange->archive;
-    exchange->transfer = NULL;
-    exchange->transfer_waits = false;
-    if (error == 0)
-        fill_block(exchange, archive->entry->attributes.size);
-    archive->failed = archive->left > 0 || (error < 0 && error != -ENOENT);
-    exchange_wake(exchange);
-}
-
-/* ---- a link ---- */
-
-static void target_known(void *arg, const struct toystore_result *result)
-{
-    struct exchange *exchange = arg;
-    exchange_asked(exchange);
-    if (!exchange->gone && result->status == TOYSTORE_OK && result->version_count > 0) {
-        const struct toystore_bytes *value = &result->versions[0].value;
-        char *target = base_string(slice_of(value->data, value->size));
-        add_header(exchange, 0, target);
-        free(target);
+    mode_t mode = result->attr.st_mode;
+    if (result->error < 0) {
+        step_end(exchange, result->error);
+    } else if (S_ISREG(mode)) {
+        vfs_open(exchange_call(exchange), entry_path(archive), step_on_opened, exchange);
+    } else if (S_ISLNK(mode)) {
+        vfs_readlink(exchange_call(exchange), entry_path(archive), step_on_readlink, exchange);
     } else {
-        exchange->archive->failed = result->status != TOYSTORE_NOT_FOUND;
-    }
-    exchange_wake(exchange);
-}
-
-/* ---- a directory ---- */
-
-static void listed(void *arg, const struct toystore_result *result);
-
-static void list(struct exchange *exchange)
-{
-    const struct level *level = exchange->archive->level;
-    char *place = place_of(exchange, level->path);
-    struct toystore_request request = {.type = TOYSTORE_LIST,
-                                       .key = {place, strlen(place)},
-                                       .after = level->after,
-                                       .limit = ENTRIES,
-                                       .simple = true};
-    if (toystore_submit(http_node(exchange->http), &request, listed, exchange) == 0)
-        exchange->asked++;
-    else
-        exchange->archive->failed = true;
-    free(place);
-}
-
-static void enter(struct exchange *exchange, const char *path)
-{
-    struct archive *archive = exchange->archive;
-    struct level *level = base_alloc(sizeof *level);
-    level->above = archive->level;
-    level->path = base_string(slice_str(path));
-    archive->level = level;
-    list(exchange);
-}
-
-static void take_entries(struct level *level, const struct toystore_result *result)
-{
-    level_clear(level);
-    level->entries = base_alloc((result->entry_count + 1) * sizeof *level->entries);
-    level->more = result->more && result->entry_count > 0;
-    for (size_t i = 0; i < result->entry_count; i++) {
-        const struct toystore_entry *entry = &result->entries[i];
-        struct slice name = slice_of(entry->name.data, entry->name.size);
-        level->after = entry->cookie;
-        if (entry->kind == TOYSTORE_TOMBSTONE ||
-            (level->above == NULL && slice_equal(name, slice_str(".toystore"))))
-            continue;
-        level->entries[level->count] = *entry;
-        level->entries[level->count++].name.data = base_string(name);
+        add_header(exchange, &result->attr, NULL);
+        if (S_ISDIR(mode))
+            level_enter(archive, result->node, path_of(archive, true));
+        step_end(exchange, 0);
     }
 }
 
-/* ---- one after the other ---- */
-
-static void add_entry(struct exchange *exchange)
+static void step_on_listed(void *arg, const struct vfs_result *result)
 {
-    struct archive *archive = exchange->archive;
-    enum toystore_kind kind = archive->entry->kind;
-    char *place = place_of(exchange, archive->path);
-    if (kind == TOYSTORE_DIRECTORY) {
-        add_header(exchange, 0, NULL);
-        enter(exchange, archive->path);
-    } else if (kind == TOYSTORE_SYMLINK) {
-        struct toystore_request request = {
-            .type = TOYSTORE_GET, .key = {place, strlen(place)}, .simple = true};
-        archive->failed =
-            toystore_submit(http_node(exchange->http), &request, target_known, exchange) < 0;
-        exchange->asked += !archive->failed;
-    } else if (kind == TOYSTORE_SPECIAL) {
-        add_header(exchange, 0, NULL);
-    } else {
-        exchange->transfer = transfer_get_part(http_face(exchange->http), slice_str(place), opened,
-                                               take_bytes, exchange, got, exchange);
-    }
-    free(place);
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
+    level_take(exchange->archive->level, result);
+    step_end(exchange, result->error);
 }
 
-static void go_on(struct exchange *exchange)
+/* Appends to exchange->piece, or starts a call, or leaves a directory. */
+static void step(struct exchange *exchange)
 {
-    static const uint8_t end[2 * PAX_BLOCK];
+    static const uint8_t zeros[2 * PAX_BLOCK];
     struct archive *archive = exchange->archive;
     struct level *level = archive->level;
-    while (level && level->next == level->count && !level->more) {
-        leave(archive);
-        level = archive->level;
-    }
-    if (level == NULL) {
-        buf_append(&exchange->piece, end, sizeof end);
+    if (exchange->file && exchange->offset < exchange->end) {
+        download_read(exchange, step_on_read);
+    } else if (exchange->file) {
+        vfs_close(exchange->file);
+        exchange->file = NULL;
+        buf_append(&exchange->piece, zeros, -exchange->end % PAX_BLOCK);
+    } else if (level == NULL) {
+        buf_append(&exchange->piece, zeros, sizeof zeros);
         archive->ended = true;
-    } else if (level->next == level->count) {
-        list(exchange);
+    } else if (level->next < level->names.size) {
+        const char *item = (const char *)level->names.blob->data + level->next;
+        level->next += strlen(item) + 1;
+        archive->name = item + 1;
+        if (item[0] == 'f')
+            vfs_open(exchange_call(exchange), entry_path(archive), step_on_opened, exchange);
+        else
+            vfs_stat(exchange_call(exchange), entry_path(archive), step_on_stat, exchange);
+    } else if (level->more) {
+        vfs_list(exchange_call(exchange), (struct vfs_path){.at = level->node}, level->after,
+                 VFS_LIST_NAMES, step_on_listed, exchange);
     } else {
-        archive->entry = &level->entries[level->next++];
-        const char *name = archive->entry->name.data;
-        bool directory = archive->entry->kind == TOYSTORE_DIRECTORY;
-        free(archive->path);
-        archive->path = base_alloc(strlen(level->path) + strlen(name) + 2);
-        sprintf(archive->path, "%s%s%s", level->path, name, directory ? "/" : "");
-        add_entry(exchange);
+        level_leave(archive);
     }
 }
 
-/* libmicrohttpd wants more. */
 static ssize_t send_archive(void *cls, uint64_t at, char *to, size_t room)
 {
     struct exchange *exchange = cls;
-    const struct archive *archive = exchange->archive;
     (void)at;
     while (exchange->piece.size == exchange->sent) {
-        if (archive->failed)
+        if (exchange->broken)
             return MHD_CONTENT_READER_END_WITH_ERROR;
-        if (archive->ended)
+        if (exchange->archive->ended)
             return MHD_CONTENT_READER_END_OF_STREAM;
+        if (exchange->asked > 0)
+            return download_wait(exchange);
         exchange->piece.size = exchange->sent = 0;
-        exchange->waits = true;
-        if (exchange->transfer_waits) {
-            exchange->transfer_waits = false;
-            transfer_go_on(exchange->transfer);
-        } else if (exchange->transfer == NULL && exchange->asked == 0) {
-            go_on(exchange);
-        }
-        bool idle = exchange->transfer == NULL && exchange->asked == 0;
-        if (exchange->piece.size == 0 && exchange->waits && !idle) {
-            exchange->suspended = true;
-            MHD_suspend_connection(exchange->connection);
-            return 0;
-        }
-        exchange->waits = false;
+        step(exchange);
     }
-    size_t size = min_size(exchange->piece.size - exchange->sent, room);
-    memcpy(to, exchange->piece.blob->data + exchange->sent, size);
-    exchange->sent += size;
-    return (ssize_t)size;
+    return download_send(exchange, to, room);
 }
 
 /* ---- the beginning ---- */
@@ -305,43 +232,17 @@ static void reply(struct exchange *exchange)
     buf_free(&disposition);
 }
 
-static void directory_known(void *arg, const struct toystore_result *result)
+static void archive_on_listed(void *arg, const struct vfs_result *result)
 {
     struct exchange *exchange = arg;
-    exchange_asked(exchange);
-    if (!exchange->gone && result->status == TOYSTORE_IS_DIRECTORY)
-        reply(exchange);
-    else if (!exchange->gone)
-        reply_status(exchange, result);
-    exchange_wake(exchange);
-}
-
-/* Nothing is listed: is it an empty directory, or none? */
-static void ask_directory(struct exchange *exchange)
-{
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = {exchange->path, strlen(exchange->path)}, .simple = true};
-    exchange_ask(exchange, &request, directory_known);
-}
-
-/* A directory without entries is NOT_FOUND, as one that has gone is. */
-static void listed(void *arg, const struct toystore_result *result)
-{
-    struct exchange *exchange = arg;
-    struct archive *archive = exchange->archive;
-    bool nothing = result->status == TOYSTORE_NOT_FOUND;
-    bool begins = !exchange->gone && exchange->response == NULL;
-    exchange_asked(exchange);
-    archive->failed = result->status != TOYSTORE_OK && !nothing;
-    if (!exchange->gone && !archive->failed)
-        take_entries(archive->level, result);
-    if (begins && nothing && exchange->path[0] != '\0') {
-        ask_directory(exchange);
-        if (exchange->response == NULL)
-            return;
-    } else if (begins && archive->failed) {
-        reply_status(exchange, result);
-    } else if (begins) {
+    if (!exchange_returned(exchange))
+        return;
+    if (result->error < 0) {
+        reply_failure(exchange, result);
+    } else {
+        exchange->archive = base_alloc(sizeof *exchange->archive);
+        level_enter(exchange->archive, result->node, base_string(slice_str("")));
+        level_take(exchange->archive->level, result);
         reply(exchange);
     }
     exchange_wake(exchange);
@@ -349,9 +250,6 @@ static void listed(void *arg, const struct toystore_result *result)
 
 void archive_serve(struct exchange *exchange)
 {
-    exchange->archive = base_alloc(sizeof *exchange->archive);
-    enter(exchange, "");
-    exchange->waits = exchange->asked > 0;
-    if (exchange->asked == 0)
-        reply_error(exchange, -EBUSY);
+    vfs_list(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, 0, VFS_LIST_NAMES,
+             archive_on_listed, exchange);
 }

@@ -14,13 +14,13 @@
 #include "base/text.h"
 #include "http/http.h"
 #include "secret/secrets.h"
-#include "transfer/transfer.h"
+#include "transfer/vfs.h"
 
 enum {
-    VALUE_MAX = 1 << 20, /* a body that is put in one piece, with its conditions */
-    PIECE_MAX = 1 << 20, /* bytes of a larger one, or of an answer, that wait in memory */
-    HEADERS_MAX = 32768, /* of one request: more is 431 */
-    SILENCE_S = 60       /* then a connection is closed */
+    VALUE_MAX = VFS_PUT_MAX, /* a body up to this size is received before the request is served */
+    PIECE_MAX = 1 << 20,     /* bytes of a larger one, or of an answer, that wait in memory */
+    HEADERS_MAX = 32768,     /* of one request: more is 431 */
+    SILENCE_S = 60           /* then a connection is closed */
 };
 
 /* The same files once more, for programs that copy whole trees. */
@@ -36,6 +36,7 @@ struct exchange {
     struct MHD_Connection *connection;
     enum http_method method;
     char *path; /* decoded, without its first slash */
+    char *host; /* from an absolute request target, else from the header Host; may be NULL */
     bool tree;  /* it was asked for below .toystore/tree/, which is no part of it here */
     uint64_t began_ns;
 
@@ -48,21 +49,28 @@ struct exchange {
     bool answered; /* the response was given to libmicrohttpd */
 
     bool waits, suspended; /* until exchange_wake */
-    unsigned asked;        /* requests to the node under way */
-    struct transfer *transfer;
-    struct transfer_stored stored; /* by the transfer */
-    bool gone;                     /* the client has, or has its whole answer */
+    unsigned asked;        /* requests to the node and calls of the vfs that are in progress */
+    bool gone;             /* the client has, or has its whole answer */
+
+    struct vfs *vfs;            /* see exchange_call() */
+    struct vfs_file *file;      /* that is being sent or received */
+    uint64_t offset, end;       /* in the file: of the next byte; behind the last one to be sent */
+    bool streams;               /* the body is stored while it arrives */
+    enum vfs_existing existing; /* how the preconditions bind a write */
+    struct vfs_condition condition;
 
     struct rows *rows;       /* of a directory whose listing is being read; else NULL */
     struct archive *archive; /* that is being sent; else NULL */
     struct buf piece;        /* of the answer, to be sent */
     size_t sent;             /* of the piece */
-    bool transfer_failed, transfer_waits;
+    bool broken;             /* the rest of the answer cannot be sent */
 };
 
 /* The exchange goes on; nothing is to be done with it after, where the client has gone. */
 void exchange_wake(struct exchange *exchange);
 const char *exchange_header(const struct exchange *exchange, const char *name); /* or NULL */
+/* Appends all lines of a header as one comma-separated list. Returns their number. */
+unsigned exchange_header_list(const struct exchange *exchange, const char *name, struct buf *out);
 
 /* Answers. Texts are copied. */
 void reply_text(struct exchange *exchange, unsigned status, const char *type, struct slice text);
@@ -71,11 +79,15 @@ void reply_problem(struct exchange *exchange, unsigned status, const char *forma
     __attribute__((format(printf, 3, 4)));
 void reply_header(struct exchange *exchange, const char *name, const char *value);
 void reply_error(struct exchange *exchange, int error); /* -ENOENT ... as store_face has them */
-void reply_status(struct exchange *exchange, const struct toystore_result *result);
+void reply_failure(struct exchange *exchange, const struct vfs_result *result);
 
 /* ---- http.c ---- */
 struct toystore *http_node(struct http *http);
-const struct store_face *http_face(const struct http *http);
+/* The vfs for a call that is about to be made. No other exchange uses it while this one exists. The
+ * call's callback must begin with exchange_returned(). */
+struct vfs *exchange_call(struct exchange *exchange);
+/* False: the client has gone, and the exchange must not be used any more. */
+bool exchange_returned(struct exchange *exchange);
 /* Asks the node; `done` is called with the exchange, also when its client has gone. */
 void exchange_ask(struct exchange *exchange, const struct toystore_request *request,
                   toystore_done_fn *done);
@@ -121,11 +133,35 @@ bool admission_check(const struct admission *admission, struct exchange *exchang
 
 /* ---- files.c ---- */
 void files_begin(struct exchange *exchange); /* the headers have come, and the body may follow */
-void files_body(struct exchange *exchange);  /* more of it has come, or its end */
 void files_serve(struct exchange *exchange); /* all of a small body has come, or there is none */
+const char *files_content_type(const char *path);
+
+/* ---- conditions.c: RFC 9110, section 13 ---- */
+bool conditions_present(const struct exchange *exchange); /* that apply to a write */
+bool conditions_well_formed(const struct exchange *exchange);
+/* 0, 304 or 412. `file` is NULL if nothing has the name. */
+unsigned conditions_evaluate(const struct exchange *exchange, const struct vfs_result *file);
+/* Makes a write depend on the state for which the conditions held. */
+void conditions_bind(struct exchange *exchange, const struct vfs_result *file);
+
+/* ---- download.c: GET and HEAD of a file ---- */
+void download_serve(struct exchange *exchange);
+/* Appends the next bytes of exchange->file to exchange->piece, then calls `done`, which must pass
+ * the result to download_took(). */
+void download_read(struct exchange *exchange, vfs_done_fn *done);
+void download_took(struct exchange *exchange, const struct vfs_result *result);
+/* For a content reader of libmicrohttpd: copies from exchange->piece, which is not used up. */
+ssize_t download_send(struct exchange *exchange, char *to, size_t room);
+/* For a content reader that has started a call: it is called again after exchange_wake(). */
+ssize_t download_wait(struct exchange *exchange);
+
+/* ---- upload.c: PUT and DELETE ---- */
+void upload_serve(struct exchange *exchange);
+void upload_body(struct exchange *exchange); /* more of a streamed body has come, or its end */
 
 /* ---- listing.c ---- */
 void listing_serve(struct exchange *exchange);
+void listing_free(struct rows *rows); /* may be NULL */
 /* ---- archive.c: a directory with all that is in it ---- */
 void archive_serve(struct exchange *exchange); /* its path ends without a slash */
 void archive_free(struct archive *archive);    /* may be NULL */

@@ -1,6 +1,7 @@
 #include "http/headers.h"
 
 #include <stdio.h>
+#include <time.h>
 
 /* ---- words ---- */
 
@@ -203,7 +204,61 @@ enum tags_name tags_read(struct slice header, struct toystore_op *ret)
     return TAGS_VERSION;
 }
 
+bool tags_well_formed(struct slice header)
+{
+    struct toystore_op version;
+    struct slice one;
+    bool weak;
+    if (is_word(trim(header), "*") || read_version(trim(header), &version))
+        return true;
+    while (take_tag(&header, &one, &weak))
+        ;
+    return header.size == 0;
+}
+
+/* ---- dates: the program has no locale, so names are English ---- */
+
+void date_write(int64_t seconds, char ret[DATE_SIZE])
+{
+    time_t at = (time_t)seconds;
+    struct tm parts;
+    if (!gmtime_r(&at, &parts) || !strftime(ret, DATE_SIZE, "%a, %d %b %Y %H:%M:%S GMT", &parts))
+        ret[0] = '\0';
+}
+
+bool date_read(struct slice header, int64_t *ret_seconds)
+{
+    static const char *const formats[] = {"%a, %d %b %Y %H:%M:%S GMT", "%a, %d-%b-%y %H:%M:%S GMT",
+                                          "%a %b %e %H:%M:%S %Y"};
+    char text[DATE_SIZE] = "";
+    header = trim(header);
+    if (header.size == 0 || header.size >= sizeof text)
+        return false;
+    memcpy(text, header.data, header.size);
+    for (size_t i = 0; i < ARRAY_COUNT(formats); i++) {
+        struct tm parts = {0};
+        if (strptime(text, formats[i], &parts) == text + header.size) {
+            *ret_seconds = timegm(&parts);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- who asks whom ---- */
+
+bool target_read(const char **target, struct slice *ret_authority)
+{
+    struct slice text = slice_str(*target);
+    size_t scheme = begins_with(text, "http://") ? 7 : begins_with(text, "https://") ? 8 : 0;
+    if (scheme == 0)
+        return false;
+    *ret_authority = slice_of(*target + scheme, strcspn(*target + scheme, "/"));
+    *target += scheme + ret_authority->size;
+    if (**target == '\0')
+        *target = "/";
+    return true;
+}
 
 bool host_read(struct slice header, char ret[HOST_SIZE])
 {

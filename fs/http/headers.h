@@ -36,6 +36,21 @@ enum tags_name {
 /* The one version that may stand there. Writes *ret for TAGS_VERSION alone. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret);
 
+/* Is the header `*`, a list of tags, or one version without its quotes? */
+bool tags_well_formed(struct slice header);
+
+/* ---- Last-Modified, If-Modified-Since, If-Unmodified-Since ---- */
+
+enum { DATE_SIZE = 40 };
+void date_write(int64_t seconds, char ret[DATE_SIZE]);
+/* Accepts the three formats of RFC 9110, section 5.6.7. */
+bool date_read(struct slice header, int64_t *ret_seconds);
+
+/* ---- the request target ---- */
+
+/* If the target is in absolute form (http://HOST/PATH), advances it to its path. */
+bool target_read(const char **target, struct slice *ret_authority);
+
 /* ---- Host, Origin, Authorization ---- */
 
 enum { HOST_SIZE = 256 };

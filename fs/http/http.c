@@ -6,6 +6,7 @@
 
 #include "http/clients.h"
 #include "http/escape.h"
+#include "http/headers.h"
 #include "store/budget.h"
 #include "store/node_face.h"
 #include "options.h"
@@ -18,10 +19,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+/* An idle vfs keeps working: it stores directory times in batches, reports quota usage, and deletes
+ * replaced data after the delay that readers on other nodes rely on. */
+enum { IDLE_VFS_MAX = 32, QUORUM_TIMEOUT_MS = 5000 };
+
 struct http {
     struct toystore *node;
     struct store_face face;
     struct fs_memory memory; /* of all transfers */
+    struct vfs *idle[IDLE_VFS_MAX];
+    size_t idle_count;
     struct MHD_Daemon *daemon;
     struct admission admission;
     uint64_t timer;
@@ -33,11 +40,6 @@ struct http {
 struct toystore *http_node(struct http *http)
 {
     return http->node;
-}
-
-const struct store_face *http_face(const struct http *http)
-{
-    return &http->face;
 }
 
 /* ---- the loop ---- */
@@ -95,16 +97,31 @@ static void ready(void *arg, int fd)
 
 /* ---- one exchange ---- */
 
+static void release_vfs(struct http *http, struct vfs *vfs)
+{
+    if (http->node == NULL)
+        vfs_abandon(vfs);
+    else if (http->idle_count < IDLE_VFS_MAX)
+        http->idle[http->idle_count++] = vfs;
+    else
+        vfs_free(vfs, NULL, NULL);
+}
+
 static void exchange_free(struct exchange *exchange)
 {
-    if (!exchange->gone || exchange->asked > 0 || exchange->transfer)
+    if (!exchange->gone || exchange->asked > 0)
         return;
     list_remove(&exchange->link);
     if (exchange->response)
         MHD_destroy_response(exchange->response);
     buf_free(&exchange->body);
     buf_free(&exchange->piece);
+    vfs_close(exchange->file); /* an upload that broke off changes nothing */
     archive_free(exchange->archive);
+    listing_free(exchange->rows);
+    if (exchange->vfs)
+        release_vfs(exchange->http, exchange->vfs);
+    free(exchange->host);
     free(exchange->path);
     free(exchange);
 }
@@ -137,6 +154,54 @@ void exchange_asked(struct exchange *exchange)
     exchange->asked--;
 }
 
+struct vfs *exchange_call(struct exchange *exchange)
+{
+    struct http *http = exchange->http;
+    if (exchange->vfs == NULL && http->idle_count > 0)
+        exchange->vfs = http->idle[--http->idle_count];
+    else if (exchange->vfs == NULL)
+        exchange->vfs = vfs_new(&(struct vfs_config){
+            .face = http->face, .quotas = VFS_QUOTAS_ENFORCE, .timeout_ms = QUORUM_TIMEOUT_MS});
+    exchange->asked++;
+    /* A streamed body keeps arriving meanwhile, until its buffer is full. */
+    if (!exchange->streams)
+        exchange->waits = true;
+    return exchange->vfs;
+}
+
+bool exchange_returned(struct exchange *exchange)
+{
+    bool gone = exchange->gone;
+    exchange->asked--;
+    exchange_free(exchange);
+    return !gone;
+}
+
+struct header_list {
+    const char *name;
+    struct buf *out;
+    unsigned lines;
+};
+
+static enum MHD_Result add_header_line(void *cls, enum MHD_ValueKind kind, const char *name,
+                                       const char *value)
+{
+    struct header_list *list = cls;
+    (void)kind;
+    if (strcasecmp(name, list->name) == 0 && value) {
+        buf_append(list->out, ",", list->lines++ > 0);
+        buf_append(list->out, value, strlen(value));
+    }
+    return MHD_YES;
+}
+
+unsigned exchange_header_list(const struct exchange *exchange, const char *name, struct buf *out)
+{
+    struct header_list list = {name, out, 0};
+    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, add_header_line, &list);
+    return list.lines;
+}
+
 const char *exchange_header(const struct exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
@@ -155,6 +220,8 @@ static struct exchange *exchange_new(struct http *http, struct MHD_Connection *c
                                      const char *url, const char *method)
 {
     struct exchange *exchange = base_alloc(sizeof *exchange);
+    struct slice authority;
+    bool absolute = target_read(&url, &authority);
     *exchange = (struct exchange){.http = http,
                                   .connection = connection,
                                   .method = method_of(method),
@@ -163,6 +230,9 @@ static struct exchange *exchange_new(struct http *http, struct MHD_Connection *c
                                   .body_size = UINT64_MAX};
     list_push_back(&http->exchanges, &exchange->link);
     client_of(connection)->silent_ns = 0;
+    const char *host = exchange_header(exchange, "Host");
+    if (absolute || host)
+        exchange->host = base_string(absolute ? authority : slice_str(host));
     const char *length = exchange_header(exchange, "Content-Length");
     if (exchange_header(exchange, "Transfer-Encoding") == NULL) /* else the length is void */
         exchange->body_size = length ? strtoull(length, NULL, 10) : 0;
@@ -174,6 +244,15 @@ static bool knows_coding(const struct exchange *exchange)
 {
     const char *coding = exchange_header(exchange, "Transfer-Encoding");
     return coding == NULL || strcasecmp(coding, "chunked") == 0;
+}
+
+/* RFC 9112, section 3.2. */
+static bool has_one_host(const struct exchange *exchange, const char *version)
+{
+    struct buf hosts = {0};
+    unsigned lines = exchange_header_list(exchange, "Host", &hosts);
+    buf_free(&hosts);
+    return lines == 1 || (lines == 0 && strcmp(version, MHD_HTTP_VERSION_1_0) == 0);
 }
 
 /* Waits or goes on. */
@@ -190,7 +269,7 @@ static enum MHD_Result go_on(struct exchange *exchange)
  * closes the connection when it comes in between. */
 static enum MHD_Result answer(struct exchange *exchange)
 {
-    if (exchange->response == NULL || exchange->answered)
+    if (exchange->response == NULL || exchange->answered || exchange->waits)
         return go_on(exchange);
     exchange->answered = true;
     return MHD_queue_response(exchange->connection, exchange->status, exchange->response);
@@ -233,11 +312,12 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
 {
     struct exchange *exchange = *state;
     struct http *http = cls;
-    (void)version;
     if (exchange == NULL) {
         *state = exchange = exchange_new(http, connection, url, method);
         admission_renew(&http->admission);
-        if (!admission_check(&http->admission, exchange))
+        if (!has_one_host(exchange, version))
+            reply_problem(exchange, 400, "the request must have exactly one Host header");
+        else if (!admission_check(&http->admission, exchange))
             ;
         else if (*url == '\0') /* see escape_decode_text */
             reply_problem(exchange, 400, "the path has a malformed %%XX, or a NUL byte");
@@ -252,7 +332,8 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
             if (exchange->response == NULL)
                 buf_append(&exchange->body, upload, *upload_size);
             *upload_size = 0;
-            files_body(exchange);
+            if (exchange->streams)
+                upload_body(exchange);
         } else {
             exchange->body_waits = exchange->waits = true; /* libmicrohttpd brings it again */
         }
@@ -260,8 +341,8 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
     }
     if (!exchange->body_ended) {
         exchange->body_ended = true;
-        if (exchange->transfer)
-            files_body(exchange);
+        if (exchange->streams)
+            upload_body(exchange);
         else if (exchange->response == NULL)
             serve(exchange);
     }
@@ -280,10 +361,6 @@ static void on_ended(void *cls, struct MHD_Connection *connection, void **state,
     metrics_note(exchange);
     *state = NULL;
     exchange->gone = true;
-    if (exchange->transfer && exchange->transfer_waits) {
-        exchange->transfer_waits = false;
-        transfer_go_on(exchange->transfer); /* and is told that nobody is there */
-    }
     exchange_free(exchange);
 }
 
@@ -328,51 +405,45 @@ void reply_problem(struct exchange *exchange, unsigned status, const char *forma
     reply_text(exchange, status, "text/plain; charset=utf-8", slice_of(line, used + 1));
 }
 
-void reply_error(struct exchange *exchange, int error)
+static const struct {
+    int error;
+    unsigned status;
+    const char *text; /* NULL: the words of the vfs */
+} error_rows[] = {
+    {-ENOENT, 404, "no file or directory has this name"},
+    {-EISDIR, 409, "this is a directory; its URL ends with a slash"},
+    {-ENOTDIR, 409, "a component of the path is not a directory; HTTP follows no symbolic links"},
+    {-ELOOP, 409, "this is a symbolic link, which HTTP does not follow"},
+    {-ENXIO, 409, "this is a FIFO, socket or device, which has no stored contents"},
+    {-EAGAIN, 409, NULL},
+    {-EEXIST, 412, "precondition failed: the file exists"},
+    {-ECANCELED, 412, "precondition failed: the file is missing or has another version"},
+    {-EINVAL, 400, "the path has an empty component, \".\" or \"..\""},
+    {-EPERM, 403, "names below .toystore/ are reserved and cannot be changed"},
+    {-ENAMETOOLONG, 414, "the path is longer than 4095 bytes, or a component longer than 255"},
+    {-EFBIG, 413, "the file is too large"},
+    {-ENOSPC, 507, NULL},
+    {-EDQUOT, 507, "the quota of an enclosing directory is used up; see toystore quota"},
+    {-ETIMEDOUT, 504, NULL}};
+
+static void reply_with_reason(struct exchange *exchange, int error, const char *why)
 {
-    static const struct {
-        int error;
-        unsigned status;
-        const char *text;
-    } rows[] = {{-ENOENT, 404, "there is nothing under this name"},
-                {-EISDIR, 409, "this is a directory: its name ends with a slash"},
-                {-ENOTDIR, 409, "a file stands where a directory is wanted"},
-                {-EEXIST, 412, "it is there already"},
-                {-ESTALE, 412, "another version stands there"},
-                {-EINVAL, 400, "no file can have this name"},
-                {-EPERM, 403, "this name is reserved"},
-                {-ENAMETOOLONG, 414, "the name is too long"},
-                {-EFBIG, 413, "it is too large"},
-                {-ENOSPC, 507, "the disks are full"},
-                {-EDQUOT, 507, "the quota of a directory above it is used up"},
-                {-ETIMEDOUT, 504, "no answer in time; a change may yet appear"}};
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
-        if (rows[i].error == error) {
-            reply_problem(exchange, rows[i].status, "%s", rows[i].text);
-            return;
-        }
-    reply_problem(exchange, 503,
-                  "too few of the nodes that keep it can be reached, or the only copy is damaged: "
-                  "toystore status says which");
+    size_t i = 0;
+    while (i < ARRAY_COUNT(error_rows) && error_rows[i].error != error)
+        i++;
+    bool known = i < ARRAY_COUNT(error_rows);
+    reply_problem(exchange, known ? error_rows[i].status : 503, "%s",
+                  known && error_rows[i].text ? error_rows[i].text : why);
 }
 
-void reply_status(struct exchange *exchange, const struct toystore_result *result)
+void reply_error(struct exchange *exchange, int error)
 {
-    static const struct {
-        enum toystore_status status;
-        unsigned code;
-    } rows[] = {{TOYSTORE_NOT_FOUND, 404},     {TOYSTORE_CONFLICT, 412},
-                {TOYSTORE_INVALID, 400},       {TOYSTORE_TOO_LARGE, 413},
-                {TOYSTORE_IS_DIRECTORY, 409},  {TOYSTORE_NOT_DIRECTORY, 409},
-                {TOYSTORE_RESERVED, 403},      {TOYSTORE_NO_SPACE, 507},
-                {TOYSTORE_INDETERMINATE, 504}, {TOYSTORE_TIMEOUT, 504}};
-    unsigned code = 503;
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
-        code = rows[i].status == result->status ? rows[i].code : code;
-    const char *more = result->message && result->message[0]
-                           ? result->message
-                           : toystore_status_meaning(result->status);
-    reply_problem(exchange, code, "%s", more);
+    reply_with_reason(exchange, error, strerror(-error));
+}
+
+void reply_failure(struct exchange *exchange, const struct vfs_result *result)
+{
+    reply_with_reason(exchange, result->error, result->why);
 }
 
 /* ---- beginning ---- */
@@ -496,10 +567,12 @@ void http_free(struct http *http)
         struct exchange *exchange = container_of(link, struct exchange, link);
         if (exchange->suspended) /* else libmicrohttpd does not stop */
             MHD_resume_connection(exchange->connection);
-        exchange->suspended = exchange->transfer_waits = false;
+        exchange->suspended = false;
     }
     if (http->daemon)
         MHD_stop_daemon(http->daemon);
+    while (http->idle_count > 0)
+        vfs_abandon(http->idle[--http->idle_count]);
     admission_free(&http->admission);
     free(http);
 }

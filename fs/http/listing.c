@@ -14,69 +14,57 @@
 #include <sys/stat.h>
 #include <time.h>
 
-enum { ENTRIES = 1000 };
-
 static bool wants_page(const struct exchange *exchange)
 {
     const char *accept = exchange_header(exchange, "Accept");
     return accept && strstr(accept, "text/html") != NULL;
 }
 
-static const char *kind_of(const struct toystore_entry *entry)
+static bool has_contents(mode_t mode)
 {
-    switch (entry->kind) {
-    case TOYSTORE_DIRECTORY:
-        return "directory";
-    case TOYSTORE_SYMLINK:
-        return "symlink";
-    case TOYSTORE_SPECIAL:
-        return "special";
-    default:
-        return "file";
-    }
+    return S_ISREG(mode) || S_ISDIR(mode);
 }
 
-static bool is_shown(const struct exchange *exchange, const struct toystore_entry *entry)
+static const char *kind_of(mode_t mode)
 {
-    bool reserved = exchange->path[0] == '\0' && entry->name.size == 9 &&
-                    memcmp(entry->name.data, ".toystore", 9) == 0;
-    return entry->kind != TOYSTORE_TOMBSTONE && !reserved;
+    return S_ISDIR(mode)   ? "directory"
+           : S_ISLNK(mode) ? "symlink"
+           : S_ISREG(mode) ? "file"
+                           : "special";
 }
 
-static void ask(struct exchange *exchange, uint64_t after, toystore_done_fn *done)
+static void list_page(struct exchange *exchange, uint64_t after, vfs_done_fn *done)
 {
-    struct toystore_request request = {.type = TOYSTORE_LIST,
-                                       .key = {exchange->path, strlen(exchange->path)},
-                                       .after = after,
-                                       .limit = ENTRIES,
-                                       .simple = true};
-    exchange_ask(exchange, &request, done);
+    vfs_list(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, after,
+             exchange->tree ? VFS_LIST_NAMES : VFS_LIST_STAT, done, exchange);
 }
 
 /* ---- as JSON ---- */
 
-static void list_json(struct exchange *exchange, const struct toystore_result *result)
+static void list_json(struct exchange *exchange, const struct vfs_result *result)
 {
     struct buf out = {0};
     struct json json = {.out = &out};
     json_open(&json, NULL, '{');
     json_open(&json, "entries", '[');
-    for (size_t i = 0; i < result->entry_count; i++) {
-        const struct toystore_entry *entry = &result->entries[i];
-        if (!is_shown(exchange, entry))
-            continue;
+    for (size_t i = 0; i < result->count; i++) {
+        const struct vfs_entry *entry = &result->entries[i];
+        const struct timespec *mtime = &entry->attr.st_mtim;
         json_open(&json, NULL, '{');
-        json_bytes(&json, "name", slice_of(entry->name.data, entry->name.size));
-        json_text(&json, "kind", kind_of(entry));
-        json_u64(&json, "size", entry->attributes.size);
-        json_i64(&json, "mtime_ms", entry->attributes.mtime_ns / 1000000);
+        json_bytes(&json, "name", slice_str(entry->name));
+        json_text(&json, "kind", kind_of(entry->attr.st_mode));
+        if (entry->error == 0) {
+            json_u64(&json, "size", (uint64_t)entry->attr.st_size);
+            json_i64(&json, "mtime_ms", (int64_t)mtime->tv_sec * 1000 + mtime->tv_nsec / 1000000);
+        } else {
+            json_text(&json, "error", "the file's record could not be read; see toystore status");
+        }
         json_close(&json, '}');
     }
     json_close(&json, ']');
-    if (result->more && result->entry_count > 0) {
+    if (result->next != 0) {
         char next[24];
-        snprintf(next, sizeof next, "%llu",
-                 (unsigned long long)result->entries[result->entry_count - 1].cookie);
+        snprintf(next, sizeof next, "%llu", (unsigned long long)result->next);
         json_text(&json, "next", next);
     }
     json_close(&json, '}');
@@ -85,14 +73,13 @@ static void list_json(struct exchange *exchange, const struct toystore_result *r
     buf_free(&out);
 }
 
-static void json_listed(void *arg, const struct toystore_result *result)
+static void json_on_listed(void *arg, const struct vfs_result *result)
 {
     struct exchange *exchange = arg;
-    exchange_asked(exchange);
-    if (exchange->gone)
-        ;
-    else if (result->status != TOYSTORE_OK)
-        reply_status(exchange, result);
+    if (!exchange_returned(exchange))
+        return;
+    if (result->error < 0)
+        reply_failure(exchange, result);
     else
         list_json(exchange, result);
     exchange_wake(exchange);
@@ -102,9 +89,10 @@ static void json_listed(void *arg, const struct toystore_result *result)
 
 struct row {
     char *name;
-    enum toystore_kind kind;
+    mode_t mode;
+    bool readable; /* size and mtime are known */
     uint64_t size;
-    int64_t mtime_ns;
+    time_t mtime;
 };
 
 struct rows {
@@ -148,24 +136,21 @@ static int by_name(const void *left, const void *right)
     return order ? order : strcmp(first->name, second->name);
 }
 
-static void rows_take(struct exchange *exchange, const struct toystore_result *result)
+static void rows_take(struct rows *rows, const struct vfs_result *result)
 {
-    struct rows *rows = exchange->rows;
-    rows->rows =
-        base_realloc(rows->rows, (rows->count + result->entry_count + 1) * sizeof *rows->rows);
-    for (size_t i = 0; i < result->entry_count; i++) {
-        const struct toystore_entry *entry = &result->entries[i];
-        if (is_shown(exchange, entry))
-            rows->rows[rows->count++] =
-                (struct row){base_string(slice_of(entry->name.data, entry->name.size)), entry->kind,
-                             entry->attributes.size, entry->attributes.mtime_ns};
+    rows->rows = base_realloc(rows->rows, (rows->count + result->count + 1) * sizeof *rows->rows);
+    for (size_t i = 0; i < result->count; i++) {
+        const struct vfs_entry *entry = &result->entries[i];
+        rows->rows[rows->count++] = (struct row){
+            base_string(slice_str(entry->name)), entry->attr.st_mode, entry->error == 0,
+            (uint64_t)entry->attr.st_size, entry->attr.st_mtim.tv_sec};
     }
 }
 
-static void rows_free(struct exchange *exchange)
+void listing_free(struct rows *rows)
 {
-    struct rows *rows = exchange->rows;
-    exchange->rows = NULL;
+    if (rows == NULL)
+        return;
     for (size_t i = 0; i < rows->count; i++)
         free(rows->rows[i].name);
     free(rows->rows);
@@ -235,10 +220,9 @@ static void add_size(struct buf *out, uint64_t size)
     add(out, text);
 }
 
-static void add_time(struct buf *out, int64_t mtime_ns)
+static void add_time(struct buf *out, time_t at)
 {
     char text[100];
-    time_t at = (time_t)(mtime_ns / 1000000000);
     struct tm day;
     bool known = gmtime_r(&at, &day) != NULL;
     add(out, "<td>");
@@ -249,18 +233,21 @@ static void add_time(struct buf *out, int64_t mtime_ns)
 
 static void add_row(struct buf *out, const struct row *row)
 {
-    bool directory = row->kind == TOYSTORE_DIRECTORY;
+    bool directory = S_ISDIR(row->mode);
     add(out, "<tr><td>");
     add_link(out, "./", row, directory ? "/?list\"><bdi>" : "\"><bdi>");
     add_text(out, row->name);
     add(out, directory ? "/</bdi></a>" : "</bdi></a>");
-    if (directory)
+    if (directory || !row->readable)
         add(out, "<td class=\"number\">");
     else
         add_size(out, row->size);
-    add_time(out, row->mtime_ns);
+    if (row->readable)
+        add_time(out, row->mtime);
+    else
+        add(out, "<td class=\"bad\">unreadable");
     add(out, "<td>");
-    if (row->kind != TOYSTORE_SYMLINK && row->kind != TOYSTORE_SPECIAL)
+    if (has_contents(row->mode))
         add_link(out, "./", row, directory ? "/?tar\">Download</a>" : "\" download>Download</a>");
     add(out, "\n");
 }
@@ -328,8 +315,8 @@ static void reply_tree(struct exchange *exchange, const struct rows *rows)
     add(&out, "</title><table>\n");
     for (size_t i = 0; i < rows->count; i++) {
         const struct row *row = &rows->rows[i];
-        bool directory = row->kind == TOYSTORE_DIRECTORY;
-        if (row->kind == TOYSTORE_SYMLINK || row->kind == TOYSTORE_SPECIAL)
+        bool directory = S_ISDIR(row->mode);
+        if (!has_contents(row->mode))
             continue;
         add(&out, "<tr><td>");
         add_link(&out, "", row, directory ? "/\">" : "\">");
@@ -342,65 +329,34 @@ static void reply_tree(struct exchange *exchange, const struct rows *rows)
     buf_free(&out);
 }
 
-static void finish(struct exchange *exchange)
+static void rows_on_listed(void *arg, const struct vfs_result *result)
 {
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
     struct rows *rows = exchange->rows;
-    if (rows->count > 0)
-        qsort(rows->rows, rows->count, sizeof *rows->rows, by_name);
-    if (!exchange->gone && exchange->response == NULL && exchange->tree)
-        reply_tree(exchange, rows);
-    else if (!exchange->gone && exchange->response == NULL)
-        reply_page(exchange, rows);
-    rows_free(exchange);
-    exchange_wake(exchange);
-}
-
-static void directory_known(void *arg, const struct toystore_result *result)
-{
-    struct exchange *exchange = arg;
-    exchange_asked(exchange);
-    if (!exchange->gone && result->status != TOYSTORE_IS_DIRECTORY)
-        reply_status(exchange, result);
-    finish(exchange);
-}
-
-/* Nothing is listed: is it an empty directory, or none? */
-static void ask_directory(struct exchange *exchange)
-{
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = {exchange->path, strlen(exchange->path)}, .simple = true};
-    if (exchange->path[0] != '\0')
-        exchange_ask(exchange, &request, directory_known);
-    if (exchange->path[0] == '\0' || exchange->response)
-        finish(exchange);
-}
-
-static void page_listed(void *arg, const struct toystore_result *result)
-{
-    struct exchange *exchange = arg;
-    exchange_asked(exchange);
-    if (!exchange->gone && result->status == TOYSTORE_NOT_FOUND && exchange->rows->count == 0) {
-        ask_directory(exchange);
+    if (result->error < 0) { /* half of a directory would pass for all of it */
+        reply_failure(exchange, result);
+        exchange_wake(exchange);
         return;
     }
-    if (!exchange->gone && result->status != TOYSTORE_OK)
-        reply_status(exchange, result); /* half of a directory would pass for all of it */
-    else if (!exchange->gone)
-        rows_take(exchange, result);
-    if (!exchange->gone && exchange->response == NULL && result->more && result->entry_count > 0) {
-        ask(exchange, result->entries[result->entry_count - 1].cookie, page_listed);
-        if (exchange->response == NULL)
-            return;
+    rows_take(rows, result);
+    if (result->next != 0) {
+        list_page(exchange, result->next, rows_on_listed);
+        return;
     }
-    finish(exchange);
+    qsort(rows->rows, rows->count, sizeof *rows->rows, by_name);
+    if (exchange->tree)
+        reply_tree(exchange, rows);
+    else
+        reply_page(exchange, rows);
+    exchange_wake(exchange);
 }
 
 static void list_all(struct exchange *exchange, uint64_t after)
 {
     exchange->rows = base_alloc(sizeof *exchange->rows);
-    ask(exchange, after, page_listed);
-    if (exchange->response)
-        rows_free(exchange);
+    list_page(exchange, after, rows_on_listed);
 }
 
 /* ---- which of them ---- */
@@ -426,7 +382,8 @@ void listing_serve(struct exchange *exchange)
     size_t size = strlen(exchange->path);
     uint64_t cookie = 0;
     if (after && !number_read(slice_str(after), &cookie)) {
-        reply_problem(exchange, 400, "`after` must be the `next` of an answer");
+        reply_problem(exchange, 400,
+                      "`after` must be the value of `next` in the previous response");
         return;
     }
     if (size == 0 && wants_page(exchange) && !lists && !exchange->tree) {
@@ -439,5 +396,5 @@ void listing_serve(struct exchange *exchange)
     else if (exchange->tree || wants_page(exchange))
         list_all(exchange, cookie);
     else
-        ask(exchange, cookie, json_listed);
+        list_page(exchange, cookie, json_on_listed);
 }

@@ -13,14 +13,17 @@ http_lib = static_library('toystore_http', files(
   'admission.c',
   'archive.c',
   'clients.c',
+  'conditions.c',
   'control.c',
   'credentials.c',
+  'download.c',
   'files.c',
   'form.c',
   'http.c',
   'listing.c',
   'metrics.c',
   'renewal.c',
+  'upload.c',
   ), pages, include_directories: include,
   link_with: http_text_lib, dependencies: [jansson, microhttpd, gnutls, openssl])
 http_libs = [http_lib, fs_lib]

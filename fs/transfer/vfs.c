@@ -288,6 +288,8 @@ void vfs_finish(struct vfs_call *call, int error)
         vfs_retry(call, error);
         return;
     }
+    if (error == -ENOENT && vfs_is_conditional(&call->condition))
+        error = -ECANCELED;
     if (call->closes_file)
         vfs_close(call->file);
     call->result.error = error;

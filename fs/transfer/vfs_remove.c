@@ -62,8 +62,6 @@ static void remove_on_removed(void *arg, const struct fs_answer *answer)
         remove_start(call);
     } else if (answer->error == -ENOENT && removal->versions > 0) {
         vfs_finish(call, 0);
-    } else if (answer->error == -ENOENT && vfs_is_conditional(&call->condition)) {
-        vfs_finish(call, -ECANCELED);
     } else {
         vfs_finish(call, answer->error);
     }

@@ -1,0 +1,170 @@
+/* GET and HEAD of a file. The first piece is read before the status is sent, so most failures get a
+ * status and a reason. A later failure can only break the connection. */
+#include "http/escape.h"
+#include "http/exchange.h"
+#include "http/headers.h"
+
+#include <stdio.h>
+
+enum { BLOCK = 64 * 1024, READ_SIZE = 512 * 1024 };
+
+/* ---- from the file to the connection ---- */
+
+void download_read(struct exchange *exchange, vfs_done_fn *done)
+{
+    size_t size = (size_t)min_u64(exchange->end - exchange->offset, READ_SIZE);
+    buf_reserve(&exchange->piece, size);
+    exchange_call(exchange);
+    vfs_read(exchange->file, exchange->offset, exchange->piece.blob->data + exchange->piece.size,
+             size, done, exchange);
+}
+
+void download_took(struct exchange *exchange, const struct vfs_result *result)
+{
+    exchange->broken = result->error < 0 || result->size == 0;
+    if (exchange->broken)
+        return;
+    exchange->piece.size += result->size;
+    exchange->offset += result->size;
+}
+
+ssize_t download_send(struct exchange *exchange, char *to, size_t room)
+{
+    size_t size = min_size(exchange->piece.size - exchange->sent, room);
+    memcpy(to, exchange->piece.blob->data + exchange->sent, size);
+    exchange->sent += size;
+    return (ssize_t)size;
+}
+
+ssize_t download_wait(struct exchange *exchange)
+{
+    exchange->suspended = true;
+    MHD_suspend_connection(exchange->connection);
+    return 0;
+}
+
+static void download_on_read(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
+    download_took(exchange, result);
+    if (result->error < 0 && !exchange->answered) {
+        MHD_destroy_response(exchange->response);
+        reply_failure(exchange, result);
+    }
+    exchange_wake(exchange);
+}
+
+static ssize_t send_file(void *cls, uint64_t at, char *to, size_t room)
+{
+    struct exchange *exchange = cls;
+    (void)at;
+    if (exchange->sent < exchange->piece.size)
+        return download_send(exchange, to, room);
+    if (exchange->broken)
+        return MHD_CONTENT_READER_END_WITH_ERROR;
+    if (exchange->offset == exchange->end)
+        return MHD_CONTENT_READER_END_OF_STREAM;
+    if (exchange->asked == 0) {
+        exchange->piece.size = exchange->sent = 0;
+        download_read(exchange, download_on_read);
+    }
+    return download_wait(exchange);
+}
+
+/* ---- the response ---- */
+
+static void add_file_headers(struct exchange *exchange, const struct stat *attr, const char *tag)
+{
+    char text[100];
+    reply_header(exchange, "Content-Type", files_content_type(exchange->path));
+    reply_header(exchange, "X-Content-Type-Options", "nosniff");
+    reply_header(exchange, "Content-Security-Policy", "sandbox");
+    reply_header(exchange, "Cross-Origin-Resource-Policy", "same-origin");
+    reply_header(exchange, "Accept-Ranges", "bytes");
+    reply_header(exchange, "Cache-Control", "no-cache");
+    reply_header(exchange, "ETag", tag);
+    date_write(attr->st_mtim.tv_sec, text);
+    reply_header(exchange, "Last-Modified", text);
+    if (exchange->status != 206)
+        return;
+    snprintf(text, sizeof text, "bytes %llu-%llu/%llu", (unsigned long long)exchange->offset,
+             (unsigned long long)exchange->end - 1, (unsigned long long)attr->st_size);
+    reply_header(exchange, "Content-Range", text);
+}
+
+/* A range is ignored unless the file has the version that If-Range names. */
+static enum range_wants wanted_range(const struct exchange *exchange, const char *tag,
+                                     uint64_t size, struct range *ret)
+{
+    const char *range = exchange_header(exchange, "Range");
+    const char *only = exchange_header(exchange, "If-Range");
+    bool whole = range == NULL || exchange->method != HTTP_GET || (only && strcmp(only, tag) != 0);
+    *ret = (struct range){0, size};
+    return whole ? RANGE_WHOLE : range_read(slice_str(range), size, ret);
+}
+
+static void reply_file(struct exchange *exchange, const struct vfs_result *file)
+{
+    char tag[TAG_SIZE], whole[40];
+    struct range part;
+    unsigned long long size = (unsigned long long)file->attr.st_size;
+    tag_write(&file->version, tag);
+    unsigned refusal = conditions_evaluate(exchange, file);
+    enum range_wants wants = wanted_range(exchange, tag, size, &part);
+    if (refusal == 412) {
+        reply_error(exchange, -ECANCELED);
+        return;
+    }
+    if (refusal == 0 && wants == RANGE_NOTHING) {
+        reply_problem(exchange, 416, "the range is outside the file, which has %llu bytes", size);
+        snprintf(whole, sizeof whole, "bytes */%llu", size);
+        reply_header(exchange, "Content-Range", whole);
+        return;
+    }
+    exchange->status = refusal ? refusal : wants == RANGE_PART ? 206 : 200;
+    exchange->offset = part.first;
+    exchange->end = part.first + (refusal || exchange->method == HTTP_HEAD ? 0 : part.count);
+    exchange->response = MHD_create_response_from_callback(refusal ? MHD_SIZE_UNKNOWN : part.count,
+                                                           (size_t)min_u64(part.count + 1, BLOCK),
+                                                           send_file, exchange, NULL);
+    if (refusal) /* else libmicrohttpd says that the file has 0 bytes, or sends an empty chunk */
+        MHD_set_response_options(exchange->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
+    add_file_headers(exchange, &file->attr, tag);
+}
+
+static void redirect_to_listing(struct exchange *exchange)
+{
+    const char *slash = strrchr(exchange->path, '/');
+    struct buf place = {0};
+    escape_encode(slice_str(slash ? slash + 1 : exchange->path), &place);
+    buf_append(&place, "/", 2);
+    exchange->status = 307;
+    reply_header(exchange, "Location", (const char *)place.blob->data);
+    buf_free(&place);
+}
+
+static void download_on_opened(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    exchange->file = result->file;
+    if (!exchange_returned(exchange))
+        return;
+    if (result->error < 0)
+        reply_failure(exchange, result);
+    else
+        reply_file(exchange, result);
+    if (result->error == -EISDIR)
+        redirect_to_listing(exchange);
+    if (exchange->offset < exchange->end)
+        download_read(exchange, download_on_read);
+    else
+        exchange_wake(exchange);
+}
+
+void download_serve(struct exchange *exchange)
+{
+    vfs_open(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, download_on_opened,
+             exchange);
+}

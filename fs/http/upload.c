@@ -1,0 +1,134 @@
+/* PUT and DELETE.
+ *
+ * With preconditions, the file is looked at first (conditions.c). A body that is already in memory
+ * is then stored by vfs_put(). A streamed body goes through the same calls one by one, while
+ * libmicrohttpd fills the buffer; the connection is suspended when the buffer is full, and from the
+ * end of the body until the response. After an error, the rest of the body is discarded. */
+#include "http/exchange.h"
+#include "http/headers.h"
+
+enum { WRITE_SIZE_MIN = 256 * 1024 };
+
+static void upload_on_stored(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    char tag[TAG_SIZE];
+    if (!exchange_returned(exchange))
+        return;
+    if (result->error == -ENOTDIR && exchange->method == HTTP_DELETE)
+        reply_error(exchange, -ENOENT);
+    else if (result->error < 0)
+        reply_failure(exchange, result);
+    else
+        reply_text(exchange, result->created ? 201 : 204, "text/plain", slice_of(NULL, 0));
+    if (result->error == 0 && exchange->method == HTTP_PUT) {
+        tag_write(&result->version, tag);
+        reply_header(exchange, "ETag", tag);
+    }
+    exchange_wake(exchange);
+}
+
+/* ---- a streamed body ---- */
+
+static void stream_continue(struct exchange *exchange, const struct vfs_result *result)
+{
+    if (result->error < 0) {
+        vfs_close(exchange->file);
+        exchange->file = NULL;
+        reply_failure(exchange, result);
+        exchange_wake(exchange);
+    } else {
+        upload_body(exchange);
+    }
+}
+
+static void stream_on_written(void *arg, const struct vfs_result *result)
+{
+    if (exchange_returned(arg))
+        stream_continue(arg, result);
+}
+
+static void stream_on_created(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    exchange->file = result->file;
+    if (exchange_returned(exchange))
+        stream_continue(exchange, result);
+}
+
+void upload_body(struct exchange *exchange)
+{
+    if (exchange->response)
+        return;
+    if (exchange->body_ended)
+        exchange->waits = true;
+    if (exchange->asked > 0)
+        return;
+    struct slice body = buf_slice(&exchange->body);
+    if (body.size >= WRITE_SIZE_MIN || (body.size > 0 && exchange->body_ended)) {
+        exchange_call(exchange);
+        vfs_write(exchange->file, exchange->offset, body, stream_on_written, exchange);
+        exchange->offset += body.size;
+        exchange->body.size = 0;
+    } else if (exchange->body_ended) {
+        struct vfs_file *file = exchange->file;
+        exchange->file = NULL;
+        exchange_call(exchange);
+        vfs_commit(file, NULL, upload_on_stored, exchange);
+    }
+    if (exchange->body_waits) {
+        exchange->body_waits = false;
+        exchange_wake(exchange);
+    }
+}
+
+/* ---- the beginning ---- */
+
+static void upload_start(struct exchange *exchange)
+{
+    struct vfs *vfs = exchange_call(exchange);
+    struct vfs_path path = {.text = exchange->path, .flags = VFS_MAKE_PARENTS};
+    const struct vfs_condition *condition = &exchange->condition;
+    if (exchange->method == HTTP_DELETE)
+        vfs_remove(vfs, path, VFS_UNLINK, condition, upload_on_stored, exchange);
+    else if (exchange->streams)
+        vfs_create(vfs, path, exchange->existing, condition, stream_on_created, exchange);
+    else
+        vfs_put(vfs, path, exchange->existing, condition, buf_slice(&exchange->body),
+                upload_on_stored, exchange);
+}
+
+static void upload_on_stat(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
+    const struct vfs_result *file = result->error == 0 ? result : NULL;
+    bool absent = result->error == -ENOENT || result->error == -ENOTDIR;
+    if (absent && exchange->method == HTTP_DELETE) {
+        reply_error(exchange, -ENOENT);
+    } else if (result->error < 0 && result->error != -ENOENT) {
+        reply_failure(exchange, result);
+    } else if (file && S_ISDIR(file->attr.st_mode)) {
+        reply_error(exchange, -EISDIR);
+    } else if (conditions_evaluate(exchange, file) != 0) {
+        reply_error(exchange, -ECANCELED);
+    } else {
+        conditions_bind(exchange, file);
+        upload_start(exchange);
+        return;
+    }
+    exchange_wake(exchange);
+}
+
+void upload_serve(struct exchange *exchange)
+{
+    exchange->existing = VFS_OVERWRITE;
+    if (!conditions_well_formed(exchange))
+        reply_problem(exchange, 400, "If-Match and If-None-Match take `*` or a list of ETags");
+    else if (conditions_present(exchange))
+        vfs_stat(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, upload_on_stat,
+                 exchange);
+    else
+        upload_start(exchange);
+}
