@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# lint.sh TOP BUILD: clang-format and clang-tidy have nothing to say to files that are younger than the
-# first release; those that were only moved since then are older. Without the history nobody knows which
-# these are.
+# lint.sh TOP BUILD: runs shellcheck, clang-format and clang-tidy on the files that were added after the
+# first release. A file that was only moved counts as old. Without the git history the test is skipped.
 top=$1 build=$2 release=3154f3d
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || exit 77
@@ -10,6 +9,13 @@ sources=()
 for file in "${new[@]}"; do
     [[ $file == *.h ]] || sources+=("$file")
 done
+scripts=()
+while read -r file; do
+    if [[ $file == *.sh || $file == *.bash ]] || head -n 1 "$file" | grep -aqE '^#!.*[/ ](ba)?sh\b'; then
+        scripts+=("$file")
+    fi
+done < <(git diff --name-only --diff-filter=A -M -l 0 "$release")
+printf '%s\0' "${scripts[@]}" | xargs -0 -P 2 -n 16 shellcheck || exit 1
 clang-format --dry-run -Werror "${new[@]}" || exit 1
 # The analyzer follows fewer paths than it would by default, which takes a fifth of the time.
 search=(--extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes=20000)
