@@ -23,7 +23,7 @@ missing_packages() {
 install_packages() {
     local missing as_root=
     if ! command -v dpkg-query >/dev/null; then
-        echo "This is no Debian: install what fs/packages lists by hand if the build misses it."
+        echo "This system has no dpkg. If the build fails, install the packages in toystored(8), PLATFORMS."
         return
     fi
     missing=$(missing_packages "$@")
@@ -92,7 +92,7 @@ unlock_build() {
 }
 
 # build DIR [meson options]: configures when new, or when the options are others; builds everything,
-# or $targets.
+# or $targets. JOBS limits the number of compilers that run at once.
 build() {
     local dir=$1 log=$1/build.log
     shift
@@ -103,7 +103,7 @@ build() {
         meson setup --reconfigure "$dir" "$top" "$@" >"$log" 2>&1 || build_failed "$log"
     fi
     echo "$*" >"$dir/.options"
-    ninja -C "$dir" ${targets:-} 2>&1 | tee "$log" | show_progress
+    ninja -C "$dir" ${JOBS:+-j "$JOBS"} ${targets:-} 2>&1 | tee "$log" | show_progress
     [ "${PIPESTATUS[0]}" = 0 ] || build_failed "$log"
 }
 
