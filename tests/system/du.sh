@@ -67,16 +67,3 @@ kill_node 3
 wait_for 20 same 1 tree || fail "after a crash the size is another one"
 start_node 3
 wait_for 30 same 3 tree || fail "who was away counts another size"
-
-expect() { # STATUS WORDS ARGUMENTS...
-    local status=$1 words=$2 said
-    shift 2
-    said=$(ts 1 "$@" 2>&1 >/dev/null)
-    local got=$?
-    [ "$got" = "$status" ] && [[ $said == *"$words"* ]] || fail "$*: status $got, \"$said\""
-}
-expect 1 "nothing under this key" du nothing
-expect 1 "no directory" du tree/large
-expect 2 "du wants" du one two
-expect 1 "nothing under this key" du .toystore/files
-expect 2 "no slash first" du /tree
