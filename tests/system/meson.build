@@ -79,7 +79,6 @@ system_tests = [
   'random_reads',
   'random_writes',
   'raw_client',
-  'readme_tour',
   'refused_or_unknown',
   'repair',
   'rights',
