@@ -5,6 +5,7 @@ subdir('backup')
 cli_parse_sources = files(
   'parse/size.c',
   'parse/typo.c',
+  'parse/when.c',
   )
 cli_sources = backup_sources + cli_parse_sources + files(
   'change.c',

@@ -1,10 +1,11 @@
-/* moment: see moment.h. */
+/* Selects the snapshot that --at names, from the node's report "moments". */
 #include "cli/moment.h"
 
+#include "cli/parse/when.h"
+
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#define SECOND_US 1000000ull
 
 json_t *moments_ask(struct cli *cli)
 {
@@ -12,106 +13,112 @@ json_t *moments_ask(struct cli *cli)
     char *text = NULL;
     bool alive = remote_report(cli->remote, "moments", slice_str(""), &status, &text);
     json_t *report = alive && status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
-    free(text);
-    if (!alive)
+    if (!alive) {
         cli->exit_status = cli_finish(cli, false);
-    else if (report == NULL)
+    } else if (status == TOYSTORE_INVALID || status == TOYSTORE_NOT_FOUND ||
+               status == TOYSTORE_NO_METHOD) {
         cli->exit_status =
-            cli_complain(cli->node, "this node knows of no past: is it an older one?");
-    else if (!json_is_true(json_object_get(report, "history"))) {
-        fprintf(stderr,
-                "toystore: the past is not kept: `toystore config history on` begins it, and "
-                "nodes know that half a minute later\n");
+            cli_complain(cli->node, "this node does not support snapshots; it may need an upgrade");
+    } else if (report == NULL) {
+        fprintf(stderr, "toystore: cannot list the snapshots: %s; see toystore status\n",
+                status == TOYSTORE_OK ? "the node's reply is malformed"
+                : text && text[0]     ? text
+                                      : toystore_status_meaning(status));
+        cli->exit_status = EXIT_NO_QUORUM;
+    } else if (!json_is_true(json_object_get(report, "history"))) {
+        fputs("toystore: snapshots are off; turn them on with toystore config history on\n",
+              stderr);
         cli->exit_status = EXIT_NO;
         json_decref(report);
         report = NULL;
     }
+    free(text);
     return report;
-}
-
-static uint64_t us_of(const json_t *moment)
-{
-    return (uint64_t)json_integer_value(json_object_get(moment, "us"));
-}
-
-static const char *time_of(const json_t *moment)
-{
-    return json_string_value(json_object_get(moment, "time"));
-}
-
-/* "90s", "5m", "2h", "3d"; 0: it is none. */
-static uint64_t read_age(const char *word)
-{
-    static const struct {
-        char unit;
-        uint64_t us;
-    } units[] = {
-        {'s', SECOND_US}, {'m', 60 * SECOND_US}, {'h', 3600 * SECOND_US}, {'d', 86400 * SECOND_US}};
-    char *end;
-    unsigned long count = strtoul(word, &end, 10);
-    for (size_t i = 0; end != word && end[0] && !end[1] && i < ARRAY_COUNT(units); i++)
-        if (units[i].unit == end[0])
-            return count * units[i].us;
-    return 0;
-}
-
-static bool same_time(const char *word, const char *time)
-{
-    for (; *word && *time; word++, time++)
-        if (*word != *time && !(*word == ':' && *time == '.'))
-            return false;
-    return *word == *time;
-}
-
-static bool is_called(const json_t *moment, const char *word)
-{
-    json_t *names = json_object_get(moment, "names"), *name;
-    size_t index;
-    json_array_foreach(names, index, name)
-    {
-        if (strcmp(json_string_value(name), word) == 0)
-            return true;
-    }
-    return same_time(word, time_of(moment));
 }
 
 void moment_say_none(void)
 {
-    fprintf(stderr,
-            "toystore: no moment can be read yet: the first one comes some six minutes after the "
-            "cluster began to keep its past\n");
+    fputs("toystore: there are no snapshots yet; toystore snapshot NAME creates one\n", stderr);
 }
 
-static bool is_time(const char *word)
+static int64_t us_of(const json_t *snapshot)
 {
-    return strspn(word, "0123456789") == 4 && word[4] == '-';
+    return json_integer_value(json_object_get(snapshot, "us"));
 }
 
-static void say_nearest(json_t *moments, const char *word)
+static const char *time_of(const json_t *snapshot)
 {
-    const char *before = NULL, *after = NULL;
-    size_t index;
-    const json_t *moment;
-    if (read_age(word) == 0 && !is_time(word)) {
-        fprintf(stderr,
-                "toystore: no snapshot is called %s, or it cannot be read yet; a time is written "
-                "as 2026-12-24T13.05, an age as 90s, 5m, 2h or 3d\n",
-                word);
-        return;
-    }
-    json_array_foreach(moments, index, moment)
+    const char *time = json_string_value(json_object_get(snapshot, "time"));
+    return time ? time : "";
+}
+
+/* The snapshot that is listed under this word, as a name or as its time; or NULL. */
+static const json_t *find_listed(const json_t *snapshots, const char *word)
+{
+    const json_t *snapshot, *name;
+    size_t i, j;
+    json_array_foreach(snapshots, i, snapshot)
     {
-        if (strcmp(time_of(moment), word) < 0)
-            before = time_of(moment);
-        else if (after == NULL)
-            after = time_of(moment);
+        if (strcmp(time_of(snapshot), word) == 0)
+            return snapshot;
+        json_array_foreach(json_object_get(snapshot, "names"), j, name)
+        {
+            if (json_is_string(name) && strcmp(json_string_value(name), word) == 0)
+                return snapshot;
+        }
     }
+    return NULL;
+}
+
+/* Selects by time, or prints why there is no such snapshot and returns NULL. */
+static const json_t *find_by_time(const json_t *report, const char *word, struct when when)
+{
+    const json_t *snapshots = json_object_get(report, "moments");
+    int64_t us = when.kind == WHEN_AGE
+                     ? json_integer_value(json_object_get(report, "now_us")) - when.us
+                     : when.us;
+    size_t count = 0; /* of snapshots up to that time; the list begins with the oldest */
+    while (count < json_array_size(snapshots) && us_of(json_array_get(snapshots, count)) <= us)
+        count++;
+    const json_t *before = count > 0 ? json_array_get(snapshots, count - 1) : NULL;
+    const json_t *after = json_array_get(snapshots, count);
+    if (before != NULL && when.kind != WHEN_EXACT)
+        fprintf(stderr, "toystore: as of %s UTC\n", time_of(before));
+    if (before != NULL && (when.kind != WHEN_EXACT || us_of(before) == us))
+        return before;
+
     if (before == NULL && after == NULL)
         moment_say_none();
+    else if (before == NULL)
+        fprintf(stderr, "toystore: --at %s: no snapshot is that old; the oldest is %s UTC\n", word,
+                time_of(after));
     else
-        fprintf(stderr, "toystore: %s is not kept; the nearest %s %s%s%s\n", word,
-                before && after ? "are" : "is", before ? before : after,
-                before && after ? " and " : "", before && after ? after : "");
+        fprintf(stderr,
+                "toystore: --at %s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
+                "Append Z or another zone to select the last one before it\n",
+                word, after ? "are" : "is", time_of(before), after ? " and " : "",
+                after ? time_of(after) : "");
+    return NULL;
+}
+
+/* Returns the snapshot that `word` selects, or prints why there is none and returns NULL. */
+static const json_t *moment_select(const json_t *report, const char *word)
+{
+    struct when when;
+    const json_t *listed = find_listed(json_object_get(report, "moments"), word);
+    if (listed != NULL)
+        return listed;
+    const char *why = when_parse(word, &when);
+    if (why == NULL)
+        return find_by_time(report, word, when);
+    if (isdigit((unsigned char)word[0])) /* no name begins with a digit */
+        fprintf(stderr, "toystore: invalid time \"%s\": %s\n", word, why);
+    else
+        fprintf(stderr,
+                "toystore: no such snapshot: \"%s\"; use a name from toystore history, a time such "
+                "as 2026-12-24T13:05Z, or an age such as 2h\n",
+                word);
+    return NULL;
 }
 
 bool moment_go_to(struct cli *cli, const char *word)
@@ -119,22 +126,9 @@ bool moment_go_to(struct cli *cli, const char *word)
     json_t *report = moments_ask(cli);
     if (report == NULL)
         return false;
-    json_t *moments = json_object_get(report, "moments");
-    const json_t *moment, *found = NULL;
-    uint64_t age_us = read_age(word);
-    uint64_t now_us = (uint64_t)json_integer_value(json_object_get(report, "now_us"));
-    size_t index;
-    json_array_foreach(moments, index, moment)
-    {
-        if (age_us != 0 ? us_of(moment) + age_us <= now_us : is_called(moment, word))
-            found = moment;
-    }
-    if (found)
-        remote_be_at(cli->remote, us_of(found));
-    else
-        say_nearest(moments, word);
-    if (found && age_us != 0)
-        fprintf(stderr, "toystore: as of %s\n", time_of(found));
+    const json_t *found = moment_select(report, word);
+    if (found != NULL)
+        remote_be_at(cli->remote, (uint64_t)us_of(found));
     cli->exit_status = found ? EXIT_DONE : EXIT_NO;
     json_decref(report);
     return found != NULL;

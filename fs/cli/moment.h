@@ -1,4 +1,4 @@
-/* moment: a time of the past, as people write it, among those that are kept. */
+/* Snapshots on the command line: listing them, and selecting one by name, time or age. */
 #ifndef TOYSTORE_CLI_MOMENT_H
 #define TOYSTORE_CLI_MOMENT_H
 
@@ -6,13 +6,14 @@
 
 #include <jansson.h>
 
-/* What the node says of them: {"history", "moments": [{"time", "us", "names"}]}. NULL: it was said
- * why. */
+/* The node's report: {"history", "now_us", "moments": [{"time", "us", "names"}]}, oldest snapshot
+ * first. Returns NULL after printing the cause and setting cli->exit_status. */
 json_t *moments_ask(struct cli *cli);
-/* "2026-12-24T13.05" (a colon will do), the name of a snapshot, or "2h": the last one before that.
- * From here on the remote shows that one. False: it was said why, and what is near. */
+/* Switches the remote to the snapshot that `word` selects: a name, or a time or age as in
+ * parse/when.h. Unless the word is that snapshot's name or exact time, standard error names the
+ * choice. Returns false after printing the cause and setting cli->exit_status. */
 bool moment_go_to(struct cli *cli, const char *word);
-
+/* Prints that no snapshot exists yet. */
 void moment_say_none(void);
 
 /* The setting `history` (config.c). False: it was said why it is not known. */

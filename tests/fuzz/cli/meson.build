@@ -1,4 +1,4 @@
-foreach name : ['parse_size']
+foreach name : ['parse_size', 'parse_when']
   target = executable('fuzz_' + name, 'fuzz_' + name + '.c', cli_parse_sources,
     libfuzzer ? '../fuzz_libfuzzer.c' : '../fuzz_main.c',
     include_directories: [fuzz_include, include_directories('..')], link_with: base_lib,
