@@ -484,7 +484,28 @@ static size_t unescape(void *cls, struct MHD_Connection *connection, char *text)
     return escape_decode_text(text);
 }
 
-static int start_daemon(struct http *http, const struct sockaddr_storage *at)
+/* A listening socket, or a negative errno. libmicrohttpd could open it, but some of its versions do
+ * not report why that failed. SO_REUSEADDR allows a restart right after a stop. */
+static int listen_at(const struct sockaddr_storage *at)
+{
+    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)at;
+    bool is_v6 = at->ss_family == AF_INET6;
+    int yes = 1, v6_only = is_v6 && !IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr);
+    socklen_t size = is_v6 ? sizeof *v6 : sizeof(struct sockaddr_in);
+    int fd = socket(at->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return -errno;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        (!is_v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &v6_only, sizeof v6_only) == 0) &&
+        bind(fd, (const struct sockaddr *)at, size) == 0 && listen(fd, SOMAXCONN) == 0)
+        return fd;
+    int error = -errno;
+    close(fd);
+    return error;
+}
+
+/* The daemon takes over the socket. */
+static bool start_daemon(struct http *http, int fd)
 {
     const struct credentials *credentials = &http->admission.credentials;
     union {
@@ -495,22 +516,15 @@ static int start_daemon(struct http *http, const struct sockaddr_storage *at)
                                       {MHD_OPTION_END, 0, NULL}};
     struct MHD_OptionItem none[] = {{MHD_OPTION_END, 0, NULL}};
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME;
-    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)at;
-    if (at->ss_family == AF_INET6)
-        flags |= IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr) ? (unsigned)MHD_USE_DUAL_STACK
-                                                         : (unsigned)MHD_USE_IPv6;
     flags |= credentials->certificate ? (unsigned)MHD_USE_TLS : 0;
-    errno = 0;
-    /* Without MHD_OPTION_LISTENING_ADDRESS_REUSE the socket gets SO_REUSEADDR, for a restart right
-     * after a stop. With it, it gets SO_REUSEPORT, too, and two servers could share the address. */
     http->daemon = MHD_start_daemon(
-        flags, 0, NULL, NULL, on_request, http, MHD_OPTION_SOCK_ADDR, (const struct sockaddr *)at,
+        flags, 0, NULL, NULL, on_request, http, MHD_OPTION_LISTEN_SOCKET, fd,
         MHD_OPTION_NOTIFY_COMPLETED, on_ended, http, MHD_OPTION_NOTIFY_CONNECTION, on_connection,
         http, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)SILENCE_S, MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
         credentials->certificate ? secure : none, MHD_OPTION_END);
-    return http->daemon ? 0 : errno ? -errno : -EINVAL;
+    return http->daemon != NULL;
 }
 
 int http_start(struct toystore *node, const struct http_config *config, struct http **ret,
@@ -527,14 +541,18 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
     int status =
         parse_address(config->address, &at, http->admission.host, sizeof http->admission.host);
     if (status < 0)
-        snprintf(error, error_size, "--http %.100s: must be [ADDR:]PORT, ADDR a number",
+        snprintf(error, error_size,
+                 "--http %.100s: must be [ADDR:]PORT, where ADDR is an IP address",
                  config->address);
     if (status == 0)
         status = admission_begin(&http->admission, node, config, error, error_size);
     if (status == 0) {
-        status = start_daemon(http, &at);
+        int fd = listen_at(&at);
+        status = fd < 0 ? fd : start_daemon(http, fd) ? 0 : -ENOTSUP;
         if (status < 0)
-            snprintf(error, error_size, "--http %.100s: %s", config->address, strerror(-status));
+            snprintf(error, error_size, "--http %.100s: %s", config->address,
+                     fd < 0 ? strerror(-fd)
+                            : "libmicrohttpd did not start; it needs epoll and TLS");
     }
     if (status < 0) {
         http_free(http);

@@ -136,7 +136,9 @@ ask 412 -H 'If-Match: "another"' "$url/large.bin"
 ask 201 -T - -H "Content-Length: 3" "$url/chunks.bin" <"$work/two"
 ask 200 "$url/chunks.bin"
 cmp -s "$work/answer" "$work/two" || fail "chunks come back otherwise"
-ask 501 -X PUT -d x -H "Transfer-Encoding: gzip" "$url/coded"
+coded=$(curl -s -o /dev/null -w '%{http_code}' -X PUT -d x -H "Transfer-Encoding: gzip" "$url/coded")
+[[ $coded = 501 || $coded = 400 ]] || fail "an unknown coding: $coded" # libmicrohttpd 1.0 says 400 by itself
+ask 404 "$url/coded"
 
 # What is no regular file is replaced by one, whatever the size.
 start_mount m --seed "$(host 1)"
