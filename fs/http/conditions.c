@@ -40,9 +40,9 @@ static bool header_matches(const struct exchange *exchange, const char *name,
     tag_write(&file->version, tag);
     exchange_header_list(exchange, name, &list);
     struct toystore_op named; /* perhaps without quotes */
-    bool matches = tags_have(buf_slice(&list), slice_str(tag), weakly) ||
-                   (tags_read(buf_slice(&list), &named) == TAGS_VERSION &&
-                    op_equal(&named, &file->version));
+    bool matches =
+        tags_have(buf_slice(&list), slice_str(tag), weakly) ||
+        (tags_read(buf_slice(&list), &named) == TAGS_VERSION && op_equal(&named, &file->version));
     buf_free(&list);
     return matches;
 }

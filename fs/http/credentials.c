@@ -8,10 +8,12 @@
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
+#include <net/if.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 /* ---- the cluster's own ---- */
@@ -23,12 +25,34 @@ static void add_name(struct buf *names, const char *kind, const char *name)
     buf_append(names, name, strlen(name));
 }
 
+/* Needs no netlink socket, which a service's sandbox may forbid, but knows only IPv4. */
+static void add_ipv4_addresses(struct buf *names)
+{
+    struct ifreq interfaces[256];
+    struct ifconf list = {.ifc_len = sizeof interfaces, .ifc_req = interfaces};
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return;
+    size_t size = ioctl(fd, SIOCGIFCONF, &list) == 0 ? (size_t)list.ifc_len : 0;
+    close(fd);
+    for (size_t i = 0; i < size / sizeof *interfaces; i++) {
+        char number[INET_ADDRSTRLEN];
+        struct sockaddr_in address;
+        memcpy(&address, &interfaces[i].ifr_addr, sizeof address);
+        if (inet_ntop(AF_INET, &address.sin_addr, number, sizeof number))
+            add_name(names, "IP:", number);
+    }
+}
+
 /* A server that listens at 0.0.0.0 or :: is reached at each address of the machine. */
-static void add_every_address(struct buf *names)
+static int add_every_address(struct buf *names)
 {
     struct ifaddrs *all = NULL;
-    if (getifaddrs(&all) != 0)
-        return;
+    if (getifaddrs(&all) != 0) {
+        int error = -errno;
+        add_ipv4_addresses(names);
+        return error;
+    }
     for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
         char number[INET6_ADDRSTRLEN];
         const void *raw = one->ifa_addr;
@@ -42,26 +66,27 @@ static void add_every_address(struct buf *names)
             add_name(names, "IP:", number);
     }
     freeifaddrs(all);
+    return 0;
 }
 
-/* All that admission.c lets the server be called. */
-static struct buf own_names(const char *host)
+/* All names that admission.c accepts. 0, or the error of getifaddrs(). */
+static int own_names(const char *host, struct buf *names)
 {
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.";
-    struct buf names = {0};
     char machine[256] = "";
+    int error = 0;
     gethostname(machine, sizeof machine - 1);
-    add_name(&names, "DNS:", "toystore");
-    add_name(&names, "DNS:", "localhost");
+    add_name(names, "DNS:", "toystore");
+    add_name(names, "DNS:", "localhost");
     if (machine[0] && machine[strspn(machine, letters)] == '\0')
-        add_name(&names, "DNS:", machine);
+        add_name(names, "DNS:", machine);
     if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
-        add_every_address(&names);
+        error = add_every_address(names);
     else
-        add_name(&names, "IP:", host);
-    buf_append(&names, "", 1);
-    return names;
+        add_name(names, "IP:", host);
+    buf_append(names, "", 1);
+    return error;
 }
 
 static char *pem_of(BIO *bio)
@@ -73,22 +98,30 @@ static char *pem_of(BIO *bio)
     return text;
 }
 
-/* Whoever trusts ca.crt of `toystore secret --client` trusts it. */
-static bool make(const struct secrets *secrets, const char *host, struct credentials *ret)
+static bool issue(const struct authority *authority, const char *names, char **ret_certificate,
+                  char **ret_key)
 {
-    struct authority members;
     struct own_certificate own = {0};
-    struct buf names = own_names(host);
     BIO *certificate = BIO_new(BIO_s_mem()), *key = BIO_new(BIO_s_mem());
-    bool good = authority_new(secrets->texts[0], AUTHORITY_MEMBERS, &members) &&
-                browser_certificate_new(&members, (const char *)buf_slice(&names).data, &own) &&
+    bool good = browser_certificate_new(authority, names, &own) &&
                 PEM_write_bio_X509(certificate, own.certificate) == 1 &&
                 PEM_write_bio_PrivateKey(key, own.key, NULL, NULL, 0, NULL, NULL) == 1;
-    authority_free(&members);
     own_certificate_free(&own);
-    buf_free(&names);
-    ret->certificate = pem_of(certificate);
-    ret->key = pem_of(key);
+    *ret_certificate = pem_of(certificate);
+    *ret_key = pem_of(key);
+    return good;
+}
+
+/* One certificate from each authority in the ca.crt of `toystore secret --client`. */
+static bool make(const char *secret, const char *names, struct credentials *ret)
+{
+    struct authority browsers = {0}, members = {0};
+    bool good = browser_authority_new(secret, &browsers) &&
+                authority_new(secret, AUTHORITY_MEMBERS, &members) &&
+                issue(&browsers, names, &ret->certificate, &ret->key) &&
+                issue(&members, names, &ret->member_certificate, &ret->member_key);
+    authority_free(&browsers);
+    authority_free(&members);
     return good;
 }
 
@@ -118,9 +151,11 @@ static int check_pair(struct credentials *credentials, char *reason, size_t reas
     credentials->names = certificate;
     if (fit)
         return 0;
-    snprintf(reason, reason_size, "%s",
-             both ? "the key is not that of the first certificate"
-                  : "wants a certificate and its key, both as PEM, the key without a passphrase");
+    snprintf(
+        reason, reason_size, "%s",
+        both
+            ? "the key is not that of the first certificate"
+            : "must contain a certificate and its key in PEM format, the key without a passphrase");
     return -EINVAL;
 }
 
@@ -143,10 +178,16 @@ int credentials_find(const char *file, const struct secrets *secrets, const char
     bool alone = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
     if (file)
         return read_file(file, ret, error, error_size);
-    if (secrets == NULL || alone || make(secrets, host, ret))
+    if (secrets == NULL || alone)
         return 0;
-    snprintf(error, error_size, "--http: no certificate can be made; name one with --http-cert");
-    return -ENOTSUP;
+    struct buf names = {0};
+    ret->address_error = own_names(host, &names);
+    bool made = make(secrets->texts[0], (const char *)buf_slice(&names).data, ret);
+    buf_free(&names);
+    if (!made)
+        snprintf(error, error_size,
+                 "--http: OpenSSL could not create a certificate; use --http-cert");
+    return made ? 0 : -ENOTSUP;
 }
 
 bool credentials_name(const struct credentials *credentials, const char *host)
@@ -158,6 +199,8 @@ void credentials_free(struct credentials *credentials)
 {
     free(credentials->certificate);
     free(credentials->key);
+    free(credentials->member_certificate);
+    free(credentials->member_key);
     X509_free(credentials->names);
     *credentials = (struct credentials){0};
 }

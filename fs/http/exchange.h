@@ -97,7 +97,10 @@ void exchange_asked(
 /* ---- credentials.c: what HTTPS is spoken with ---- */
 struct credentials {
     char *certificate, *key; /* PEM; NULL: plain HTTP is spoken */
-    X509 *names;             /* the certificate of --http-cert: the server goes by its names */
+    /* From the members' Ed25519 authority, for clients whose ca.crt has only that. May be NULL. */
+    char *member_certificate, *member_key;
+    int address_error; /* of getifaddrs(): the certificate lacks some addresses */
+    X509 *names;       /* the certificate of --http-cert: the server goes by its names */
 };
 /* `file` is that of --http-cert, or NULL; `secrets` are the cluster's, or NULL; `host` is where the
  * server listens. 0, or a negative errno with a message that names the option. */

@@ -23,7 +23,8 @@ static int take_passwords(struct admission *admission, const struct secrets *sec
         if (password == NULL || rights == NULL) {
             free(password);
             free(rights);
-            snprintf(error, error_size, "--http: no password can be made of the secret");
+            snprintf(error, error_size,
+                     "--http: OpenSSL could not derive a password from the secret");
             return -ENOTSUP;
         }
         admission->rights[admission->password_count] = rights;
@@ -40,6 +41,15 @@ static int read_all(struct admission *admission, char *error, size_t error_size)
     if (status == 0)
         status = credentials_find(admission->certificate_file, secret ? &secrets : NULL,
                                   admission->host, &admission->credentials, error, error_size);
+    if (status == 0 && admission->credentials.address_error < 0) {
+        char line[300];
+        snprintf(
+            line, sizeof line,
+            "--http: cannot list this machine's addresses (getifaddrs: %s), so the certificate "
+            "names only those of IPv4; allow AF_NETLINK sockets, or use --http-cert",
+            strerror(-admission->credentials.address_error));
+        node_say(admission->node, 1, line);
+    }
     if (status == 0 && secret)
         status = take_passwords(admission, &secrets, error, error_size);
     return status;
@@ -89,7 +99,7 @@ void admission_renew(struct admission *admission)
     next.credentials = (struct credentials){0};
     next.password_count = 0;
     if (read_all(&next, error, sizeof error) < 0) {
-        snprintf(line, sizeof line, "%s: HTTP goes on as before", error);
+        snprintf(line, sizeof line, "%s; HTTP keeps its previous passwords and certificate", error);
         node_say(admission->node, 1, line);
         free_keys(&next);
         return;
@@ -110,19 +120,30 @@ static gnutls_datum_t datum_of(char *text)
     return (gnutls_datum_t){.data = (unsigned char *)text, .size = (unsigned)strlen(text)};
 }
 
+static bool client_verifies_ed25519(gnutls_session_t session)
+{
+    gnutls_sign_algorithm_t algorithm;
+    for (size_t i = 0; gnutls_sign_algorithm_get_requested(session, i, &algorithm) == 0; i++)
+        if (algorithm == GNUTLS_SIGN_EDDSA_ED25519)
+            return true;
+    return false;
+}
+
 /* GnuTLS frees what it is given when the connection ends. */
 int admission_certificate(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
                           gnutls_pcert_st **ret_chain, unsigned *ret_count,
                           gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count,
                           gnutls_privkey_t *ret_key, unsigned *flags)
 {
-    (void)session;
     (void)info;
     (void)ocsp;
     admission_renew(serving);
     const struct credentials *credentials = &serving->credentials;
-    gnutls_datum_t certificate = datum_of(credentials->certificate);
-    gnutls_datum_t key = datum_of(credentials->key);
+    /* Every ca.crt has the members' authority; only a browser needs the other one. */
+    bool member = credentials->member_certificate && client_verifies_ed25519(session);
+    gnutls_datum_t certificate =
+        datum_of(member ? credentials->member_certificate : credentials->certificate);
+    gnutls_datum_t key = datum_of(member ? credentials->member_key : credentials->key);
     gnutls_pcert_st *chain = gnutls_malloc(CHAIN_MAX * sizeof *chain);
     unsigned count = CHAIN_MAX;
     gnutls_privkey_t private = NULL;

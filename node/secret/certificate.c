@@ -1,7 +1,12 @@
 #include "secret/certificate.h"
 
 #include <arpa/inet.h>
+#include <openssl/core_names.h>
+#include <openssl/ec.h>
 #include <openssl/evp.h>
+#include <openssl/param_build.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
@@ -10,7 +15,7 @@ static const char *const authority_names[AUTHORITY_COUNT] = {
     [AUTHORITY_CLIENTS] = "toystore clients",
     [AUTHORITY_RIGHTS] = "toystore rights"};
 
-enum { KEY_SIZE = 32, SERIAL_SIZE = 16 };
+enum { KEY_SIZE = 32, P256_SEED_SIZE = 40, SERIAL_SIZE = 16 };
 
 /* ---- parts of a certificate ---- */
 
@@ -50,16 +55,21 @@ static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *
     return good;
 }
 
+/* Ed25519 has its own hash. */
+static bool sign(X509 *certificate, EVP_PKEY *key)
+{
+    return X509_sign(certificate, key, EVP_PKEY_is_a(key, "EC") ? EVP_sha256() : NULL) > 0;
+}
+
 /* ---- authorities ---- */
 
-/* The name tells them apart, also those of two secrets. */
-static bool fill_authority(struct authority *authority, enum authority_kind kind,
+/* The first bytes of `tag` go into the name, which then tells those of two secrets apart. */
+static bool fill_authority(struct authority *authority, const char *title, const uint8_t *tag,
                            const uint8_t *serial)
 {
     X509 *certificate = authority->certificate;
     char name[80];
-    snprintf(name, sizeof name, "%s %02x%02x%02x%02x", authority_names[kind], serial[0], serial[1],
-             serial[2], serial[3]);
+    snprintf(name, sizeof name, "%s %02x%02x%02x%02x", title, tag[0], tag[1], tag[2], tag[3]);
     return X509_set_version(certificate, X509_VERSION_3) == 1 && set_serial(certificate, serial) &&
            set_times(certificate) && set_name(X509_get_subject_name(certificate), name) &&
            X509_set_issuer_name(certificate, X509_get_subject_name(certificate)) == 1 &&
@@ -68,7 +78,7 @@ static bool fill_authority(struct authority *authority, enum authority_kind kind
                          "critical,CA:TRUE,pathlen:0") &&
            add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign") &&
            add_extension(certificate, certificate, NID_subject_key_identifier, "hash") &&
-           X509_sign(certificate, authority->key, NULL) > 0;
+           sign(certificate, authority->key);
 }
 
 bool authority_new(const char *secret, enum authority_kind kind, struct authority *ret)
@@ -80,10 +90,88 @@ bool authority_new(const char *secret, enum authority_kind kind, struct authorit
     ret->key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, bytes, KEY_SIZE);
     ret->certificate = X509_new();
     OPENSSL_cleanse(bytes, KEY_SIZE);
-    if (ret->key && ret->certificate && fill_authority(ret, kind, bytes + KEY_SIZE))
+    if (ret->key && ret->certificate &&
+        fill_authority(ret, authority_names[kind], bytes + KEY_SIZE, bytes + KEY_SIZE))
         return true;
     authority_free(ret);
     return false;
+}
+
+static EVP_PKEY *p256_key_of(const BIGNUM *scalar, struct slice point)
+{
+    EVP_PKEY *key = NULL;
+    OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
+    bool built =
+        builder && context &&
+        OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, "P-256", 0) == 1 &&
+        OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_PRIV_KEY, scalar) == 1 &&
+        OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point.data,
+                                         point.size) == 1;
+    OSSL_PARAM *params = built ? OSSL_PARAM_BLD_to_param(builder) : NULL;
+    if (params && EVP_PKEY_fromdata_init(context) == 1)
+        EVP_PKEY_fromdata(context, &key, EVP_PKEY_KEYPAIR, params);
+    OSSL_PARAM_free(params);
+    OSSL_PARAM_BLD_free(builder);
+    EVP_PKEY_CTX_free(context);
+    return key;
+}
+
+/* The private key is seed mod (n - 1) + 1. The seed is 64 bits longer than the order n, which makes
+ * the bias negligible. */
+static EVP_PKEY *p256_key_from_seed(const uint8_t seed[P256_SEED_SIZE])
+{
+    uint8_t encoded[1 + 2 * KEY_SIZE];
+    EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
+    EC_POINT *point = group ? EC_POINT_new(group) : NULL;
+    BIGNUM *range = group ? BN_dup(EC_GROUP_get0_order(group)) : NULL;
+    BIGNUM *scalar = BN_bin2bn(seed, P256_SEED_SIZE, NULL);
+    BN_CTX *context = BN_CTX_new();
+    bool good = point && range && scalar && context && BN_sub_word(range, 1) == 1 &&
+                BN_nnmod(scalar, scalar, range, context) == 1 && BN_add_word(scalar, 1) == 1 &&
+                EC_POINT_mul(group, point, scalar, NULL, NULL, context) == 1 &&
+                EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, encoded,
+                                   sizeof encoded, context) == sizeof encoded;
+    EVP_PKEY *key = good ? p256_key_of(scalar, slice_of(encoded, sizeof encoded)) : NULL;
+    BN_CTX_free(context);
+    BN_clear_free(scalar);
+    BN_free(range);
+    EC_POINT_free(point);
+    EC_GROUP_free(group);
+    return key;
+}
+
+/* Name and key follow from the secret. The serial number is random: ECDSA signatures differ each
+ * time, and NSS refuses two different certificates with the same issuer and number. */
+bool browser_authority_new(const char *secret, struct authority *ret)
+{
+    static const char title[] = "toystore https";
+    uint8_t bytes[P256_SEED_SIZE + SERIAL_SIZE], serial[SERIAL_SIZE];
+    *ret = (struct authority){0};
+    if (RAND_bytes(serial, sizeof serial) != 1 ||
+        !secret_derive(secret, title, slice_of(NULL, 0), bytes, sizeof bytes))
+        return false;
+    ret->key = p256_key_from_seed(bytes);
+    ret->certificate = X509_new();
+    OPENSSL_cleanse(bytes, P256_SEED_SIZE);
+    if (ret->key && ret->certificate && fill_authority(ret, title, bytes + P256_SEED_SIZE, serial))
+        return true;
+    authority_free(ret);
+    return false;
+}
+
+bool authorities_write(FILE *file, const struct secrets *secrets)
+{
+    bool good = true;
+    for (unsigned i = 0; good && i < 2 * secrets->count; i++) {
+        struct authority authority;
+        const char *secret = secrets->texts[i / 2];
+        good = (i % 2 == 0 ? browser_authority_new(secret, &authority)
+                           : authority_new(secret, AUTHORITY_MEMBERS, &authority)) &&
+               PEM_write_X509(file, authority.certificate) == 1;
+        authority_free(&authority);
+    }
+    return good;
 }
 
 void authority_free(struct authority *authority)
@@ -146,7 +234,7 @@ static bool fill_own(const struct own_certificate *own, const struct authority *
                          member ? "serverAuth,clientAuth" : "clientAuth") &&
            add_extension(certificate, issuer, NID_authority_key_identifier, "keyid") &&
            (!member || add_extension(certificate, issuer, NID_subject_alt_name, names)) &&
-           X509_sign(certificate, authority->key, NULL) > 0;
+           sign(certificate, authority->key);
 }
 
 static bool make_own(const struct authority *authority, enum authority_kind kind, const char *names,

@@ -18,6 +18,9 @@ struct authority {
 };
 
 bool authority_new(const char *secret, enum authority_kind kind, struct authority *ret);
+/* The authority for HTTPS servers. Browsers cannot verify the Ed25519 signatures of the others, so
+ * its key is of P-256. No node accepts a certificate from it. */
+bool browser_authority_new(const char *secret, struct authority *ret);
 void authority_free(struct authority *authority);
 
 /* A new key, and its certificate; of a member it names the address that it is reached at, of a
@@ -29,11 +32,14 @@ struct own_certificate {
 
 bool own_certificate_new(const struct authority *authority, enum authority_kind kind,
                          const char *host_or_right, struct own_certificate *ret);
-/* The same of a member, with a key of the kind that browsers take, and with all `names` that it is
- * called by, as "DNS:name,IP:address". */
+/* A certificate for an HTTPS server, with a P-256 key. `names` is like "DNS:name,IP:address". */
 bool browser_certificate_new(const struct authority *authority, const char *names,
                              struct own_certificate *ret);
 void own_certificate_free(struct own_certificate *own);
+
+/* Writes ca.crt, which lets a client verify nodes and HTTPS servers under each of the secrets. The
+ * authority for browsers comes first, because they import only one certificate from a file. */
+bool authorities_write(FILE *file, const struct secrets *secrets);
 
 /* Who gave it? Of one that was found to be from one of them. */
 enum authority_kind certificate_kind(const X509 *certificate);
