@@ -121,7 +121,7 @@ static void fill_block(struct buf *out)
 
 static void append_records(struct buf *out, const struct buf *records)
 {
-    struct header header = {.name = "PaxHeaders/entry", .type = 'x'};
+    struct header header = {.name = PAX_HEADER_NAME, .type = 'x'};
     octal(header.mode, sizeof header.mode, 0644);
     octal(header.uid, sizeof header.uid, 0);
     octal(header.gid, sizeof header.gid, 0);

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 
 enum { PAX_BLOCK = 512 };
+/* The name of every extended header. Other writers put the name of the member there. */
+#define PAX_HEADER_NAME "PaxHeaders/entry"
 
 /* Bytes of a file that are stored; holes are between them. */
 struct pax_piece {

@@ -1,6 +1,4 @@
-/* acl_text: see acl_text.h.
- *
- * Enters from pax.c and tar_xattr.c; leaves to libarchive, which reads the text. */
+/* ACLs in archives; see acl_text.h. libarchive parses the text form. */
 #include "cli/backup/acl_text.h"
 
 #include "store/acl.h"
@@ -49,12 +47,12 @@ bool acl_to_text(const char *name, struct slice value, struct buf *ret)
         item raw;
         char id[16] = "", line[48];
         memcpy(&raw, value.data + at, sizeof raw);
-        unsigned tag = le16toh(raw.e_tag), may = le16toh(raw.e_perm);
+        unsigned tag = le16toh(raw.e_tag), permissions = le16toh(raw.e_perm);
         if (tag == ACL_USER || tag == ACL_GROUP)
             snprintf(id, sizeof id, "%u", le32toh(raw.e_id));
-        int size =
-            snprintf(line, sizeof line, "%s%s:%s:%c%c%c", at > HEAD_SIZE ? "," : "", word_of(tag),
-                     id, may & 4 ? 'r' : '-', may & 2 ? 'w' : '-', may & 1 ? 'x' : '-');
+        int size = snprintf(line, sizeof line, "%s%s:%s:%c%c%c", at > HEAD_SIZE ? "," : "",
+                            word_of(tag), id, permissions & 4 ? 'r' : '-',
+                            permissions & 2 ? 'w' : '-', permissions & 1 ? 'x' : '-');
         buf_append(ret, line, (size_t)size);
     }
     return true;
@@ -92,7 +90,7 @@ static int find_id(unsigned tag, int number, const char *name, uint32_t *ret)
     return user || group ? 0 : -ENOENT;
 }
 
-/* The kernel wants them by tag; the numbers of the tags are in that order. */
+/* The kernel requires the entries to be sorted by tag, then by id. */
 static int compare(const void *a, const void *b)
 {
     const item *left = a, *right = b;
@@ -106,17 +104,21 @@ int acl_of_entry(struct archive_entry *entry, const char *name, struct buf *ret)
 {
     int wanted =
         acl_is_default(name) ? ARCHIVE_ENTRY_ACL_TYPE_DEFAULT : ARCHIVE_ENTRY_ACL_TYPE_ACCESS;
-    int type, may, tag, number, error = 0;
-    const char *who;
+    int type, permissions, tag, number, error = 0;
+    const char *name_of_id;
     struct posix_acl_xattr_header head = {htole32(POSIX_ACL_XATTR_VERSION)};
     if (archive_entry_acl_reset(entry, wanted) == 0)
         return 0;
     buf_append(ret, &head, sizeof head);
-    while (error == 0 &&
-           archive_entry_acl_next(entry, wanted, &type, &may, &tag, &number, &who) == ARCHIVE_OK) {
+    while (archive_entry_acl_next(entry, wanted, &type, &permissions, &tag, &number, &name_of_id) ==
+           ARCHIVE_OK) {
         uint32_t id;
-        error = find_id(tag_of(tag), number, who, &id);
-        item raw = {htole16((uint16_t)tag_of(tag)), htole16((uint16_t)(may & 7)), htole32(id)};
+        if (find_id(tag_of(tag), number, name_of_id, &id) < 0) {
+            error = -ENOENT;
+            continue;
+        }
+        item raw = {htole16((uint16_t)tag_of(tag)), htole16((uint16_t)(permissions & 7)),
+                    htole32(id)};
         buf_append(ret, &raw, sizeof raw);
     }
     qsort(ret->blob->data + HEAD_SIZE, (ret->size - HEAD_SIZE) / sizeof(item), sizeof(item),

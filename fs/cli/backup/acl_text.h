@@ -1,20 +1,19 @@
-/* acl_text: access control lists in archives, where they are text, and as the kernel and the file
- * layer have them (store/acl.h). */
-#ifndef TOYSTORE_FS_ACL_TEXT_H
-#define TOYSTORE_FS_ACL_TEXT_H
+/* Converts POSIX ACLs between the text in an archive and the binary form of store/acl.h. */
+#ifndef TOYSTORE_CLI_BACKUP_ACL_TEXT_H
+#define TOYSTORE_CLI_BACKUP_ACL_TEXT_H
 
 #include "base/buf.h"
 
 struct archive_entry;
 
-bool acl_is_default(const char *name); /* of the attribute */
+/* `name` is always that of an extended attribute. */
+bool acl_is_default(const char *name);
 
-/* "user::rw-,user:12:r--,...": users and groups by number. False: the attribute is no list. */
+/* Appends "user::rw-,user:12:r--,..." with numeric ids. False: the attribute is not an ACL. */
 bool acl_to_text(const char *name, struct slice value, struct buf *ret);
 
-/* The list of that name which an archive has of a file; users and groups of this machine count
- * where it has no number. 0: *ret has it, or nothing where there is none; -ENOENT: a user or a
- * group is not known here. */
+/* Appends the entry's ACL, or nothing if it has none. Users and groups without a numeric id are
+ * looked up on this machine. -ENOENT: one of them is unknown, and was left out. */
 int acl_of_entry(struct archive_entry *entry, const char *name, struct buf *ret);
 
 #endif

@@ -1,37 +1,45 @@
-/* stamps: what a backup has seen of each name, so that the next one takes what has changed since.
- * No clock decides: a name is unchanged where all that was seen of it is the same. */
-#ifndef TOYSTORE_FS_STAMPS_H
-#define TOYSTORE_FS_STAMPS_H
+/* The index of incremental backups: a stamp for each path that the chain of archives restores.
+ *
+ * A file is unchanged if its whole stamp is equal; times are never compared for order, so wrong
+ * clocks do no harm. A stamp must be taken before the file is read: a stamp that is too old only
+ * makes the next backup copy the file again. */
+#ifndef TOYSTORE_CLI_BACKUP_INDEX_H
+#define TOYSTORE_CLI_BACKUP_INDEX_H
 
-#include "base/buf.h"
 #include "base/map.h"
 
+#include <stdio.h>
 #include <sys/stat.h>
 
+/* A stamp of zeros matches no file and no kind of file. */
 struct stamp {
     uint64_t inode, size, links;
-    int64_t changed_ns, modified_ns;
+    int64_t ctime_ns, mtime_ns;
     uint32_t mode;
 };
 
-struct stamps {
-    struct map of; /* a path -> struct stamp */
+struct index {
+    struct map stamps; /* clean path -> struct stamp */
 };
 
 struct stamp stamp_of(const struct stat *attr);
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
-const struct stamp *stamps_get(const struct stamps *stamps, const char *path); /* or NULL */
-void stamps_put(struct stamps *stamps, const char *path, struct stamp stamp);
-void stamps_free(struct stamps *stamps);
+/* True if restoring `now` does not require deleting `before` first. */
+bool stamp_same_kind(const struct stamp *before, const struct stamp *now);
 
-/* `directory`: that the backups are of. 0, with nothing in it where there is no such file; or a
- * negative errno, and why. */
-int stamps_read(const char *file, const char *directory, struct stamps *ret, char *error,
-                size_t error_size);
-/* Replaces the file, durably. 0 or a negative errno. */
-int stamps_write(const char *file, const char *directory, const struct stamps *stamps);
-/* Paths that `now` has not, or has as something else than a directory or the other way round; each
- * closed by a NUL, those below a directory before it. */
-void stamps_gone(const struct stamps *before, const struct stamps *now, struct buf *ret);
+const struct stamp *index_get(const struct index *index, const char *path); /* or NULL */
+void index_put(struct index *index, const char *path, struct stamp stamp);
+void index_remove(struct index *index, const char *path);
+void index_free(struct index *index);
+/* Makes `index` valid whichever of the two the chain really restores: a path on which they differ
+ * gets a stamp that matches nothing, so the next backup copies or deletes it. */
+void index_merge(struct index *index, const struct index *other);
+
+enum index_verdict { INDEX_VALID, INDEX_NOT_AN_INDEX, INDEX_CORRUPT };
+/* `ret_directory` is the directory that was backed up, or NULL. The caller frees both results,
+ * whatever the verdict, and checks ferror(). */
+enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *ret);
+/* The caller checks ferror(). */
+void index_encode(FILE *out, const char *directory, const struct index *index);
 
 #endif

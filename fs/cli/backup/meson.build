@@ -1,11 +1,26 @@
-# toystore backup, restore and undelete.
-backup_sources = files(
-  'acl_text.c',
-  'tar_xattr.c',
-  'backup.c',
-  'restore.c',
+# toystore backup, restore and undelete. The decoders need no cluster, and have fuzz targets.
+backup_decoder_sources = files(
   'index.c',
-  'tree.c',
+  'owned.c',
+  'pax_records.c',
+)
+backup_sources = backup_decoder_sources + files(
+  'acl_text.c',
+  'backup.c',
+  'changes.c',
+  'copy.c',
+  'deletions.c',
+  'extract.c',
+  'index_file.c',
+  'passes.c',
+  'paths.c',
+  'progress.c',
+  'restore.c',
+  'scan.c',
+  'selection.c',
+  'store_io.c',
+  'tar_output.c',
+  'tar_reader.c',
+  'tar_source.c',
   'undelete.c',
-  'walk.c',
 )

@@ -1,176 +1,173 @@
-/* undelete: what was deleted is made again, out of the last moment that has all of it.
+/* toystore undelete: restores a deleted path from the last snapshot that has all of it.
  *
- * Enters from toystore.c; leaves to backup.h: an archive of then becomes files of now. */
-#include "cli/backup.h"
+ * The path and the directories above it go through a temporary archive, so that undelete restores
+ * exactly what backup and restore do. Every name is created exclusively: even if the first check
+ * is overtaken by another client, nothing that exists is overwritten. */
+#include "cli/backup/backup.h"
+#include "cli/backup/restore.h"
+#include "cli/backup/scan.h"
 #include "cli/moment.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-/* Where KEY stands. */
-struct place {
-    char *directory;
-    const char *name;
-};
+/* A snapshot this many minutes older than another one may show the start of the same deletion. */
+enum { DELETION_MINUTES = 5 };
 
-static struct place place_of(const char *path)
+/* Only a quorum's "no such file" lets the command go on. */
+static int require_absent(struct cli *cli, const char *path)
 {
-    const char *slash = strrchr(path, '/');
-    if (slash == NULL)
-        return (struct place){base_string(slice_str("")), path};
-    return (struct place){base_string(slice_of(path, (size_t)(slash - path))), slash + 1};
+    struct store_io io;
+    struct reply reply = {0};
+    store_io_open(&io, cli->remote);
+    vfs_stat(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    int error = store_io_wait(&io, &reply);
+    if (error == 0)
+        report_path(path, "it is there: rename it first, or read the old version with get --at");
+    else if (error != -ENOENT)
+        report_path(path, reply.why);
+    reply_clear(&reply);
+    store_io_close(&io);
+    return error == -ENOENT ? EXIT_DONE : error == 0 ? EXIT_NO : cli_exit_of_errno(error);
 }
 
-static void seen(void *arg, const struct toystore_result *result)
+/* ---- choosing the snapshot ---- */
+
+/* Collects the names at and below `path` in the snapshot that the remote shows. A snapshot that has
+ * just expired has none. Returns an exit status. */
+static int read_names(struct cli *cli, const char *path, struct index *ret)
 {
-    *(enum toystore_status *)arg = result->status;
+    struct store_io io;
+    struct scan scan;
+    store_io_open(&io, cli->remote);
+    scan_tree(&scan, &io, NULL, path, VFS_LIST_NAMES, false);
+    *ret = (struct index){0};
+    for (size_t i = 0; i < scan.count && !store_io_failed(&io); i++)
+        if (scan.entries[i].mark != SCAN_VANISHED && path_is_within(scan.entries[i].path, path))
+            index_put(ret, scan.entries[i].path, scan.entries[i].stamp);
+    /* An error must not pass for "not in this snapshot", which would select an older one. */
+    int status = scan.errors > 0 && ret->stamps.count == 0 ? EXIT_NO_QUORUM : EXIT_DONE;
+    if (store_io_failed(&io))
+        status = io.state == STORE_IO_EXPIRED ? EXIT_DONE : store_io_explain(&io, path);
+    scan_free(&scan);
+    store_io_close(&io);
+    return status;
 }
 
-/* Whether something stands there now. False: the connection is lost. */
-static bool look_now(struct cli *cli, bool *ret_stands)
+static uint64_t us_of(const json_t *snapshot)
 {
-    char *key = NULL;
-    enum toystore_status status = TOYSTORE_NOT_FOUND;
-    int error = cli_look_for(cli, cli->argv[1], &key);
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(key ? key : "")};
-    bool alive = error != -EPIPE && (error < 0 || remote_call(cli->remote, &get, seen, &status));
-    free(key);
-    *ret_stands = status == TOYSTORE_OK;
-    return alive;
+    return (uint64_t)json_integer_value(json_object_get(snapshot, "us"));
 }
 
-/* ---- the moment ---- */
-
-static uint64_t us_of(const json_t *moment)
+static bool is_proper_subset(const struct index *part, const struct index *whole)
 {
-    return (uint64_t)json_integer_value(json_object_get(moment, "us"));
-}
-
-static int names_at(struct cli *cli, const json_t *moment, const struct place *place,
-                    struct stamps *ret)
-{
-    remote_be_at(cli->remote, us_of(moment));
-    return backup_names(cli->remote, place->directory, place->name, ret);
-}
-
-static bool lacks_some(const struct stamps *now, const struct stamps *before)
-{
-    struct buf gone = {0};
-    stamps_gone(before, now, &gone);
-    bool some = gone.size > 0;
-    buf_free(&gone);
-    return some;
-}
-
-/* A large tree is not deleted at once: a moment meanwhile has a part of it. It is known by this,
- * that since the one before names have gone and none has come; an hour before, that says nothing.
- */
-static int find_whole(struct cli *cli, json_t *report, const struct place *place,
-                      const json_t **ret)
-{
-    json_t *moments = json_object_get(report, "moments");
-    uint64_t near_us = 5 * (uint64_t)json_integer_value(json_object_get(report, "minute_us"));
-    struct stamps names = {0}, earlier = {0};
-    size_t i = json_array_size(moments);
-    int error = 0;
-    while (error == 0 && names.of.count == 0 && i-- > 0) {
-        *ret = json_array_get(moments, i);
-        error = names_at(cli, *ret, place, &names);
+    MAP_EACH(entry, &part->stamps)
+    {
+        const struct stamp *stamp = map_get(&whole->stamps, map_key(entry));
+        if (stamp == NULL || !stamp_same_kind(stamp, entry->value))
+            return false;
     }
-    if (names.of.count == 0)
-        *ret = NULL;
-    while (error == 0 && *ret && i-- > 0) {
-        const json_t *moment = json_array_get(moments, i);
-        if (us_of(moment) + near_us < us_of(*ret))
+    return part->stamps.count < whole->stamps.count;
+}
+
+/* A large tree is not deleted at once, so the newest snapshot may have only a part of it. That is
+ * assumed if, since the snapshot shortly before, names have disappeared and none has appeared. */
+static int find_last_complete(struct cli *cli, const json_t *report, const char *path,
+                              const json_t **ret)
+{
+    const json_t *snapshots = json_object_get(report, "moments");
+    uint64_t minute_us = (uint64_t)json_integer_value(json_object_get(report, "minute_us"));
+    struct index best = {0};
+    int status = EXIT_DONE;
+    *ret = NULL;
+    for (size_t i = json_array_size(snapshots); i-- > 0 && status == EXIT_DONE;) {
+        const json_t *snapshot = json_array_get(snapshots, i);
+        struct index names;
+        if (*ret && us_of(snapshot) + DELETION_MINUTES * minute_us < us_of(*ret))
             break;
-        error = names_at(cli, moment, place, &earlier);
-        if (error < 0 || !lacks_some(&names, &earlier) || lacks_some(&earlier, &names))
-            break;
-        *ret = moment;
-        stamps_free(&names);
-        names = earlier;
-        earlier = (struct stamps){0};
+        remote_be_at(cli->remote, us_of(snapshot));
+        status = read_names(cli, path, &names);
+        if (!is_proper_subset(&best, &names)) {
+            index_free(&names);
+            if (*ret)
+                break;
+            continue;
+        }
+        index_free(&best);
+        best = names;
+        *ret = snapshot;
     }
-    stamps_free(&names);
-    stamps_free(&earlier);
-    return error;
+    index_free(&best);
+    return status;
 }
 
-/* The one that was asked for. */
-static int go_to_named(struct cli *cli, const struct place *place)
+static int go_to_last_complete(struct cli *cli, const char *path)
 {
-    struct stamps names = {0};
-    if (!moment_go_to(cli, cli->at))
-        return cli->exit_status;
-    int error = backup_names(cli->remote, place->directory, place->name, &names);
-    bool stood = names.of.count > 0;
-    stamps_free(&names);
-    if (error < 0)
-        return cli_complain(cli->argv[1], strerror(-error));
-    if (!stood)
-        cli_complain(cli->argv[1], "did not stand there then");
-    return stood ? EXIT_DONE : EXIT_NO;
-}
-
-/* The remote shows it from here on. */
-static int go_to_whole(struct cli *cli, const struct place *place)
-{
-    const json_t *moment = NULL;
+    const json_t *snapshot;
     json_t *report = moments_ask(cli);
     if (report == NULL)
         return cli->exit_status;
-    int error = find_whole(cli, report, place, &moment), status = EXIT_DONE;
-    if (error < 0) {
-        status = cli_complain(cli->argv[1], strerror(-error));
-    } else if (moment == NULL) {
-        cli_complain(cli->argv[1], "stood at none of the moments that are kept");
+    int status = find_last_complete(cli, report, path, &snapshot);
+    if (status == EXIT_DONE && snapshot == NULL) {
+        report_path(path, "not found in any snapshot; for backups, see toystore-backup(7)");
         status = EXIT_NO;
-    } else {
-        remote_be_at(cli->remote, us_of(moment));
-        fprintf(stderr, "toystore: %s comes back as of %s\n", cli->argv[1],
-                json_string_value(json_object_get(moment, "time")));
+    } else if (status == EXIT_DONE) {
+        remote_be_at(cli->remote, us_of(snapshot));
+        fprintf(stderr, "toystore: %s comes back as of %s\n", path,
+                json_string_value(json_object_get(snapshot, "time")));
     }
     json_decref(report);
     return status;
 }
 
-/* ---- the files ---- */
+/* ---- copying ---- */
 
-static const char *directory_of_files(void)
+static int copy_through(struct cli *cli, const char *path, const char *archive)
+{
+    struct index copied = {0};
+    struct backup_request backup = {.command = "undelete",
+                                    .file = archive,
+                                    .directory = "",
+                                    .only = path,
+                                    .index = &copied,
+                                    .incomplete_suffix = ""};
+    struct restore_request restore = {.command = "undelete",
+                                      .source = archive,
+                                      .directory = "",
+                                      .only = path,
+                                      .existing = VFS_EXCLUSIVE};
+    bool written;
+    int read_status = backup_write(cli, &backup, &written);
+    bool found = index_get(&copied, path) != NULL;
+    index_free(&copied);
+    remote_be_at(cli->remote, 0);
+    if (!written)
+        fprintf(stderr, "toystore: nothing was restored; if %s is out of space, set TMPDIR\n",
+                archive);
+    if (!found && read_status == EXIT_DONE)
+        report_path(path, "not found in that snapshot; `toystore history PATH` lists its versions");
+    if (!written || !found)
+        return read_status == EXIT_DONE ? EXIT_NO : read_status;
+    int status = restore_archives(cli->remote, &restore);
+    if (status == EXIT_INDETERMINATE)
+        report_path(path, "a part is restored; remove it, and repeat the command with --at");
+    return status == EXIT_DONE ? read_status : status;
+}
+
+static int copy_to_present(struct cli *cli, const char *path)
 {
     const char *directory = getenv("TMPDIR");
-    return directory && directory[0] ? directory : "/var/tmp";
-}
-
-static int make_of(struct cli *cli, const struct place *place, const char *archive)
-{
-    struct stat st;
-    int read = backup_entry(cli->remote, archive, place->directory, place->name);
-    remote_be_at(cli->remote, 0);
-    if (stat(archive, &st) != 0 || st.st_size == 0) {
-        fprintf(stderr,
-                "toystore: nothing was brought back, which goes through a file in %s: TMPDIR "
-                "can name another directory\n",
-                directory_of_files());
-        return read;
-    }
-    int made = restore_run(cli->remote, archive, place->directory);
-    return made == EXIT_DONE ? read : made;
-}
-
-static int make_again(struct cli *cli, const struct place *place)
-{
-    char *archive = NULL;
-    if (asprintf(&archive, "%s/toystore-undelete-XXXXXX", directory_of_files()) < 0)
-        abort();
+    char *archive =
+        path_join(directory && *directory ? directory : "/var/tmp", "toystore-undelete-XXXXXX");
     int fd = mkstemp(archive), status;
     if (fd < 0) {
-        status = cli_complain_of_file(archive, -errno);
+        fprintf(stderr, "toystore: %s: %s; set TMPDIR to a writable directory\n", archive,
+                strerror(errno));
+        status = EXIT_NO;
     } else {
         close(fd);
-        status = make_of(cli, place, archive);
+        status = copy_through(cli, path, archive);
         unlink(archive);
     }
     free(archive);
@@ -179,19 +176,20 @@ static int make_again(struct cli *cli, const struct place *place)
 
 int run_undelete(struct cli *cli)
 {
-    bool stands;
-    cli_trim_path(cli->argv[1]);
-    remote_be_at(cli->remote, 0);
-    if (!look_now(cli, &stands))
-        return cli_finish(cli, false);
-    if (stands) {
-        cli_complain(cli->argv[1], "it is there: give it another name first");
-        return EXIT_NO;
+    char *path = path_clean(cli->argv[1]);
+    if (path == NULL) {
+        report_path(cli->argv[1], "a path in the store cannot contain \"..\"");
+        return EXIT_USAGE;
     }
-    struct place place = place_of(cli->argv[1]);
-    int status = cli->at ? go_to_named(cli, &place) : go_to_whole(cli, &place);
+    remote_be_strict(cli->remote);
+    remote_be_at(cli->remote, 0);
+    int status = require_absent(cli, path);
+    if (status == EXIT_DONE && cli->at)
+        status = moment_go_to(cli, cli->at) ? EXIT_DONE : cli->exit_status;
+    else if (status == EXIT_DONE)
+        status = go_to_last_complete(cli, path);
     if (status == EXIT_DONE)
-        status = make_again(cli, &place);
-    free(place.directory);
+        status = copy_to_present(cli, path);
+    free(path);
     return status;
 }

@@ -1,0 +1,25 @@
+/* toystore backup: writes a directory tree to a tar archive while the cluster is in use. */
+#ifndef TOYSTORE_CLI_BACKUP_BACKUP_H
+#define TOYSTORE_CLI_BACKUP_BACKUP_H
+
+#include "cli/backup/index.h"
+#include "cli/cli.h"
+
+struct backup_request {
+    const char *command;   /* for messages */
+    const char *file;      /* local; "-" is standard output */
+    const char *directory; /* in the store */
+    const char *only;      /* as for scan_tree() */
+    struct index *index;   /* as for passes_run() */
+    /* Appended to the name of an archive from which unreadable files are missing. */
+    const char *incomplete_suffix;
+    /* Runs when a complete archive is synced, before it gets its name. False discards it. */
+    bool (*before_publish)(void *arg);
+    void *arg;
+};
+
+/* Archives the snapshot that the remote shows, or else the current files. Returns an exit status,
+ * and sets *ret_written if an archive was published, complete or not. */
+int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written);
+
+#endif

@@ -1,0 +1,28 @@
+/* Copies the changed entries of a scan from the store into an archive.
+ *
+ * Each file is copied from one version. If that version is deleted while it is being read, the
+ * partial copy is taken back and the file is read again. A pipe cannot take bytes back, so there
+ * the partial copy is padded with zeros and the complete copy follows under the same name. */
+#ifndef TOYSTORE_CLI_BACKUP_COPY_H
+#define TOYSTORE_CLI_BACKUP_COPY_H
+
+#include "base/buf.h"
+#include "cli/backup/tar_output.h"
+#include "cli/backup/progress.h"
+#include "cli/backup/scan.h"
+
+struct copier {
+    struct store_io *io;
+    struct tar_output *output;
+    struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
+    struct progress progress;
+    unsigned failures; /* entries that could not be copied; each was printed */
+};
+
+/* Copies the entries marked SCAN_CHANGED, and marks those that no longer exist SCAN_VANISHED. Stops
+ * early if the store or the output fails. */
+void copy_changed(struct copier *copier, struct scan *scan);
+/* Writes a deletion list (format.h) unless it is empty, and frees it. */
+void copy_deletion_list(struct copier *copier, const char *name, struct buf *list);
+
+#endif

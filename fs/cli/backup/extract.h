@@ -1,0 +1,36 @@
+/* Creates the members of an archive below a target directory, by the rules of GNU tar.
+ *
+ * Nothing is removed before its replacement is complete. Deletion lists therefore take effect only
+ * in extraction_finish(), except for the entries of a directory that a file replaces. Directory
+ * times are set there too, because every change to a directory's entries alters them. */
+#ifndef TOYSTORE_CLI_BACKUP_EXTRACT_H
+#define TOYSTORE_CLI_BACKUP_EXTRACT_H
+
+#include "cli/backup/store_io.h"
+#include "cli/backup/tar_reader.h"
+
+struct extraction {
+    struct store_io *io;
+    struct vfs_node *top;
+    enum vfs_existing existing; /* VFS_REPLACE or VFS_EXCLUSIVE */
+    bool keeps_top;             /* the member "./" is ignored */
+    unsigned failures;          /* each was printed */
+
+    /* Private, all by path. */
+    struct map deletions;   /* set */
+    struct map directories; /* -> struct directory_times */
+    struct map failed;      /* -> mode_t, the kind of a member that was not restored */
+    struct map outward;     /* set: symbolic links from the archive with ".." in their target */
+    char *parent_path;      /* the directory of the previous member */
+    struct vfs_node *parent;
+};
+
+/* `reader` supplies the data, and may be NULL for a member that has none. False: it has failed. */
+bool extract_member(struct extraction *extraction, struct tar_reader *reader,
+                    const struct member *member);
+/* Creates a directory from its member only if it is missing. */
+void extract_enclosing_directory(struct extraction *extraction, const struct member *member);
+/* Ends an archive. The deletions are carried out only if it was `complete` and nothing failed. */
+void extraction_finish(struct extraction *extraction, bool complete);
+
+#endif

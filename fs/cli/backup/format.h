@@ -1,0 +1,14 @@
+/* The two members that a backup adds to the pax format. Each is a regular file that holds a
+ * deletion list: NUL-terminated paths, the entries of a directory before the directory.
+ *
+ * A real file below a directory ".toystore" is archived with "./" in front of its name. */
+#ifndef TOYSTORE_CLI_BACKUP_FORMAT_H
+#define TOYSTORE_CLI_BACKUP_FORMAT_H
+
+#define BACKUP_RESERVED ".toystore"
+/* Only as the first member: the paths that were deleted since the previous backup. */
+#define BACKUP_GONE BACKUP_RESERVED "/gone"
+/* Anywhere: paths earlier in the archive or the chain that were renamed during this backup. */
+#define BACKUP_MOVED BACKUP_RESERVED "/moved"
+
+#endif

@@ -1,0 +1,33 @@
+/* The index on the local disk. It advances only after the archive is complete and durable.
+ *
+ * The archive and the index cannot be renamed in one step, so there are three:
+ *   1. index_file_prepare() stores the new index as INDEX.pending;
+ *   2. the archive gets its name;
+ *   3. index_file_commit() renames INDEX.pending to INDEX.
+ * If INDEX.pending exists when a backup starts, it is unknown whether step 2 happened. That backup
+ * merges both indexes, so its archive is correct with or without the previous one in the chain.
+ *
+ * Functions that return false have printed the reason. */
+#ifndef TOYSTORE_CLI_BACKUP_INDEX_FILE_H
+#define TOYSTORE_CLI_BACKUP_INDEX_FILE_H
+
+#include "cli/backup/index.h"
+
+struct index_file {
+    const char *name, *directory; /* borrowed */
+    char *draft_name, *pending_name;
+    FILE *draft; /* INDEX.new, locked against other backups; NULL once it has been renamed */
+};
+
+/* Locks and reads the index of backups of `directory`; *ret is empty if the file does not exist.
+ * The caller closes `file` and frees *ret whatever the result. */
+bool index_file_open(struct index_file *file, const char *name, const char *directory,
+                     struct index *ret);
+/* True if `name` is another spelling of the index's own name, whether or not it exists. */
+bool index_file_is_named(const struct index_file *file, const char *name);
+bool index_file_prepare(struct index_file *file, const struct index *index);
+bool index_file_commit(struct index_file *file);
+/* Accepts a zeroed struct. */
+void index_file_close(struct index_file *file);
+
+#endif

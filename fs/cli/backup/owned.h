@@ -1,0 +1,13 @@
+/* Frees containers together with contents that were allocated with malloc(). */
+#ifndef TOYSTORE_CLI_BACKUP_OWNED_H
+#define TOYSTORE_CLI_BACKUP_OWNED_H
+
+#include "base/map.h"
+#include "transfer/vfs.h"
+
+/* For copies of the structs of vfs.h, whose pointers are const. */
+void free_const(const void *pointer);
+void xattrs_free(struct vfs_xattr *xattrs, size_t count); /* accepts NULL */
+void map_free_with_values(struct map *map);               /* leaves it empty and usable */
+
+#endif

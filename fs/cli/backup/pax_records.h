@@ -1,0 +1,29 @@
+/* Reads the records of pax extended headers that libarchive gets wrong or leaves out.
+ *
+ * libarchive adds the fraction of a time before 1970 instead of subtracting it, ignores global
+ * headers, and since 3.7.5 drops extended attributes whose names exceed 128 bytes. */
+#ifndef TOYSTORE_CLI_BACKUP_PAX_RECORDS_H
+#define TOYSTORE_CLI_BACKUP_PAX_RECORDS_H
+
+#include "transfer/vfs.h"
+
+/* Values that override the ustar header. `set` has VFS_SET_UID, _GID, _ATIME and _MTIME bits. */
+struct pax_overrides {
+    unsigned set;
+    uint32_t uid, gid;
+    struct timespec atime, mtime;
+};
+
+struct pax_records {
+    struct pax_overrides overrides;
+    struct vfs_xattr *xattrs; /* names and values are owned */
+    size_t xattr_count;
+    bool by_toystore;
+};
+
+/* `headers` holds all blocks of one member that precede its data. `global` carries the global
+ * headers from one member to the next. False: a record is malformed. The caller owns ret->xattrs
+ * in either case. */
+bool pax_records_read(struct slice headers, struct pax_overrides *global, struct pax_records *ret);
+
+#endif

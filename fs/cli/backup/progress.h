@@ -1,0 +1,18 @@
+/* A progress bar on standard error, drawn only on a terminal. */
+#ifndef TOYSTORE_CLI_BACKUP_PROGRESS_H
+#define TOYSTORE_CLI_BACKUP_PROGRESS_H
+
+#include "base/base.h"
+
+struct progress {
+    const char *verb;
+    uint64_t done_bytes, total_bytes, files;
+    uint64_t drawn_ms; /* 0: nothing is drawn */
+};
+
+bool progress_is_shown(void);
+void progress_update(struct progress *progress);
+/* Draws the final state and ends the line. */
+void progress_end(struct progress *progress);
+
+#endif

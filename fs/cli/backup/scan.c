@@ -1,0 +1,146 @@
+/* One walk over a directory tree; see scan.h. */
+#include "cli/backup/scan.h"
+
+#include "store/fs_priv.h"
+
+#include <stdlib.h>
+
+struct walk {
+    struct scan *scan;
+    struct store_io *io;
+    const char *only;
+    bool report_sockets;
+};
+
+static void walk_failed(struct walk *walk, const char *path, const char *why)
+{
+    walk->scan->errors++;
+    if (!store_io_failed(walk->io))
+        report_path(path, why);
+}
+
+/* Takes over `path`. */
+static size_t append(struct scan *scan, char *path, size_t parent, const struct stat *attr,
+                     struct vfs_node *node)
+{
+    if (scan->count == scan->capacity) {
+        scan->capacity = scan->capacity ? 2 * scan->capacity : 64;
+        scan->entries = base_realloc(scan->entries, scan->capacity * sizeof *scan->entries);
+    }
+    struct scan_entry *entry = &scan->entries[scan->count];
+    *entry = (struct scan_entry){.path = path, .parent = parent, .stamp = stamp_of(attr)};
+    if (node && S_ISDIR(attr->st_mode)) {
+        struct scan_directory directory = {.node = vfs_node_ref(node), .attr = *attr};
+        entry->directory = base_copy(&directory, sizeof directory);
+    }
+    return scan->count++;
+}
+
+static void walk_directory(struct walk *walk, size_t position);
+
+static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry *listed)
+{
+    struct scan *scan = walk->scan;
+    char *path = path_join(scan->entries[parent].path, listed->name);
+    struct reply reply = {0};
+    const struct stat *attr = &listed->attr;
+    struct vfs_node *node = listed->node;
+    int error = 0;
+    /* An entry that could not be read is read again, which also yields the cause in words. */
+    if (listed->error < 0 || (S_ISDIR(attr->st_mode) && node == NULL)) {
+        struct vfs_path at = {.at = scan->entries[parent].directory->node, .text = listed->name};
+        vfs_stat(walk->io->vfs, at, reply_store, &reply);
+        error = store_io_wait(walk->io, &reply);
+        attr = error == 0 ? &reply.attr : attr;
+        node = reply.node;
+    }
+    if (error < 0 && error != -ENOENT) {
+        walk_failed(walk, path, reply.why);
+        free(path);
+    } else if (S_ISSOCK(attr->st_mode)) {
+        if (walk->report_sockets)
+            report_path(path, "socket skipped: the tar format cannot hold it");
+        free(path);
+    } else {
+        size_t position = append(scan, path, parent, attr, node);
+        if (error == -ENOENT)
+            scan->entries[position].mark = SCAN_VANISHED;
+        else if (S_ISDIR(attr->st_mode))
+            walk_directory(walk, position);
+    }
+    reply_clear(&reply);
+}
+
+/* Above `only`, a directory has a single entry of interest. */
+static void walk_towards_only(struct walk *walk, size_t position)
+{
+    const char *rest = walk->only + strlen(walk->scan->entries[position].path);
+    rest += *rest == '/';
+    char *name = base_string(slice_of(rest, strcspn(rest, "/")));
+    walk_entry(walk, position, &(struct vfs_entry){.name = name, .attr.st_mode = S_IFDIR});
+    free(name);
+}
+
+static void walk_directory(struct walk *walk, size_t position)
+{
+    struct store_io *io = walk->io;
+    const char *path = walk->scan->entries[position].path;
+    struct vfs_path at = {.at = walk->scan->entries[position].directory->node};
+    if (!path_is_within(path, walk->only)) {
+        walk_towards_only(walk, position);
+        return;
+    }
+    uint64_t after = 0;
+    do {
+        struct reply page = {0};
+        vfs_list(io->vfs, at, after, walk->scan->detail, reply_store, &page);
+        int error = store_io_wait(io, &page);
+        if (error == 0)
+            store_io_note_progress(io);
+        else if (error != -ENOENT) /* a directory that has been removed is empty */
+            walk_failed(walk, path, page.why);
+        if (position == 0 && page.status != TOYSTORE_IO && (error == -EIO || error == -ETIMEDOUT))
+            store_io_give_up(io); /* nothing at all can be read */
+        for (size_t i = 0; i < page.count && !store_io_failed(io); i++)
+            walk_entry(walk, position, &page.entries[i]);
+        after = page.next;
+        reply_clear(&page);
+    } while (after != 0 && !store_io_failed(io));
+}
+
+void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
+               enum vfs_list_detail detail, bool report_sockets)
+{
+    struct walk walk = {scan, io, only, report_sockets};
+    struct reply reply = {0};
+    *scan = (struct scan){.detail = detail};
+    vfs_stat(io->vfs, (struct vfs_path){.at = top}, reply_store, &reply);
+    if (store_io_wait(io, &reply) < 0) {
+        walk_failed(&walk, "", reply.why);
+    } else {
+        scan->top_is_stored = !op_none(&reply.version);
+        append(scan, base_string(slice_str("")), 0, &reply.attr, reply.node);
+        walk_directory(&walk, 0);
+    }
+    scan->errors += scan->errors == 0 && store_io_failed(io);
+    reply_clear(&reply);
+}
+
+const char *scan_entry_name(const struct scan_entry *entry)
+{
+    const char *slash = strrchr(entry->path, '/');
+    return slash ? slash + 1 : entry->path;
+}
+
+void scan_free(struct scan *scan)
+{
+    for (size_t i = 0; i < scan->count; i++) {
+        struct scan_entry *entry = &scan->entries[i];
+        if (entry->directory)
+            vfs_node_unref(entry->directory->node);
+        free(entry->directory);
+        free(entry->path);
+    }
+    free(scan->entries);
+    *scan = (struct scan){0};
+}

@@ -1,0 +1,45 @@
+/* One walk over a directory tree, kept in memory.
+ *
+ * A backup decides everything from one scan, so its deletion list and its files cannot disagree.
+ * The scan holds on to each directory: a directory that is renamed afterwards can still be read. */
+#ifndef TOYSTORE_CLI_BACKUP_SCAN_H
+#define TOYSTORE_CLI_BACKUP_SCAN_H
+
+#include "cli/backup/index.h"
+#include "cli/backup/store_io.h"
+
+struct scan_directory {
+    struct vfs_node *node;
+    struct stat attr; /* read before the directory was listed */
+};
+
+enum scan_mark {
+    SCAN_UNCHANGED,
+    SCAN_CHANGED,  /* to be copied */
+    SCAN_VANISHED, /* listed, but gone or replaced by another kind when it was to be read */
+};
+
+struct scan_entry {
+    char *path;         /* clean */
+    size_t parent;      /* position of the enclosing directory */
+    struct stamp stamp; /* with VFS_LIST_NAMES only inode and kind, except for directories */
+    enum scan_mark mark;
+    struct scan_directory *directory; /* NULL: another kind, or vanished */
+};
+
+struct scan {
+    struct scan_entry *entries; /* depth first; entries[0] is the top directory, "" */
+    size_t count, capacity;
+    enum vfs_list_detail detail;
+    bool top_is_stored; /* false for a root directory whose attributes nobody has set */
+    unsigned errors;    /* each was printed; unless 0, a missing path proves nothing */
+};
+
+/* Scans `top`. If `only` is not "", the scan is limited to that path, the directories above it and
+ * the files below it. Sockets are left out, and named if `report_sockets` is set. */
+void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
+               enum vfs_list_detail detail, bool report_sockets);
+const char *scan_entry_name(const struct scan_entry *entry);
+void scan_free(struct scan *scan);
+
+#endif

@@ -1,0 +1,28 @@
+/* Restores one path from a chain of archives, as it was in the last archive that has it.
+ *
+ * selection_read() goes through the headers of all archives and finds the member that holds the
+ * final state of each name. selection_extract() then restores only those members. It deletes
+ * nothing, and leaves directories above the path alone unless they are missing. */
+#ifndef TOYSTORE_CLI_BACKUP_SELECTION_H
+#define TOYSTORE_CLI_BACKUP_SELECTION_H
+
+#include "cli/backup/extract.h"
+
+struct selection {
+    const char *path; /* clean and not ""; borrowed, like `files` */
+    char *const *files;
+    size_t file_count;
+    struct map chosen;    /* path -> struct choice, for `path` and all below it */
+    struct map enclosing; /* path -> struct member, for the directories above it */
+    size_t deleted_by;    /* the archive that deleted `path`; file_count if it still exists */
+};
+
+/* False: an archive is broken or none has the path, and that was printed. The caller frees the
+ * selection whatever the result. */
+bool selection_read(struct selection *selection, char *const *files, size_t file_count,
+                    const char *path);
+/* False: an archive is broken. Other failures are counted in `extraction`. */
+bool selection_extract(const struct selection *selection, struct extraction *extraction);
+void selection_free(struct selection *selection);
+
+#endif

@@ -1,0 +1,72 @@
+/* Blocking access to the path API (transfer/vfs.h) over the command line's connection.
+ *
+ * Start a call with reply_store and a zeroed `struct reply` as its callback, then wait for that
+ * reply. Several calls may be in progress. This module also decides when a command that handles
+ * thousands of files should give up instead of timing out on each of them. */
+#ifndef TOYSTORE_CLI_BACKUP_STORE_IO_H
+#define TOYSTORE_CLI_BACKUP_STORE_IO_H
+
+#include "cli/backup/owned.h"
+#include "cli/backup/paths.h"
+#include "cli/remote.h"
+#include "transfer/vfs.h"
+
+enum store_io_state {
+    STORE_IO_WORKING,
+    STORE_IO_NO_QUORUM,   /* several files in a row have timed out */
+    STORE_IO_EXPIRED,     /* the snapshot that is being read is no longer kept */
+    STORE_IO_DISCONNECTED /* calls in progress never complete */
+};
+
+struct store_io {
+    struct remote *remote;
+    struct vfs *vfs;
+    enum store_io_state state;
+    unsigned timeouts; /* since the last store_io_note_progress() */
+};
+
+/* A copy of a vfs_result. It owns everything but `file`. */
+struct reply {
+    bool done;
+    int error;
+    char *why;
+    int xattr_error; /* an extended attribute was left out; `text` is its name */
+    enum toystore_status status;
+    struct vfs_node *node;
+    struct stat attr;
+    struct toystore_op version;
+    struct vfs_file *file;
+    char *text; /* readlink */
+    uint64_t size, next;
+    struct vfs_xattr *xattrs;
+    struct vfs_entry *entries; /* only directories keep their node */
+    size_t count;
+};
+
+/* Reads the snapshot that the remote shows now, or else the current files. */
+void store_io_open(struct store_io *io, struct remote *remote);
+/* Waits for background work. No call may be in progress. False: the connection is lost. */
+bool store_io_close(struct store_io *io);
+
+vfs_done_fn reply_store;
+/* Returns the call's error; -EPIPE if the connection is lost. */
+int store_io_wait(struct store_io *io, struct reply *reply);
+/* Frees the reply and zeroes it for the next call. */
+void reply_clear(struct reply *reply);
+
+/* A whole file has been handled, so earlier timeouts were not an outage. */
+void store_io_note_progress(struct store_io *io);
+/* Stops the command for lack of a quorum. */
+void store_io_give_up(struct store_io *io);
+/* Waits while the connection and the timers keep running. */
+void store_io_sleep(struct store_io *io, unsigned ms);
+uint64_t store_io_now_ms(const struct store_io *io);
+
+static inline bool store_io_failed(const struct store_io *io)
+{
+    return io->state != STORE_IO_WORKING;
+}
+/* Prints why the store has failed, and returns the exit status for a command that only reads. */
+int store_io_explain(const struct store_io *io, const char *command);
+
+#endif

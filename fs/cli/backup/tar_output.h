@@ -1,0 +1,40 @@
+/* The local file that a backup is written to.
+ *
+ * A regular file is written under a temporary name, and replaces an older file only when it is
+ * complete and synced. Devices, pipes and standard output are written directly, in the blocks that
+ * tape drives expect. Functions return 0 or a negative errno. */
+#ifndef TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
+#define TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
+
+#include "base/base.h"
+
+enum { TAR_OUTPUT_BLOCK = 20 * 512 }; /* the default of tar(1) */
+
+struct tar_output {
+    int fd;
+    int error;       /* the first error; every later write fails with it */
+    char *target;    /* the final name; NULL if the output is written directly */
+    char *temporary; /* the name until then */
+    uint64_t blocks; /* written so far */
+    size_t buffered;
+    uint8_t block[TAR_OUTPUT_BLOCK];
+};
+
+/* "-" is standard output. The caller calls tar_output_close() whatever the result. */
+int tar_output_open(struct tar_output *output, const char *file);
+int tar_output_write(struct tar_output *output, struct slice bytes);
+uint64_t tar_output_position(const struct tar_output *output);
+bool tar_output_can_truncate(const struct tar_output *output);
+/* Takes back everything that was written after `position`. */
+void tar_output_truncate(struct tar_output *output, uint64_t position);
+/* Ends the archive and syncs it. */
+int tar_output_end(struct tar_output *output);
+/* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */
+int tar_output_publish(struct tar_output *output, const char *suffix);
+/* Removes the file unless it has been published. */
+void tar_output_close(struct tar_output *output);
+
+/* Makes the directory entry of a local file durable. */
+int sync_directory_of(const char *file);
+
+#endif

@@ -1,0 +1,310 @@
+/* Reads the members of a tar archive with libarchive; see tar_reader.h. */
+#include "cli/backup/tar_reader.h"
+
+#include "cli/backup/acl_text.h"
+#include "cli/backup/format.h"
+#include "cli/backup/owned.h"
+#include "cli/backup/pax_records.h"
+#include "cli/backup/paths.h"
+#include "cli/backup/tar_source.h"
+
+#include "store/acl.h"
+
+#include <archive.h>
+#include <archive_entry.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { LIBARCHIVE_XATTR_NAME_MAX = 128 };
+
+enum reader_state {
+    READER_READING,
+    READER_RESYNCING, /* after a corrupt header, until the next valid one */
+    READER_ENDED,
+    READER_BROKEN
+};
+
+struct tar_reader {
+    const char *file;
+    int fd;
+    struct archive *tar;
+    struct tar_source source;
+    struct pax_overrides global;
+    struct progress *progress;
+    enum reader_state state;
+    bool in_member; /* a header has been read, and data may follow */
+    uint64_t members;
+    unsigned problems;
+};
+
+static void report(struct tar_reader *reader, const char *name, const char *why)
+{
+    report_path(name, why);
+    reader->problems++;
+}
+
+static void give_up(struct tar_reader *reader)
+{
+    const char *why = archive_error_string(reader->tar);
+    if (archive_format(reader->tar) == 0 && archive_errno(reader->tar) == EILSEQ)
+        why = NULL;
+    report(reader, reader->file, why ? why : "is not a tar archive");
+    reader->state = READER_BROKEN;
+}
+
+struct tar_reader *tar_reader_open(const char *file, struct progress *progress)
+{
+    bool is_stdin = strcmp(file, "-") == 0;
+    int fd = is_stdin ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        report_path(file, strerror(errno));
+        return NULL;
+    }
+    struct tar_reader *reader = base_alloc(sizeof *reader);
+    *reader = (struct tar_reader){.file = is_stdin ? "standard input" : file,
+                                  .fd = fd,
+                                  .tar = archive_read_new(),
+                                  .progress = progress};
+    archive_read_support_format_tar(reader->tar);
+    archive_read_set_format_option(reader->tar, "tar", "hdrcharset", "BINARY");
+    if (!tar_source_open(&reader->source, fd, reader->tar)) {
+        give_up(reader);
+        tar_reader_close(reader);
+        return NULL;
+    }
+    if (progress)
+        *progress = (struct progress){.verb = "restored", .total_bytes = reader->source.file_size};
+    return reader;
+}
+
+bool tar_reader_is_broken(const struct tar_reader *reader)
+{
+    return reader->state == READER_BROKEN;
+}
+
+bool tar_reader_close(struct tar_reader *reader)
+{
+    bool in_order = reader->problems == 0;
+    if (reader->progress)
+        progress_end(reader->progress);
+    archive_read_free(reader->tar);
+    tar_source_free(&reader->source);
+    close(reader->fd);
+    free(reader);
+    return in_order;
+}
+
+/* ---- extended attributes ---- */
+
+static void add_xattr(struct member *member, const char *name, struct slice value)
+{
+    member->xattrs =
+        base_realloc(member->xattrs, (member->xattr_count + 1) * sizeof *member->xattrs);
+    member->xattrs[member->xattr_count++] = (struct vfs_xattr){
+        base_string(slice_str(name)), slice_of(base_copy(value.data, value.size), value.size)};
+}
+
+/* An ACL can be archived as text, as an extended attribute, or as both. */
+static void add_acl(struct tar_reader *reader, struct archive_entry *entry, const char *name,
+                    struct member *member)
+{
+    struct buf acl = {0};
+    for (size_t i = 0; i < member->xattr_count; i++)
+        if (strcmp(member->xattrs[i].name, name) == 0)
+            return;
+    if (acl_of_entry(entry, name, &acl) < 0)
+        report(reader, member->path,
+               "its ACL names a user or group that this machine does not know; restored without "
+               "that entry");
+    if (acl.size > 0)
+        add_xattr(member, name, buf_slice(&acl));
+    buf_free(&acl);
+}
+
+static void add_xattrs(struct tar_reader *reader, struct archive_entry *entry,
+                       struct member *member)
+{
+    /* Some versions of bsdtar write only LIBARCHIVE.xattr records, which libarchive decodes. */
+    const char *name;
+    const void *value;
+    size_t size;
+    if (member->xattr_count == 0 && archive_entry_xattr_reset(entry) > 0)
+        while (archive_entry_xattr_next(entry, &name, &value, &size) == ARCHIVE_OK)
+            add_xattr(member, name, slice_of(value, size));
+    add_acl(reader, entry, ACL_ACCESS, member);
+    add_acl(reader, entry, ACL_DEFAULT, member);
+}
+
+/* ---- members ---- */
+
+/* libarchive warns when it keeps a name as bytes, which is what we want, and when it drops an
+ * extended attribute with a long name, which pax_records.h has read. */
+static bool warning_is_harmless(struct tar_reader *reader, const struct member *member)
+{
+    const char *why = archive_error_string(reader->tar);
+    if (why && strstr(why, "can't be converted"))
+        return true;
+    for (size_t i = 0; i < member->xattr_count; i++)
+        if (3 * strlen(member->xattrs[i].name) > LIBARCHIVE_XATTR_NAME_MAX) /* 3: as %XX */
+            return why == NULL || strstr(why, "xattr") != NULL;
+    return false;
+}
+
+static struct member *member_new(struct archive_entry *entry, const struct pax_records *records)
+{
+    const struct pax_overrides *pax = &records->overrides;
+    struct member *member = base_alloc(sizeof *member);
+    *member = (struct member){.attr = *archive_entry_stat(entry),
+                              .has_atime =
+                                  archive_entry_atime_is_set(entry) || (pax->set & VFS_SET_ATIME),
+                              .xattrs = records->xattrs,
+                              .xattr_count = records->xattr_count,
+                              .xattrs_are_complete = records->by_toystore};
+    if (pax->set & VFS_SET_UID)
+        member->attr.st_uid = pax->uid;
+    if (pax->set & VFS_SET_GID)
+        member->attr.st_gid = pax->gid;
+    if (pax->set & VFS_SET_ATIME)
+        member->attr.st_atim = pax->atime;
+    if (pax->set & VFS_SET_MTIME)
+        member->attr.st_mtim = pax->mtime;
+    return member;
+}
+
+/* NULL: the member is unusable, and has been reported. */
+static struct member *read_member(struct tar_reader *reader, struct archive_entry *entry,
+                                  struct slice headers, bool warned)
+{
+    struct pax_records records;
+    bool valid = pax_records_read(headers, &reader->global, &records);
+    struct member *member = member_new(entry, &records);
+    const char *name = archive_entry_pathname(entry), *first = archive_entry_hardlink(entry);
+    const char *symlink = archive_entry_symlink(entry), *why = NULL;
+    member->number = reader->members++;
+    member->path = name ? path_clean(name) : NULL;
+    if (first) {
+        member->kind = MEMBER_HARD_LINK;
+        member->target = path_clean(first);
+    } else if (S_ISLNK(member->attr.st_mode)) {
+        member->target = base_string(slice_str(symlink ? symlink : ""));
+    }
+    if (name == NULL || *name == '\0')
+        why = "skipped a member that has no name";
+    else if (member->path == NULL || (first && member->target == NULL))
+        why = "not restored: a name with \"..\" could lead out of the target directory";
+    if (why) {
+        report(reader, name && *name ? name : reader->file, why);
+        member_free(member);
+        return NULL;
+    }
+    if (!valid || (warned && !warning_is_harmless(reader, member))) {
+        why = archive_error_string(reader->tar);
+        report(reader, name, why ? why : "its extended header is malformed");
+    }
+    if ((member->number == 0 && strcmp(name, BACKUP_GONE) == 0) ||
+        (records.by_toystore && strcmp(name, BACKUP_MOVED) == 0))
+        member->kind = MEMBER_DELETION_LIST;
+    add_xattrs(reader, entry, member);
+    return member;
+}
+
+/* libarchive also reports the end of the archive when the file stops between two members. */
+static void reach_end(struct tar_reader *reader, struct slice end_marker)
+{
+    reader->state = READER_ENDED;
+    if (end_marker.size == 0)
+        report(reader, reader->file,
+               "has no end marker: it is truncated, and files may be missing");
+    else if (!tar_source_finish(&reader->source, reader->tar))
+        give_up(reader);
+}
+
+static void update_progress(struct tar_reader *reader, unsigned files)
+{
+    if (reader->progress == NULL)
+        return;
+    reader->progress->files += files;
+    reader->progress->done_bytes = tar_source_progress(&reader->source);
+    progress_update(reader->progress);
+}
+
+struct member *tar_reader_next(struct tar_reader *reader)
+{
+    struct member *member = NULL;
+    while (member == NULL && reader->state <= READER_RESYNCING) {
+        struct archive_entry *entry;
+        /* Skipped here, so that the next header begins at the reader's position. */
+        if (reader->in_member && archive_read_data_skip(reader->tar) < ARCHIVE_WARN) {
+            give_up(reader);
+            break;
+        }
+        tar_source_begin_header(&reader->source, reader->tar);
+        int status = archive_read_next_header(reader->tar, &entry);
+        struct slice headers = tar_source_end_header(&reader->source, reader->tar);
+        reader->in_member = status == ARCHIVE_OK || status == ARCHIVE_WARN;
+        if (status == ARCHIVE_EOF) {
+            reach_end(reader, headers);
+        } else if (status == ARCHIVE_RETRY) {
+            if (reader->state == READER_READING)
+                report(reader, reader->file, "has a corrupt header; skipping to the next member");
+            reader->state = READER_RESYNCING;
+        } else if (status < ARCHIVE_WARN) {
+            give_up(reader);
+        } else {
+            reader->state = READER_READING;
+            member = read_member(reader, entry, headers, status == ARCHIVE_WARN);
+        }
+    }
+    update_progress(reader, member != NULL);
+    return member;
+}
+
+bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct slice *ret_data)
+{
+    const void *data = NULL;
+    size_t size = 0;
+    la_int64_t offset = 0;
+    int status = ARCHIVE_OK;
+    while (status == ARCHIVE_OK && size == 0)
+        status = archive_read_data_block(reader->tar, &data, &size, &offset);
+    if (status != ARCHIVE_OK && status != ARCHIVE_EOF)
+        give_up(reader);
+    *ret_offset = (uint64_t)offset;
+    *ret_data = slice_of(data, size);
+    update_progress(reader, 0);
+    return status == ARCHIVE_OK;
+}
+
+void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
+                          void *arg)
+{
+    struct buf list = {0};
+    struct slice data;
+    uint64_t offset;
+    while (tar_reader_data(reader, &offset, &data))
+        buf_append(&list, data.data, data.size);
+    buf_append(&list, "", 1);
+    for (size_t at = 0; at < list.size && !tar_reader_is_broken(reader);) {
+        const char *name = (const char *)buf_slice(&list).data + at;
+        char *path = path_clean(name);
+        if (path == NULL)
+            report(reader, name, "not deleted: a name with \"..\" could lead out of the target");
+        else if (*path)
+            each(arg, path);
+        free(path);
+        at += strlen(name) + 1;
+    }
+    buf_free(&list);
+}
+
+void member_free(struct member *member)
+{
+    if (member == NULL)
+        return;
+    xattrs_free(member->xattrs, member->xattr_count);
+    free(member->path);
+    free(member->target);
+    free(member);
+}

@@ -1,0 +1,52 @@
+/* Reads the members of a tar archive from any writer, compressed or not. Names are bytes; no
+ * character set is converted. Problems of the archive are printed here. */
+#ifndef TOYSTORE_CLI_BACKUP_TAR_READER_H
+#define TOYSTORE_CLI_BACKUP_TAR_READER_H
+
+#include "base/buf.h"
+#include "cli/backup/progress.h"
+#include "transfer/vfs.h"
+
+enum member_kind {
+    MEMBER_FILE, /* of any kind: see attr.st_mode */
+    MEMBER_HARD_LINK,
+    MEMBER_DELETION_LIST /* see format.h */
+};
+
+struct member {
+    enum member_kind kind;
+    char *path;   /* clean */
+    char *target; /* of a symbolic link as it is; of a hard link as a clean path */
+    struct stat attr;
+    bool has_atime;
+    struct vfs_xattr *xattrs; /* including ACLs */
+    size_t xattr_count;
+    bool xattrs_are_complete; /* the writer is known to record all extended attributes */
+    uint64_t number;          /* its position in the archive */
+};
+
+struct tar_reader;
+
+/* "-" is standard input. `progress` may be NULL. NULL: this is no readable archive. */
+struct tar_reader *tar_reader_open(const char *file, struct progress *progress);
+/* The next member, which the caller frees; NULL at the end, or if the archive is broken. A member
+ * that is unusable, such as one with ".." in its name, is reported and skipped. */
+struct member *tar_reader_next(struct tar_reader *reader);
+/* The next range of the member's data, borrowed until the next call. False after the last range,
+ * or if the archive is broken. */
+bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct slice *ret_data);
+/* Reads the current member as a deletion list: calls `each` with every clean path. */
+void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
+                          void *arg);
+bool tar_reader_is_broken(const struct tar_reader *reader);
+/* True if all that was read was in order. */
+bool tar_reader_close(struct tar_reader *reader);
+
+void member_free(struct member *member); /* accepts NULL */
+
+static inline bool member_is_directory(const struct member *member)
+{
+    return member->kind == MEMBER_FILE && S_ISDIR(member->attr.st_mode);
+}
+
+#endif

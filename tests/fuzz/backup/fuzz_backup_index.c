@@ -1,0 +1,73 @@
+/* The index of incremental backups: whatever decodes also survives encoding. */
+#include "fuzz.h"
+
+#include "cli/backup/index.h"
+
+#include <stdlib.h>
+
+static enum index_verdict decode(struct slice bytes, char **ret_directory, struct index *ret)
+{
+    void *copy = base_copy(bytes.data, bytes.size);
+    FILE *in = fmemopen(copy, bytes.size, "r");
+    assert(in != NULL);
+    enum index_verdict verdict = index_decode(in, ret_directory, ret);
+    fclose(in);
+    free(copy);
+    return verdict;
+}
+
+static void encode(const char *directory, const struct index *index, struct buf *out)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *file = open_memstream(&text, &size);
+    assert(file != NULL);
+    index_encode(file, directory, index);
+    fclose(file);
+    buf_append(out, text, size);
+    free(text);
+}
+
+static void check_round_trip(const char *directory, const struct index *index)
+{
+    struct buf encoded = {0};
+    struct index again;
+    char *directory_again;
+    encode(directory, index, &encoded);
+    enum index_verdict verdict = decode(buf_slice(&encoded), &directory_again, &again);
+    assert(verdict == INDEX_VALID && strcmp(directory, directory_again) == 0);
+    assert(again.stamps.count == index->stamps.count);
+    MAP_EACH(entry, &index->stamps)
+    {
+        const struct stamp *stamp = map_get(&again.stamps, map_key(entry));
+        assert(stamp != NULL && stamp_equal(stamp, entry->value));
+    }
+    index_free(&again);
+    free(directory_again);
+    buf_free(&encoded);
+}
+
+void fuzz_one(struct slice bytes)
+{
+    struct index index;
+    char *directory;
+    if (bytes.size == 0)
+        return;
+    if (decode(bytes, &directory, &index) == INDEX_VALID)
+        check_round_trip(directory, &index);
+    index_free(&index);
+    free(directory);
+}
+
+void fuzz_example(struct prng *prng, struct buf *out)
+{
+    static const char *const paths[] = {"", "a", "a/b", "two\nlines", "\377"};
+    struct index index = {0};
+    for (uint64_t count = prng_below(prng, 5); count > 0; count--)
+        index_put(&index, paths[prng_below(prng, ARRAY_COUNT(paths))],
+                  (struct stamp){.inode = prng_next(prng),
+                                 .ctime_ns = (int64_t)prng_next(prng),
+                                 .mode = S_IFREG | 0644});
+    encode("docs", &index, out);
+    index_free(&index);
+}
