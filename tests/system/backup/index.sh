@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# The index advances only with a complete archive, and the nightly job keeps usable chains.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+nightly=$(realpath "$(dirname "$0")/../../../fs/service/backup")
+start_cluster 1
+start_mount m --seed "$(host 1)" --host 127.0.0.21
+m=$work/m
+cd "$work" || die "no scratch directory"
+mkdir -p set disk "$m/t/keep" && echo precious >"$m/t/keep/f"
+same() { # CHAIN COPY
+    ts 1 restore "$1" "$2" || fail "restore of $1: status $?"
+    diff -r "$m/t" "$m/$2" || fail "$1 does not restore the tree"
+}
+refused() { # WORDS ARGUMENT...
+    local words=$1
+    shift
+    ts 1 backup "$@" >/dev/null 2>said && fail "backup $*: status 0"
+    grep -q "$words" said || fail "backup $*: says: $(cat said)"
+    cmp -s set/index index.before || fail "backup $*: the index has changed"
+}
+
+ts 1 backup set/1.tar t --index set/index || die "backup: status $?"
+cp set/index index.before
+head -c 2000000 /dev/urandom >"$m/t/large"
+mount -t tmpfs -o size=1m tmpfs disk || die "no tmpfs"
+refused "No space" disk/2.tar t --index set/index
+refused "No space" /dev/full t --index set/index
+refused "different files" set/./index t --index set/index
+refused "cannot write the index" set/2.tar t --index missing/index
+head -c -3 set/index >short
+refused corrupt set/2.tar t --index short
+
+# One backup at a time; and one whose reader goes away does not count.
+mkfifo pipe
+ts 1 backup - t --index set/index >pipe &
+blocked=$!
+exec 7<pipe
+head -c 1 <&7 >/dev/null
+refused "another backup" set/2.tar t --index set/index
+exec 7<&-
+wait "$blocked" && fail "a backup without a reader succeeds"
+cmp -s set/index index.before || fail "the index has advanced without an archive"
+
+# A crash just before the index is renamed: the next archive is right with and without the last one.
+mv "$m/t/keep" "$m/t/aside"
+ts 1 backup set/2.tar t --index set/index || fail "backup: status $?"
+mv set/index set/index.pending && cp index.before set/index
+mv "$m/t/aside" "$m/t/keep"
+ts 1 backup set/3.tar t --index set/index || fail "backup after a crash: status $?"
+[ "$(echo set/*)" = "set/1.tar set/2.tar set/3.tar set/index" ] || fail "left behind: $(echo set/*)"
+same set with
+rm set/2.tar
+same set without
+
+# The nightly job, with a clock of our own.
+mkdir bin
+printf '#!/bin/sh\nexec %s --node %s "$@"\n' "$(command -v toystore)" "$(host 1)" >bin/toystore
+# shellcheck disable=SC2016 # for that script to expand
+printf '#!/bin/sh\nexec %s -d "$NOW" "$@"\n' "$(command -v date)" >bin/date
+chmod +x bin/*
+night() { NOW=$1 PATH=$work/bin:$PATH sh "$nightly" "$work/nights" || fail "the night of $1: status $?"; }
+rm -r "$m/with" "$m/without"
+mkdir -p nights/2029-W50 nights/2029-W51 nights/2029-W52 nights/2030-W02 nights/2031-W01
+touch nights/2029-W5{0,1}/old.tar nights/2029-W52/unfinished-backup.x nights/2031-W01/later.tar
+cp set/index nights/2030-W02/index
+night "2030-01-09 02:00"
+[ "$(cd nights && echo *)" = "2029-W51 2030-W02 2031-W01" ] || fail "the weeks are $(echo nights/*)"
+echo newer >"$m/t/keep/f"
+night "2030-01-08 02:00"
+ts 1 restore nights/2030-W02 week || fail "restore of the week: status $?"
+diff -r "$m/t" "$m/week/t" || fail "the week does not restore the tree after the clock went back"
