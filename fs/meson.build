@@ -62,6 +62,7 @@ fs_names = [
   'news/follow.c',
   'news/hear.c',
   'news/tell.c',
+  'news/watched.c',
   'rename/climb.c',
   'rename/directory.c',
   'rename/file.c',

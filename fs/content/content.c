@@ -169,7 +169,8 @@ void content_rebase(struct content *content)
 void content_change(struct content *content, struct change change)
 {
     assert(content->loaded);
-    change.time_ns = fs_wall_ns(content->fs);
+    if (change.time_ns == 0)
+        change.time_ns = fs_wall_ns(content->fs);
     image_apply(&content->view, &change);
     content->given_up = false;
     change.awaited = content->awaited;

@@ -151,7 +151,7 @@ bool content_small(const struct content *content);       /* one record would hol
 
 /* Records that `thread` (0: unknown) is about to add to the log. */
 void content_note_changer(struct content *content, uint32_t thread);
-/* Adds to the log and to the view. */
+/* Adds to the log and to the view. A `time_ns` of 0 means now. */
 void content_change(struct content *content, struct change change);
 void content_write(struct content *content, uint64_t offset, struct slice data, bool append);
 /* Somebody has written to it, truncated it or given it away: what it was trusted with goes. */

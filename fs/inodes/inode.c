@@ -317,7 +317,19 @@ static struct inode *directory_for(struct fs *fs, uint64_t parent, struct slice 
     if (told && inode_is(told, seen))
         return told;
     bool elsewhere = inode && inode->lookups > 0 && inode->told_at.parent != 0;
+    /* A watch keeps the kernel's inode of a directory when its dentry and its parent are gone. */
+    elsewhere = elsewhere && inode_get(fs, inode->told_at.parent) != NULL;
     return elsewhere && parent != 0 ? NULL : inode;
+}
+
+/* A watch hangs on the kernel's inode, so a watched file must keep its node when another mount has
+ * renamed it, even if it was missed at its old name, or got a file record on the way. */
+static struct inode *watched_inode_for(struct fs *fs, const struct seen *seen)
+{
+    struct inode *inode =
+        kind_is_file(seen->kind) && !seen->sibling ? inode_of_file(fs, &seen->file) : NULL;
+    bool renamed = inode && (inode->gone || seen->kind == TOYSTORE_REFERENCE);
+    return renamed && inode->watched && inode->content == NULL ? inode : NULL;
 }
 
 struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen)
@@ -332,6 +344,8 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     struct inode *known = one ? inode_of_file(fs, &seen->file) : NULL;
     if (known && (known->seen.kind == TOYSTORE_REFERENCE || (inode == NULL && known->content)))
         inode = known;
+    if (inode == NULL)
+        inode = watched_inode_for(fs, seen);
     if (inode) {
         inode_hold(inode);
     } else {

@@ -78,6 +78,7 @@ struct inode {
     struct told_at told_at;  /* a directory, for good (inodes/told.c) */
     struct way way;
     struct found_by found_by;
+    bool watched;         /* an inotify or fanotify watch is, or was, on it (news/watched.c) */
     bool shown;           /* there, to who looked last */
     uint64_t pages;       /* the version that the kernel's pages are of; 0: unknown */
     unsigned paged_opens; /* handles that read and write through them */
@@ -258,7 +259,10 @@ bool directory_mistaken(struct fs *fs, uint64_t node, const struct seen *seen);
 /* The kernel is told of it, under a name. Its node may be another one since, if that was unknown.
  */
 void inode_told(struct inode *inode);
-void inode_forgotten(struct inode *inode); /* it is about to be freed */
+/* Asks the kernel to drop the dentries of a file, some time soon. */
+void inode_forget_names(const struct inode *inode);
+void inode_forget_name(const struct inode *inode, struct slice key); /* only that one */
+void inode_forgotten(struct inode *inode);                           /* it is about to be freed */
 /* Where the kernel drops such a name it unmounts what is mounted there, or below. */
 bool name_mounted(const struct fs *fs, struct slice name);
 

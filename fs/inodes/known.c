@@ -21,21 +21,22 @@ bool name_mounted(const struct fs *fs, struct slice name)
     return fs->config.mounted && fs->config.mounted(fs->config.arg, name);
 }
 
-static void known_forget(const struct inode *inode)
+void inode_forget_name(const struct inode *inode, struct slice key)
 {
     struct fs *fs = inode->fs;
+    const struct inode *parent = directory_at(fs, key_parent_of(key)), *there = inode_at(fs, key);
+    bool others = there && there != inode; /* by now */
+    if (fs->config.forget == NULL || parent == NULL || others || name_mounted(fs, key_last_of(key)))
+        return;
+    char *name = base_string(key_last_of(key));
+    fs->config.forget(fs->config.arg, parent->id, name);
+    free(name);
+}
+
+void inode_forget_names(const struct inode *inode)
+{
     LIST_EACH(link, &inode->names)
-    {
-        struct slice key = container_of(link, struct name, link)->key, last = key_last_of(key);
-        const struct inode *parent = directory_at(fs, key_parent_of(key)),
-                           *there = inode_at(fs, key);
-        bool others = there && there != inode; /* by now */
-        if (parent == NULL || others || name_mounted(fs, last))
-            continue;
-        char *name = base_string(last);
-        fs->config.forget(fs->config.arg, parent->id, name);
-        free(name);
-    }
+    inode_forget_name(inode, container_of(link, struct name, link)->key);
 }
 
 static void forget_some(struct fs *fs)
@@ -48,7 +49,7 @@ static void forget_some(struct fs *fs)
         list_push_back(&fs->inodes->known, link);
         if (inode->busy > 0)
             continue;
-        known_forget(inode);
+        inode_forget_names(inode);
         forgotten++;
     }
 }

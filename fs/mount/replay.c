@@ -131,19 +131,19 @@ static int open_directory(struct replay *replay, const char *path, _Atomic(uint6
 /* OPEN, MODIFY, CLOSE_WRITE. The time alone is set, and the size left alone. Who runs the file may
  * not be told that somebody writes to it, nor may it be open when somebody begins to run it: so
  * only where somebody wants to hear of that. */
-static int write_to(int directory, const struct news_step *step)
+static int write_to(int directory, const char *name, const struct news_step *step)
 {
     const struct timespec times[2] = {
         {.tv_nsec = UTIME_OMIT},
         {.tv_sec = step->mtime_ns / 1000000000, .tv_nsec = step->mtime_ns % 1000000000}};
     int file = -1;
     if (step->events & (IN_OPEN | IN_CLOSE_WRITE))
-        file = openat(directory, step->to.name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        file = openat(directory, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int result = 0;
     if (step->filled && file >= 0)
         result = futimens(file, times);
     else if (step->filled)
-        result = utimensat(directory, step->to.name, times, AT_SYMLINK_NOFOLLOW);
+        result = utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW);
     if (file >= 0)
         close(file);
     return result;
@@ -157,13 +157,14 @@ static int make(int directory, const struct news_step *step)
     if (S_ISLNK(step->mode))
         return symlinkat("elsewhere", directory, name);
     int result = mknodat(directory, name, step->mode | 0600, 0);
-    return result == 0 && S_ISREG(step->mode) && !step->linked ? write_to(directory, step) : result;
+    return result == 0 && S_ISREG(step->mode) && !step->linked ? write_to(directory, name, step)
+                                                               : result;
 }
 
-static int change(int directory, const struct news_step *step)
+static int change(int directory, const char *name)
 {
     struct timespec now[2] = {{.tv_nsec = UTIME_NOW}, {.tv_nsec = UTIME_NOW}};
-    return utimensat(directory, step->to.name, now, AT_SYMLINK_NOFOLLOW);
+    return utimensat(directory, name, now, AT_SYMLINK_NOFOLLOW);
 }
 
 /* Another node of a directory may be known at the new place. The kernel moves that when the old
@@ -179,40 +180,76 @@ static int move(int from, const char *name, int to, const char *new_name)
     return result;
 }
 
-static void take_step(struct replay *replay, const struct news_step *step)
+/* Opens the directory of one end of a step. An end without a path is in the hidden directory. */
+static int open_end(struct replay *replay, const char *directory, _Atomic(uint64_t) *ret_node)
 {
-    bool hidden = step->what == NEWS_MOVED && (!step->from.directory || !step->to.directory);
-    int from = -1, to = -1;
-    char hidden_name[20];
-    snprintf(hidden_name, sizeof hidden_name, "%u", ++replay->hides);
-    if (step->from.directory)
-        from = open_directory(replay, step->from.directory, &replay->from);
-    if (step->to.directory)
-        to = open_directory(replay, step->to.directory, &replay->to);
-    int *other = from < 0 ? &from : &to;
-    if (hidden && (from >= 0 || to >= 0))
-        *other =
-            open_directory(replay, replay->hidden, other == &from ? &replay->from : &replay->to);
+    return open_directory(replay, directory ? directory : replay->hidden, ret_node);
+}
+
+static int call(const struct news_step *step, int from, const char *from_name, int to,
+                const char *to_name)
+{
+    switch (step->what) {
+    case NEWS_MOVED:
+        return move(from, from_name, to, to_name);
+    case NEWS_GONE:
+        return unlinkat(from, from_name, S_ISDIR(step->mode) ? AT_REMOVEDIR : 0);
+    case NEWS_MADE:
+        return make(to, step);
+    case NEWS_WRITTEN:
+        return write_to(to, to_name, step);
+    case NEWS_CHANGED:
+        return change(to, to_name);
+    }
+    return -1;
+}
+
+/* Makes the call between these directories; NULL stands for the hidden one. Returns 0 or errno. */
+static int call_in(struct replay *replay, const struct news_step *step, const char *from_directory,
+                   const char *to_directory)
+{
+    char hidden_from[20], hidden_to[20];
+    snprintf(hidden_from, sizeof hidden_from, "%c%u", REPLAY_HIDDEN_FROM, ++replay->hides);
+    snprintf(hidden_to, sizeof hidden_to, "%u", replay->hides);
+    bool leaves = step->what == NEWS_MOVED || step->what == NEWS_GONE,
+         arrives = step->what != NEWS_GONE;
+    int from = leaves ? open_end(replay, from_directory, &replay->from) : -1;
+    int to = arrives ? open_end(replay, to_directory, &replay->to) : -1;
+    int error = ENOENT;
     replay->step = step; /* from here on its requests are not told the truth */
-    int result = -1;
-    if (from >= 0 && to >= 0)
-        result = move(from, step->from.directory ? step->from.name : hidden_name, to,
-                      step->to.directory ? step->to.name : hidden_name);
-    else if (from >= 0 && step->what == NEWS_GONE)
-        result = unlinkat(from, step->from.name, S_ISDIR(step->mode) ? AT_REMOVEDIR : 0);
-    else if (to >= 0 && step->what == NEWS_MADE)
-        result = make(to, step);
-    else if (to >= 0 && step->what == NEWS_WRITTEN)
-        result = write_to(to, step);
-    else if (to >= 0 && step->what == NEWS_CHANGED)
-        result = change(to, step);
-    replay->error = result == 0 ? 0 : errno;
+    if ((from >= 0) == leaves && (to >= 0) == arrives)
+        error = call(step, from, from_directory ? step->from.name : hidden_from, to,
+                     to_directory ? step->to.name : hidden_to) == 0
+                    ? 0
+                    : errno;
     replay->step = NULL;
     replay->from = replay->to = 0;
+    /* A failing lookup drops a dentry in the hidden directory. It would delay IN_DELETE_SELF. */
+    struct stat attr;
+    if (from >= 0 && from_directory == NULL)
+        fstatat(from, hidden_from, &attr, AT_SYMLINK_NOFOLLOW);
+    if (to >= 0 && to_directory == NULL)
+        fstatat(to, hidden_to, &attr, AT_SYMLINK_NOFOLLOW);
     if (from >= 0)
         close(from);
     if (to >= 0)
         close(to);
+    return error;
+}
+
+/* The path of a step may be unknown, or outdated by now. A file that has a watch of its own gets
+ * its events all the same, through the hidden directory. */
+static void take_step(struct replay *replay, const struct news_step *step)
+{
+    int error = ENOENT;
+    if (step->from.directory || step->to.directory)
+        error = call_in(replay, step, step->from.directory, step->to.directory);
+    /* The file may have left its new name already; it has left the old one in any case. */
+    if (error == ENOENT && step->from.directory && step->to.directory && !S_ISDIR(step->mode))
+        error = call_in(replay, step, step->from.directory, NULL);
+    if (error != 0 && (step->watched.node || step->replaced_watched.node))
+        error = call_in(replay, step, NULL, NULL);
+    replay->error = error;
 }
 
 /* ---- the thread ---- */

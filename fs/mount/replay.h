@@ -32,6 +32,8 @@ bool replay_is(const struct replay *replay, int64_t thread);
 
 /* Names in the root, and in any directory, by which it asks whether it is in this mount at all. */
 #define REPLAY_HIDDEN_SUFFIX "-hidden"
+/* In the hidden directory, the name that a file leaves begins with this character. */
+#define REPLAY_HIDDEN_FROM '-'
 const char *replay_secret(const struct replay *replay);
 void replay_proved(struct replay *replay, uint64_t directory);
 

@@ -51,13 +51,13 @@ static struct fs *present_of(fuse_req_t req)
 
 /* ---- names ---- */
 
-static void reply_known(fuse_req_t req, const struct fs_answer *answer, nlink_t more_links)
+static void reply_known(fuse_req_t req, const struct fs_answer *answer, nlink_t links)
 {
     struct ops *ops = fuse_req_userdata(req);
     struct fuse_entry_param entry = {.ino = answer->node,
                                      .generation = ops_generation(ops, answer->node),
                                      .attr = ops_attr(ops, &answer->attr)};
-    entry.attr.st_nlink += more_links;
+    entry.attr.st_nlink = links;
     struct fs *fs = present_of(req);
     if (fuse_reply_entry(req, &entry) == -ENOENT)
         fs_forget(fs, answer->node, 1);
@@ -65,13 +65,31 @@ static void reply_known(fuse_req_t req, const struct fs_answer *answer, nlink_t 
 
 static void reply_way(void *arg, const struct fs_answer *answer)
 {
-    reply_known(arg, answer, 0);
+    reply_known(arg, answer, answer->attr.st_nlink);
 }
 
 /* It is about to lose a name that it has lost already, and is counted with that once more. */
 static void reply_old(void *arg, const struct fs_answer *answer)
 {
+    reply_known(arg, answer, answer->attr.st_nlink + 1);
+}
+
+/* The kernel reports IN_DELETE_SELF when the link count reaches 0. */
+static void reply_last_link(void *arg, const struct fs_answer *answer)
+{
     reply_known(arg, answer, 1);
+}
+
+static void reply_surviving(void *arg, const struct fs_answer *answer)
+{
+    reply_known(arg, answer, answer->attr.st_nlink > 2 ? answer->attr.st_nlink : 2);
+}
+
+/* False: the file has no watch of its own, and nothing was answered. */
+static bool lookup_watched(fuse_req_t req, const struct news_watched *watched)
+{
+    return news_node(present_of(req), watched->node, true,
+                     watched->survives ? reply_surviving : reply_last_link, req);
 }
 
 static void lookup_old(fuse_req_t req, fuse_ino_t parent, struct slice key,
@@ -81,20 +99,41 @@ static void lookup_old(fuse_req_t req, fuse_ino_t parent, struct slice key,
         reply_untrue(req, untrue_node(mode));
 }
 
-static void lookup_moved(fuse_req_t req, const struct replay *replay, const struct news_step *step)
+/* The name that the file is about to leave. */
+static void lookup_from(fuse_req_t req, const struct replay *replay, const struct news_step *step)
 {
     uint64_t to = replay_to(replay);
-    if ((!S_ISDIR(step->mode) || !step->from.directory) && step->to.directory)
+    bool arrives = step->what == NEWS_MOVED && !is_untrue(to);
+    if (lookup_watched(req, &step->watched))
+        return;
+    if (arrives && (!S_ISDIR(step->mode) || !step->from.directory))
         ops_table.lookup(req, to, step->to.name);
     else
         lookup_old(req, replay_from(replay), step->from.key, &step->file, step->mode);
 }
 
-static bool is_at(uint64_t directory, const struct news_place *place, fuse_ino_t parent,
+/* The name that the file is about to get, or under which it changes. */
+static void lookup_to(fuse_req_t req, const struct news_step *step, fuse_ino_t parent,
+                      const char *name)
+{
+    bool stays = step->what == NEWS_WRITTEN || step->what == NEWS_CHANGED;
+    if (stays && !is_untrue(parent))
+        ops_table.lookup(req, parent, name);
+    else if (stays && news_node(present_of(req), step->watched.node, true, reply_way, req))
+        return;
+    else if (!step->replaces)
+        fuse_reply_err(req, ENOENT);
+    else if (!lookup_watched(req, &step->replaced_watched))
+        lookup_old(req, parent, step->to.key, &step->replaced, step->replaced_mode);
+}
+
+static bool is_at(uint64_t directory, const struct news_place *place, bool from, fuse_ino_t parent,
                   const char *name)
 {
-    return directory == parent &&
-           (is_untrue(parent) || (place->name && strcmp(place->name, name) == 0));
+    if (directory != parent)
+        return false;
+    return is_untrue(parent) ? (name[0] == REPLAY_HIDDEN_FROM) == from
+                             : strcmp(place->name, name) == 0;
 }
 
 static void lookup(fuse_req_t req, struct replay *replay, fuse_ino_t parent, const char *name)
@@ -108,18 +147,12 @@ static void lookup(fuse_req_t req, struct replay *replay, fuse_ino_t parent, con
             reply_untrue(req, untrue_node(S_IFDIR) | UNTRUE_HIDDEN);
         else
             fuse_reply_err(req, ENOENT);
-    } else if (step && step->what == NEWS_MOVED &&
-               is_at(replay_from(replay), &step->from, parent, name)) {
-        lookup_moved(req, replay, step);
-    } else if (step && step->what == NEWS_GONE &&
-               is_at(replay_from(replay), &step->from, parent, name)) {
-        lookup_old(req, parent, step->from.key, &step->file, step->mode);
-    } else if (step && (step->what == NEWS_MADE || step->what == NEWS_MOVED) &&
-               is_at(replay_to(replay), &step->to, parent, name)) {
-        if (step->replaces)
-            lookup_old(req, parent, step->to.key, &step->replaced, step->replaced_mode);
-        else
-            fuse_reply_err(req, ENOENT);
+    } else if (step && is_at(replay_from(replay), &step->from, true, parent, name)) {
+        lookup_from(req, replay, step);
+    } else if (step && is_at(replay_to(replay), &step->to, false, parent, name)) {
+        lookup_to(req, step, parent, name);
+    } else if (is_untrue(parent)) {
+        fuse_reply_err(req, ENOENT);
     } else if (step || !news_way(present_of(req), parent, name, reply_way, req)) {
         ops_table.lookup(req, parent, name);
     }
@@ -205,6 +238,21 @@ static void untrue_rename(fuse_req_t req, fuse_ino_t parent, const char *name,
         ops_table.rename(req, parent, name, new_parent, new_name, flags);
 }
 
+static void reply_cached_attr(void *arg, const struct fs_answer *answer)
+{
+    struct stat attr = ops_attr(fuse_req_userdata(arg), &answer->attr);
+    fuse_reply_attr(arg, &attr, 0);
+}
+
+/* The store may not have the watched file of a step under a name that we know. */
+static void replay_getattr(fuse_req_t req, const struct replay *replay, fuse_ino_t ino)
+{
+    const struct news_step *step = replay_step(replay);
+    if (!step || ino != step->watched.node ||
+        !news_node(present_of(req), ino, false, reply_cached_attr, req))
+        ops_table.getattr(req, ino, NULL);
+}
+
 static void untrue_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
 {
     const struct ops *ops = fuse_req_userdata(req);
@@ -213,8 +261,11 @@ static void untrue_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
         fuse_reply_attr(req, &attr, 0);
         return;
     }
-    if (replay_of(req) == NULL)
-        notify_asked(ops->notify, (uint32_t)fuse_req_ctx(req)->pid);
+    if (replay_of(req)) {
+        replay_getattr(req, replay_of(req), ino);
+        return;
+    }
+    notify_asked(ops->notify, (uint32_t)fuse_req_ctx(req)->pid);
     ops_table.getattr(req, ino, file);
 }
 
@@ -222,7 +273,7 @@ static void untrue_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, in
                            struct fuse_file_info *file)
 {
     if (replay_of(req))
-        ops_table.getattr(req, ino, NULL);
+        replay_getattr(req, replay_of(req), ino);
     else
         ops_table.setattr(req, ino, attr, to_set, file);
 }

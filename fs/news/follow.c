@@ -32,7 +32,7 @@ const struct followed *followed_of(const struct news *news, struct slice key)
 uint32_t events_wanted(const struct news *news, struct slice key, const struct toystore_op *file)
 {
     const struct followed *followed = followed_of(news, key);
-    const struct watched_file *itself = map_get(&news->files, slice_of(file, sizeof *file));
+    const struct watched_file *itself = watched_get(news, file);
     return (followed ? followed->events : 0) | (itself ? itself->events : 0);
 }
 
@@ -128,6 +128,7 @@ static void follow_answered(void *arg, const struct toystore_result *result)
     else if (!followed)
         news->asked_ns = 0;
     follow_end(follow);
+    watched_check(news);
 }
 
 static void follow_send(struct follow *follow)
@@ -168,6 +169,8 @@ static void ask(struct news *news, bool all)
     follow_send(follow);
 }
 
+static void follow_renamed(struct news *news);
+
 static void look_around(void *arg)
 {
     struct news *news = arg;
@@ -175,6 +178,7 @@ static void look_around(void *arg)
     news->ask_timer = 0;
     if (news->followed.count == 0)
         return;
+    follow_renamed(news);
     if (news->asked_ns == 0 || fs_now_ns(news->fs) - news->asked_ns >= ASK_AGAIN_NS) {
         news->asked_ns = fs_now_ns(news->fs);
         news->session = face->op_new(face->arg);
@@ -205,46 +209,67 @@ static bool follow_this(struct news *news, struct slice directory, uint32_t even
     return is_new;
 }
 
-static void forget_files(struct news *news)
+static void unmark_files(struct news *news)
 {
     MAP_EACH(entry, &news->files)
-    free(entry->value);
-    map_free(&news->files);
-}
-
-static void watch_file(struct news *news, const struct toystore_op *file, uint32_t events)
-{
-    struct slice key = slice_of(file, sizeof *file);
-    struct watched_file *watched = map_get(&news->files, key);
-    if (watched == NULL) {
-        watched = base_alloc(sizeof *watched);
-        map_put(&news->files, key, watched);
-    }
-    watched->events |= events;
+    ((struct watched_file *)entry->value)->still = false;
 }
 
 /* Its names, and those of the directories above it: when one of them is renamed, what is watched
  * goes along. */
-static bool watch_names(struct news *news, const struct inode *inode, uint32_t events,
-                        int64_t since_ns)
+static bool watch_names(struct news *news, struct inode *inode, uint32_t events, int64_t since_ns)
 {
     struct slice above = slice_of(NULL, 0);
     bool any_new = false;
-    watch_file(news, &inode->seen.file, events);
+    const struct watched_file *watched = watched_add(news, inode, events);
+    if (watched->key.data)
+        any_new = follow_this(news, key_parent_of(watched->key), 0, since_ns);
     LIST_EACH(link, &inode->names)
     {
         above = key_parent_of(container_of(link, struct name, link)->key);
         any_new = follow_this(news, above, 0, since_ns) || any_new;
     }
-    const struct inode *parent = directory_at(news->fs, above);
-    bool known = parent == NULL || parent == news->fs->root ||
-                 map_get(&news->files, slice_of(&parent->seen.file, sizeof parent->seen.file));
+    struct inode *parent = directory_at(news->fs, above);
+    watched = parent ? watched_get(news, &parent->seen.file) : NULL;
+    bool known = parent == NULL || parent == news->fs->root || (watched && watched->still);
     return (!known && watch_names(news, parent, IN_MOVE_SELF, since_ns)) || any_new;
+}
+
+void follow_name(struct news *news, struct slice key)
+{
+    if (follow_this(news, key_parent_of(key), 0, fs_wall_ns(news->fs)))
+        ask(news, false);
+}
+
+/* A watch stays with its file when a local program renames that into another directory. */
+static void follow_renamed(struct news *news)
+{
+    struct buf renamed = {0}; /* watch_names() may add to the map */
+    bool any_new = false;
+    MAP_EACH(entry, &news->files)
+    {
+        const struct watched_file *watched = entry->value;
+        const struct inode *inode = watched->inode;
+        if (inode->named_ns != watched->named_ns)
+            buf_append(&renamed, &(struct news_watch){inode->id, watched->events},
+                       sizeof(struct news_watch));
+    }
+    for (size_t at = 0; at < renamed.size; at += sizeof(struct news_watch)) {
+        struct news_watch watch;
+        memcpy(&watch, buf_slice(&renamed).data + at, sizeof watch);
+        struct inode *inode = inode_get(news->fs, watch.node);
+        if (inode)
+            any_new = watch_names(news, inode, watch.events, fs_wall_ns(news->fs)) || any_new;
+    }
+    buf_free(&renamed);
+    if (any_new)
+        ask(news, false);
+    watched_check(news);
 }
 
 static bool watch(struct news *news, const struct news_watch *watch, int64_t since_ns)
 {
-    const struct inode *inode = inode_get(news->fs, watch->node);
+    struct inode *inode = inode_get(news->fs, watch->node);
     bool any_new = false;
     if (inode == NULL || inode->control != CONTROL_NONE)
         return false;
@@ -274,11 +299,12 @@ void news_watched(struct news *news, const struct news_watch *watches, size_t co
                   int64_t since_ns)
 {
     bool any_new = false;
-    forget_files(news);
+    unmark_files(news);
     MAP_EACH(entry, &news->followed)
     ((struct followed *)entry->value)->still = false;
     for (size_t i = 0; i < count; i++)
         any_new = watch(news, &watches[i], since_ns) || any_new;
+    watched_sweep(news);
     forget_unwatched(news);
     if (news->ask_timer == 0)
         news->asked_ns = 0;
@@ -286,13 +312,15 @@ void news_watched(struct news *news, const struct news_watch *watches, size_t co
         look_around(news);
     else if (any_new)
         ask(news, false);
+    watched_check(news);
 }
 
 void follow_free(struct news *news)
 {
     if (news->ask_timer != 0)
         news->fs->face.cancel(news->fs->face.arg, news->ask_timer);
-    forget_files(news);
+    unmark_files(news);
+    watched_sweep(news);
     MAP_EACH(entry, &news->followed)
     free(entry->value);
     map_free(&news->followed);

@@ -7,11 +7,13 @@
  * Enters from mount/notify.c and news/follow.c; leaves to entries/look.c, and to news/tell.c with
  * what is known. */
 #include "news/news_priv.h"
+#include "chunks/links.h"
 #include "entries/marks.h"
 
 #include <stdlib.h>
 
 enum {
+    HOPS_MAX = 16, /* the renames that names remember may lead in a circle */
     LOOKS_MAX = 9,
     LOOKS_NOTHING_MAX = 4,
     LOOK_AGAIN_MS = 4 /* doubles */,
@@ -70,6 +72,7 @@ void event_free(struct event *event)
     news->event_count--;
     slice_free(event->key);
     slice_free(event->went);
+    slice_free(event->other_name);
     free(event);
 }
 
@@ -79,7 +82,8 @@ static void event_known(struct event *event)
     if (event->left || event->arrived || event->written || event->changed) {
         event->state = EVENT_KNOWN;
     } else {
-        tell(news, event);
+        if (!event->check)
+            tell(news, event);
         event_free(event);
     }
     news->config.ready(news->config.arg);
@@ -116,13 +120,15 @@ static void compare(struct event *event)
     const struct stood *was = &event->was, *is = &event->is;
     bool one = stands(was) && stands(is) && op_equal(&was->file, &is->file);
     event->left = stands(was) && !one;
-    event->arrived = stands(is) && !one;
+    event->arrived = stands(is) && !one && !event->check;
     if (!one)
         return;
     const struct toystore_attributes *a = &was->attributes, *b = &is->attributes;
     bool directory = is->kind == TOYSTORE_DIRECTORY; /* its times are those of its entries */
-    bool set = a->atime_ns != b->atime_ns && a->size == b->size; /* touch(1): no write does that */
-    event->written = !directory && a->mtime_ns != b->mtime_ns && !set;
+    bool set = a->atime_ns != b->atime_ns;           /* no write does that */
+    /* Other explicit times may hide a write, as those of `cp -p` do. */
+    bool touched = set && b->atime_ns == b->mtime_ns && b->mtime_ns == b->ctime_ns;
+    event->written = !directory && (a->size != b->size || (a->mtime_ns != b->mtime_ns && !touched));
     event->changed = (set && !directory) || (a->mode & 07777) != (b->mode & 07777) ||
                      a->uid != b->uid || a->gid != b->gid;
 }
@@ -173,6 +179,42 @@ static void went_known(void *arg, int error, struct slice key, const struct toys
     glance(event->news->fs, event->went, 0, went_seen, event);
 }
 
+/* ---- the watch on a file ends only with its last name ---- */
+
+/* A new file at the old name has erased the memory of a rename, but the new name still shows it. */
+static void other_name_on_seen(void *arg, int error, const struct seen *seen)
+{
+    struct event *event = arg;
+    struct came came;
+    if (error == 0 && op_equal(&seen->file, &event->was.file) &&
+        moves_came(blob_slice(seen->extra), &came) && !op_none(&came.copy_of))
+        event->went = slice_of(base_string(event->other_name), event->other_name.size);
+    ask_came(event);
+}
+
+static void other_names_on_record(void *arg, const struct toystore_result *result)
+{
+    struct event *event = arg;
+    struct links_version version = {.file = event->was.file};
+    int error = links_take(&version, result);
+    event->survives = error < 0 && error != -ENOENT;
+    for (size_t i = 0; error == 0 && i < version.names.count && !event->other_name.data; i++) {
+        struct slice name = version.names.items[i].key;
+        if (slice_equal(name, event->key))
+            continue;
+        event->survives = true;
+        if (!file_name_is_bucket(name))
+            event->other_name = slice_of(base_string(name), name.size);
+    }
+    links_version_free(&version);
+    struct fs *fs = event->news->fs;
+    const struct inode *inode = inode_of_file(fs, &event->was.file);
+    if (event->other_name.data && inode && inode->seen.links <= 1)
+        glance(fs, event->other_name, 0, other_name_on_seen, event);
+    else
+        ask_came(event);
+}
+
 /* ---- the look ---- */
 
 static void look_now(void *arg);
@@ -207,17 +249,28 @@ static void looked(void *arg, int error, const struct seen *seen)
     }
     const struct told_name *told = told_of(news, event->key);
     const struct stood *last = event->before ? &event->before->is : told ? &told->is : NULL;
+    if (event->check)
+        last = NULL;
     if (last && is_op(last, &event->was.op))
         event->was = *last;
     if (asked && !still && !(last && same(last, &event->is)) && !is_own(news, &event->is))
         compare(event);
-    if (event->left && moves_find(blob_slice(seen->extra), &event->was.file, &to))
+    struct watched_file *watched = watched_get(news, &event->was.file);
+    if (event->check && watched)
+        watched->hops = event->left ? watched->hops + 1 : 0;
+    bool circles = event->check && watched && watched->hops > HOPS_MAX;
+    /* An unlink keeps the mark of the last arrival; a rename leaves none. */
+    bool unlinked = !stands(&event->is) && moves_came(blob_slice(seen->extra), &came);
+    if (event->left && !circles && !unlinked &&
+        moves_find(blob_slice(seen->extra), &event->was.file, &to))
         event->went = slice_of(base_string(to), to.size);
-    if (event->arrived && kind_is_file(event->is.kind))
+    if (event->arrived && event->is.kind != TOYSTORE_DIRECTORY)
         event->came = moves_came(blob_slice(seen->extra), &came);
     event->linked = seen->links > 1;
     if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
         home_of(news->fs, &event->was.file, went_known, event);
+    else if (event->left && watched && !event->went.data && !circles)
+        links_get(news->fs, &event->was.file, 0, other_names_on_record, event);
     else
         ask_came(event);
 }
@@ -281,6 +334,19 @@ void event_heard(struct news *news, struct slice key, uint64_t time_us,
     map_put(&news->by_key, event->key, event);
     news->event_count++;
     look_later(event, HEAR_MS);
+}
+
+void event_check(struct news *news, struct slice key, const struct stood *was)
+{
+    struct event *event = base_alloc(sizeof *event);
+    *event = (struct event){
+        .news = news,
+        .key = slice_of(base_string(key), key.size),
+        .check = true,
+        .was = {.kind = was->kind, .file = was->file, .attributes = was->attributes}};
+    list_push_back(&news->events, &event->link);
+    news->event_count++;
+    look_later(event, 0);
 }
 
 void news_heard(struct news *news, const struct toystore_changed *changed)

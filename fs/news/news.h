@@ -50,6 +50,13 @@ struct news_place {
     struct slice key; /* owned */
 };
 
+/* A file (never a directory) of a step that has a watch of its own. The watch hangs on a kernel
+ * inode, so the step must use that very node. It then needs no path: `directory` may be NULL. */
+struct news_watched {
+    uint64_t node; /* 0: the file has no watch */
+    bool survives; /* it loses a name in this step, but has another */
+};
+
 struct news_step {
     enum news_what what;
     struct news_place from, to;
@@ -62,6 +69,7 @@ struct news_step {
     bool filled;     /* it has bytes */
     uint32_t events; /* that somebody wants */
     int64_t mtime_ns;
+    struct news_watched watched, replaced_watched;
 };
 
 /* The next one; false: none yet. */
@@ -74,6 +82,9 @@ void news_step_free(struct news_step *step);
  * False: it knows none, and nothing was answered. */
 bool news_old(struct fs *fs, uint64_t parent, struct slice key, const struct toystore_op *file,
               fs_done_fn *done, void *arg);
+/* Answers with this node, from local memory; `counted` as a lookup, or else only with its
+ * attributes. False: the kernel has forgotten the node, and nothing was answered. */
+bool news_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg);
 /* Answers with the directory that it has at the name, whatever has become of that since: news is
  * told in its order, and somewhere below it is told of what was before. False: it has none. */
 bool news_way(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);

@@ -57,6 +57,11 @@ struct event {
     struct toystore_op home; /* the version that has said so, of a directory */
     bool came;               /* what has arrived was somewhere else before, */
     bool linked;             /* or is there still */
+    /* No change was reported: the name of a watched file is being checked (watched.c). Such an
+     * event concerns only that file, and is in no map. */
+    bool check;
+    bool survives;           /* a watched file that has left has other names, */
+    struct slice other_name; /* owned: such as this one; NULL: none is known */
     bool unwanted;           /* nobody watched it yet: who begins to may have to hear of it */
 };
 
@@ -84,8 +89,9 @@ struct news {
     struct map by_key; /* changes: the last of each name */
     struct list told;
     struct map told_by_key;
-    struct map followed; /* the key below which its entries stand -> struct followed */
-    struct map files;    /* FILEID of what is watched itself -> struct watched_file */
+    struct map followed;   /* the key below which its entries stand -> struct followed */
+    struct map files;      /* FILEID of what is watched itself -> struct watched_file */
+    struct list unchecked; /* of those files */
     uint64_t ask_timer, pump_timer;
     uint64_t asked_ns;          /* when owners were asked to tell last; 0: that is to be done */
     int64_t told_until_ns;      /* by the wall clock: all that was changed before was told */
@@ -94,20 +100,47 @@ struct news {
     bool full;                  /* that was logged */
 };
 
+/* A file or directory that has a watch of its own, or a directory above one. */
 struct watched_file {
     uint32_t events;
+    /* Held. A watch pins neither the dentry nor the directories above it, and without their inodes
+     * the path of a change would be unknown once the kernel has shrunk its caches. */
+    struct inode *inode;
+    bool still;        /* among the watches that were given last */
+    uint64_t named_ns; /* of the inode, when its names were last followed */
+    /* The rest is used for files only. */
+    struct list link;      /* in news->unchecked */
+    struct slice key;      /* owned: where the watcher believes it is; NULL: nowhere */
+    uint64_t moved_ns;     /* when `key` was set */
+    struct stood reported; /* the state that the watcher knows */
+    uint64_t reported_ns;
+    unsigned hops; /* renames that checks have followed without finding it */
 };
 
 /* ---- follow.c ---- */
 const struct followed *followed_of(const struct news *news, struct slice key); /* a name's */
 /* Of the directory, and of the file itself. */
 uint32_t events_wanted(const struct news *news, struct slice key, const struct toystore_op *file);
+/* Follows the directory of a name that a watched file has got. */
+void follow_name(struct news *news, struct slice key);
 void follow_free(struct news *news);
+
+/* ---- watched.c ---- */
+struct watched_file *watched_get(const struct news *news, const struct toystore_op *file);
+/* Adds `events` to the entry of the inode, which is created if necessary, and marks it `still`. */
+struct watched_file *watched_add(struct news *news, struct inode *inode, uint32_t events);
+void watched_sweep(struct news *news); /* frees the entries that are not `still` */
+/* The file is at `key` now (NULL: nowhere), and is to be checked there. */
+void watched_move(struct news *news, struct watched_file *watched, struct slice key);
+/* Starts the checks that are possible now. */
+void watched_check(struct news *news);
 
 /* ---- hear.c ---- */
 /* What was changed at `key`, as far as is known; is it a change of others is seen later. */
 void event_heard(struct news *news, struct slice key, uint64_t time_us,
                  const struct toystore_op *op, const struct stood *was);
+/* Compares what is at `key` with `was`; see event->check. */
+void event_check(struct news *news, struct slice key, const struct stood *was);
 void event_free(struct event *event);
 struct told_name *told_of(const struct news *news, struct slice key);
 void tell(struct news *news, const struct event *event); /* all its steps are taken */

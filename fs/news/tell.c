@@ -17,6 +17,7 @@ struct news *news_new(const struct news_config *config)
     *news = (struct news){.config = *config, .fs = config->fs, .top = FS_ROOT};
     list_init(&news->events);
     list_init(&news->told);
+    list_init(&news->unchecked);
     return news;
 }
 
@@ -92,7 +93,7 @@ static struct event *other_end(struct event *event, bool arrives)
     {
         struct event *other = container_of(link, struct event, link);
         const struct stood *there = arrives ? &other->was : &other->is;
-        if (other->state == EVENT_KNOWN && !slice_equal(other->key, event->key) &&
+        if (other->state == EVENT_KNOWN && !other->check && !slice_equal(other->key, event->key) &&
             (arrives ? other->left : other->arrived) && op_equal(&there->file, file))
             return other;
         if (++seen == OTHER_END_MAX)
@@ -163,6 +164,27 @@ static void describe(struct news_step *step, const struct stood *standing)
     step->mtime_ns = standing->attributes.mtime_ns;
 }
 
+/* The file has left the event's name: it went to `to`, or else it has lost that name. */
+static struct news_watched note_left(const struct event *event, const struct toystore_op *file,
+                                     struct slice to)
+{
+    struct news *news = event->news;
+    struct watched_file *watched = watched_get(news, file);
+    if (watched == NULL || watched->reported.kind == TOYSTORE_DIRECTORY)
+        return (struct news_watched){0};
+    /* The kernel reports IN_DELETE_SELF only once it has no dentry of the file left. */
+    const struct inode *inode = watched->inode;
+    bool deleted = !to.data && !event->survives;
+    if (deleted && (event->check || !slice_equal(inode_key(inode), event->key)))
+        inode_forget_names(inode);
+    if (event->check)
+        inode_forget_name(inode, event->key);
+    watched_move(news, watched, to.data ? to : event->other_name);
+    if (watched->key.data)
+        follow_name(news, watched->key);
+    return (struct news_watched){inode->id, !deleted};
+}
+
 /* What stood at the new name is gone with that, unless it has moved itself. */
 static void replace(struct news_step *step, struct event *to)
 {
@@ -172,6 +194,8 @@ static void replace(struct news_step *step, struct event *to)
     step->replaces = true;
     step->replaced = to->was.file;
     step->replaced_mode = type_of(&to->was);
+    step->replaced_watched = note_left(to, &to->was.file, slice_of(NULL, 0));
+    step->events |= events_wanted(to->news, to->key, &to->was.file);
 }
 
 /* `from` or `to`, not both, may be NULL: it is not followed. */
@@ -185,6 +209,7 @@ static void step_move(struct news_step *step, struct event *from, struct event *
         step->from = place_of(news, from->key);
         step->events |= events_wanted(news, from->key, &step->file);
         from->left = false;
+        step->watched = note_left(from, &step->file, to ? to->key : from->went);
     }
     if (to) {
         step->to = place_of(news, to->key);
@@ -199,11 +224,11 @@ static void step_move(struct news_step *step, struct event *from, struct event *
 /* False: it must wait. */
 static bool take_left(struct event *event, struct news_step *step)
 {
-    struct event *to = other_end(event, false);
+    struct event *to = event->check ? NULL : other_end(event, false);
     const struct told_name *told = event->went.data ? told_of(event->news, event->went) : NULL;
     bool known = told && op_equal(&told->is.file, &event->was.file); /* as one from nowhere */
     bool followed = event->went.data && followed_of(event->news, event->went);
-    if (!to && followed && !known && waits(event))
+    if (!to && followed && !known && !event->check && waits(event))
         return false;
     if (to || event->went.data) {
         step_move(step, event, to, known ? slice_of(NULL, 0) : event->went);
@@ -214,6 +239,7 @@ static bool take_left(struct event *event, struct news_step *step)
     step->from = place_of(event->news, event->key);
     describe(step, &event->was);
     step->events = events_wanted(event->news, event->key, &event->was.file);
+    step->watched = note_left(event, &step->file, slice_of(NULL, 0));
     return true;
 }
 
@@ -231,7 +257,9 @@ static bool take_arrived(struct event *event, struct news_step *step)
     step->to = place_of(event->news, event->key);
     describe(step, &event->is);
     step->linked = event->linked;
-    step->events = events_wanted(event->news, event->key, &event->is.file);
+    /* Only a watch on the directory gets an event of this. */
+    const struct followed *followed = followed_of(event->news, event->key);
+    step->events = followed ? followed->events : 0;
     return true;
 }
 
@@ -243,6 +271,22 @@ static void take_content(struct event *event, struct news_step *step)
     describe(step, &event->is);
     step->filled = true;
     step->events = events_wanted(event->news, event->key, &event->is.file);
+    struct watched_file *watched = watched_get(event->news, &step->file);
+    if (watched == NULL || S_ISDIR(step->mode))
+        return;
+    step->watched.node = watched->inode->id;
+    watched->reported = event->is;
+    watched->reported_ns = fs_now_ns(event->news->fs);
+}
+
+/* The watchers of the directory get their events from the replicas' reports, and only once. */
+static void keep_to_file(struct news_step *step)
+{
+    free(step->from.directory);
+    free(step->to.directory);
+    step->from.directory = step->to.directory = NULL;
+    if (step->watched.node == 0)
+        step->events = 0;
 }
 
 /* False: it must wait. */
@@ -265,18 +309,21 @@ bool news_take(struct news *news, struct news_step *ret)
         if (event->state != EVENT_KNOWN)
             return false;
         if (!event->left && !event->arrived && !event->written && !event->changed) {
-            if (!event->unwanted)
+            if (!event->unwanted && !event->check)
                 tell(news, event);
             event_free(event);
             continue;
         }
         if (!take(event, ret))
             return false;
+        if (event->check)
+            keep_to_file(ret);
         event->unwanted = ret->events == 0;
         if (!event->unwanted)
             return true;
         news_step_free(ret);
     }
+    watched_check(news);
     return false;
 }
 
@@ -300,6 +347,19 @@ bool news_old(struct fs *fs, uint64_t parent, struct slice key, const struct toy
     if (inode)
         answer_entry(inode, done, arg);
     return inode != NULL;
+}
+
+bool news_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg)
+{
+    struct inode *inode = node ? inode_get(fs, node) : NULL;
+    if (inode == NULL || inode->lookups == 0)
+        return false;
+    struct fs_answer answer = {.node = node};
+    inode_tell(inode, &answer.attr);
+    if (counted)
+        inode_told(inode);
+    done(arg, &answer);
+    return true;
 }
 
 bool news_way(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)

@@ -338,7 +338,10 @@ static struct blob *relink_extra(const struct relink *relink)
     struct came came = {.replaces = !(relink->flags & FS_RENAME_NOREPLACE)};
     if (kind_is_file(source->kind))
         came.copy_of = source->op;
-    return moves_with_came(blob_slice(relink->target.extra), came);
+    struct blob *moves = moves_without(blob_slice(relink->target.extra), &source->file);
+    struct blob *extra = moves_with_came(blob_slice(moves), came);
+    blob_unref(&moves);
+    return extra;
 }
 
 static void relink_put(struct relink *relink)

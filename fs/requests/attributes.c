@@ -131,6 +131,8 @@ static struct change change_of(struct fs *fs, const struct stat *attr, unsigned 
         change.set |= SET_ATIME;
     if (set & (FS_SET_MTIME | FS_SET_MTIME_NOW))
         change.set |= SET_MTIME;
+    if ((set & FS_SET_ATIME_NOW) && (set & FS_SET_MTIME_NOW)) /* touch(1): all three times agree */
+        change.time_ns = now_ns;
     change.attributes = (struct toystore_attributes){
         .mode = attr->st_mode,
         .uid = attr->st_uid,

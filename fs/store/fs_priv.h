@@ -169,6 +169,8 @@ void answer_ok(fs_done_fn *done, void *arg);
 
 /* ---- store/memory_of_names.c: what a name remembers of its files ---- */
 struct blob *moves_add(const struct blob *moves, const struct toystore_op *file, struct slice to);
+/* The entries of all other files: this one has returned to the name. */
+struct blob *moves_without(struct slice moves, const struct toystore_op *file);
 bool moves_find(struct slice moves, const struct toystore_op *file, struct slice *ret_to);
 /* The way of a file from name to name; all zero at its beginning. */
 struct trail {

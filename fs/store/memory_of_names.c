@@ -98,6 +98,19 @@ struct blob *moves_add(const struct blob *moves, const struct toystore_op *file,
     return buf_take(&out);
 }
 
+struct blob *moves_without(struct slice moves, const struct toystore_op *file)
+{
+    struct slice in = entries(moves);
+    struct move move;
+    struct buf out = {0};
+    uint8_t format = MOVES_FORMAT;
+    buf_append(&out, &format, 1);
+    while (next_move(&in, &move))
+        if (!op_equal(&move.file, file))
+            buf_append(&out, move.whole.data, move.whole.size);
+    return buf_take(&out);
+}
+
 /* What stands behind the entries. */
 static struct slice behind(struct slice extra)
 {

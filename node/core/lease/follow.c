@@ -257,14 +257,23 @@ static const struct version *shown(const struct record *record)
                                   : NULL;
 }
 
-/* A large file: the names that its record lists stay as they are. One in doubt may be about to come
- * or to go: that is told of the name itself. */
-static void note_names(struct core *core, struct changed_item *item, struct slice record)
+/* False if a put of a file record has changed only its list of names. */
+static bool file_differs(const struct toystore_attributes *a, const struct toystore_attributes *b)
+{
+    return a->size != b->size || a->mtime_ns != b->mtime_ns || a->atime_ns != b->atime_ns ||
+           a->mode != b->mode || a->uid != b->uid || a->gid != b->gid;
+}
+
+/* Reports the change of a file record under each name that it lists. A name in doubt may be about
+ * to come or go, which is reported for the name itself. It may also stay in doubt for minutes, as
+ * the first name of a file does after link(2); so a change of the file is reported under it too. */
+static void note_names(struct core *core, struct changed_item *item, struct slice record,
+                       bool changed)
 {
     struct file_pieces pieces;
     if (file_pieces_open(record, &pieces) != 0)
         return;
-    bool all = pieces.sure_count == 0; /* or an older version does not say which */
+    bool all = changed || pieces.sure_count == 0; /* or an older version does not say which */
     for (uint32_t i = 0; i < (all ? pieces.name_count : pieces.sure_count); i++)
         if (file_name_take(&pieces.names, &item->key) == 0)
             note(core, item);
@@ -295,7 +304,7 @@ void follow_changed(struct core *core, struct slice key, struct slice before,
         if (!file)
             note(core, &item);
         else if (was != &none && is->kind != TOYSTORE_TOMBSTONE) /* else its names tell */
-            note_names(core, &item, was->value);
+            note_names(core, &item, was->value, file_differs(&was->attributes, &is->attributes));
     }
     arena_free(&arena);
 }
