@@ -164,7 +164,8 @@ static void put_changed(struct changing *changing, const struct image *image, bo
     struct match match;
     match_of(&match, &to->op, to->equal);
     to->attributes = image->attributes;
-    if (changing->changes[0].type == CHANGE_XATTR) {
+    /* chmod also changes an access ACL. */
+    if (changing->changes[0].type == CHANGE_XATTR || blob_slice(image->xattrs).size > 0) {
         blob_unref(&to->extra);
         to->extra = xattr_to_extra(blob_slice(image->xattrs));
     }

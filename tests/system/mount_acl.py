@@ -82,6 +82,12 @@ os.setxattr(path, ACCESS, acl((1, 6), (4, 4), (16, 6), (32, 4)))
 os.removexattr(path, ACCESS)
 show("none any more", "top/exclusive")
 
+for name in ("top/dir", "top/fifo"):
+    os.setxattr(f"{directory}/{name}", ACCESS, acl((1, 7), (2, 7, USER), (4, 5), (16, 7), (32, 5)))
+    os.chmod(f"{directory}/{name}", 0o700)
+    show(f"the mode of {name} changes its list", name)
+as_user("lists a directory with an empty mask", lambda: os.listdir(f"{directory}/top/dir"))
+
 plain, named = acl((1, 7), (4, 5), (32, 0)), acl((1, 7), (2, 7, USER), (4, 5), (16, 7), (32, 5))
 for name, value in (("plain", plain), ("named", named)):
     os.umask(0)
