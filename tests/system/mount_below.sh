@@ -10,6 +10,7 @@ mount -t tmpfs none "$m/a/b" && echo above >"$m/a/b/file" || die "a tmpfs on a d
 echo above >"$work/above"
 mount --bind "$work/above" "$m/a/file" || die "a file on a file"
 mkfifo "$work/mounted" "$work/look" "$work/seen"
+# shellcheck disable=SC2016 # the inner shell expands it
 unshare --mount --propagation private bash -c '
     mount --bind "$0/above" "$0/m/other" && : >"$0/mounted"
     read -r _ <"$0/look"

@@ -21,7 +21,7 @@ listen deaf "$work/deaf/w"
 heard() { # NAME DIRECTORY
     sed "s#^$2##; /OPEN,ISDIR/d; /ACCESS,ISDIR/d; /CLOSE_NOWRITE/d" "$work/$1.heard"
 }
-order=cat
+order="cat"
 same() { diff <(heard plain "$work/plain" | $order) <(heard a "$work/a/w" | $order); }
 
 # both COMMAND: in the plain directory, then through the other mount; the first one must hear the same.
@@ -61,7 +61,7 @@ own='echo 8 >own && mv own own2 && rm own2'
 : >"$work/plain.heard"
 : >"$work/a.heard"
 (cd "$work/plain" && eval "$own") && (cd "$work/a/w" && eval "$own") || fail "$own"
-order=cat
+order="cat"
 both 'echo 9 >last'
 
 # One file, watched by itself.
@@ -98,6 +98,7 @@ for end in umount -9 -TERM umount -9 -TERM umount; do
     else
         kill $end "${pid_of[a]}"
     fi
+    # shellcheck disable=SC2009 # pgrep does not show threads and what they wait for
     wait_for 20 ended || die "after $end the mount does not end: $(ps -eLo pid,stat,wchan:30,comm | grep toystore)"
     kill_node watcher
     wait "${pid_of[a]}" 2>/dev/null
