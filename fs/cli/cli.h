@@ -7,6 +7,8 @@
 #include "cli/remote.h"
 #include "cli/secret.h"
 
+struct json_t; /* jansson.h conflicts with base/json.h */
+
 enum {
     EXIT_DONE = 0,
     EXIT_NO = 1, /* not found, or a condition failed */
@@ -20,6 +22,7 @@ extern const char cli_node[]; /* where none is given */
 struct cli {
     const char *node;
     const char *secret_file;
+    bool without_secret; /* do not use the default secret file */
     struct secret_wanted secret;
     const char *index; /* of backups */
     bool json, strict, plan;
@@ -32,12 +35,11 @@ struct cli {
     const char *only; /* restore --only: a name in the archive, not a key */
     bool help, version;
     struct change_options change;
-    int argc; /* the command and its words */
+    int argc; /* the command and its operands; a path is a normalized key, "" for the root */
     char **argv;
     struct remote *remote;
     int exit_status;
-    int output_error;         /* a negative errno: standard output takes no more */
-    bool looked, stands_file; /* what a put asks before it */
+    int output_error; /* a negative errno: standard output takes no more */
 };
 
 /* To the node, or where none is given to that of this machine's service: `node` says which. NULL:
@@ -49,15 +51,10 @@ static inline struct toystore_bytes cli_key(const char *text)
     return (struct toystore_bytes){text, strlen(text)};
 }
 
-/* "docs/", as the shell completes a directory, becomes "docs". */
+/* Removes trailing slashes. */
 void cli_trim_path(char *path);
-/* People name paths, members know keys, which are others below a directory that was renamed. A
- * string, to be freed; false: there is none, which was said. */
-bool cli_find(struct cli *cli, const char *path, char **ret_key);
-/* The same without a word: 0 or an error; -EPIPE: the connection broke. */
+/* lookup_run() with LOOKUP_KEY: returns its error, and the malloc()ed key. */
 int cli_look_for(struct cli *cli, const char *path, char **ret_key);
-/* Below which the entries of a directory stand. */
-bool cli_find_entries(struct cli *cli, const char *path, char **ret_key);
 /* "toystore: WHAT: WHY"; EXIT_NO_QUORUM. */
 int cli_complain(const char *what, const char *why);
 /* The same of a file of this machine, standard output for instance; `error` is a negative errno.
@@ -71,8 +68,10 @@ void cli_explain(const struct cli *cli, enum toystore_status status, const char 
  * broke may have happened. */
 int cli_finish(struct cli *cli, bool alive);
 int cli_finish_put(struct cli *cli, bool alive);
-/* Returns false, after printing the cause, if the node has not joined a cluster yet. */
-bool cli_is_ready(const struct cli *cli);
+/* Returns false, after printing the cause, if the node is not known to be in a cluster. */
+bool cli_is_ready(struct cli *cli);
+/* One of the node's reports. Returns NULL after printing the cause and setting cli->exit_status. */
+struct json_t *cli_report(struct cli *cli, const char *what, const char *argument);
 
 /* The commands; the exit status. value.c: */
 int run_put(struct cli *cli);

@@ -1,6 +1,6 @@
 /* The commands that print a node's reports, and the entry points of those that change the cluster's
  * membership (change.h) or repair it (repair.h). */
-#include "cli/cli.h"
+#include "cli/lookup.h"
 #include "cli/render.h"
 #include "cli/repair.h"
 
@@ -43,20 +43,17 @@ static void print_members(const char *report)
     json_decref(members);
 }
 
-int run_report(struct cli *cli)
+static int print_report(struct cli *cli, const char *what, const char *argument)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *text = NULL, *key;
-    if (!cli_find(cli, cli->argc > 1 ? cli->argv[1] : "", &key))
-        return cli->exit_status;
-    bool alive = remote_report(cli->remote, cli->argv[0], slice_str(key), &status, &text);
-    free(key);
+    char *text = NULL;
+    bool alive = remote_report(cli->remote, what, slice_str(argument), &status, &text);
     bool answered = alive && status == TOYSTORE_OK;
-    if (answered && !cli->json && strcmp(cli->argv[0], "members") == 0)
+    if (answered && !cli->json && strcmp(what, "members") == 0)
         print_members(text);
     else if (answered && (cli->json || !render(text)))
         puts(text);
-    if (alive && status == TOYSTORE_OK && strcmp(cli->argv[0], "stat") == 0) {
+    if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {
         status = status_of_stat(text);
         cli_explain(cli, status, NULL);
     } else if (alive) {
@@ -67,6 +64,16 @@ int run_report(struct cli *cli)
     return cli_finish(cli, alive);
 }
 
+int run_report(struct cli *cli)
+{
+    struct lookup found = {0};
+    if (cli->argc > 1 && !lookup_run(cli, LOOKUP_KEY, cli->argv[1], &found))
+        return lookup_fail(cli, cli->argv[1], &found);
+    int status = print_report(cli, cli->argv[0], found.key ? found.key : "");
+    lookup_free(&found);
+    return status;
+}
+
 /* The report "plan" takes the words of CHANGE as one argument. */
 int run_ring(struct cli *cli)
 {
@@ -75,14 +82,7 @@ int run_ring(struct cli *cli)
         size_t used = strlen(change);
         snprintf(change + used, sizeof change - used, "%s%s", i > 1 ? " " : "", cli->argv[i]);
     }
-    char plan[] = "plan", *argv[] = {plan, change};
-    if (cli->plan) {
-        cli->argc = 2;
-        cli->argv = argv;
-    }
-    int status = run_report(cli);
-    cli->argv = NULL; /* it may point into this frame */
-    return status;
+    return print_report(cli, cli->plan ? "plan" : "ring", change);
 }
 
 int run_repair(struct cli *cli)

@@ -1,6 +1,6 @@
-/* du: how much stands below a directory, and in each directory in it. */
+/* The command du: disk usage of a directory and of each subdirectory, counted by the nodes. */
 #include "base/json.h"
-#include "cli/cli.h"
+#include "cli/lookup.h"
 
 #include "wire/messages.h"
 
@@ -64,19 +64,19 @@ static void print_json(const struct sums *sums)
     buf_free(&out);
 }
 
-static void summed(void *arg, const struct toystore_result *result)
+static void du_on_sums(void *arg, const struct toystore_result *result)
 {
     const struct du *du = arg;
     struct cli *cli = du->cli;
     struct sums sums;
     cli->exit_status = cli_exit_of(result->status);
-    if (result->status == TOYSTORE_INVALID) /* a toystore that does not know the request */
-        cli->exit_status = cli_complain(cli->node, "this node is older, and cannot count");
+    if (result->status == TOYSTORE_INVALID) /* an older node */
+        cli->exit_status = cli_complain(cli->node, "this node does not support du; upgrade it");
     else if (result->status != TOYSTORE_OK)
         cli_explain(cli, result->status, result->message);
     else if (result->version_count == 0 ||
              !sums_decode(slice_public(result->versions[0].value), &sums))
-        cli->exit_status = cli_complain(cli->node, "its answer is malformed");
+        cli->exit_status = cli_complain(cli->node, "the node's reply is malformed");
     else if (cli->json)
         print_json(&sums);
     else
@@ -85,23 +85,16 @@ static void summed(void *arg, const struct toystore_result *result)
 
 int run_du(struct cli *cli)
 {
-    struct du du = {.cli = cli, .path = ""};
-    char *prefix, *path = base_string(slice_str(cli->argc > 1 ? cli->argv[1] : ""));
-    size_t size = strlen(path);
-    if (size > 0 && path[size - 1] == '/') /* shells complete to it */
-        path[size - 1] = '\0';
-    if (!cli_find_entries(cli, path, &prefix)) {
-        free(path);
-        return cli->exit_status;
-    }
-    du.path = path;
+    struct du du = {.cli = cli, .path = cli->argc > 1 ? cli->argv[1] : ""};
+    struct lookup directory = {0};
+    if (du.path[0] != '\0' && !lookup_run(cli, LOOKUP_DIRECTORY, du.path, &directory))
+        return lookup_fail(cli, du.path, &directory);
     remote_be_patient(cli->remote, DU_WAIT_MS);
     struct toystore_request request = {.type = TOYSTORE_SUM,
-                                       .key = cli_key(prefix),
+                                       .key = cli_key(directory.prefix ? directory.prefix : ""),
                                        .limit = DU_LINES_MAX,
                                        .deadline_ms = DU_WAIT_MS - 1000};
-    bool alive = remote_call(cli->remote, &request, summed, &du);
-    free(prefix);
-    free(path);
+    bool alive = remote_call(cli->remote, &request, du_on_sums, &du);
+    lookup_free(&directory);
     return cli_finish(cli, alive);
 }

@@ -3,6 +3,8 @@ libarchive = dependency('libarchive')
 subdir('backup')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
+  'parse/mountinfo.c',
+  'parse/path.c',
   'parse/size.c',
   'parse/typo.c',
   'parse/when.c',
@@ -20,8 +22,11 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'history.c',
   'kept.c',
   'list.c',
+  'local_path.c',
+  'lookup.c',
   'moment.c',
   'output.c',
+  'path_argument.c',
   'quota.c',
   'remote.c',
   'remote_methods.c',

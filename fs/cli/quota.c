@@ -1,7 +1,8 @@
-/* quota: how much may stand below a directory (PROTOCOL 15). All quotas are in one record of the
- * cluster's settings, and mounts look at it while they write. */
+/* The command quota (PROTOCOL 15). All quotas are in one record of the cluster's settings, which
+ * is changed by a conditional put. Mounts read that record and enforce the limits. */
 #include "cli/quota.h"
 
+#include "cli/lookup.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
 #include "wire/messages.h"
@@ -21,7 +22,7 @@ struct list {
     bool malformed;
 };
 
-static void list_seen(void *arg, const struct toystore_result *result)
+static void list_on_read(void *arg, const struct toystore_result *result)
 {
     struct list *list = arg;
     struct quota_list stored;
@@ -40,23 +41,24 @@ static void list_seen(void *arg, const struct toystore_result *result)
     list->malformed = list->count != stored.quotas.count;
 }
 
-/* False: that was said. */
+/* Returns false after printing the cause and setting cli->exit_status. */
 static bool list_read(struct cli *cli, struct list *ret)
 {
     struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_QUOTAS), .strict = 1};
-    if (!remote_call(cli->remote, &get, list_seen, ret)) {
+    if (!remote_call(cli->remote, &get, list_on_read, ret)) {
         cli->exit_status = cli_finish(cli, false);
         return false;
     }
     bool known = ret->status == TOYSTORE_OK || ret->status == TOYSTORE_NOT_FOUND;
     if (!known || ret->malformed)
         cli->exit_status =
-            cli_complain(cli->node, ret->malformed ? "its quotas are of a newer toystore"
-                                                   : toystore_status_meaning(ret->status));
+            cli_complain("cannot read the quotas",
+                         ret->malformed ? "a newer toystore wrote them; upgrade this program"
+                                        : toystore_status_meaning(ret->status));
     return known && !ret->malformed;
 }
 
-static void list_put(void *arg, const struct toystore_result *result)
+static void list_on_written(void *arg, const struct toystore_result *result)
 {
     ((struct list *)arg)->status = result->status;
 }
@@ -77,7 +79,7 @@ static bool list_write(struct cli *cli, struct list *list)
                                    .durable = true,
                                    .kind = TOYSTORE_INTERNAL,
                                    .value = slice_to_public(buf_slice(&value))};
-    bool alive = remote_call(cli->remote, &put, list_put, list);
+    bool alive = remote_call(cli->remote, &put, list_on_written, list);
     buf_free(&items);
     buf_free(&value);
     return alive;
@@ -86,64 +88,79 @@ static bool list_write(struct cli *cli, struct list *list)
 /* ---- which directory ---- */
 
 struct directory {
+    struct lookup lookup; /* of its key; its error says why there is no such directory */
     struct op_id file;
     struct buf prefix;
-    bool is_one;
-    enum toystore_status status;
-    const char *key;
 };
 
-static void directory_seen(void *arg, const struct toystore_result *result)
+static void directory_on_record(void *arg, const struct toystore_result *result)
 {
     struct directory *directory = arg;
-    directory->status = result->status;
-    if (result->status != TOYSTORE_OK || result->version_count == 0)
-        return;
-    const struct toystore_version *version = &result->versions[0];
-    directory->is_one = version->kind == TOYSTORE_DIRECTORY;
-    directory->file =
-        op_from_public(version->attributes.file.sequence ? version->attributes.file : version->op);
-    key_entries(&directory->prefix, slice_str(directory->key), version->attributes.flags,
-                &directory->file, slice_public(version->value));
+    const struct toystore_version *version =
+        result->status == TOYSTORE_OK && result->version_count > 0 ? &result->versions[0] : NULL;
+    struct vfs_result failure = {.why = ""};
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        failure = (struct vfs_result){.error = -EIO,
+                                      .status = result->status,
+                                      .why = toystore_status_meaning(result->status)};
+    } else if (version == NULL || version->kind != TOYSTORE_DIRECTORY) {
+        failure.error = version ? -ENOTDIR : -ENOENT;
+    } else {
+        const struct toystore_op *file = &version->attributes.file;
+        directory->file = op_from_public(file->sequence ? *file : version->op);
+        key_entries(&directory->prefix, slice_str(directory->lookup.key), version->attributes.flags,
+                    &directory->file, slice_public(version->value));
+    }
+    lookup_take_error(&directory->lookup, &failure);
 }
 
-/* False: it is none, which was said unless `quietly`. */
-static bool directory_find(struct cli *cli, const char *path, bool quietly, struct directory *ret)
+/* A quota names its directory by the id in its record, which a majority must confirm. Prints
+ * nothing. The caller frees *ret whatever the result. */
+static bool directory_find(struct cli *cli, const char *path, struct directory *ret)
 {
-    char *key = NULL;
-    *ret = (struct directory){.is_one = path[0] == '\0'};
-    if (path[0] == '\0') /* the root has no record, and all keys stand below it */
-        return true;
-    if (quietly ? cli_look_for(cli, path, &key) != 0 : !cli_find(cli, path, &key))
+    *ret = (struct directory){0};
+    if (!lookup_run(cli, LOOKUP_TARGET, path, &ret->lookup))
         return false;
-    ret->key = key;
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(key), .strict = 1};
-    bool alive = remote_call(cli->remote, &get, directory_seen, ret);
-    free(key);
-    if (ret->is_one || quietly)
-        return alive && ret->is_one;
-    enum toystore_status status = ret->status == TOYSTORE_OK ? TOYSTORE_NOT_DIRECTORY : ret->status;
-    cli->exit_status = cli_exit_of(status);
-    if (alive)
-        cli_explain(cli, status, status == TOYSTORE_NOT_DIRECTORY ? "it is no directory" : NULL);
-    else
-        cli->exit_status = cli_finish(cli, false);
-    return false;
+    if (ret->lookup.key[0] == '\0') /* the root has no id, and its prefix is empty */
+        return true;
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = cli_key(ret->lookup.key), .strict = 1};
+    if (!remote_call(cli->remote, &get, directory_on_record, ret)) {
+        ret->lookup.error = -EPIPE;
+        ret->lookup.exit_status = EXIT_NO_QUORUM;
+    }
+    return ret->lookup.error == 0;
+}
+
+/* The path certainly leads to no directory, as opposed to a lookup that failed. */
+static bool directory_is_gone(const struct directory *directory)
+{
+    int error = directory->lookup.error;
+    return lookup_is_absent(&directory->lookup) || error == -EXDEV || error == -ELOOP;
+}
+
+static void directory_free(struct directory *directory)
+{
+    lookup_free(&directory->lookup);
+    buf_free(&directory->prefix);
 }
 
 /* ---- showing ---- */
 
 struct use {
-    bool counted; /* else nobody could */
+    enum toystore_status status;
+    bool counted;
     uint64_t bytes, files;
 };
 
-static void summed(void *arg, const struct toystore_result *result)
+static void use_on_sums(void *arg, const struct toystore_result *result)
 {
     struct sums found;
+    *(struct use *)arg = (struct use){.status = result->status};
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
         sums_decode(slice_public(result->versions[0].value), &found))
-        *(struct use *)arg = (struct use){true, found.bytes, found.files + found.directories};
+        *(struct use *)arg =
+            (struct use){TOYSTORE_OK, true, found.bytes, found.files + found.directories};
 }
 
 static bool use_of(struct cli *cli, const struct quota_item *item, struct use *ret)
@@ -153,19 +170,24 @@ static bool use_of(struct cli *cli, const struct quota_item *item, struct use *r
                                    .deadline_ms = COUNT_WAIT_MS - 1000};
     *ret = (struct use){.counted = false};
     remote_be_patient(cli->remote, COUNT_WAIT_MS);
-    return remote_call(cli->remote, &sum, summed, ret);
+    return remote_call(cli->remote, &sum, use_on_sums, ret);
 }
 
-/* A directory that was renamed since, or one that has taken its place, is another one. */
-static bool stands_there(struct cli *cli, const struct quota_item *item)
+/* Whether the quota's directory is known to have left the path under which the quota was set. */
+static bool has_moved(struct cli *cli, const struct quota_item *item)
 {
     struct directory directory;
     char *path = base_string(item->path);
-    bool there =
-        directory_find(cli, path, true, &directory) && op_id_equal(&directory.file, &item->file);
-    buf_free(&directory.prefix);
+    bool found = directory_find(cli, path, &directory);
+    bool moved = found ? !op_id_equal(&directory.file, &item->file) : directory_is_gone(&directory);
+    if (!found && !moved)
+        fprintf(stderr, "toystore: %s: cannot check whether the quota is still at this path: %s\n",
+                path,
+                directory.lookup.error == -EPIPE ? remote_error(cli->remote)
+                                                 : directory.lookup.why);
+    directory_free(&directory);
     free(path);
-    return there;
+    return moved;
 }
 
 static void print_number(uint64_t number, bool known)
@@ -176,7 +198,7 @@ static void print_number(uint64_t number, bool known)
         printf("%15s ", "-");
 }
 
-static void print_item(const struct quota_item *item, const struct use *use, bool there)
+static void print_item(const struct quota_item *item, const struct use *use, bool moved)
 {
     print_number(use->bytes, use->counted);
     print_number(item->bytes, true);
@@ -184,8 +206,8 @@ static void print_item(const struct quota_item *item, const struct use *use, boo
     print_number(item->files, item->files != 0);
     printf(" %.*s%s\n", (int)item->path.size, (const char *)item->path.data,
            item->path.size == 0 ? "/"
-           : there              ? ""
-                                : " (renamed or removed since)");
+           : moved              ? " (renamed or removed since)"
+                                : "");
 }
 
 static json_t *item_json(const struct quota_item *item)
@@ -195,7 +217,7 @@ static json_t *item_json(const struct quota_item *item)
                      (json_int_t)item->bytes, "files", (json_int_t)item->files);
 }
 
-/* All, or that of one directory, which may have had another path when it got it. */
+/* Prints all quotas, or that of the directory `file` under its current path. */
 static int show(struct cli *cli, const struct list *list, const struct op_id *file,
                 const char *path)
 {
@@ -211,10 +233,15 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
         if (file != NULL)
             named.path = slice_str(path);
         alive = use_of(cli, item, &use);
+        if (alive && !use.counted)
+            fprintf(stderr, "toystore: %.*s/: cannot count its usage: %s\n", (int)item->path.size,
+                    (const char *)item->path.data,
+                    use.status == TOYSTORE_OK ? "the node's reply is malformed"
+                                              : toystore_status_meaning(use.status));
         if (alive && !cli->json && shown == 0)
             printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
         if (alive && !cli->json)
-            print_item(item, &use, stands_there(cli, item));
+            print_item(item, &use, has_moved(cli, item));
         json_t *one = item_json(item);
         json_object_set_new(one, "bytes_used", json_integer((json_int_t)use.bytes));
         json_object_set_new(one, "files_used", json_integer((json_int_t)use.files));
@@ -226,9 +253,9 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
         json_dumpf(all, stdout, 0);
         puts("");
     } else if (alive && shown == 0 && file != NULL) {
-        cli_complain(cli->argv[1], "it has no quota");
+        cli_complain(cli->argv[1], "this directory has no quota");
     } else if (alive && shown == 0) {
-        fprintf(stderr, "toystore: there is no quota\n");
+        fprintf(stderr, "toystore: no quotas are set\n");
     }
     json_decref(all);
     if (!alive)
@@ -271,12 +298,12 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     return why == NULL;
 }
 
-/* That of the directory. To end one, the path that is listed will do, too: its directory may be
- * gone. */
+/* The index of the directory's quota, or list->count. A quota can also be removed by the path under
+ * which it is listed, because its directory may be gone. */
 static size_t find_item(const struct list *list, const struct directory *directory,
                         const struct quota_item *wanted)
 {
-    for (size_t i = 0; directory->is_one && i < list->count; i++)
+    for (size_t i = 0; directory->lookup.error == 0 && i < list->count; i++)
         if (op_id_equal(&list->items[i].file, &directory->file))
             return i;
     for (size_t i = 0; wanted->bytes == 0 && i < list->count; i++)
@@ -285,7 +312,7 @@ static size_t find_item(const struct list *list, const struct directory *directo
     return list->count;
 }
 
-/* One change over the list that was read. False: it is answered. */
+/* Applies the change to the list in memory. Returns false after printing a refusal. */
 static bool change(struct cli *cli, struct list *list, const struct directory *directory,
                    const struct quota_item *wanted)
 {
@@ -293,12 +320,12 @@ static bool change(struct cli *cli, struct list *list, const struct directory *d
     bool ends = wanted->bytes == 0;
     if (ends && at == list->count) {
         cli->exit_status = EXIT_NO;
-        cli_complain(cli->argv[1], "it has no quota");
+        cli_complain(cli->argv[1], "this directory has no quota");
         return false;
     }
     if (at == QUOTAS_MAX) {
         cli->exit_status = EXIT_NO;
-        cli_complain(cli->argv[1], "there are 1000 quotas already");
+        cli_complain(cli->argv[1], "the limit of 1000 quotas is reached; remove one first");
         return false;
     }
     if (ends)
@@ -329,15 +356,15 @@ static int set(struct cli *cli, const struct directory *directory, const struct 
     return cli_exit_of(list.status);
 }
 
-/* What members of an older version would not heed. */
-static bool is_understood(struct cli *cli)
+/* Older members would ignore quotas. */
+static bool cluster_has_quotas(struct cli *cli)
 {
     struct store_face face = remote_face(cli->remote);
     if (face.protocol(face.arg) >= PROTOCOL_QUOTAS)
         return true;
-    cli->exit_status =
-        cli_complain(cli->argv[0], "some members of the cluster are older, and would "
-                                   "write on: toystore status says which");
+    cli->exit_status = cli_complain(
+        cli->argv[0], "a node or mount is too old to enforce quotas; upgrade the members that "
+                      "toystore status -v lists under protocol_waits_for");
     return false;
 }
 
@@ -345,30 +372,27 @@ int run_quota(struct cli *cli)
 {
     static struct list list;
     struct quota_item wanted = {.bytes = 0};
-    bool ends = cli->argc > 2 && strcmp(cli->argv[2], "none") == 0;
+    bool removes = cli->argc > 2 && strcmp(cli->argv[2], "none") == 0;
     if (cli->argc > 2 && !read_limits(cli, &wanted))
         return EXIT_USAGE;
-    if (!is_understood(cli))
+    if (!cluster_has_quotas(cli))
         return cli->exit_status;
-    char *path = base_string(slice_str(cli->argc > 1 ? cli->argv[1] : ""));
-    size_t size = strlen(path);
-    if (size > 0 && path[size - 1] == '/')
-        path[size - 1] = '\0';
-    struct directory directory = {.is_one = false};
-    bool found = cli->argc == 1 || directory_find(cli, path, ends, &directory) || ends;
+    const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    struct directory directory;
     int status;
-    if (!found || (cli->argc <= 2 && !list_read(cli, &list))) {
-        status = cli->exit_status;
+    if (!directory_find(cli, path, &directory) && !(removes && directory_is_gone(&directory))) {
+        status = lookup_fail(cli, path, &directory.lookup);
     } else if (cli->argc > 2) {
         wanted.file = directory.file;
         wanted.prefix = buf_slice(&directory.prefix);
         wanted.path = slice_str(path);
         status = set(cli, &directory, &wanted);
-    } else {
+    } else if (list_read(cli, &list)) {
         status = show(cli, &list, cli->argc > 1 ? &directory.file : NULL, path);
         blob_unref(&list.value);
+    } else {
+        status = cli->exit_status;
     }
-    buf_free(&directory.prefix);
-    free(path);
+    directory_free(&directory);
     return status;
 }

@@ -1,4 +1,4 @@
-/* quota: the quotas of the cluster, as one of its settings. */
+/* The list of quotas, for `toystore config`. */
 #ifndef TOYSTORE_CLI_QUOTA_H
 #define TOYSTORE_CLI_QUOTA_H
 

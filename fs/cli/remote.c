@@ -61,6 +61,11 @@ void remote_be_at(struct remote *remote, uint64_t at_us)
     remote->at_us = at_us;
 }
 
+uint64_t remote_at_us(const struct remote *remote)
+{
+    return remote->at_us;
+}
+
 bool remote_is_past(const struct remote *remote)
 {
     return remote->at_us != 0;

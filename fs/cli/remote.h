@@ -31,6 +31,7 @@ void remote_be_patient(struct remote *remote, unsigned ms);
 /* From here on it shows what stood at this moment, in microseconds since the epoch, and takes no
  * changes; 0: the present again. */
 void remote_be_at(struct remote *remote, uint64_t at_us);
+uint64_t remote_at_us(const struct remote *remote);
 bool remote_is_past(const struct remote *remote);
 
 /* The store that it is, for the file layer. */
@@ -40,12 +41,6 @@ struct store_face remote_face(struct remote *remote);
  * remote_error says how; the outcome is not known. */
 bool remote_call(struct remote *remote, const struct toystore_request *request,
                  toystore_done_fn *seen, void *arg);
-/* CoordinatePut and CoordinateDelete of plain bytes, as any client calls them. *ret_message is
- * malloc()ed, or NULL; with OK it says that no quorum has it yet. */
-bool remote_put(struct remote *remote, struct slice key, struct slice value,
-                enum toystore_status *ret_status, char **ret_message);
-bool remote_delete(struct remote *remote, struct slice key, enum toystore_status *ret_status,
-                   char **ret_message);
 /* A report as JSON text, malloc()ed. */
 bool remote_report(struct remote *remote, const char *what, struct slice argument,
                    enum toystore_status *ret_status, char **ret_text);

@@ -5,8 +5,6 @@
 
 #include "cli/results.h"
 
-#include "wire/pack.h"
-
 #include <stdlib.h>
 
 struct raw {
@@ -20,19 +18,6 @@ static void raw_failed(struct raw *raw, const struct frame *frame)
 {
     raw->status = frame->error_status;
     raw->text = base_string(frame->error_message);
-}
-
-static void outcome_answered(struct pending *pending, const struct frame *frame)
-{
-    struct raw *raw = pending->done_arg;
-    bool sloppy = false;
-    raw->finished = true;
-    if (frame->failed)
-        raw_failed(raw, frame);
-    else
-        raw->status = remote_outcome(frame->result, &sloppy);
-    if (raw->status == TOYSTORE_OK && sloppy)
-        raw->text = base_string(slice_str("no quorum; others keep it until one can be reached"));
 }
 
 static void report_answered(struct pending *pending, const struct frame *frame)
@@ -66,38 +51,6 @@ static bool raw_call(struct remote *remote, enum wire_method method, struct buf 
     *ret_status = raw.status;
     *ret_text = raw.text;
     return alive;
-}
-
-static void pack_strict(struct buf *params, const struct remote *remote)
-{
-    pack_map(params, remote->strict);
-    if (remote->strict) {
-        pack_text(params, slice_str("strict"));
-        pack_bool(params, true);
-    }
-}
-
-bool remote_put(struct remote *remote, struct slice key, struct slice value,
-                enum toystore_status *ret_status, char **ret_message)
-{
-    struct buf params = {0};
-    pack_array(&params, 3);
-    pack_bytes(&params, key);
-    pack_bytes(&params, value);
-    pack_strict(&params, remote);
-    return raw_call(remote, METHOD_COORDINATE_PUT, &params, outcome_answered, ret_status,
-                    ret_message);
-}
-
-bool remote_delete(struct remote *remote, struct slice key, enum toystore_status *ret_status,
-                   char **ret_message)
-{
-    struct buf params = {0};
-    pack_array(&params, 2);
-    pack_bytes(&params, key);
-    pack_strict(&params, remote);
-    return raw_call(remote, METHOD_COORDINATE_DELETE, &params, outcome_answered, ret_status,
-                    ret_message);
 }
 
 bool remote_report(struct remote *remote, const char *what, struct slice argument,

@@ -50,14 +50,7 @@ static bool write_certificate(const char *directory, const char *name, const X50
 static bool write_authorities(const char *directory, const struct secrets *secrets)
 {
     FILE *file = make_file(directory, "ca.crt", false);
-    bool good = file != NULL;
-    for (unsigned i = 0; good && i < secrets->count; i++) {
-        struct authority members;
-        good = authority_new(secrets->texts[i], AUTHORITY_MEMBERS, &members) &&
-               PEM_write_X509(file, members.certificate) == 1;
-        authority_free(&members);
-    }
-    return file && end_file(file, good);
+    return file && end_file(file, authorities_write(file, secrets));
 }
 
 static bool write_client(const char *directory, const struct secrets *secrets, const char *right)
@@ -95,14 +88,11 @@ static int print_password(const struct secrets *secrets, const char *right)
 static bool name_right(const struct secret_wanted *wanted, struct buf *ret)
 {
     struct slice below = slice_str(wanted->below ? wanted->below : "");
-    while (below.size > 0 && below.data[below.size - 1] == '/')
-        below.size--;
-    while (below.size > 0 && below.data[0] == '/')
-        below = slice_of(below.data + 1, below.size - 1);
     if ((wanted->below && below.size == 0) || !right_name(!wanted->reads_only, below, ret)) {
         fprintf(stderr,
-                "toystore: --below %s: wants a directory of the store, such as photos/2019\n",
-                wanted->below);
+                "toystore: invalid --below \"%s\": name a directory of the store other than its "
+                "root, such as photos/2019\n",
+                below.size > 0 ? wanted->below : "/");
         return false;
     }
     buf_append(ret, "", 1);

@@ -2,6 +2,7 @@
 #include "cli/backup.h"
 #include "cli/command.h"
 #include "cli/moment.h"
+#include "cli/path_argument.h"
 #include "secret/guard.h"
 
 #include <stdio.h>
@@ -21,12 +22,12 @@ int run_restore(struct cli *cli)
     return restore_run(cli->remote, cli->argv[1], cli->argc > 2 ? cli->argv[2] : "");
 }
 
-/* The secret that is named, or that of this machine if it can be read. False: it is no good. */
+/* Loads the secret that is named, or this machine's if it is readable. */
 static bool find_guard(const struct cli *cli, struct guard **ret, char *error, size_t error_size)
 {
     struct secrets secrets;
     const char *file = cli->secret_file;
-    if (file == NULL && access(SECRET_FILE, R_OK) == 0)
+    if (file == NULL && !cli->without_secret && access(SECRET_FILE, R_OK) == 0)
         file = SECRET_FILE;
     if (file == NULL)
         return true;
@@ -36,7 +37,25 @@ static bool find_guard(const struct cli *cli, struct guard **ret, char *error, s
     return *ret != NULL;
 }
 
-static int run_connected(struct cli *cli, const struct command *command)
+static int explain_no_connection(const struct cli *cli, const struct command *command,
+                                 const struct path_argument *path, bool has_secret,
+                                 const char *error)
+{
+    cli_complain("no connection", error);
+    if (!has_secret && !cli->without_secret && access(SECRET_FILE, R_OK) != 0 && errno == EACCES)
+        cli_complain(SECRET_FILE, "permission denied; if the cluster has a secret, run as a user "
+                                  "who can read this file, or give --secret-file");
+    if (path->selects_node)
+        cli_complain(path->typed, "that is the address of this mount's node; you can name another "
+                                  "node of its cluster with --node");
+    if (command->offline)
+        fprintf(stderr, "toystore: %s: only a node can check this path; the key %s needs none\n",
+                path->typed, path->key);
+    return EXIT_NO_QUORUM;
+}
+
+static int run_connected(struct cli *cli, const struct command *command,
+                         const struct path_argument *path)
 {
     char error[400];
     struct guard *guard = NULL;
@@ -49,14 +68,32 @@ static int run_connected(struct cli *cli, const struct command *command)
         remote_give_up_after(cli->change.wait_s * 1000);
     cli->remote = cli_connect(cli, error, sizeof error);
     if (cli->remote == NULL) {
+        int status = explain_no_connection(cli, command, path, guard != NULL, error);
         guard_free(guard);
-        return cli_complain("no connection", error);
+        return status;
     }
     if (cli->strict)
         remote_be_strict(cli->remote);
-    int status = cli->at && !moment_go_to(cli, cli->at) ? cli->exit_status : command->run(cli);
+    bool checked = path_argument_check_cluster(cli, path) &&
+                   (cli->at == NULL || moment_go_to(cli, cli->at)) &&
+                   path_argument_check_store(cli, path);
+    int status = checked ? command->run(cli) : cli->exit_status;
     remote_close(cli->remote);
     guard_free(guard);
+    return status;
+}
+
+static int run(struct cli *cli, const struct command *command)
+{
+    struct path_argument path;
+    int status;
+    if (!path_argument_resolve(cli, command, &path))
+        status = cli->exit_status;
+    else if (command->offline && !path_argument_needs_node(&path))
+        status = command->run(cli);
+    else
+        status = run_connected(cli, command, &path);
+    path_argument_free(&path);
     return status;
 }
 
@@ -64,9 +101,7 @@ int main(int argc, char **argv)
 {
     struct cli cli = {.node = cli_node};
     const struct command *command = command_parse(&cli, argc, argv);
-    int status = command == NULL    ? cli.exit_status
-                 : command->offline ? command->run(&cli)
-                                    : run_connected(&cli, command);
+    int status = command != NULL ? run(&cli, command) : cli.exit_status;
     /* An earlier write may have failed, and left nothing to flush. */
     int error = fflush(stdout) != 0 ? -errno : ferror(stdout) ? -EIO : 0;
     return error < 0 && status == EXIT_DONE ? cli_complain_of_file("-", error) : status;

@@ -115,10 +115,10 @@ expect 2 "at least 1 byte" quota photos 0
 expect 2 "less than 16E" quota photos 99999999999999999999G
 expect 2 "invalid number of files" quota photos 50G few
 expect 2 "quota wants" quota photos 50G 5 6
-expect 1 "no directory" quota photos/after 50G
-expect 1 "nothing under this key" quota nowhere 50G
-expect 1 "it has no quota" quota nowhere none
-expect 1 "few: it has no quota" quota few
+expect 1 "not a directory" quota photos/after 50G
+expect 1 "no such file or directory" quota nowhere 50G
+expect 1 "has no quota" quota nowhere none
+expect 1 "few: this directory has no quota" quota few
 
 ts 1 quota photos none || fail "the quota does not end"
 ts 1 quota 2>&1 | grep -q "no quota" || fail "it is listed still: $(ts 1 quota)"

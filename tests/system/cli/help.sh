@@ -3,16 +3,11 @@
 # the man page has every command and option, and mistyped words get a suggestion.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/cli/expect.sh
+. "$(dirname "$0")/expect.sh"
 page=$(realpath "$(dirname "$0")/../../../man/toystore.1")
 cd "$work" || exit
 touch disk.img
-
-says() { # STATUS TEXT ARGUMENT...
-    local output status
-    output=$(toystore "${@:3}" 2>&1 </dev/null)
-    status=$?
-    [[ $status = "$1" && $output = *"$2"* ]] || fail "${*:3}: status $status: $output"
-}
 
 (umask 077 && toystore secret >key)
 commands=$(toystore --help | sed -nE 's/^  ([a-z]+) .*/\1/p')

@@ -1,4 +1,4 @@
-foreach name : ['parse_size', 'parse_when']
+foreach name : ['parse_path', 'parse_size', 'parse_when']
   test(name, executable('test_' + name, 'test_' + name + '.c', cli_parse_sources,
     include_directories: include, link_with: base_lib, dependencies: cmocka),
     suite: 'unit', timeout: 60)

@@ -1,0 +1,258 @@
+/* Resolves a local path one component at a time. realpath(3) will not do: the file of an undelete
+ * or a put does not exist, and the last symbolic link may be the file that is meant. */
+#include "cli/local_path.h"
+
+#include "base/buf.h"
+#include "cli/parse/path.h"
+
+#include <fcntl.h>
+#include <jansson.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+enum { SYMLINKS_MAX = 40 /* as in Linux */ };
+
+struct path_walk {
+    struct local_path *path;
+    char *text;       /* owned: the path, with the targets of symbolic links spliced in */
+    const char *rest; /* of `text` */
+    bool follow_last;
+    int dead_end; /* -ENOENT or -ENOTDIR once nothing can exist below path->resolved */
+    unsigned links;
+};
+
+static char *join(const char *directory, struct slice name)
+{
+    size_t size = strlen(directory);
+    char *joined = base_alloc(size + name.size + 2);
+    memcpy(stpcpy(stpcpy(joined, directory), "/"), name.data, name.size);
+    return joined;
+}
+
+static int read_file(const char *file, struct buf *ret)
+{
+    char piece[4096];
+    ssize_t size;
+    int fd = open(file, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    while ((size = read(fd, piece, sizeof piece)) > 0)
+        buf_append(ret, piece, (size_t)size);
+    int error = size < 0 ? -errno : 0;
+    close(fd);
+    return error;
+}
+
+static int read_mounts(struct local_path *path)
+{
+    static const char file[] = "/proc/self/mountinfo";
+    struct buf text = {0};
+    int error = read_file(file, &text);
+    mount_table_free(&path->mounts);
+    path->mount = NULL;
+    if (error == 0 && !mount_table_parse(buf_slice(&text), &path->mounts))
+        error = -EBADMSG;
+    buf_free(&text);
+    if (error < 0) {
+        free(path->resolved);
+        path->resolved = base_string(slice_str(file));
+    }
+    return error;
+}
+
+/* ---- the walk ---- */
+
+/* Updates path->mount after a step, and returns the mount of any type. */
+static const struct mount_entry *find_mount(struct local_path *path)
+{
+    const struct mount_entry *mount = mount_table_find(&path->mounts, path->resolved);
+    path->mount = mount_entry_is_toystore(mount) ? mount : NULL;
+    path->entered = path->entered || path->mount != NULL;
+    return mount;
+}
+
+static void go_up(struct local_path *path)
+{
+    char *slash = strrchr(path->resolved, '/');
+    if (slash != NULL)
+        *slash = '\0';
+}
+
+/* An automount point has its file system only once a program has looked into it. */
+static int trigger_automount(struct local_path *path)
+{
+    int fd = open(path->resolved, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return errno == ENOENT ? 0 : -errno;
+    close(fd);
+    return read_mounts(path);
+}
+
+static int follow_link(struct path_walk *walk)
+{
+    char target[PATH_MAX] = "";
+    if (++walk->links > SYMLINKS_MAX)
+        return -ELOOP;
+    if (readlink(walk->path->resolved, target, sizeof target - 1) < 0)
+        return -errno;
+    go_up(walk->path);
+    if (target[0] == '/')
+        walk->path->resolved[0] = '\0';
+    char *text = join(target, slice_str(walk->rest));
+    free(walk->text);
+    walk->rest = walk->text = text;
+    return 0;
+}
+
+static int go_down(struct path_walk *walk, struct slice name)
+{
+    struct local_path *path = walk->path;
+    struct stat attr;
+    char *resolved = join(path->resolved, name);
+    free(path->resolved);
+    path->resolved = resolved;
+    if (walk->dead_end < 0)
+        return 0;
+
+    const struct mount_entry *mount = find_mount(path);
+    bool is_last = walk->rest[strspn(walk->rest, "/")] == '\0';
+    /* A lookup in a mount needs a quorum, so none is made without need. */
+    if (path->mount != NULL &&
+        (mount_entry_rest(path->mount, resolved)[0] == '\0' || (is_last && !walk->follow_last)))
+        return 0;
+    if (lstat(resolved, &attr) != 0) {
+        walk->dead_end = -errno;
+        return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+    }
+    if (S_ISLNK(attr.st_mode)) {
+        path->last_is_local_link = path->last_is_local_link || (is_last && path->mount == NULL);
+        return follow_link(walk);
+    }
+    if (!S_ISDIR(attr.st_mode))
+        walk->dead_end = -ENOTDIR;
+    else if (mount != NULL && strcmp(mount->type, "autofs") == 0)
+        return trigger_automount(path);
+    return 0;
+}
+
+/* The kernel's name for the working directory is outdated if another machine has renamed it, or if
+ * a later mount hides it. */
+static int start_at_working_directory(struct local_path *path)
+{
+    struct stat here, named;
+    char *directory = getcwd(NULL, 0);
+    free(path->resolved);
+    path->resolved = directory ? directory : base_string(slice_str("."));
+    if (directory == NULL || stat(".", &here) != 0 || stat(directory, &named) != 0)
+        return -errno;
+    if (here.st_dev != named.st_dev || here.st_ino != named.st_ino)
+        return -ESTALE;
+    if (strcmp(directory, "/") == 0)
+        directory[0] = '\0';
+    find_mount(path);
+    return 0;
+}
+
+int local_path_resolve(const char *text, bool follow_last, struct local_path *ret)
+{
+    struct path_walk walk = {
+        .path = ret, .text = base_string(slice_str(text)), .follow_last = follow_last};
+    walk.rest = walk.text;
+    *ret = (struct local_path){.resolved = base_alloc(1)};
+    int error = read_mounts(ret);
+    if (error == 0 && text[0] != '/')
+        error = start_at_working_directory(ret);
+    for (struct slice name; error == 0 && (name = path_next(&walk.rest)).size > 0;) {
+        if (slice_equal(name, slice_str(".."))) {
+            error = walk.dead_end;
+            if (error == 0)
+                go_up(ret);
+        } else if (!slice_equal(name, slice_str("."))) {
+            error = go_down(&walk, name);
+        }
+    }
+    free(walk.text);
+    find_mount(ret);
+    return error;
+}
+
+void local_path_free(struct local_path *path)
+{
+    mount_table_free(&path->mounts);
+    free(path->resolved);
+}
+
+/* ---- the mount's cluster ---- */
+
+static char *copy_member(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text ? base_string(slice_str(text)) : NULL;
+}
+
+/* The attribute and the status report use the same names. */
+static int decode_identity(struct slice text, struct mount_identity *ret)
+{
+    json_t *object = json_loadb((const char *)text.data, text.size, JSON_DECODE_INT_AS_REAL, NULL);
+    ret->cluster = copy_member(object, "cluster");
+    ret->node = copy_member(object, "rpc_address");
+    ret->secret_file = copy_member(object, "secret_file");
+    json_decref(object);
+    return ret->cluster != NULL && ret->node != NULL ? 0 : -EBADMSG;
+}
+
+static int identify_by_attribute(const char *point, struct mount_identity *ret)
+{
+    char text[2 * PATH_MAX] = "";
+    ssize_t size = getxattr(point, "toystore.mount", text, sizeof text - 1);
+    if (size < 0)
+        return -errno;
+    const char *colon = strrchr(text, ':'); /* "ino" is last, and too large for jansson */
+    ret->ino = colon ? strtoull(colon + 1, NULL, 10) : 0;
+    return decode_identity(slice_of(text, (size_t)size), ret);
+}
+
+/* Older mounts have only .toystore/status, and only where the whole store is visible. */
+static int identify_by_status(const struct local_path *path, struct mount_identity *ret)
+{
+    for (size_t i = 0; i < path->mounts.count; i++) {
+        const struct mount_entry *whole = &path->mounts.entries[i];
+        if (strcmp(whole->device, path->mount->device) != 0 || strcmp(whole->root, "/") != 0 ||
+            mount_table_find(&path->mounts, whole->point) != whole)
+            continue;
+        struct buf text = {0};
+        struct stat attr = {0};
+        char *file = join(whole->point, slice_str(".toystore/status"));
+        int error = read_file(file, &text);
+        if (error == 0 && whole != path->mount && stat(path->mount->point, &attr) != 0)
+            error = -errno;
+        if (error == 0)
+            error = decode_identity(buf_slice(&text), ret);
+        ret->ino = attr.st_ino;
+        free(file);
+        buf_free(&text);
+        return error;
+    }
+    return -EOPNOTSUPP;
+}
+
+int local_path_identify(const struct local_path *path, struct mount_identity *ret)
+{
+    *ret = (struct mount_identity){0};
+    int error = identify_by_attribute(path->mount->point, ret);
+    if (error != -ENODATA && error != -EOPNOTSUPP && error != -EACCES)
+        return error;
+    int fallback = identify_by_status(path, ret);
+    return fallback == -EOPNOTSUPP && error == -EACCES ? error : fallback;
+}
+
+void mount_identity_free(struct mount_identity *identity)
+{
+    free(identity->cluster);
+    free(identity->node);
+    free(identity->secret_file);
+}

@@ -1,0 +1,37 @@
+/* Follows a path of this machine to find out whether it leads into a toystore mount, and asks that
+ * mount for its cluster. */
+#ifndef TOYSTORE_CLI_LOCAL_PATH_H
+#define TOYSTORE_CLI_LOCAL_PATH_H
+
+#include "cli/parse/mountinfo.h"
+
+struct local_path {
+    struct mount_table mounts;
+    /* Absolute, without symbolic links, "." or ".."; "" is the root. Its end need not exist. After
+     * an error, the part that could not be read. */
+    char *resolved;
+    const struct mount_entry *mount; /* the toystore mount that it lies in, or NULL */
+    bool entered;                    /* it was in a toystore mount on the way */
+    bool last_is_local_link;         /* its last component is a symbolic link outside any of them */
+};
+
+/* Walks like the kernel, except that missing components are kept as they are. A last component that
+ * is a symbolic link in a toystore mount is followed only with `follow_last`. Returns 0 or a
+ * negative errno; the caller frees *ret either way. */
+int local_path_resolve(const char *text, bool follow_last, struct local_path *ret);
+void local_path_free(struct local_path *path);
+
+/* All strings are malloc()ed. */
+struct mount_identity {
+    char *cluster;     /* its id, as in the status report */
+    char *node;        /* HOST:RPCPORT of the mount's own node */
+    char *secret_file; /* "" if it uses none; NULL if the mount is too old to say */
+    uint64_t ino;      /* of the directory at the mount point */
+};
+
+/* Asks path->mount. Returns 0 or a negative errno; -EOPNOTSUPP for an older mount of a
+ * subdirectory, which cannot answer. */
+int local_path_identify(const struct local_path *path, struct mount_identity *ret);
+void mount_identity_free(struct mount_identity *identity);
+
+#endif

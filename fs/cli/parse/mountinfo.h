@@ -1,0 +1,30 @@
+/* The mount table, parsed from the text of /proc/self/mountinfo (proc(5)). Pure. */
+#ifndef TOYSTORE_CLI_PARSE_MOUNTINFO_H
+#define TOYSTORE_CLI_PARSE_MOUNTINFO_H
+
+#include "base/base.h"
+
+struct mount_entry {
+    const char *id, *parent_id, *device;
+    const char *root;  /* the directory of the file system that it shows; "/" for all of it */
+    const char *point; /* where it is mounted */
+    const char *type;
+};
+
+struct mount_table {
+    char *text; /* holds the strings of the entries */
+    struct mount_entry *entries;
+    size_t count;
+};
+
+/* Copies the text. Returns false, and an empty table, if a line is malformed. */
+bool mount_table_parse(struct slice text, struct mount_table *ret);
+void mount_table_free(struct mount_table *table);
+/* The mount that an absolute path without symbolic links, "." or ".." lies in. A mount that another
+ * one hides is never returned. NULL if the table has none, as in a chroot. */
+const struct mount_entry *mount_table_find(const struct mount_table *table, const char *path);
+/* The rest of `path` below the mount point: empty, or beginning with a slash. */
+const char *mount_entry_rest(const struct mount_entry *mount, const char *path);
+bool mount_entry_is_toystore(const struct mount_entry *mount); /* accepts NULL */
+
+#endif

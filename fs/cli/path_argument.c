@@ -1,0 +1,280 @@
+/* The one place where a path argument becomes a key. A path that could mean two files is refused,
+ * and so is one that cannot be checked. */
+#include "cli/path_argument.h"
+
+#include "cli/lookup.h"
+#include "cli/parse/path.h"
+#include "rules/key.h"
+#include "secret/secrets.h"
+
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+__attribute__((format(printf, 4, 5))) static bool
+refuse(struct cli *cli, const struct path_argument *path, int status, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    fprintf(stderr, "toystore: %s: ", path->typed);
+    vfprintf(stderr, format, args);
+    fputc('\n', stderr);
+    va_end(args);
+    cli->exit_status = status;
+    return false;
+}
+
+static bool take_key(struct cli *cli, struct path_argument *path, const char *text)
+{
+    const char *why = path_normalize(text, &path->key);
+    return why == NULL || refuse(cli, path, EXIT_USAGE, "%s", why);
+}
+
+/* ---- paths of this machine ---- */
+
+static bool refuse_unreadable(struct cli *cli, const struct path_argument *path, const char *object,
+                              int error)
+{
+    if (error == -ENOTCONN || error == -ECONNABORTED)
+        return refuse(cli, path, EXIT_NO_QUORUM,
+                      "cannot read %s: the mount's process has ended; mount it again", object);
+    if (path->local.mount != NULL && (error == -EIO || error == -ETIMEDOUT))
+        return refuse(cli, path, EXIT_NO_QUORUM,
+                      "cannot read %s: the mount reports \"%s\"; see toystore status", object,
+                      strerror(-error));
+    return refuse(cli, path, EXIT_USAGE,
+                  "cannot resolve this path: %s: %s; you can name the file by its key, such as "
+                  "docs/a",
+                  object,
+                  error == -EOPNOTSUPP ? "this mount is too old to name its cluster"
+                                       : strerror(-error));
+}
+
+/* Without --node, the mount selects the node and with it the secret. With --node, the mount's
+ * secret is only a substitute for a missing default. */
+static void select_cluster(struct cli *cli, struct path_argument *path)
+{
+    const char *secret_file = path->identity.secret_file;
+    bool has_default = access(SECRET_FILE, R_OK) == 0;
+    path->selects_node = cli->node == cli_node;
+    if (path->selects_node)
+        cli->node = path->identity.node;
+    if (cli->secret_file != NULL || secret_file == NULL)
+        return;
+    if (secret_file[0] == '\0')
+        cli->without_secret = path->selects_node;
+    else if (!has_default || (path->selects_node && access(secret_file, R_OK) == 0))
+        cli->secret_file = secret_file;
+}
+
+static bool take_mounted(struct cli *cli, enum path_role role, struct path_argument *path)
+{
+    const struct mount_entry *mount = path->local.mount;
+    if (role == PATH_REMOVED && path->local.last_is_local_link)
+        return refuse(cli, path, EXIT_USAGE,
+                      "this is a symbolic link outside the store; to delete its target, name %s",
+                      path->local.resolved);
+    if (strstr(mount->root, "//deleted") != NULL)
+        return refuse(cli, path, EXIT_NO, "the directory mounted at %s was deleted", mount->point);
+    int error = local_path_identify(&path->local, &path->identity);
+    if (error < 0)
+        return refuse_unreadable(cli, path, mount->point, error);
+    select_cluster(cli, path);
+
+    /* The root of the store cannot be renamed, and neither can a directory of a snapshot. */
+    if (mount->root[1] != '\0' && !key_is_reserved(slice_str(mount->root + 1)))
+        path->mounted_key = base_string(slice_str(mount->root + 1));
+    const char *rest = mount_entry_rest(mount, path->local.resolved);
+    char *text = base_alloc(strlen(mount->root) + strlen(rest) + 1);
+    stpcpy(stpcpy(text, mount->root), rest);
+    bool valid = take_key(cli, path, text);
+    free(text);
+    return valid;
+}
+
+/* An absolute path outside all mounts is a key, but it may have been meant as a local file. */
+static bool take_rooted_key(struct cli *cli, struct path_argument *path)
+{
+    struct stat attr;
+    if (!take_key(cli, path, path->typed))
+        return false;
+    size_t size = strcspn(path->key, "/");
+    char *local = base_alloc(size + 2);
+    local[0] = '/';
+    memcpy(local + 1, path->key, size);
+    if (size > 0 && (lstat(local, &attr) == 0 || errno != ENOENT))
+        path->first = base_string(slice_of(path->key, size));
+    free(local);
+    return true;
+}
+
+static bool take_local(struct cli *cli, enum path_role role, struct path_argument *path)
+{
+    struct local_path *local = &path->local;
+    int error = local_path_resolve(path->typed, role == PATH_FILE || role == PATH_DIRECTORY, local);
+    if (error < 0)
+        return refuse_unreadable(cli, path, local->resolved, error);
+    if (local->mount != NULL)
+        return take_mounted(cli, role, path);
+    if (local->entered)
+        return refuse(cli, path, EXIT_USAGE, "this path leads out of the mount, to %s",
+                      local->resolved[0] ? local->resolved : "/");
+    if (path_form_of(path->typed) == PATH_RELATIVE)
+        return refuse(cli, path, EXIT_USAGE,
+                      "this path is not in a toystore mount; name a file in the store by its key, "
+                      "such as docs/a");
+    return take_rooted_key(cli, path);
+}
+
+/* ---- the key ---- */
+
+static bool take_snapshot(struct cli *cli, const struct command *command,
+                          struct path_argument *path)
+{
+    path->snapshot = path_take_snapshot(path->key);
+    if (path->snapshot == NULL && path->local.mount != NULL &&
+        key_is_reserved(slice_str(path->key)))
+        return refuse(cli, path, EXIT_USAGE,
+                      "only the mount has this file; read it with ordinary tools, such as cat");
+    if (path->snapshot == NULL)
+        return true;
+    if (!command_accepts(command, CLI_OPTION_AT))
+        return refuse(cli, path, EXIT_USAGE,
+                      "%s does not work inside a snapshot; the current file's key is \"%s\"",
+                      command->name, path->key);
+    if (cli->live || (cli->at != NULL && strcmp(cli->at, path->snapshot) != 0))
+        return refuse(cli, path, EXIT_USAGE, "this path already selects the snapshot %s; omit %s",
+                      path->snapshot, cli->live ? "--live" : "--at");
+    cli->at = path->snapshot;
+    return true;
+}
+
+bool path_argument_resolve(struct cli *cli, const struct command *command,
+                           struct path_argument *ret)
+{
+    enum path_role role = command->path.role;
+    int operand = command->path.operand;
+    const char **option =
+        command->path.option ? command_option_text(cli, command->path.option) : NULL;
+    *ret = (struct path_argument){0};
+    if (role != PATH_NONE)
+        ret->typed = option ? *option : operand < cli->argc ? cli->argv[operand] : NULL;
+    if (ret->typed == NULL)
+        return true;
+
+    bool ends_in_slash = ret->typed[0] != '\0' && ret->typed[strlen(ret->typed) - 1] == '/';
+    if (role == PATH_FILE && ends_in_slash)
+        return refuse(cli, ret, EXIT_USAGE, "%s needs a file, but this path ends in a slash",
+                      command->name);
+    bool valid = path_form_of(ret->typed) == PATH_BARE ? take_key(cli, ret, ret->typed)
+                                                       : take_local(cli, role, ret);
+    if (!valid || !take_snapshot(cli, command, ret))
+        return false;
+    ret->must_be_directory = role == PATH_REMOVED && ends_in_slash;
+    if (option != NULL)
+        *option = ret->key;
+    else
+        cli->argv[operand] = ret->key;
+    return true;
+}
+
+/* ---- checks that need a node ---- */
+
+bool path_argument_needs_node(const struct path_argument *path)
+{
+    return path->first != NULL || path->mounted_key != NULL ||
+           (path->local.mount != NULL && !path->selects_node);
+}
+
+/* Also needed if the mount selected the node: from another network namespace, the same address may
+ * lead to another cluster. */
+bool path_argument_check_cluster(struct cli *cli, const struct path_argument *path)
+{
+    if (path->local.mount == NULL)
+        return true;
+    json_t *report = cli_report(cli, "status", "");
+    if (report == NULL)
+        return false;
+    const char *cluster = json_string_value(json_object_get(report, "cluster"));
+    bool same = cluster != NULL && strcmp(cluster, path->identity.cluster) == 0;
+    bool ready = !json_is_false(json_object_get(report, "ready"));
+    json_decref(report);
+    if (!same && !ready)
+        return refuse(cli, path, EXIT_NO_QUORUM, "the node %s is not in a cluster yet", cli->node);
+    return same ||
+           refuse(cli, path, EXIT_USAGE, "the mount at %s belongs to another cluster than %s; %s",
+                  path->local.mount->point, cli->node,
+                  path->selects_node ? "name a node of the mount's cluster with --node"
+                                     : "omit --node to use the mount's cluster");
+}
+
+/* Returns 1 if the key exists, 0 if it does not, and -1 after printing why that is unknown. */
+static int exists(struct cli *cli, const char *key, uint64_t at_us, struct stat *ret_attr)
+{
+    struct lookup found;
+    uint64_t selected_us = remote_at_us(cli->remote);
+    remote_be_at(cli->remote, at_us);
+    lookup_run(cli, LOOKUP_ENTRY, key, &found);
+    remote_be_at(cli->remote, selected_us);
+    int result = found.error == 0 ? 1 : lookup_is_absent(&found) ? 0 : -1;
+    if (result < 0)
+        lookup_fail(cli, key, &found);
+    *ret_attr = found.attr;
+    lookup_free(&found);
+    return result;
+}
+
+/* The kernel remembers the name under which a directory was mounted, and does not learn of a rename
+ * on another machine. That name may now belong to another directory. */
+static bool check_mounted_key(struct cli *cli, const struct path_argument *path)
+{
+    struct stat attr;
+    int found = exists(cli, path->mounted_key, 0, &attr);
+    if (found < 0 || (found > 0 && attr.st_ino == path->identity.ino))
+        return found > 0;
+    return refuse(cli, path, EXIT_NO,
+                  "the directory mounted at %s is no longer \"%s\": it was renamed or deleted; "
+                  "name the file by its key",
+                  path->local.mount->point, path->mounted_key);
+}
+
+static bool check_first(struct cli *cli, const struct path_argument *path)
+{
+    struct stat attr;
+    int found = exists(cli, path->first, 0, &attr);
+    if (found == 0 && remote_is_past(cli->remote))
+        found = exists(cli, path->first, remote_at_us(cli->remote), &attr);
+    if (found != 0)
+        return found > 0;
+    return refuse(cli, path, EXIT_USAGE,
+                  "this is a local path outside any toystore mount, and the store has no \"%s\"; "
+                  "if you mean the key, write %s",
+                  path->first, path->key);
+}
+
+static bool check_directory(struct cli *cli, const struct path_argument *path)
+{
+    struct stat attr;
+    int found = exists(cli, path->key, 0, &attr);
+    if (found <= 0 || S_ISDIR(attr.st_mode))
+        return found >= 0; /* the command reports a missing key */
+    return refuse(cli, path, EXIT_USAGE, "not a directory, but the path ends in a slash");
+}
+
+bool path_argument_check_store(struct cli *cli, const struct path_argument *path)
+{
+    return (path->mounted_key == NULL || check_mounted_key(cli, path)) &&
+           (path->first == NULL || check_first(cli, path)) &&
+           (!path->must_be_directory || check_directory(cli, path));
+}
+
+void path_argument_free(struct path_argument *path)
+{
+    free(path->key);
+    free(path->snapshot);
+    free(path->mounted_key);
+    free(path->first);
+    local_path_free(&path->local);
+    mount_identity_free(&path->identity);
+}

@@ -1,0 +1,40 @@
+/* Turns the path argument of a command into a normalized key before the command runs, so that no
+ * command has rules of its own. toystore(1), PATHS, states the rules.
+ *
+ * Every function that returns false has printed the cause and set cli->exit_status. */
+#ifndef TOYSTORE_CLI_PATH_ARGUMENT_H
+#define TOYSTORE_CLI_PATH_ARGUMENT_H
+
+#include "cli/command.h"
+#include "cli/local_path.h"
+
+/* All pointers except `typed` are owned, and `cli` borrows from them. */
+struct path_argument {
+    const char *typed; /* NULL if the command has no path */
+    char *key;
+    char *snapshot; /* NAME, of a path below .toystore/at/NAME */
+
+    /* If the path leads into a mount: */
+    struct local_path local;
+    struct mount_identity identity;
+    bool selects_node; /* there was no --node */
+
+    /* Checks that need the store; NULL or false where there is none to make. */
+    char *mounted_key; /* must still be the directory that the mount shows */
+    char *first;       /* exists on this machine, so it must exist in the store too */
+    bool must_be_directory;
+};
+
+/* Needs no node. Replaces the argument in `cli` by its key. For a path in a mount it may also set
+ * cli->node, cli->secret_file and cli->at. The caller frees *ret whatever the result. */
+bool path_argument_resolve(struct cli *cli, const struct command *command,
+                           struct path_argument *ret);
+/* Whether the two checks below have anything to do for a command that otherwise needs no node. */
+bool path_argument_needs_node(const struct path_argument *path);
+/* After connecting: the node belongs to the mount's cluster. */
+bool path_argument_check_cluster(struct cli *cli, const struct path_argument *path);
+/* After switching to the snapshot, if any: the checks against the files in the store. */
+bool path_argument_check_store(struct cli *cli, const struct path_argument *path);
+void path_argument_free(struct path_argument *path);
+
+#endif
