@@ -98,8 +98,5 @@ int run_replace(struct cli *cli);
 int run_secret(struct cli *cli);
 /* help.c: */
 int run_help(struct cli *cli);
-/* backup.h: */
-int run_backup(struct cli *cli);
-int run_restore(struct cli *cli);
 
 #endif

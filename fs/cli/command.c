@@ -2,6 +2,7 @@
  * before a node is contacted. An option that the command would ignore is such an error. */
 #include "cli/command.h"
 
+#include "cli/backup.h"
 #include "cli/dial.h"
 #include "cli/moment.h"
 

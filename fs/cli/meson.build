@@ -25,7 +25,6 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'local_path.c',
   'lookup.c',
   'moment.c',
-  'output.c',
   'path_argument.c',
   'quota.c',
   'remote.c',

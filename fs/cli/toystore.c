@@ -1,5 +1,4 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
-#include "cli/backup.h"
 #include "cli/command.h"
 #include "cli/moment.h"
 #include "cli/path_argument.h"
@@ -7,20 +6,6 @@
 
 #include <stdio.h>
 #include <unistd.h>
-
-int run_backup(struct cli *cli)
-{
-    if (!cli_is_ready(cli))
-        return EXIT_NO_QUORUM;
-    return backup_run(cli->remote, cli->argv[1], cli->argc > 2 ? cli->argv[2] : "", cli->index);
-}
-
-int run_restore(struct cli *cli)
-{
-    if (!cli_is_ready(cli))
-        return EXIT_NO_QUORUM;
-    return restore_run(cli->remote, cli->argv[1], cli->argc > 2 ? cli->argv[2] : "");
-}
 
 /* Loads the secret that is named, or this machine's if it is readable. */
 static bool find_guard(const struct cli *cli, struct guard **ret, char *error, size_t error_size)
