@@ -1,5 +1,6 @@
-/* connect: from a command line to a node that answers. */
+/* Connects to the node that the command line names, or else to this machine's service. */
 #include "cli/cli.h"
+#include "host.h"
 #include "options.h"
 
 #include <stdio.h>
@@ -10,19 +11,20 @@
 const char cli_node[] = "127.0.0.1:3001";
 enum { CONNECT_MS = 200, REFUSALS_SURE = 2 };
 
-/* The service listens at the address that other machines know, and there alone. */
+/* Finds the address of this machine's service in the way that the node itself does. */
 static bool find_service(char *ret_node, size_t size)
 {
     struct toystore_config config;
     struct options_more more = {.file = SERVICE_FILE};
+    struct host_found address;
     char error[400];
     if (access(SERVICE_FILE, R_OK) != 0)
         return false;
     toystore_config_init(&config);
-    bool found = options_finish(&config, &more, error, sizeof error) == 0 && config.host != NULL &&
-                 option_given(&config, OPTION_host);
+    bool found = options_finish(&config, &more, error, sizeof error) == 0 &&
+                 host_find(&config, &address, error, sizeof error) == 0;
     if (found)
-        snprintf(ret_node, size, strchr(config.host, ':') ? "[%s]:%u" : "%s:%u", config.host,
+        snprintf(ret_node, size, strchr(address.host, ':') ? "[%s]:%u" : "%s:%u", address.host,
                  config.rpc_port);
     options_more_free(&more);
     toystore_config_free(&config);
@@ -41,8 +43,8 @@ static struct remote *connect_once(struct cli *cli, char *error, size_t error_si
     return remote;
 }
 
-/* A node that has just been started may need a moment. One that refuses this caller will do so
- * whenever it is asked; one that is ending looks like that, but only once. */
+/* Retries until the deadline of --wait, because the node may be starting. A refusal is final when
+ * it is repeated: a node that is shutting down looks the same, but only once. */
 struct remote *cli_connect(struct cli *cli, char *error, size_t error_size)
 {
     struct remote *remote = connect_once(cli, error, error_size);

@@ -10,6 +10,7 @@ cli_parse_sources = files(
   'parse/when.c',
   )
 cli_sources = backup_sources + cli_parse_sources + files(
+  '../../node/host.c',
   'change.c',
   'cli.c',
   'cluster.c',

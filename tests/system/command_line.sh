@@ -66,8 +66,27 @@ mount -t tmpfs none "$work/etc" && mkdir "$work/etc/over" "$work/etc/work" &&
 mkdir -p /etc/toystore && printf '# ours\nhost = %s\nseed = %s\n' "$(host 2)" "$(host 1)" >/etc/toystore/toystored.conf
 umount "$work/m" && wait "${pid_of[m]}"
 [ "$(toystore get a/again)" = value ] || fail "the service's node is not found"
+# Without a host line, the node listens on the address from which it reaches its first seed.
+ip address add 192.0.2.4/32 dev lo
+printf 'seed = 192.0.2.4\nrpc-port = 3004\n' >/etc/toystore/toystored.conf
+toystored --config /etc/toystore/toystored.conf --data "$work/d4" >"$work/n4.log" 2>&1 &
+pid_of[4]=$!
+found() { toystore --json status | grep '"rpc_address": "192.0.2.4:3004"'; }
+wait_for 20 found || fail "the service's node is not found without a host line"
+kill_node 4
 
 # Without a quorum of owners nobody knows.
 kill_node 3
 kill_node 1
 exits 3 stat b/missing
+for words in "get a/again" "ls a" "du a" "locate a/again" "quota a none" "rm a/"; do
+    # shellcheck disable=SC2086
+    ts 2 $words >/dev/null 2>"$work/err-${words%% *}" &
+    waiting[$!]=$words
+done
+for pid in "${!waiting[@]}"; do
+    wait "$pid"
+    status=$? words=${waiting[pid]}
+    [ $status = 3 ] && grep -qE 'replicas|quorum|majority' "$work/err-${words%% *}" ||
+        fail "$words without a quorum: status $status: $(cat "$work/err-${words%% *}")"
+done
