@@ -1,9 +1,12 @@
-/* Creates the members of an archive in the store; see extract.h. */
+/* Creates the members of an archive in the store; see extract.h.
+ *
+ * Commits of regular files overlap, because each one waits for round trips and disk syncs. They are
+ * always for different names in one directory, so their order cannot matter. Every other member
+ * waits until they have ended. */
 #include "cli/backup/extract.h"
 
 #include "cli/backup/deletions.h"
-
-#include "store/acl.h"
+#include "cli/backup/extract_job.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,229 +16,7 @@ struct directory_times {
     struct vfs_attributes times;
 };
 
-/* One member on its way into the store. */
-struct job {
-    struct extraction *extraction;
-    struct store_io *io;
-    const struct member *member;
-    struct vfs_path path;
-    struct vfs_attributes attributes;
-    struct vfs_xattr *xattrs; /* the array of `attributes`; its items are borrowed */
-    struct reply call;        /* the last call */
-    const char *why;          /* the cause of a failure, if it is not that of `call` */
-};
-
-static struct reply *next_call(struct job *job)
-{
-    reply_clear(&job->call);
-    return &job->call;
-}
-
-static int wait_for_call(struct job *job)
-{
-    return store_io_wait(job->io, &job->call);
-}
-
-static int refuse(struct job *job, const char *why)
-{
-    job->why = why;
-    return -ECANCELED;
-}
-
-/* ---- where ---- */
-
-static void forget_parent(struct extraction *extraction)
-{
-    vfs_node_unref(extraction->parent);
-    free(extraction->parent_path);
-    extraction->parent = NULL;
-    extraction->parent_path = NULL;
-}
-
-/* Why nothing can be restored at `path`, or NULL. A directory that has failed would otherwise be
- * created with default permissions. GNU tar does not follow an archive's own outward links. */
-static const char *obstacle_above(const struct extraction *extraction, const char *path)
-{
-    if (extraction->failed.count + extraction->outward.count == 0)
-        return NULL;
-    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
-        struct slice above = slice_of(path, (size_t)(slash - path));
-        const mode_t *failed = map_get(&extraction->failed, above);
-        if (failed && S_ISDIR(*failed))
-            return "not restored, because its directory was not";
-        if (map_get(&extraction->outward, above))
-            return "not restored: it is below a symbolic link that is absolute or contains \"..\"";
-    }
-    return NULL;
-}
-
-/* Members of one directory mostly follow each other, so its node is kept. If it cannot be resolved,
- * the call on the whole path creates it or reports the cause. */
-static struct vfs_path locate(struct job *job)
-{
-    struct extraction *extraction = job->extraction;
-    const char *path = job->member->path;
-    struct slice parent = path_parent(path);
-    if (parent.size > 0 &&
-        !(extraction->parent && slice_equal(parent, slice_str(extraction->parent_path)))) {
-        forget_parent(extraction);
-        extraction->parent_path = base_string(parent);
-        vfs_stat(job->io->vfs,
-                 (struct vfs_path){extraction->top, extraction->parent_path, VFS_FOLLOW},
-                 reply_store, next_call(job));
-        if (wait_for_call(job) == 0 && S_ISDIR(job->call.attr.st_mode))
-            extraction->parent = vfs_node_ref(job->call.node);
-    }
-    if (parent.size == 0) /* this member may replace a component of the kept path */
-        forget_parent(extraction);
-    if (extraction->parent)
-        return (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
-    return (struct vfs_path){extraction->top, path, VFS_FOLLOW_PARENTS | VFS_MAKE_PARENTS};
-}
-
-/* ---- attributes ---- */
-
-static bool is_acl(const char *name)
-{
-    return strcmp(name, ACL_ACCESS) == 0 || strcmp(name, ACL_DEFAULT) == 0;
-}
-
-static bool is_linux_xattr(const char *name)
-{
-    return is_acl(name) || strncmp(name, "user.", 5) == 0 || strncmp(name, "trusted.", 8) == 0 ||
-           strncmp(name, "security.", 9) == 0;
-}
-
-static void add_xattr(struct job *job, struct vfs_xattr xattr)
-{
-    size_t count = job->attributes.xattr_count++;
-    job->xattrs = base_realloc(job->xattrs, (count + 1) * sizeof *job->xattrs);
-    job->xattrs[count] = xattr;
-    job->attributes.xattrs = job->xattrs;
-}
-
-static unsigned times_of(const struct member *member)
-{
-    return VFS_SET_MTIME | (member->has_atime ? (unsigned)VFS_SET_ATIME : 0);
-}
-
-static void prepare_attributes(struct job *job)
-{
-    const struct member *member = job->member;
-    job->attributes = (struct vfs_attributes){.set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID |
-                                                     VFS_SET_XATTRS | times_of(member),
-                                              .attr = member->attr};
-    for (size_t i = 0; i < member->xattr_count; i++) {
-        const char *name = member->xattrs[i].name;
-        if (is_linux_xattr(name))
-            add_xattr(job, member->xattrs[i]);
-        else /* such as com.apple.provenance; GNU tar also only warns */
-            fprintf(stderr, "toystore: %s: extended attribute %s skipped: not supported on Linux\n",
-                    member->path, name);
-    }
-}
-
-/* ---- the kinds of members ---- */
-
-/* The deletion list of an incremental backup empties a directory that has become a file. */
-static int make_way(struct job *job)
-{
-    struct extraction *extraction = job->extraction;
-    if (map_get(&extraction->deletions, slice_str(job->member->path)) == NULL)
-        return 0;
-    return deletions_empty_directory(job->io, &extraction->deletions, job->path, job->member->path,
-                                     next_call(job));
-}
-
-static int extract_regular_file(struct job *job, struct tar_reader *reader)
-{
-    struct slice data;
-    uint64_t offset;
-    vfs_create(job->io->vfs, job->path, job->extraction->existing, NULL, reply_store,
-               next_call(job));
-    int error = wait_for_call(job);
-    if (error < 0)
-        return error;
-    struct vfs_file *file = job->call.file;
-    while (error == 0 && tar_reader_data(reader, &offset, &data)) {
-        vfs_write(file, offset, data, reply_store, next_call(job));
-        error = wait_for_call(job);
-    }
-    if (error == 0 && tar_reader_is_broken(reader))
-        error = refuse(job, "not restored: the archive does not have all of it");
-    if (error == 0)
-        error = make_way(job);
-    if (error < 0) {
-        if (job->io->state != STORE_IO_DISCONNECTED)
-            vfs_close(file);
-        return error;
-    }
-    job->attributes.set |= VFS_SET_SIZE;
-    vfs_commit(file, &job->attributes, reply_store, next_call(job));
-    return wait_for_call(job);
-}
-
-static int extract_hard_link(struct job *job)
-{
-    struct extraction *extraction = job->extraction;
-    const char *target = job->member->target;
-    struct vfs_path from = {extraction->top, target, VFS_FOLLOW_PARENTS};
-    /* An older file of that name is not what the archive means. */
-    if (map_get(&extraction->failed, slice_str(target)) || obstacle_above(extraction, target))
-        return refuse(job, "not restored, because it is a hard link to a file that was not");
-    int error = make_way(job);
-    if (error < 0)
-        return error;
-    vfs_link(job->io->vfs, from, job->path, extraction->existing, reply_store, next_call(job));
-    error = wait_for_call(job);
-    return error == -ENOENT ? refuse(job, "not restored: the target of this hard link is missing")
-                            : error;
-}
-
-static int extract_special(struct job *job)
-{
-    int error = make_way(job);
-    if (error < 0)
-        return error;
-    vfs_make(job->io->vfs, job->path, &job->attributes, job->member->target,
-             job->extraction->existing, reply_store, next_call(job));
-    return wait_for_call(job);
-}
-
-static bool member_has_xattr(const struct member *member, const char *name)
-{
-    for (size_t i = 0; i < member->xattr_count; i++)
-        if (strcmp(member->xattrs[i].name, name) == 0)
-            return true;
-    return false;
-}
-
-/* Another writer may have left out extended attributes, so an existing directory keeps those that
- * the archive does not mention. Its ACLs go, because they would contradict the restored mode. */
-static int update_directory(struct job *job)
-{
-    struct reply old = {0};
-    struct vfs_node *node = vfs_node_ref(job->call.node);
-    struct vfs_path self = {.at = node};
-    int error = 0;
-    if (!job->member->xattrs_are_complete) {
-        vfs_xattrs(job->io->vfs, self, reply_store, next_call(job));
-        if ((error = wait_for_call(job)) == 0) {
-            old = job->call;
-            job->call = (struct reply){0};
-        }
-    }
-    for (size_t i = 0; i < old.count; i++)
-        if (!is_acl(old.xattrs[i].name) && !member_has_xattr(job->member, old.xattrs[i].name))
-            add_xattr(job, old.xattrs[i]);
-    if (error == 0) {
-        vfs_set(job->io->vfs, self, &job->attributes, reply_store, next_call(job));
-        error = wait_for_call(job);
-    }
-    reply_clear(&old);
-    vfs_node_unref(node);
-    return error;
-}
+/* ---- outcomes ---- */
 
 static void forget_times(struct extraction *extraction, const char *path)
 {
@@ -245,33 +26,31 @@ static void forget_times(struct extraction *extraction, const char *path)
     free(late);
 }
 
-static int extract_directory(struct job *job, enum vfs_existing existing)
+static void record_failure(struct extraction *extraction, const char *path, mode_t kind,
+                           const char *why)
 {
-    const struct member *member = job->member;
-    struct vfs_path existing_path = job->path;
-    existing_path.flags &= ~(unsigned)VFS_MAKE_PARENTS;
-    int error = -ENOENT;
-    if (existing == VFS_REPLACE) {
-        vfs_stat(job->io->vfs, existing_path, reply_store, next_call(job));
-        error = wait_for_call(job);
-    }
-    if (error == 0 && S_ISDIR(job->call.attr.st_mode)) {
-        error = update_directory(job);
-    } else if (error == 0 || error == -ENOENT) {
-        vfs_make(job->io->vfs, job->path, &job->attributes, NULL, existing, reply_store,
-                 next_call(job));
-        error = wait_for_call(job);
-    }
-    if (error < 0)
-        return error;
-    struct directory_times late = {vfs_node_ref(job->call.node),
-                                   {.set = times_of(member), .attr = member->attr}};
-    forget_times(job->extraction, member->path);
-    map_put(&job->extraction->directories, slice_str(member->path), base_copy(&late, sizeof late));
-    return 0;
+    free(map_remove(&extraction->failed, slice_str(path)));
+    map_put(&extraction->failed, slice_str(path), base_copy(&kind, sizeof kind));
+    extraction->failures++;
+    if (!store_io_failed(extraction->io))
+        report_path(path, why);
 }
 
-/* ---- any member ---- */
+/* Whatever had this name before is gone. */
+static void record_success(struct extraction *extraction, const char *path,
+                           const struct reply *last_call)
+{
+    if (last_call->xattr_error < 0) {
+        fprintf(stderr, "toystore: %s: restored without extended attribute %s: %s\n", path,
+                last_call->text, strerror(-last_call->xattr_error));
+        extraction->failures++;
+    }
+    store_io_note_progress(extraction->io);
+    free(map_remove(&extraction->failed, slice_str(path)));
+    map_remove(&extraction->deletions, slice_str(path));
+    map_remove(&extraction->outward, slice_str(path));
+    forget_times(extraction, path);
+}
 
 static bool leads_outward(const char *target)
 {
@@ -281,49 +60,81 @@ static bool leads_outward(const char *target)
     return outward;
 }
 
-static int job_begin(struct job *job, struct extraction *extraction, const struct member *member)
-{
-    *job = (struct job){.extraction = extraction, .io = extraction->io, .member = member};
-    const char *obstacle = obstacle_above(extraction, member->path);
-    if (obstacle)
-        return refuse(job, obstacle);
-    if (*member->path == '\0' && !member_is_directory(member))
-        return refuse(job, "not restored: the target directory cannot be replaced by a file");
-    prepare_attributes(job);
-    job->path = locate(job);
-    return 0;
-}
-
-static bool job_end(struct job *job, int error)
+static void record_job(struct job *job, int error)
 {
     struct extraction *extraction = job->extraction;
     const struct member *member = job->member;
-    struct slice path = slice_str(member->path);
-    free(map_remove(&extraction->failed, path));
     if (error < 0) {
-        mode_t kind = member_is_directory(member) ? S_IFDIR : S_IFREG;
-        map_put(&extraction->failed, path, base_copy(&kind, sizeof kind));
-        extraction->failures++;
-        if (!store_io_failed(job->io))
-            report_path(member->path, job->why ? job->why : job->call.why);
-    } else {
-        if (job->call.xattr_error < 0) {
-            fprintf(stderr, "toystore: %s: restored without extended attribute %s: %s\n",
-                    member->path, job->call.text, strerror(-job->call.xattr_error));
-            extraction->failures++;
-        }
-        store_io_note_progress(job->io);
-        map_remove(&extraction->deletions, path);
-        map_remove(&extraction->outward, path);
-        if (!member_is_directory(member))
-            forget_times(extraction, member->path);
-        if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target))
-            map_put(&extraction->outward, path, extraction);
+        record_failure(extraction, member->path, member_is_directory(member) ? S_IFDIR : S_IFREG,
+                       job->why ? job->why : job->call.why);
+        return;
     }
-    reply_clear(&job->call);
-    free(job->xattrs);
-    return error == 0;
+    record_success(extraction, member->path, &job->call);
+    if (member_is_directory(member)) {
+        struct directory_times late = {vfs_node_ref(job->call.node),
+                                       {.set = member_times(member), .attr = member->attr}};
+        map_put(&extraction->directories, slice_str(member->path), base_copy(&late, sizeof late));
+    } else if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target)) {
+        map_put(&extraction->outward, slice_str(member->path), extraction);
+    }
 }
+
+/* ---- commits in progress ---- */
+
+static struct commit *commit_at(struct extraction *extraction, uint64_t number)
+{
+    return &extraction->commits[number % COMMITS_MAX];
+}
+
+static void finish_oldest_commit(struct extraction *extraction)
+{
+    struct commit *commit = commit_at(extraction, extraction->commits_ended++);
+    if (store_io_wait(extraction->io, &commit->reply) < 0)
+        record_failure(extraction, commit->path, S_IFREG, commit->reply.why);
+    else
+        record_success(extraction, commit->path, &commit->reply);
+    reply_clear(&commit->reply);
+    free(commit->path);
+}
+
+static void finish_commits(struct extraction *extraction)
+{
+    while (extraction->commits_ended < extraction->commits_started)
+        finish_oldest_commit(extraction);
+}
+
+static bool is_independent(struct extraction *extraction, const char *path)
+{
+    for (uint64_t i = extraction->commits_ended; i < extraction->commits_started; i++) {
+        const char *other = commit_at(extraction, i)->path;
+        if (strcmp(path, other) == 0 || !slice_equal(path_parent(path), path_parent(other)))
+            return false;
+    }
+    return true;
+}
+
+static void extract_regular_file(struct extraction *extraction, struct tar_reader *reader,
+                                 const struct member *member)
+{
+    if (!is_independent(extraction, member->path))
+        finish_commits(extraction);
+    else if (extraction->commits_started - extraction->commits_ended == COMMITS_MAX)
+        finish_oldest_commit(extraction);
+    struct commit *commit = commit_at(extraction, extraction->commits_started);
+    struct job job;
+    int error = job_begin(&job, extraction, member);
+    if (error == 0)
+        error = job_start_regular_file(&job, reader, &commit->reply);
+    if (error == 0) {
+        commit->path = base_string(slice_str(member->path));
+        extraction->commits_started++;
+    } else {
+        record_job(&job, error);
+    }
+    job_free(&job);
+}
+
+/* ---- members ---- */
 
 static void note_deletion(void *arg, const char *path)
 {
@@ -331,32 +142,40 @@ static void note_deletion(void *arg, const char *path)
     map_put(&extraction->deletions, slice_str(path), extraction);
 }
 
-bool extract_member(struct extraction *extraction, struct tar_reader *reader,
+void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member)
 {
+    if (member->kind == MEMBER_FILE && S_ISREG(member->attr.st_mode)) {
+        extract_regular_file(extraction, reader, member);
+        return;
+    }
+    finish_commits(extraction);
     if (member->kind == MEMBER_DELETION_LIST) {
         tar_reader_deletions(reader, note_deletion, extraction);
-        return true;
+        return;
     }
     if (extraction->keeps_top && *member->path == '\0' && member_is_directory(member))
-        return true;
+        return;
     struct job job;
     int error = job_begin(&job, extraction, member);
     if (error == 0)
-        error = member->kind == MEMBER_HARD_LINK ? extract_hard_link(&job)
-                : S_ISREG(member->attr.st_mode)  ? extract_regular_file(&job, reader)
-                : S_ISDIR(member->attr.st_mode)  ? extract_directory(&job, extraction->existing)
-                                                 : extract_special(&job);
-    return job_end(&job, error);
+        error = member->kind == MEMBER_HARD_LINK ? job_make_hard_link(&job)
+                : member_is_directory(member)    ? job_make_directory(&job, extraction->existing)
+                                                 : job_make_special(&job);
+    record_job(&job, error);
+    job_free(&job);
 }
 
 void extract_enclosing_directory(struct extraction *extraction, const struct member *member)
 {
     struct job job;
+    finish_commits(extraction);
     int error = job_begin(&job, extraction, member);
     if (error == 0)
-        error = extract_directory(&job, VFS_EXCLUSIVE);
-    job_end(&job, error == -EEXIST ? 0 : error);
+        error = job_make_directory(&job, VFS_EXCLUSIVE);
+    if (error != -EEXIST)
+        record_job(&job, error);
+    job_free(&job);
 }
 
 /* ---- the end of an archive ---- */
@@ -372,8 +191,8 @@ static void set_directory_times(struct extraction *extraction)
             vfs_set(io->vfs, (struct vfs_path){.at = late->node}, &late->times, reply_store,
                     &reply);
             int error = store_io_wait(io, &reply);
-            if (error < 0 && error != -ENOENT &&
-                error != -ESTALE) { /* unless it has been deleted */
+            bool deleted = error == -ENOENT || error == -ESTALE;
+            if (error < 0 && !deleted) {
                 fprintf(stderr, "toystore: %s: cannot set its times: %s\n", *path, reply.why);
                 extraction->failures++;
             }
@@ -386,7 +205,8 @@ static void set_directory_times(struct extraction *extraction)
 
 void extraction_finish(struct extraction *extraction, bool complete)
 {
-    forget_parent(extraction);
+    finish_commits(extraction);
+    job_forget_parent(extraction);
     if (complete && extraction->failures == 0)
         extraction->failures +=
             deletions_apply(extraction->io, &extraction->deletions, extraction->top);

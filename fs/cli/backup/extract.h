@@ -9,6 +9,14 @@
 #include "cli/backup/store_io.h"
 #include "cli/backup/tar_reader.h"
 
+enum { COMMITS_MAX = 32 };
+
+/* A regular file that has been written, and is being published. */
+struct commit {
+    char *path;
+    struct reply reply;
+};
+
 struct extraction {
     struct store_io *io;
     struct vfs_node *top;
@@ -16,17 +24,20 @@ struct extraction {
     bool keeps_top;             /* the member "./" is ignored */
     unsigned failures;          /* each was printed */
 
-    /* Private, all by path. */
+    /* Private. The maps are by path. */
     struct map deletions;   /* set */
     struct map directories; /* -> struct directory_times */
     struct map failed;      /* -> mode_t, the kind of a member that was not restored */
     struct map outward;     /* set: symbolic links from the archive with ".." in their target */
     char *parent_path;      /* the directory of the previous member */
     struct vfs_node *parent;
+    struct commit commits[COMMITS_MAX];
+    uint64_t commits_started, commits_ended;
 };
 
-/* `reader` supplies the data, and may be NULL for a member that has none. False: it has failed. */
-bool extract_member(struct extraction *extraction, struct tar_reader *reader,
+/* `reader` supplies the data, and may be NULL for a member that has none. The member may still be
+ * in progress on return. */
+void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member);
 /* Creates a directory from its member only if it is missing. */
 void extract_enclosing_directory(struct extraction *extraction, const struct member *member);

@@ -11,6 +11,7 @@ backup_sources = backup_decoder_sources + files(
   'copy.c',
   'deletions.c',
   'extract.c',
+  'extract_job.c',
   'index_file.c',
   'passes.c',
   'paths.c',

@@ -1,0 +1,254 @@
+/* Creates one member of an archive in the store; see extract_job.h. */
+#include "cli/backup/extract_job.h"
+
+#include "cli/backup/deletions.h"
+
+#include "store/acl.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static struct reply *next_call(struct job *job)
+{
+    reply_clear(&job->call);
+    return &job->call;
+}
+
+static int wait_for_call(struct job *job)
+{
+    return store_io_wait(job->io, &job->call);
+}
+
+static int refuse(struct job *job, const char *why)
+{
+    job->why = why;
+    return -ECANCELED;
+}
+
+/* ---- where ---- */
+
+void job_forget_parent(struct extraction *extraction)
+{
+    vfs_node_unref(extraction->parent);
+    free(extraction->parent_path);
+    extraction->parent = NULL;
+    extraction->parent_path = NULL;
+}
+
+/* Why nothing can be restored at `path`, or NULL. A directory that has failed would otherwise be
+ * created with default permissions. GNU tar does not follow an archive's own outward links. */
+static const char *obstacle_above(const struct extraction *extraction, const char *path)
+{
+    if (extraction->failed.count + extraction->outward.count == 0)
+        return NULL;
+    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+        struct slice above = slice_of(path, (size_t)(slash - path));
+        const mode_t *failed = map_get(&extraction->failed, above);
+        if (failed && S_ISDIR(*failed))
+            return "not restored, because its directory was not";
+        if (map_get(&extraction->outward, above))
+            return "not restored: it is below a symbolic link that is absolute or contains \"..\"";
+    }
+    return NULL;
+}
+
+/* Members of one directory mostly follow each other, so its node is kept. If it cannot be resolved,
+ * the call on the whole path creates it or reports the cause. */
+static struct vfs_path locate(struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    const char *path = job->member->path;
+    struct slice parent = path_parent(path);
+    if (parent.size > 0 &&
+        !(extraction->parent && slice_equal(parent, slice_str(extraction->parent_path)))) {
+        job_forget_parent(extraction);
+        extraction->parent_path = base_string(parent);
+        vfs_stat(job->io->vfs,
+                 (struct vfs_path){extraction->top, extraction->parent_path, VFS_FOLLOW},
+                 reply_store, next_call(job));
+        if (wait_for_call(job) == 0 && S_ISDIR(job->call.attr.st_mode))
+            extraction->parent = vfs_node_ref(job->call.node);
+    }
+    if (parent.size == 0) /* this member may replace a component of the kept path */
+        job_forget_parent(extraction);
+    if (extraction->parent)
+        return (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
+    return (struct vfs_path){extraction->top, path, VFS_FOLLOW_PARENTS | VFS_MAKE_PARENTS};
+}
+
+/* ---- attributes ---- */
+
+static bool is_acl(const char *name)
+{
+    return strcmp(name, ACL_ACCESS) == 0 || strcmp(name, ACL_DEFAULT) == 0;
+}
+
+static bool is_linux_xattr(const char *name)
+{
+    return is_acl(name) || strncmp(name, "user.", 5) == 0 || strncmp(name, "trusted.", 8) == 0 ||
+           strncmp(name, "security.", 9) == 0;
+}
+
+static void add_xattr(struct job *job, struct vfs_xattr xattr)
+{
+    size_t count = job->attributes.xattr_count++;
+    job->xattrs = base_realloc(job->xattrs, (count + 1) * sizeof *job->xattrs);
+    job->xattrs[count] = xattr;
+    job->attributes.xattrs = job->xattrs;
+}
+
+static void prepare_attributes(struct job *job)
+{
+    const struct member *member = job->member;
+    job->attributes = (struct vfs_attributes){.set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID |
+                                                     VFS_SET_XATTRS | member_times(member),
+                                              .attr = member->attr};
+    for (size_t i = 0; i < member->xattr_count; i++) {
+        const char *name = member->xattrs[i].name;
+        if (is_linux_xattr(name))
+            add_xattr(job, member->xattrs[i]);
+        else /* such as com.apple.provenance; GNU tar also only warns */
+            fprintf(stderr, "toystore: %s: extended attribute %s skipped: not supported on Linux\n",
+                    member->path, name);
+    }
+}
+
+int job_begin(struct job *job, struct extraction *extraction, const struct member *member)
+{
+    *job = (struct job){.extraction = extraction, .io = extraction->io, .member = member};
+    const char *obstacle = obstacle_above(extraction, member->path);
+    if (obstacle)
+        return refuse(job, obstacle);
+    if (*member->path == '\0' && !member_is_directory(member))
+        return refuse(job, "not restored: the target directory cannot be replaced by a file");
+    prepare_attributes(job);
+    job->path = locate(job);
+    return 0;
+}
+
+void job_free(struct job *job)
+{
+    reply_clear(&job->call);
+    free(job->xattrs);
+}
+
+/* ---- the kinds of members ---- */
+
+/* The deletion list of an incremental backup empties a directory that has become a file. */
+static int make_way(struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    if (map_get(&extraction->deletions, slice_str(job->member->path)) == NULL)
+        return 0;
+    return deletions_empty_directory(job->io, &extraction->deletions, job->path, job->member->path,
+                                     next_call(job));
+}
+
+int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit)
+{
+    struct slice data;
+    uint64_t offset;
+    vfs_create(job->io->vfs, job->path, job->extraction->existing, NULL, reply_store,
+               next_call(job));
+    int error = wait_for_call(job);
+    if (error < 0)
+        return error;
+    struct vfs_file *file = job->call.file;
+    while (error == 0 && tar_reader_data(reader, &offset, &data)) {
+        vfs_write(file, offset, data, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    if (error == 0 && tar_reader_is_broken(reader))
+        error = refuse(job, "not restored: the archive does not have all of it");
+    if (error == 0)
+        error = make_way(job);
+    if (error < 0) {
+        if (job->io->state != STORE_IO_DISCONNECTED)
+            vfs_close(file);
+        return error;
+    }
+    job->attributes.set |= VFS_SET_SIZE;
+    vfs_commit(file, &job->attributes, reply_store, commit);
+    return 0;
+}
+
+int job_make_hard_link(struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    const char *target = job->member->target;
+    struct vfs_path from = {extraction->top, target, VFS_FOLLOW_PARENTS};
+    /* An older file of that name is not what the archive means. */
+    if (map_get(&extraction->failed, slice_str(target)) || obstacle_above(extraction, target))
+        return refuse(job, "not restored, because it is a hard link to a file that was not");
+    int error = make_way(job);
+    if (error < 0)
+        return error;
+    vfs_link(job->io->vfs, from, job->path, extraction->existing, reply_store, next_call(job));
+    error = wait_for_call(job);
+    return error == -ENOENT ? refuse(job, "not restored: the target of this hard link is missing")
+                            : error;
+}
+
+int job_make_special(struct job *job)
+{
+    int error = make_way(job);
+    if (error < 0)
+        return error;
+    vfs_make(job->io->vfs, job->path, &job->attributes, job->member->target,
+             job->extraction->existing, reply_store, next_call(job));
+    return wait_for_call(job);
+}
+
+static bool member_has_xattr(const struct member *member, const char *name)
+{
+    for (size_t i = 0; i < member->xattr_count; i++)
+        if (strcmp(member->xattrs[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Another writer may have left out extended attributes, so an existing directory keeps those that
+ * the archive does not mention. Its ACLs go, because they would contradict the restored mode. */
+static int update_directory(struct job *job)
+{
+    struct reply old = {0};
+    struct vfs_node *node = vfs_node_ref(job->call.node);
+    struct vfs_path self = {.at = node};
+    int error = 0;
+    if (!job->member->xattrs_are_complete) {
+        vfs_xattrs(job->io->vfs, self, reply_store, next_call(job));
+        if ((error = wait_for_call(job)) == 0) {
+            old = job->call;
+            job->call = (struct reply){0};
+        }
+    }
+    for (size_t i = 0; i < old.count; i++)
+        if (!is_acl(old.xattrs[i].name) && !member_has_xattr(job->member, old.xattrs[i].name))
+            add_xattr(job, old.xattrs[i]);
+    if (error == 0) {
+        vfs_set(job->io->vfs, self, &job->attributes, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    reply_clear(&old);
+    vfs_node_unref(node);
+    return error;
+}
+
+int job_make_directory(struct job *job, enum vfs_existing existing)
+{
+    struct vfs_path existing_path = job->path;
+    existing_path.flags &= ~(unsigned)VFS_MAKE_PARENTS;
+    int error = -ENOENT;
+    if (existing == VFS_REPLACE) {
+        vfs_stat(job->io->vfs, existing_path, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    if (error == 0 && S_ISDIR(job->call.attr.st_mode)) {
+        error = update_directory(job);
+    } else if (error == 0 || error == -ENOENT) {
+        vfs_make(job->io->vfs, job->path, &job->attributes, NULL, existing, reply_store,
+                 next_call(job));
+        error = wait_for_call(job);
+    }
+    return error;
+}

@@ -1,0 +1,41 @@
+/* The calls that create one member of an archive in the store. Private to extract.c, which orders
+ * the members and records their outcome. Functions return 0 or a negative errno. */
+#ifndef TOYSTORE_CLI_BACKUP_EXTRACT_JOB_H
+#define TOYSTORE_CLI_BACKUP_EXTRACT_JOB_H
+
+#include "cli/backup/extract.h"
+
+/* One member on its way into the store. */
+struct job {
+    struct extraction *extraction;
+    struct store_io *io;
+    const struct member *member;
+    struct vfs_path path;
+    struct vfs_attributes attributes;
+    struct vfs_xattr *xattrs; /* the array of `attributes`; its items are borrowed */
+    struct reply call;        /* the last call */
+    const char *why;          /* the cause of a failure, if it is not that of `call` */
+};
+
+/* Finds the member's place. The caller frees the job whatever the result. */
+int job_begin(struct job *job, struct extraction *extraction, const struct member *member);
+void job_free(struct job *job);
+
+/* Writes the data and starts the commit, whose result arrives in `commit`. */
+int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit);
+int job_make_hard_link(struct job *job);
+/* A symbolic link, a FIFO or a device. */
+int job_make_special(struct job *job);
+/* On success job->call.node is the directory. */
+int job_make_directory(struct job *job, enum vfs_existing existing);
+
+/* Releases the directory that job_begin() keeps from one member to the next. */
+void job_forget_parent(struct extraction *extraction);
+
+/* The VFS_SET_ bits of the times that a member has. */
+static inline unsigned member_times(const struct member *member)
+{
+    return VFS_SET_MTIME | (member->has_atime ? (unsigned)VFS_SET_ATIME : 0);
+}
+
+#endif
