@@ -7,8 +7,4 @@
 int backup_command(struct cli *cli);
 int restore_command(struct cli *cli);
 
-/* The same for a caller that has only these arguments. */
-int backup_run(struct remote *remote, char *file, const char *directory, const char *index);
-int restore_run(struct remote *remote, char *file, const char *directory);
-
 #endif

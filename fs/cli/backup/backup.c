@@ -170,22 +170,3 @@ int backup_command(struct cli *cli)
     index_free(&command.index);
     return status;
 }
-
-int backup_run(struct remote *remote, char *file, const char *directory, const char *index)
-{
-    char *words[] = {NULL, file, path_clean(directory)};
-    struct cli cli = {.remote = remote, .argc = 3, .argv = words, .index = index};
-    cli.at = remote_is_past(remote) ? "" : NULL;
-    int status = words[2] ? backup_command(&cli) : EXIT_USAGE;
-    free(words[2]);
-    return status;
-}
-
-int restore_run(struct remote *remote, char *file, const char *directory)
-{
-    char *words[] = {NULL, file, path_clean(directory)};
-    struct cli cli = {.remote = remote, .argc = 3, .argv = words};
-    int status = words[2] ? restore_command(&cli) : EXIT_USAGE;
-    free(words[2]);
-    return status;
-}
