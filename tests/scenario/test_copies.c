@@ -1,4 +1,5 @@
 /* Another number of copies than the cluster was founded with (PROTOCOL 7 choose). */
+#include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "keys.h"
 
@@ -144,6 +145,53 @@ static void one_copy_and_back(void **state)
     cluster_stop();
 }
 
+static void run_until_down(unsigned node, node_id down)
+{
+    for (unsigned waited = 0; members_alive(cluster_core(node), down); waited += 20) {
+        assert_true(waited < 60000);
+        cluster_run_ms(20);
+    }
+}
+
+static void a_change_that_would_lose_the_quorum_is_refused(void **state)
+{
+    static const struct {
+        unsigned members, down;
+        const char *copies;
+        enum toystore_status status;
+    } cases[] = {
+        {3, 1, "2", TOYSTORE_CONFLICT}, {3, 1, "1", TOYSTORE_CONFLICT},
+        {3, 1, "3", TOYSTORE_OK},       {3, 1, "5", TOYSTORE_OK},
+        {4, 1, "4", TOYSTORE_OK},       {5, 2, "4", TOYSTORE_CONFLICT},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        cluster_start(cases[i].members);
+        for (unsigned node = 1; node <= cases[i].down; node++) {
+            node_id id = cluster_id(node);
+            cluster_kill(node);
+            run_until_down(0, id);
+        }
+        assert_int_equal(cluster_want_copies(0, cases[i].copies), cases[i].status);
+        cluster_stop();
+    }
+}
+
+static void a_failure_that_is_noticed_late_postpones_the_change(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    cluster_kill(2);
+    assert_int_equal(cluster_want_copies(0, "2"), TOYSTORE_OK);
+    cluster_run_ms(30000);
+    assert_int_equal(newest(0)->n, 3);
+    put_all(0);
+    cluster_restart(2);
+    run_until(0, 2, 3);
+    check_all(2);
+    cluster_stop();
+}
+
 /* The founder's quorums stay where nobody wants another number. */
 static void as_many_as_there_are_change_nothing(void **state)
 {
@@ -197,6 +245,8 @@ int main(void)
         cmocka_unit_test(more_copies_than_members),
         cmocka_unit_test(the_wish_outlives_who_was_asked),
         cmocka_unit_test(one_copy_and_back),
+        cmocka_unit_test(a_change_that_would_lose_the_quorum_is_refused),
+        cmocka_unit_test(a_failure_that_is_noticed_late_postpones_the_change),
         cmocka_unit_test(as_many_as_there_are_change_nothing),
         cmocka_unit_test(a_mount_may_be_asked),
         cmocka_unit_test(what_is_no_number_is_refused),

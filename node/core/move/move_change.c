@@ -397,7 +397,14 @@ static bool judge(struct core *core, const struct core_change *in, struct change
     if (slice_equal(in->what, slice_str("copies"))) {
         enum toystore_status status = move_copies_judge(core, in->member, &parked->copies,
                                                         parked->message, sizeof parked->message);
-        return status == TOYSTORE_OK || refuse(refusal, status, "%s", parked->message);
+        if (status != TOYSTORE_OK)
+            return refuse(refusal, status, "%s", parked->message);
+        return move_copies_are_safe(core, parked->copies) ||
+               refuse(refusal, TOYSTORE_CONFLICT,
+                      "cannot change copies to %u while a member is down: some keys would lose "
+                      "their quorum, and the change could not be undone; start or remove the "
+                      "members that toystore status names first",
+                      parked->copies);
     }
     if (!leave && !slice_equal(in->what, slice_str("remove")))
         return refuse(refusal, TOYSTORE_INVALID, "no such change");

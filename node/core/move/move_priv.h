@@ -116,6 +116,9 @@ struct copies {
 };
 /* Those of the next layout, if it has so many members. */
 struct copies move_copies_next(const struct core *core, size_t member_count);
+/* False if a change to this replication factor would leave keys without a quorum, because members
+ * are down. Needs a layout. */
+bool move_copies_are_safe(const struct core *core, uint32_t copies);
 void move_copies_look(struct core *core); /* asks how many are wanted, when that is due */
 void move_copies_put(struct core *core, uint32_t copies, ask_done_fn *done, uint64_t handle);
 /* move_change.c */
