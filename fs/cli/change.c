@@ -15,6 +15,7 @@ enum {
     NOT_WELL = 1,
     WRONG = 2,
     NO_NODE = 3,
+    UNKNOWN = 4,
     POLL_MS = 250,
     JOIN_S = 60,
     LAST_ASK_MS = 2000
@@ -130,6 +131,9 @@ static int refused(enum toystore_status status)
         return NOT_WELL;
     case TOYSTORE_INVALID:
         return WRONG;
+    case TOYSTORE_INDETERMINATE:
+    case TOYSTORE_TIMEOUT: /* of a change that was passed on to a storage node */
+        return UNKNOWN;
     default:
         return NO_NODE;
     }
@@ -142,14 +146,19 @@ static int ask(struct remote *remote, const char *node, const char *what, const 
     char *message = NULL;
     int result = DONE;
     if (!remote_change(remote, what, member, options->force, options->accept_loss, &status,
-                       &message))
-        result = lost(node, remote);
-    else if (status != TOYSTORE_OK)
+                       &message)) {
+        fprintf(stderr,
+                "toystore: %s: %s; the node may have accepted the change, and it is safe to repeat "
+                "the command\n",
+                node, remote_error(remote));
+        return UNKNOWN;
+    }
+    if (status != TOYSTORE_OK)
         result = refused(status);
     bool of_member = member[0] && strcmp(what, "copies") != 0;
     if (message && message[0])
         fprintf(stderr, "toystore: %s: %s\n", of_member ? member : node, message);
-    else if (result != DONE && status != TOYSTORE_UNAVAILABLE)
+    else if (result != DONE)
         fprintf(stderr, "toystore: %s: %s\n", node, toystore_status_meaning(status));
     free(message);
     return result;
@@ -177,6 +186,7 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     struct health health;
     int status = DONE;
+    bool explained = false;
     for (bool first = true;; first = false) {
         if (!first)
             pause_a_little();
@@ -185,8 +195,14 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
         bool over = !health.alive || !health.status || done(&health);
         if (over && (!health.alive || !health.status)) {
             status = lost(node, remote);
-            fprintf(stderr, "toystore: what was asked for is kept, and goes on; to watch: %s\n",
+            fprintf(stderr,
+                    "toystore: the change was accepted and continues in the cluster; to follow it, "
+                    "run %s\n",
                     again);
+        }
+        if (!over && !health.moves && health.why[0] != 0 && !explained) {
+            fprintf(stderr, "toystore: waiting: %s\n", health.why);
+            explained = true;
         }
         health_free(&health);
         if (over)
@@ -211,26 +227,37 @@ static void say_who_is_away(const json_t *status)
 {
     const json_t *absent = json_object_get(status, "absent");
     for (size_t i = 0; i < json_array_size(absent); i++)
-        fprintf(stderr,
-                "toystore: %s does not answer: this one may have to wait for it before it can "
-                "leave\n",
+        fprintf(stderr, "toystore: %s does not answer; the decommission may have to wait for it\n",
                 json_string_value(json_array_get(absent, i)));
 }
 
-/* On a terminal; elsewhere nobody can answer, and the warning stands. */
-static bool is_sure(const char *question)
+/* Returns DONE to go ahead. Without a terminal, the warning that was printed has to do. */
+static int confirm(const char *question)
 {
     char answer[16] = "";
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-        return true;
+        return DONE;
     fprintf(stderr, "%s [y/N] ", question);
-    return fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y');
+    if (fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
+        return DONE;
+    fputs("toystore: nothing was changed\n", stderr);
+    return NOT_WELL;
 }
 
-/* People take `leave` for what one does before maintenance. */
-static bool may_leave(struct remote *remote)
+static int cannot_check(const struct remote *remote, const char *node, const char *fact)
+{
+    const char *why = remote_error(remote);
+    fprintf(stderr, "toystore: %s: cannot find out %s: %s; nothing was changed\n", node, fact,
+            why[0] ? why : "the node is not in a cluster yet");
+    return NO_NODE;
+}
+
+/* Asks before a decommission that leaves too few nodes, because people mistake `leave` for a step
+ * of maintenance. Returns DONE to go ahead. */
+static int confirm_leave(struct remote *remote, const char *node)
 {
     json_t *status = ask_report(remote, "status"), *ring = ask_report(remote, "ring");
+    bool known = status != NULL && ring != NULL;
     json_t *layouts = json_object_get(ring, "layouts");
     json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
     const char *place = json_string_value(json_object_get(status, "place"));
@@ -240,30 +267,32 @@ static bool may_leave(struct remote *remote)
     say_who_is_away(status);
     json_decref(status);
     json_decref(ring);
+    if (!known)
+        return cannot_check(remote, node, "how many storage nodes would remain");
     if (!few)
-        return true;
+        return DONE;
     fprintf(stderr,
-            "toystore: this leaves %zu storing members for %lld copies: when the next one dies, "
-            "writes stop. For maintenance stop the node, and start it again: it takes what it "
-            "missed.\n",
+            "toystore: this leaves %zu storage nodes for %lld copies: writes will stop if one more "
+            "fails. For maintenance, stop the node instead; it catches up when it returns.\n",
             members - 1, (long long)copies);
-    return is_sure("Leave all the same?");
+    return confirm("Decommission the node anyway?");
 }
 
 int change_leave(struct remote *remote, const char *node, const struct change_options *options)
 {
-    if (!may_leave(remote)) {
-        fputs("toystore: nothing was changed\n", stderr);
-        return NOT_WELL;
-    }
-    int status = ask(remote, node, "leave", "", options);
+    int status = confirm_leave(remote, node);
+    if (status == DONE)
+        status = ask(remote, node, "leave", "", options);
     if (status == DONE && !options->no_wait)
         status = watch_until(remote, node, "toystore leave", has_left);
     if (status != DONE)
         return status;
     if (!options->no_wait)
-        puts("It has left: all that it had has another home, and it may be stopped.");
-    printf("To make it a storing member again: toystore --node %s join\n", node);
+        puts(WORDING("The node is decommissioned: its data is on other nodes, and you can stop it.",
+                     "It has left: all that it had has another home, and it may be stopped."));
+    printf(WORDING("To make it a storage node again: toystore --node %s join\n",
+                   "To make it a storing member again: toystore --node %s join\n"),
+           node);
     return DONE;
 }
 
@@ -274,7 +303,8 @@ int change_join(struct remote *remote, const char *node, const struct change_opt
         return status;
     status = watch_until(remote, node, "toystore status --wait SECONDS", has_joined);
     if (status == DONE)
-        puts("It is a storing member, and has taken its share.");
+        puts(WORDING("The node is a storage node again, and the rebalance is complete.",
+                     "It is a storing member, and has taken its share."));
     return status;
 }
 
@@ -337,9 +367,9 @@ static bool in_ring(struct remote *remote, const char *word, bool *ret_alive)
     return found;
 }
 
-/* Who it is that would go is the node's to say: its plan of the removal. DONE where there is
- * nothing against it, or no plan to be had; the removal itself says more then. */
-static int may_replace(struct remote *remote, const char *member, const char *word)
+/* Refuses if NODE and NEW are the same member, which the node's plan of the removal shows. Before
+ * NEW has joined there may be no plan, as for the only member of a cluster. */
+static int may_replace(struct remote *remote, const char *member, const char *word, bool joined)
 {
     char newcomer[300];
     name_newcomer(remote, word, newcomer, sizeof newcomer);
@@ -352,8 +382,15 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
         root = json_loads(text, 0, NULL);
     if (status == TOYSTORE_NOT_FOUND) {
-        fprintf(stderr, "toystore: %s\n", text && text[0] ? text : "there is no such member");
+        fprintf(stderr, "toystore: %s\n", text && text[0] ? text : "no such member");
         result = NOT_WELL;
+    } else if (root == NULL && joined) {
+        fprintf(stderr, "toystore: cannot check that %s and %s are different members: %s\n", member,
+                word,
+                text && text[0]           ? text
+                : remote_error(remote)[0] ? remote_error(remote)
+                                          : toystore_status_meaning(status));
+        result = refused(status);
     }
     json_array_foreach(json_object_get(root, "members"), index, one)
     {
@@ -361,7 +398,9 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
                     json_integer_value(json_object_get(one, "owns")) != 0;
         if (!goes || !is_called(one, newcomer))
             continue;
-        fprintf(stderr, "toystore: replace %s %s: these are one member; give the new one's id\n",
+        fprintf(stderr,
+                "toystore: replace %s %s: both name the same member; use the ids from toystore "
+                "members\n",
                 member, word);
         result = WRONG;
     }
@@ -378,7 +417,7 @@ static int wait_for(struct remote *remote, const char *node, const char *newcome
             return lost(node, remote);
         if (now_ms() >= end) {
             fprintf(stderr,
-                    "toystore: %s is not in the ring: start it with a seed and an empty data "
+                    "toystore: %s has not joined the ring; start it with --seed and an empty data "
                     "directory\n",
                     newcomer);
             return NOT_WELL;
@@ -396,11 +435,11 @@ int change_replace(struct remote *remote, const char *node, const char *member,
                    const char *newcomer, const struct change_options *options)
 {
     int64_t end = now_ms() + (options->wait ? (int64_t)options->wait_s : JOIN_S) * 1000;
-    int status = may_replace(remote, member, newcomer);
+    int status = may_replace(remote, member, newcomer, false);
     if (status == DONE)
         status = wait_for(remote, node, newcomer, end);
     if (status == DONE)
-        status = may_replace(remote, member, newcomer); /* it may have come by the same name */
+        status = may_replace(remote, member, newcomer, true); /* it may have the same name */
     return status == DONE ? change_remove(remote, node, member, options) : status;
 }
 
@@ -413,7 +452,9 @@ int change_remove(struct remote *remote, const char *node, const char *member,
     status = watch_until(remote, node, "toystore status --wait SECONDS", is_settled);
     if (status != DONE)
         return status;
-    printf("%s is removed, and nothing moves any more.\n", member);
+    printf(WORDING("%s is removed, and the rebalance is complete.\n",
+                   "%s is removed, and nothing moves any more.\n"),
+           member);
     say_troubles(remote);
     return status;
 }
@@ -427,35 +468,48 @@ static bool has_copies(const struct health *health)
     return !health->moves && health->copies == copies_wanted;
 }
 
-/* Fewer than three are a risk that one should know of. */
-static bool may_have_fewer(struct remote *remote, size_t copies)
+/* Asks before going below three replicas. A current node refuses a change that would lose the
+ * quorum by itself, but an older one does not. Returns DONE to go ahead. */
+static int confirm_copies(struct remote *remote, const char *node, size_t copies)
 {
     struct health health;
     health_ask(remote, &health);
     size_t now = health.copies;
     health_free(&health);
-    if (copies == 0 || copies > 2 || copies >= now)
-        return true;
+    if (copies == 0 || copies > 2)
+        return DONE;
+    if (now == 0)
+        return cannot_check(remote, node, "the present number of copies");
+    if (copies >= now)
+        return DONE;
+    if (health.down[0] != 0) {
+        fprintf(
+            stderr,
+            "toystore: cannot change copies to %zu while %s is down: some keys would lose their "
+            "quorum, and the change could not be undone; start or remove that member first\n",
+            copies, health.down);
+        return NOT_WELL;
+    }
     fprintf(stderr, "toystore: %s\n",
-            copies == 1 ? "with one copy a disk that fails takes its files along"
-                        : "with two copies writes stop when a member dies");
-    return is_sure("Go on?");
+            copies == 1 ? "with one copy, a failed disk loses its files for good"
+                        : "with two copies, writes stop when a member fails");
+    return confirm("Continue?");
 }
 
 int change_copies(struct remote *remote, const char *node, const char *copies,
                   const struct change_options *options)
 {
     copies_wanted = strtoul(copies, NULL, 10);
-    if (!may_have_fewer(remote, copies_wanted)) {
-        fputs("toystore: nothing was changed\n", stderr);
-        return NOT_WELL;
-    }
-    int status = ask(remote, node, "copies", copies, options);
+    int status = confirm_copies(remote, node, copies_wanted);
+    if (status == DONE)
+        status = ask(remote, node, "copies", copies, options);
     if (status != DONE || options->no_wait)
         return status;
     status = watch_until(remote, node, "toystore status --wait SECONDS", has_copies);
     if (status == DONE)
-        printf("The cluster keeps %zu cop%s of everything, as far as it has members.\n",
-               copies_wanted, copies_wanted == 1 ? "y" : "ies");
+        printf(
+            WORDING("The cluster now keeps %zu cop%s of each key, at most one per storage node.\n",
+                    "The cluster keeps %zu cop%s of everything, as far as it has members.\n"),
+            copies_wanted, copies_wanted == 1 ? "y" : "ies");
     return status;
 }

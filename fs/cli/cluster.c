@@ -67,9 +67,12 @@ static int print_report(struct cli *cli, const char *what, const char *argument)
 int run_report(struct cli *cli)
 {
     struct lookup found = {0};
-    if (cli->argc > 1 && !lookup_run(cli, LOOKUP_KEY, cli->argv[1], &found))
-        return lookup_fail(cli, cli->argv[1], &found);
-    int status = print_report(cli, cli->argv[0], found.key ? found.key : "");
+    const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    /* A top-level name is its own key. That includes .toystore, which holds the root's attributes.
+     */
+    if (strchr(path, '/') != NULL && !lookup_run(cli, LOOKUP_KEY, path, &found))
+        return lookup_fail(cli, path, &found);
+    int status = print_report(cli, cli->argv[0], found.key ? found.key : path);
     lookup_free(&found);
     return status;
 }

@@ -178,8 +178,8 @@ static bool usage_is_valid(const struct cli *cli, const struct command *command,
     }
     int operands = cli->argc - 1;
     if (operands < command->operands.min || operands > command->operands.max) {
-        fprintf(stderr, "toystore: %s wants %s arguments\n", command->name,
-                operands < command->operands.min ? "more" : "fewer");
+        fprintf(stderr, "toystore: %s: too %s arguments\n", command->name,
+                operands < command->operands.min ? "few" : "many");
         return false;
     }
     const char *rule = broken_rule(cli, command);

@@ -76,15 +76,18 @@ int dial_node(const char *node, char *error, size_t error_size)
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     int fd = -1;
     if (!split(text, &host, &port)) {
-        snprintf(error, error_size, "--node %s: want HOST[:RPCPORT]", node);
+        snprintf(error, error_size, "invalid --node \"%s\": use HOST[:RPCPORT]", node);
     } else {
         int wrong = getaddrinfo(host, port, &hints, &found);
         if (wrong != 0)
-            snprintf(error, error_size, "--node %s: %s", node, gai_strerror(wrong));
+            snprintf(error, error_size, "cannot resolve %s: %s", node, gai_strerror(wrong));
         for (struct addrinfo *to = found; wrong == 0 && to != NULL && fd < 0; to = to->ai_next)
             fd = dial_address(to);
         if (wrong == 0 && fd < 0)
-            snprintf(error, error_size, "no node answers at %s: %s", node, strerror(-fd));
+            snprintf(error, error_size,
+                     "no node answers at %s: %s; start toystored there, or name another node with "
+                     "--node",
+                     node, strerror(-fd));
     }
     if (found != NULL)
         freeaddrinfo(found);

@@ -242,7 +242,7 @@ static bool take_frame(struct remote *remote, struct slice bytes)
     struct frame frame;
     if (!frame_decode(bytes, &frame))
         return remote_turned_away(
-            remote, "the node's answer is not MessagePack-RPC; is --node its RPC port?");
+            remote, "the node's reply is not MessagePack-RPC; is --node its RPC port?");
     if (frame.type != FRAME_ANSWER)
         return true;
     LIST_EACH(link, &remote->pending)
@@ -270,7 +270,7 @@ static bool take_frames(struct remote *remote)
     }
     if (size < 0)
         return remote_turned_away(
-            remote, "the node's answer is not MessagePack-RPC; is --node its RPC port?");
+            remote, "the node's reply is not MessagePack-RPC; is --node its RPC port?");
     memmove(data, data + at, remote->in.size - at);
     remote->in.size -= at;
     return true;
@@ -286,7 +286,9 @@ static bool take_sealed(struct remote *remote, struct slice bytes)
                        &remote->sealed);
         remote->in.size += got > 0 ? (size_t)got : 0;
     } while (got > 0 && tls_holds(remote->tls));
-    return got >= 0 || remote_turned_away(remote, "the node has another secret: see --secret-file");
+    return got >= 0 ||
+           remote_turned_away(remote,
+                              "the node has another secret; give its secret with --secret-file");
 }
 
 static bool read_some(struct remote *remote)
@@ -298,8 +300,9 @@ static bool read_some(struct remote *remote)
     if (n < 0)
         return errno == EAGAIN || errno == EINTR || remote_lost(remote, strerror(errno));
     if (n == 0 && remote->tls && !tls_ready(remote->tls))
-        return remote_turned_away(remote,
-                                  "the node has another secret, or none: see --secret-file");
+        return remote_turned_away(
+            remote,
+            "the node has another secret, or none; check --secret-file and /etc/toystore/secret");
     if (n == 0)
         return remote_lost(remote, "the node closed the connection");
     if (remote->tls == NULL)
@@ -381,8 +384,11 @@ bool remote_call(struct remote *remote, const struct toystore_request *request,
                  toystore_done_fn *seen, void *arg)
 {
     struct waiting waiting = {.seen = seen, .arg = arg};
-    if (face_submit(remote, request, waited_for, &waiting) != 0)
-        return remote_lost(remote, "the request is larger than a frame");
+    int error = face_submit(remote, request, waited_for, &waiting);
+    if (error != 0)
+        return remote_lost(remote, error == -EROFS
+                                       ? "this request cannot be made in a snapshot"
+                                       : "the request is larger than the protocol allows");
     return remote_run(remote, &waiting.finished);
 }
 
@@ -404,7 +410,7 @@ static struct remote *open_with(const char *node, const struct guard *with, char
     if (getrandom(remote->session.bytes, SESSION_SIZE, 0) != SESSION_SIZE ||
         !remote_say_hello(remote)) {
         snprintf(error, error_size, "%s: %s", node,
-                 remote->error[0] ? remote->error : "no random numbers from the kernel");
+                 remote->error[0] ? remote->error : "cannot get random numbers from the kernel");
         remote_close(remote);
         return NULL;
     }

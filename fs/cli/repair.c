@@ -3,6 +3,8 @@
  * Enters from toystore.c; leaves to the members by remote.h. */
 #include "cli/repair.h"
 
+#include "cli/watch.h"
+
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,7 +94,9 @@ static void find_sites(struct round *round, json_t *members)
             strcmp(text(member, "state"), "left") == 0)
             continue;
         if (strcmp(text(member, "state"), "dead") == 0) {
-            fprintf(stderr, "toystore: %s is dead, and not repaired\n", text(member, "name"));
+            fprintf(stderr,
+                    "toystore: %s is dead and was not repaired; start it and repeat the command\n",
+                    text(member, "name"));
             round->unreached++;
             continue;
         }
@@ -115,8 +119,10 @@ static void print_site(const struct site *site, bool json)
                "\"damaged\": %lld, \"mended\": %lld}\n",
                text(p, "name"), compared, left, read, damaged, mended);
     else
-        printf("%s: %lld partitions compared, %lld wait for owners that cannot be reached, "
-               "%lld copies read, %lld damaged, %lld mended\n",
+        printf(WORDING("%s: %lld partitions compared, %lld waiting for unreachable replicas, %lld "
+                       "values scrubbed, %lld corrupt, %lld repaired\n",
+                       "%s: %lld partitions compared, %lld wait for owners that cannot be reached, "
+                       "%lld copies read, %lld damaged, %lld mended\n"),
                text(p, "name"), compared, left, read, damaged, mended);
     fflush(stdout);
 }
@@ -141,7 +147,7 @@ static void show(const struct round *round)
     char bar[WIDTH + 1] = {0};
     for (int i = 0; i < WIDTH; i++)
         bar[i] = i < share * WIDTH / 1000 ? '#' : '.';
-    fprintf(stderr, "\r[%s] %lld of %lld partitions compared, copies read %lld %%   ", bar,
+    fprintf(stderr, "\r[%s] %lld of %lld partitions compared, %lld %% scrubbed   ", bar,
             partitions - left, partitions, sites ? permille / sites / 10 : 100);
 }
 
@@ -174,6 +180,12 @@ static bool is_mended(struct site *site, bool still)
         return true;
     bool alive = remote_report(site->remote, "status", slice_str(""), &status, &told);
     json_t *report = alive && status == TOYSTORE_OK ? json_loads(told, 0, NULL) : NULL;
+    if (report == NULL) {
+        char line[ADDRESS_SIZE + 100];
+        snprintf(line, sizeof line,
+                 "%s has corrupt data and returned no status; see toystore status", site->address);
+        site->trouble = base_string(slice_str(line));
+    }
     json_array_foreach(json_object_get(report, "troubles"), i, one)
     {
         if (strncmp(text(one, "what"), "copies_", 7) != 0 || site->trouble != NULL)
@@ -228,12 +240,11 @@ static int end(struct round *round, bool json, bool terminal)
         status |= number(site->progress, "left") > 0 || site->trouble != NULL;
         long long recovering = number(site->progress, "recovering");
         if (recovering > 0)
-            fprintf(
-                stderr,
-                "toystore: %s: %lld partition%s for an owner that takes %s from others first: ask "
-                "again later\n",
-                text(site->progress, "name"), recovering, recovering == 1 ? " waits" : "s wait",
-                recovering == 1 ? "it" : "them");
+            fprintf(stderr,
+                    "toystore: %s: %lld partition%s not compared, because a replica is still "
+                    "recovering %s; repeat the command later\n",
+                    text(site->progress, "name"), recovering, recovering == 1 ? " was" : "s were",
+                    recovering == 1 ? "it" : "them");
         if (site->trouble != NULL)
             fprintf(stderr, "toystore: %s\n", site->trouble);
         free(site->trouble);

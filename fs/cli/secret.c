@@ -66,6 +66,9 @@ static bool write_client(const char *directory, const struct secrets *secrets, c
                 write_authorities(directory, secrets);
     authority_free(&clients);
     own_certificate_free(&own);
+    if (!good)
+        cli_complain(directory, "cannot write a complete set of credentials; use a new directory "
+                                "on a disk with free space");
     return good;
 }
 
@@ -78,7 +81,7 @@ static int print_password(const struct secrets *secrets, const char *right)
                              : secret_password(secrets->texts[0]);
     free(rights);
     if (password == NULL)
-        return cli_complain("secret", "no password can be made");
+        return cli_complain("secret", "cannot derive the password: OpenSSL failed");
     printf("%s%s%s\n", right ? right : "", right ? ":" : "", password);
     free(password);
     return EXIT_DONE;
@@ -122,7 +125,7 @@ int run_secret(struct cli *cli)
     struct secrets secrets;
     if (wanted->client == NULL && !wanted->http) {
         if (secret_new(text, sizeof text) < 0)
-            return cli_complain("secret", "the kernel gives no random numbers");
+            return cli_complain("secret", "cannot get random numbers from the kernel");
         puts(text);
         return EXIT_DONE;
     }

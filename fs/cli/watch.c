@@ -88,9 +88,12 @@ static void judge_absent(struct health *health, const json_t *absent)
     for (size_t i = 0; i < count && used < sizeof names; i++)
         used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", i > 0 ? ", " : "",
                                  json_string_value(json_array_get(absent, i)));
+    if (count > 0)
+        snprintf(health->down, sizeof health->down, "%s",
+                 json_string_value(json_array_get(absent, 0)));
     if (count == 1)
         not_well(health,
-                 "%s does not answer: start it again, or put a new node in its place (toystore "
+                 "%s does not answer: start it again, or replace it with a new node (toystore "
                  "replace %s NEW)",
                  names, names);
     else if (count > 1)
@@ -120,28 +123,32 @@ static void judge(struct health *health, const json_t *report)
         not_well(health, "%s is not ready", name);
     judge_absent(health, absent);
     if (json_is_true(json_object_get(report, "moving")))
-        not_well(health, "%s: two layouts are live", name);
+        not_well(health, "%s: a rebalance is in progress", name);
     const json_t *leaving = json_array_get(json_object_get(report, "leaving"), 0);
     if (leaving != NULL)
-        not_well(health, "%s is leaving", text(leaving, text(leaving, "name")[0] ? "name" : "id"));
+        not_well(health, "%s is being decommissioned or removed",
+                 text(leaving, text(leaving, "name")[0] ? "name" : "id"));
     if (number(report, "partitions_unheld") != 0)
-        not_well(health, "%s has %lld partition%s still to take", name,
+        not_well(health, "%s has %lld partition%s left to catch up on", name,
                  number(report, "partitions_unheld"),
                  number(report, "partitions_unheld") == 1 ? "" : "s");
     if (number(report, "leases_forgotten_ms") != 0)
-        not_well(health, "%s has just started, and takes writes in a moment", name);
+        not_well(health,
+                 "%s has just restarted, and delays writes until the leases that it granted "
+                 "earlier expire",
+                 name);
     if (json_array_size(json_object_get(report, "movements")) != 0)
-        not_well(health, "%s still takes partitions",
+        not_well(health, "%s is still receiving partitions",
                  text(json_array_get(json_object_get(report, "movements"), 0), "name"));
     if (strcmp(text(report, "place"), "leaving") == 0 ||
         strcmp(text(report, "place"), "joining") == 0)
-        not_well(health, "%s is not done with joining or leaving", name);
+        not_well(health, "%s has not finished joining or leaving", name);
     if (number(report, "keys_to_give") != 0)
-        not_well(health, "%s has %lld key%s still to give up", name, number(report, "keys_to_give"),
-                 number(report, "keys_to_give") == 1 ? "" : "s");
+        not_well(health, "%s has %lld key%s left to hand over to other nodes", name,
+                 number(report, "keys_to_give"), number(report, "keys_to_give") == 1 ? "" : "s");
     if (number(report, "hints") != 0)
-        not_well(health, "%s keeps %lld write%s that others have missed", name,
-                 number(report, "hints"), number(report, "hints") == 1 ? "" : "s");
+        not_well(health, "%s holds %lld write%s that other nodes have missed (hinted handoff)",
+                 name, number(report, "hints"), number(report, "hints") == 1 ? "" : "s");
 }
 
 static json_t *report_of(struct remote *remote, const char *what, bool *ret_alive, char **ret_text)
@@ -182,7 +189,7 @@ void health_ask(struct remote *remote, struct health *ret)
     *ret = (struct health){0};
     json_t *own = report_of(remote, "status", &ret->alive, &ret->status), *member;
     if (!own) {
-        not_well(ret, "%s", "the node gives no report");
+        not_well(ret, "%s", "the node returned no status report");
         return;
     }
     snprintf(ret->place, sizeof ret->place, "%s", text(own, "place"));
@@ -199,6 +206,8 @@ void health_ask(struct remote *remote, struct health *ret)
             ask_member(ret, member);
     }
     json_t *ring = report_of(remote, "ring", &ret->alive, NULL);
+    if (members == NULL || ring == NULL)
+        not_well(ret, "%s", "the node returned no report of its members or its ring");
     verdict_make(ret, own, ring, members);
     json_decref(ring);
     json_decref(own);
@@ -244,8 +253,9 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
     json_array_foreach(json_object_get(own, "leaving"), index, item)
     {
         const char *name = text(item, "name"); /* none of one that was removed for good */
-        snprintf(line, sizeof line, "%s (%s) is leaving", name[0] ? name : "a removed member",
-                 text(item, "id"));
+        snprintf(line, sizeof line,
+                 terminal ? "%s (%s) is handing over its data" : "%s (%s) is leaving",
+                 name[0] ? name : "a removed member", text(item, "id"));
         add(out, line);
     }
     json_array_foreach(json_object_get(own, "movements"), index, item)
@@ -255,7 +265,9 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
                     number(item, "partitions_owned"));
     }
     if (number(own, "keys_to_give") != 0 || number(own, "hints") != 0) {
-        snprintf(line, sizeof line, "%s has %lld keys to give up and %lld hints to deliver",
+        snprintf(line, sizeof line,
+                 terminal ? "%s has %lld keys to hand over and %lld hints to deliver"
+                          : "%s has %lld keys to give up and %lld hints to deliver",
                  text(own, "name"), number(own, "keys_to_give"), number(own, "hints"));
         add(out, line);
     }

@@ -7,6 +7,10 @@
 
 #include <jansson.h>
 #include <time.h>
+#include <unistd.h>
+
+/* Chooses a text for standard output. Scripts may match the piped text, so it never changes. */
+#define WORDING(on_terminal, piped) (isatty(STDOUT_FILENO) ? (on_terminal) : (piped))
 
 struct health {
     bool alive;             /* the node answered */
@@ -15,6 +19,7 @@ struct health {
     bool holds;             /* until one of them is mended, what waits goes on waiting */
     bool ends;              /* one of them by itself */
     bool moves;             /* something does, and not for want of members that do not answer */
+    char down[100];         /* a member of the ring that is down; empty if none is */
     size_t copies;          /* that the newest layout wants */
     char place[16], id[17]; /* of the node that was asked */
     char verdict[200];      /* "3 of 3 nodes, 3 copies, 41 % full, all is well" */

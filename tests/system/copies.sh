@@ -62,3 +62,12 @@ kill_node 2
 kill_node 3
 check_keys 1 keys 20
 put_keys 5 late 5
+
+# With two of five down, three copies would leave some keys without a quorum.
+both_down() { [ "$(ts 1 status --json | json_number members_absent)" = 2 ]; }
+wait_for 30 both_down || die "the dead members are not noticed"
+for copies in 1 2 3; do
+    config 1 copies "$copies" --no-wait
+    [ $? = 1 ] && grep -q "would lose their quorum" "$work/said" || fail "copies $copies: $(cat "$work/said")"
+done
+[ "$(config 1 copies)" = "copies 5" ] || fail "a refused change has taken effect"

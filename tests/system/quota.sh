@@ -114,7 +114,7 @@ expect 2 "such as 500M" quota photos many
 expect 2 "at least 1 byte" quota photos 0
 expect 2 "less than 16E" quota photos 99999999999999999999G
 expect 2 "invalid number of files" quota photos 50G few
-expect 2 "quota wants" quota photos 50G 5 6
+expect 2 "usage: toystore quota" quota photos 50G 5 6
 expect 1 "not a directory" quota photos/after 50G
 expect 1 "no such file or directory" quota nowhere 50G
 expect 1 "has no quota" quota nowhere none

@@ -54,10 +54,10 @@ wait_for 30 ts 1 status || fail "not all is well in the end"
 # One of three leaves: the others are too few for three copies, and it is told how to have it back.
 leaves() { script -qec "toystore --node $(host 4):3001 leave" /dev/null; }
 echo n | leaves >"$work/asked" && fail "leave does not ask on a terminal"
-grep -q "this leaves 2 storing members for 3 copies" "$work/asked" || fail "$(cat "$work/asked")"
+grep -q "this leaves 2 storage nodes for 3 copies" "$work/asked" || fail "$(cat "$work/asked")"
 ts 1 status || fail "a no is taken for a yes"
 ts 4 leave >"$work/leave" 2>"$work/err" </dev/null || fail "leave: status $? $(cat "$work/err")"
-grep -q "this leaves 2 storing members for 3 copies.*stop the node" "$work/err" || fail "no warning: $(cat "$work/err")"
+grep -q "this leaves 2 storage nodes for 3 copies.*stop the node" "$work/err" || fail "no warning: $(cat "$work/err")"
 join="toystore --node $(host 4):3001 join"
 tail -n 1 "$work/leave" | grep -q "$join\$" || fail "leave does not end with the way back: $(cat "$work/leave")"
 few="only 2 storing members are left for 3 copies, .*: $join"

@@ -45,7 +45,7 @@ says 2 'Did you mean "--force"?' remove n1 --froce
 says 2 'Did you mean "--node" or "--no-wait"?' --no status
 [[ $(toystore xylophone 2>&1) != *"Did you mean"* ]] || fail "a word like no command gets a suggestion"
 says 2 "usage: toystore put KEY [VALUE]" put
-says 2 "du wants fewer arguments" du one two
+says 2 "du: too many arguments" du one two
 says 2 "get has no option --force" get --force key
 says 2 "--at needs a value" ls --at
 says 2 "put -- before" put key -5
