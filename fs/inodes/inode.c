@@ -393,6 +393,8 @@ static void delete_if_unused(struct inode *inode)
     struct fs *fs = inode->fs;
     if (inode->busy > 0 || inode->lookups > 0 || inode == fs->root)
         return;
+    if (inode->prefix.data && directory_at(fs, inode->prefix) == inode)
+        touch_now(fs, inode->prefix); /* only the inode knows the key of the directory's record */
     forget_file(inode);
     inode_forgotten(inode);
     LIST_EACH(link, &inode->names)

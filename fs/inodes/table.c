@@ -32,6 +32,7 @@ void inodes_new(struct fs *fs)
 void inodes_free(struct fs *fs)
 {
     struct inodes *inodes = fs->inodes;
+    touches_free(fs); /* first, or freeing a directory would put its times */
     for (size_t i = 0; i < inodes->handles.capacity; i++)
         if (inodes->handles.objects[i])
             handle_free(fs, inodes->handles.objects[i]);
@@ -47,7 +48,6 @@ void inodes_free(struct fs *fs)
         fs->face.cancel(fs->face.arg, inodes->trim_timer);
     second_looks_free(fs);
     unsynced_free(fs);
-    touches_free(fs);
     parents_free(fs);
     map_free(&inodes->by_key);
     map_free(&inodes->by_prefix);
