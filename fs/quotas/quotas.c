@@ -12,8 +12,9 @@
 
 enum {
     REPORT_MS = 2000,
-    DEPTH_MAX = 4096, /* of directories */
-    NESTED_MAX = 16   /* quotas above one directory that count */
+    MEASURE_MS = 3000, /* for summing up a tree that has moved in or out */
+    DEPTH_MAX = 4096,  /* of directories */
+    NESTED_MAX = 16    /* quotas above one directory that count */
 };
 #define LOOK_NS   (5 * 1000000000ull)  /* so old the list of quotas may be */
 #define OLD_NS    (4 * 1000000000ull)  /* near the limit an answer may not be older */
@@ -31,6 +32,7 @@ struct quota {
     uint64_t limits[QUOTA_KINDS];
     bool listed; /* while the list is being read */
     bool asking, known, moved;
+    unsigned measuring;            /* trees that have moved in or out, and are being summed up */
     uint64_t answered_ns, used_ns; /* 0: never */
     uint64_t used[QUOTA_KINDS];
     struct quota_change change, told; /* since the last answer: not told yet, and on its way */
@@ -223,6 +225,8 @@ static void not_told(struct quota *quota)
     add_changes(&quota->change, &quota->told);
 }
 
+static void ask_use(struct fs *fs, struct quota *quota);
+
 static void use_answered(void *arg, const struct toystore_result *result)
 {
     struct asking asking = *(struct asking *)arg;
@@ -232,6 +236,7 @@ static void use_answered(void *arg, const struct toystore_result *result)
     free(arg);
     if (quota == NULL)
         return;
+    bool was_known = quota->known;
     quota->asking = false;
     quota->answered_ns = fs_now_ns(fs);
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
@@ -247,12 +252,18 @@ static void use_answered(void *arg, const struct toystore_result *result)
         not_told(quota);
     }
     quota->told = (struct quota_change){{0}, {0}};
-    wake(&quota->waiting);
+    /* The counter disregards what the first report after a count adds, and the first answer has
+     * usually waited for a count. That report is spent now, before anything is written. */
+    if (quota->known && !was_known)
+        ask_use(fs, quota);
+    if (quota->measuring == 0)
+        wake(&quota->waiting);
 }
 
+/* Not while a tree is measured: a count may include the tree, so it must be in our next report. */
 static void ask_use(struct fs *fs, struct quota *quota)
 {
-    if (quota->asking)
+    if (quota->asking || quota->measuring > 0)
         return;
     char name[sizeof KEY_QUOTA_USE + OP_TEXT_SIZE];
     struct op_id file = op_from_public(quota->file);
@@ -336,7 +347,8 @@ static bool is_near(const struct quota *quota)
 static bool answer_holds(struct fs *fs, const struct quota *quota)
 {
     uint64_t age_ns = fs_now_ns(fs) - quota->answered_ns;
-    return quota->answered_ns != 0 && (age_ns < OLD_NS || (age_ns < IN_USE_NS && !is_near(quota)));
+    return quota->answered_ns != 0 && quota->measuring == 0 &&
+           (age_ns < OLD_NS || (age_ns < IN_USE_NS && !is_near(quota)));
 }
 
 static bool is_first_asked(const struct quota *quota)
@@ -403,7 +415,8 @@ bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void 
     struct above above;
     find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
-        if (!is_full(above.quotas[i]) && !is_first_asked(above.quotas[i]))
+        if (!is_full(above.quotas[i]) && !is_first_asked(above.quotas[i]) &&
+            above.quotas[i]->measuring == 0)
             continue;
         if (quotas_wait_for_list(fs, go, arg) || wait_for_use(fs, above.quotas[i], go, arg))
             return true;
@@ -473,26 +486,127 @@ void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64
             change(fs, target.quotas[i], 1, blocks, 0);
 }
 
-/* Nobody knows what it has; so nobody is refused until that was counted. */
-static void tree_moved(struct fs *fs, struct quota *quota)
+/* ---- directories that move in or out ---- */
+
+/* The quotas above `directory` that are not above `other`. */
+static void find_only_above(struct fs *fs, struct slice directory, struct slice other,
+                            struct above *ret)
 {
-    quota->moved = true;
-    quota->known = false;
+    struct above all, shared;
+    find_above(fs, directory, &all);
+    find_above(fs, other, &shared);
+    ret->count = 0;
+    for (size_t i = 0; i < all.count; i++)
+        if (!has(&shared, all.quotas[i]))
+            ret->quotas[ret->count++] = all.quotas[i];
+}
+
+struct preparing {
+    struct fs *fs;
+    struct blob *from, *to;
+    size_t pending;
+    void (*go)(void *arg);
+    void *arg;
+};
+
+static void prepare_on_answer(void *arg)
+{
+    struct preparing *preparing = arg;
+    if (--preparing->pending > 0)
+        return;
+    preparing->go(preparing->arg);
+    blob_unref(&preparing->from);
+    blob_unref(&preparing->to);
+    free(preparing);
+}
+
+/* A report just before the move makes the counter accept the one after it, which has the tree. */
+static void prepare_on_list(void *arg)
+{
+    struct preparing *preparing = arg;
+    struct above left, entered;
+    /* One tree at a time, or a series of moves would keep writers waiting. */
+    find_only_above(preparing->fs, blob_slice(preparing->from), blob_slice(preparing->to), &left);
+    for (size_t i = 0; i < left.count; i++) {
+        if (left.quotas[i]->measuring == 0)
+            continue;
+        preparing->pending++;
+        wait_in(&left.quotas[i]->waiting, prepare_on_answer, preparing);
+    }
+    find_only_above(preparing->fs, blob_slice(preparing->to), blob_slice(preparing->from),
+                    &entered);
+    for (size_t i = 0; i < entered.count; i++) {
+        preparing->pending++;
+        in_use(preparing->fs, entered.quotas[i]);
+        ask_use(preparing->fs, entered.quotas[i]);
+        wait_in(&entered.quotas[i]->waiting, prepare_on_answer, preparing);
+    }
+    prepare_on_answer(preparing);
+}
+
+void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
+                              void (*go)(void *arg), void *arg)
+{
+    struct preparing *preparing = base_alloc(sizeof *preparing);
+    *preparing = (struct preparing){fs, blob_copy(from), blob_copy(to), 1, go, arg};
+    bool unknown = fs->quotas && fs->quotas->looked_ns == 0;
+    if (!unknown || !quotas_wait_for_list(fs, prepare_on_list, preparing))
+        prepare_on_list(preparing);
+}
+
+/* The quotas are named by FILEID, since any of them may end before the sum arrives. */
+struct measuring {
+    struct fs *fs;
+    size_t count, left_count; /* the tree has left the first `left_count`, and entered the others */
+    struct toystore_op quotas[2 * NESTED_MAX];
+};
+
+static void measure_apply(struct fs *fs, struct quota *quota, bool left, const struct sums *sums)
+{
+    if (sums) {
+        uint64_t *amounts = left ? quota->change.removed : quota->change.added;
+        amounts[QUOTA_BYTES] += sums->bytes;
+        amounts[QUOTA_FILES] += sums->files + sums->directories + 1;
+    } else { /* the size is unknown, so nobody is refused until the quota was counted anew */
+        quota->moved = true;
+        quota->known = false;
+    }
     in_use(fs, quota);
+    quota->measuring--;
     ask_use(fs, quota);
 }
 
-void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to)
+static void measure_on_sum(void *arg, const struct toystore_result *result)
 {
-    struct above source, target;
-    find_above(fs, from, &source);
-    find_above(fs, to, &target);
-    for (size_t i = 0; i < source.count; i++)
-        if (!has(&target, source.quotas[i]))
-            tree_moved(fs, source.quotas[i]);
-    for (size_t i = 0; i < target.count; i++)
-        if (!has(&source, target.quotas[i]))
-            tree_moved(fs, target.quotas[i]);
+    struct measuring *measuring = arg;
+    struct sums sums;
+    bool summed = result->status == TOYSTORE_OK && result->version_count > 0 &&
+                  sums_decode(slice_from(result->versions[0].value), &sums);
+    for (size_t i = 0; i < measuring->count; i++) {
+        struct quota *quota = quota_of(measuring->fs->quotas, &measuring->quotas[i]);
+        if (quota && quota->measuring > 0)
+            measure_apply(measuring->fs, quota, i < measuring->left_count, summed ? &sums : NULL);
+    }
+    free(measuring);
+}
+
+void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix)
+{
+    struct above left, entered;
+    find_only_above(fs, from, to, &left);
+    find_only_above(fs, to, from, &entered);
+    if (left.count + entered.count == 0)
+        return;
+    struct measuring *measuring = base_alloc(sizeof *measuring);
+    *measuring = (struct measuring){fs, left.count + entered.count, .left_count = left.count};
+    for (size_t i = 0; i < measuring->count; i++) {
+        struct quota *quota = i < left.count ? left.quotas[i] : entered.quotas[i - left.count];
+        quota->measuring++;
+        measuring->quotas[i] = quota->file;
+    }
+    struct toystore_request request = {
+        .type = TOYSTORE_SUM, .key = bytes_of(prefix), .deadline_ms = MEASURE_MS};
+    fs_submit(fs, &request, measure_on_sum, measuring);
 }
 
 bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,

@@ -35,7 +35,13 @@ void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t byt
 void quotas_follow(const struct content *content, uint64_t before);
 /* A file, or a directory with all below it, is in another directory now. */
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes);
-void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to);
+/* `prefix` is that of the moved directory. Its size is summed up, and until then the waits above
+ * wait for it. */
+void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix);
+/* Call this before such a move. `go` runs, possibly before the function returns, when the usage of
+ * each quota that the directory will enter is current. */
+void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
+                              void (*go)(void *arg), void *arg);
 
 /* For statfs of something in the directory: the least room that a quota leaves there; false: there
  * is none. */

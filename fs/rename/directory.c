@@ -12,6 +12,7 @@
 #include "entries/closing.h"
 #include "entries/decided.h"
 #include "entries/look.h"
+#include "entries/place.h"
 #include "quotas/quotas.h"
 #include "requests/own.h"
 #include "requests/requests.h"
@@ -378,6 +379,17 @@ static void moving_looked(void *arg)
         moving_end(move, 0);
 }
 
+static void moving_count(struct fs *fs, const struct seen *seen, struct slice from, struct slice to)
+{
+    struct file_key room;
+    uint64_t bytes = seen->kind == TOYSTORE_REFERENCE ? seen->stored : seen->attributes.size;
+    if (is_directory(seen))
+        quotas_moved_tree(fs, key_parent_of(from), key_parent_of(to),
+                          place_prefix(seen, from, &room));
+    else
+        quotas_moved_file(fs, key_parent_of(from), key_parent_of(to), bytes);
+}
+
 static void moving_take_along(struct fs_move *move)
 {
     struct fs *fs = move->fs;
@@ -398,7 +410,9 @@ static void moving_take_along(struct fs_move *move)
         links_settle(fs, &move->source.file, move->from, NULL, NULL);
     if (move->target.kind == TOYSTORE_REFERENCE)
         links_settle(fs, &move->target.file, move->to, NULL, NULL);
-    quotas_moved_tree(fs, key_parent_of(move->from), key_parent_of(move->to));
+    moving_count(fs, &move->source, move->from, move->to);
+    if (move->exchange)
+        moving_count(fs, &move->target, move->to, move->from);
     parent_changed(fs, move->from, now_ns);
     parent_changed(fs, move->to, now_ns);
     parent_check(fs, move->to, moving_looked, move);

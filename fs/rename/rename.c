@@ -86,11 +86,24 @@ static void rename_sibling(struct renaming *renaming, const struct seen *seen)
 
 /* ---- all else ---- */
 
-static void rename_directory(struct renaming *renaming)
+static void rename_on_quotas_known(void *arg)
 {
+    struct renaming *renaming = arg;
+    int error =
+        quotas_check_move(renaming->fs, key_parent_of(renaming->from), key_parent_of(renaming->to));
+    if (error < 0) {
+        rename_end(renaming, error);
+        return;
+    }
     struct move_end from = {renaming->from_parent, renaming->from, 0};
     struct move_end to = {renaming->to_parent, renaming->to, renaming->shown};
     fs_move(renaming->fs, &from, &to, renaming->flags, rename_answer, renaming);
+}
+
+static void rename_directory(struct renaming *renaming)
+{
+    quotas_prepare_tree_move(renaming->fs, key_parent_of(renaming->from),
+                             key_parent_of(renaming->to), rename_on_quotas_known, renaming);
 }
 
 static void rename_source_seen(void *arg, int error, const struct seen *seen);

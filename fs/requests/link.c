@@ -68,6 +68,7 @@ static void named(void *arg, int error)
         return;
     }
     inode_name(linking->inode, linking->key);
+    quotas_count(linking->fs, key_parent_of(linking->key), 1, inode_stored(linking->inode));
     linking_parent_looked(linking); /* by the publication */
 }
 

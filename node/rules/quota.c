@@ -12,7 +12,7 @@ void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS])
 {
     for (int k = 0; k < QUOTA_KINDS; k++) {
         use->counted[k] = counted[k];
-        use->since.added[k] = 0;
+        use->since.added[k] = use->doubtful[k] = 0;
         use->since.removed[k] = use->removed_since[k];
     }
     use->teller_count = 0;
@@ -38,6 +38,8 @@ void quota_told(struct quota_use *use, const struct session *teller,
     for (int k = 0; k < QUOTA_KINDS; k++) {
         if (counts)
             use->since.added[k] += change->added[k];
+        else
+            use->doubtful[k] += change->added[k];
         use->since.removed[k] += change->removed[k];
         use->removed_since[k] += change->removed[k];
     }
@@ -47,6 +49,11 @@ void quota_moved(struct quota_use *use)
 {
     use->known = false;
     use->spoilt = true;
+}
+
+uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind)
+{
+    return quota_used(use, kind) + use->doubtful[kind];
 }
 
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind)

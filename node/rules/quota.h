@@ -21,6 +21,7 @@ struct quota_use {
     uint64_t counted[QUOTA_KINDS];
     struct quota_change since;           /* the count ended; removed: since it began */
     uint64_t removed_since[QUOTA_KINDS]; /* the one that is under way began */
+    uint64_t doubtful[QUOTA_KINDS];      /* added, and left out because the count may include it */
     struct session
         tellers[QUOTA_TELLERS_MAX]; /* who have told something since the last one ended */
     size_t teller_count;
@@ -31,6 +32,9 @@ void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS]);
 void quota_told(struct quota_use *use, const struct session *teller,
                 const struct quota_change *change);
 void quota_moved(struct quota_use *use); /* a directory, of unknown size */
+/* What is used at most, as far as mounts have told. It decides when to count, never whom to refuse.
+ */
+uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind);
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind);
 
 /* Small files that are renamed while they are counted may count twice: the last hundredth is

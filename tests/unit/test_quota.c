@@ -171,6 +171,21 @@ static void a_moved_tree_is_counted_first(void **state)
     assert_int_equal(quota_used(&use, QUOTA_BYTES), 7);
 }
 
+static void what_is_left_out_brings_the_next_count_nearer(void **state)
+{
+    struct quota_use use = {.known = false};
+    const struct session teller = {{1}};
+    (void)state;
+    quota_begin(&use);
+    quota_end(&use, (uint64_t[QUOTA_KINDS]){1, 1});
+    quota_told(&use, &teller, &(struct quota_change){.added = {9}});
+    assert_int_equal(quota_used(&use, QUOTA_BYTES), 1);
+    assert_int_equal(quota_used_at_most(&use, QUOTA_BYTES), 10);
+    quota_begin(&use);
+    quota_end(&use, (uint64_t[QUOTA_KINDS]){10, 2});
+    assert_int_equal(quota_used_at_most(&use, QUOTA_BYTES), 10);
+}
+
 static void the_last_hundredth_is_for_doubles(void **state)
 {
     (void)state;
@@ -184,6 +199,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_is_refused_below_the_limit),
         cmocka_unit_test(a_moved_tree_is_counted_first),
+        cmocka_unit_test(what_is_left_out_brings_the_next_count_nearer),
         cmocka_unit_test(the_last_hundredth_is_for_doubles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -67,7 +67,7 @@ static bool is_near(const struct counter *counter)
 {
     for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
         if (counter->limits[k] != 0 &&
-            quota_used(&counter->use, k) >= counter->limits[k] - counter->limits[k] / 8)
+            quota_used_at_most(&counter->use, k) >= counter->limits[k] - counter->limits[k] / 8)
             return true;
     return !counter->use.known;
 }
