@@ -7,6 +7,7 @@
 #include "mount/background.h"
 #include "mount/command_line.h"
 #include "mount/guard.h"
+#include "mount/mounted.h"
 #include "mount/namespace.h"
 #include "mount/point.h"
 #include "mount/proc.h"
@@ -100,6 +101,14 @@ static void check_mount_point(void *arg)
     struct mount *mount = checking->mount;
     checking->result = mount_point_check(mount->options.mountpoint, &mount->mountpoint,
                                          checking->error, checking->error_size);
+    /* `mount -a` skips an entry that is mounted, but does not recognize one with root=. */
+    const struct mount_options *options = &mount->options;
+    if (checking->result != -EBUSY || options->source == NULL || options->root == NULL)
+        return;
+    char *path = realpath(options->mountpoint, NULL);
+    if (path && mounts_have_part(path, options->source, options->root, options->read_only))
+        checking->result = -EALREADY;
+    free(path);
 }
 
 static int find_mount_point(struct mount *mount, char *error, size_t error_size)
@@ -359,6 +368,8 @@ static int mount_it(struct mount *mount)
 {
     char error[1000] = "";
     int result = find_mount_point(mount, error, sizeof error);
+    if (result == -EALREADY)
+        return 0;
     if (result == 0)
         result = choose_data(mount, error, sizeof error);
     if (result < 0)

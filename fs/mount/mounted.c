@@ -13,7 +13,7 @@
 #define READ_AGAIN_NS (1000 * 1000000ull)
 
 struct mount_line {
-    char where[PATH_MAX], options[MOUNTED_OPTIONS_SIZE / 2];
+    char root[PATH_MAX], where[PATH_MAX], options[MOUNTED_OPTIONS_SIZE / 2];
     unsigned minor;
     const char *type; /* and what follows it */
 };
@@ -44,9 +44,10 @@ static void read_mounts(const char *process, void (*each)(void *arg, struct moun
     while (file && getline(&line, &size, file) > 0) {
         struct mount_line mount;
         const char *dash = strstr(line, " - ");
-        if (dash == NULL || sscanf(line, "%*s %*s %*u:%u %*s %4095s %511s", &mount.minor,
-                                   mount.where, mount.options) != 3)
+        if (dash == NULL || sscanf(line, "%*s %*s %*u:%u %4095s %4095s %511s", &mount.minor,
+                                   mount.root, mount.where, mount.options) != 4)
             continue;
+        unescape(mount.root);
         unescape(mount.where);
         mount.type = dash + 3;
         each(arg, &mount);
@@ -88,6 +89,51 @@ bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE])
     read_mounts("thread-self", compare, &wanted);
     ret[strcspn(ret, "\n")] = 0;
     return wanted.device != 0;
+}
+
+struct wanted_part {
+    const char *path, *source, *root;
+    bool read_only, found;
+};
+
+/* Compares paths of the store, ignoring empty and "." components. */
+static bool same_path(const char *a, const char *b)
+{
+    for (;;) {
+        while (a[0] == '/' || (a[0] == '.' && (a[1] == '/' || a[1] == 0)))
+            a++;
+        while (b[0] == '/' || (b[0] == '.' && (b[1] == '/' || b[1] == 0)))
+            b++;
+        size_t size = strcspn(a, "/");
+        if (size != strcspn(b, "/") || strncmp(a, b, size) != 0)
+            return false;
+        if (size == 0)
+            return true;
+        a += size;
+        b += size;
+    }
+}
+
+static void compare_part(void *arg, struct mount_line *mount)
+{
+    struct wanted_part *wanted = arg;
+    char source[PATH_MAX];
+    if (strcmp(mount->where, wanted->path) != 0)
+        return;
+    wanted->found =
+        sscanf(mount->type, "fuse.toystore %4095s", source) == 1; /* the last is on top */
+    if (!wanted->found)
+        return;
+    unescape(source);
+    wanted->found = strcmp(source, wanted->source) == 0 && same_path(mount->root, wanted->root) &&
+                    (strncmp(mount->options, "ro", 2) == 0) == wanted->read_only;
+}
+
+bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only)
+{
+    struct wanted_part wanted = {path, source, root, read_only, false};
+    read_mounts("thread-self", compare_part, &wanted);
+    return wanted.found;
 }
 
 /* ---- all names ---- */

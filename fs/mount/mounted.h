@@ -12,6 +12,9 @@ enum { MOUNTED_OPTIONS_SIZE = 1024 };
  */
 bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE]);
 
+/* True if the directory `root` of the store `source` is mounted at `path`, in that mode. */
+bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only);
+
 /* The names in the paths of all mount points, of each mount namespace that can be looked into.
  * Zeroed: not read yet. */
 struct mounts_names {
