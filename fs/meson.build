@@ -124,7 +124,7 @@ toystored = executable('toystored', toystored_sources, include_directories: incl
 
 # What the mount needs to know of the kernel, without libfuse.
 kernel_lib = static_library('toystore_kernel', files('mount/caller.c', 'mount/fuse_wire.c', 'mount/ino32.c', 'mount/mappings.c',
-  'mount/pages.c', 'mount/proc.c', 'mount/watch_list.c', 'mount/watchers.c'),
+  'mount/pages.c', 'mount/proc.c', 'mount/spare.c', 'mount/watch_list.c', 'mount/watchers.c'),
   include_directories: include, link_with: base_lib, dependencies: threads)
 
 mount_sources = files(
@@ -142,7 +142,6 @@ mount_sources = files(
   'mount/replay.c',
   'mount/request.c',
   'mount/session.c',
-  'mount/spare.c',
   'mount/pasts.c',
   'mount/untrue.c',
   'mount/view.c',

@@ -354,7 +354,7 @@ static void sweep(void *arg)
 {
     struct session *session = arg;
     ops_sweep(&session->ops);
-    fs_spare(session->ops.fs, spare_memory());
+    fs_spare(session->ops.fs, spare_memory(""));
     if (session->init_answered && !session->read_ahead_set) {
         session->read_ahead_set = true;
         set_read_ahead(session);

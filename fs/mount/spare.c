@@ -3,6 +3,7 @@
 
 #include "base/base.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,11 +24,64 @@ static uint64_t read_number(const char *path, const char *word, uint64_t otherwi
     return end == line ? otherwise : number;
 }
 
-/* What a container may use counts what it has read as used: so there is less than could be had. */
-uint64_t spare_memory(void)
+/* The files of the memory controller, in cgroup versions 2 and 1. */
+struct controller {
+    const char
+        *line; /* what precedes the path in /proc/self/cgroup, after the hierarchy's number */
+    const char *directory, *limits[2], *usage;
+};
+
+static const struct controller controllers[] = {
+    {"::", "/sys/fs/cgroup", {"memory.max", "memory.high"}, "memory.current"},
+    {":memory:", "/sys/fs/cgroup/memory", {"memory.limit_in_bytes"}, "memory.usage_in_bytes"}};
+
+static uint64_t read_in(const char *directory, const char *name, uint64_t otherwise)
 {
-    uint64_t free = 1024 * read_number("/proc/meminfo", "MemAvailable:", 0);
-    uint64_t most = read_number("/sys/fs/cgroup/memory.max", "", UINT64_MAX);
-    uint64_t used = read_number("/sys/fs/cgroup/memory.current", "", 0);
-    return min_u64(free, most - min_u64(used, most));
+    char path[PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    return read_number(path, "", otherwise);
+}
+
+/* The limit of any cgroup above ours applies too. In a container the upper part of the path may not
+ * exist; the walk then ends at the container's own cgroup, which is mounted at the top. */
+static uint64_t spare_in(const char *root, const struct controller *controller, const char *group)
+{
+    char directory[PATH_MAX];
+    uint64_t spare = UINT64_MAX;
+    size_t top = strlen(root) + strlen(controller->directory);
+    snprintf(directory, sizeof directory, "%s%s%.*s", root, controller->directory,
+             (int)strcspn(group, "\n"), group);
+    for (;;) {
+        uint64_t limit = UINT64_MAX;
+        for (size_t i = 0; i < ARRAY_COUNT(controller->limits) && controller->limits[i]; i++)
+            limit = min_u64(limit, read_in(directory, controller->limits[i], UINT64_MAX));
+        if (limit != UINT64_MAX)
+            spare =
+                min_u64(spare, limit - min_u64(limit, read_in(directory, controller->usage, 0)));
+        char *slash = strrchr(directory + top, '/');
+        if (slash == NULL)
+            return spare;
+        *slash = 0;
+    }
+}
+
+/* A cgroup counts its page cache as used, so this errs on the low side. */
+uint64_t spare_memory(const char *root)
+{
+    char path[PATH_MAX], line[PATH_MAX];
+    snprintf(path, sizeof path, "%s/proc/meminfo", root);
+    uint64_t spare = 1024 * read_number(path, "MemAvailable:", 0);
+    snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
+    FILE *groups = fopen(path, "re");
+    while (groups && fgets(line, sizeof line, groups)) {
+        const char *rest = line + strspn(line, "0123456789");
+        for (size_t i = 0; i < ARRAY_COUNT(controllers); i++) {
+            size_t size = strlen(controllers[i].line);
+            if (strncmp(rest, controllers[i].line, size) == 0)
+                spare = min_u64(spare, spare_in(root, &controllers[i], rest + size));
+        }
+    }
+    if (groups)
+        fclose(groups);
+    return spare;
 }

@@ -1,9 +1,11 @@
-/* spare: the memory that this machine, or the container, does not use. */
+/* How much more memory this process could use. */
 #ifndef TOYSTORE_FS_MOUNT_SPARE_H
 #define TOYSTORE_FS_MOUNT_SPARE_H
 
 #include <stdint.h>
 
-uint64_t spare_memory(void); /* bytes; 0: it is not known */
+/* Bytes that are available on the machine and within every cgroup limit above this process. /proc
+ * and /sys are read below `root`, which is "" except in tests. */
+uint64_t spare_memory(const char *root);
 
 #endif

@@ -1,0 +1,2 @@
+test('spare', executable('test_spare', 'test_spare.c', include_directories: include,
+                         link_with: kernel_lib, dependencies: cmocka), suite: 'unit', timeout: 60)
