@@ -199,9 +199,11 @@ static bool follow_this(struct news *news, struct slice directory, uint32_t even
         map_put(&news->followed, directory, followed);
     }
     if (!followed->still) {
-        is_new = is_new || (followed->events == 0 && events != 0);
+        followed->was_watched = followed->events != 0;
         followed->events = 0;
     }
+    is_new = is_new || (events != 0 && !followed->was_watched);
+    followed->was_watched = followed->was_watched || events != 0;
     if (is_new)
         followed->since_ns = since_ns;
     followed->still = true;

@@ -76,6 +76,7 @@ struct told_name {
 /* A directory that is followed: since it is watched, or something in it. */
 struct followed {
     uint32_t events;  /* of it; 0: only something in it is watched */
+    bool was_watched; /* `events` was not 0 before the watches were given last */
     int64_t since_ns; /* it is to be listed for what was changed since; 0: it was */
     bool still;       /* among the watches that were given last */
 };
