@@ -253,10 +253,19 @@ void vfs_call_start_restartable(struct vfs_call *call, vfs_step_fn *first, bool 
     vfs_call_start(call, writes && call->vfs->config.snapshot ? refuse_write : first);
 }
 
+static void root_on_untouched(void *arg, int error)
+{
+    (void)arg;
+    (void)error;
+}
+
 /* The callback may call vfs_free(), which frees nothing before the next turn of the loop. */
 static void deliver(void *arg)
 {
     struct vfs_call *call = arg;
+    if (call->vfs
+            ->root_has_no_record) /* a put of its times would be refused, and leave a promise */
+        untouch_directory(call->vfs->fs, slice_of(NULL, 0), root_on_untouched, NULL);
     vfs_node_unref(call->path.at);
     vfs_node_unref(call->dir);
     vfs_node_unref(call->node);

@@ -36,7 +36,8 @@ struct vfs {
     struct list nodes;
     struct vfs_node *changed[VFS_CHANGED_MAX]; /* a ring */
     size_t changed_next;
-    uint32_t listings; /* gives each listing a caller id of its own */
+    uint32_t listings;       /* gives each listing a caller id of its own */
+    bool root_has_no_record; /* when it was last read */
     unsigned large_files;
     unsigned timeout_ms; /* in force now */
 

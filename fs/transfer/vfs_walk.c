@@ -69,6 +69,7 @@ static void prepare_on_root(void *arg, int error, const struct seen *seen)
      * seen if its replicas do not answer; otherwise they would block every top-level write. */
     if (error == 0)
         inode_heard(call->vfs->fs->root, seen);
+    call->vfs->root_has_no_record = error == -ENOENT;
     prepare_quotas(call);
 }
 
