@@ -9,7 +9,14 @@
 
 #include <stdlib.h>
 
-enum { SIZE_OFFSET = 124, SIZE_LENGTH = 12, TYPE_OFFSET = 156, NS = 1000000000 };
+enum {
+    MODE_OFFSET = 100,
+    MODE_LENGTH = 8,
+    SIZE_OFFSET = 124,
+    SIZE_LENGTH = 12,
+    TYPE_OFFSET = 156,
+    NS = 1000000000
+};
 
 static bool take_prefix(struct slice *text, const char *prefix)
 {
@@ -29,6 +36,13 @@ static bool take_number(struct slice *text, unsigned base, int64_t *ret)
         *ret = *ret >= INT64_MAX / base ? INT64_MAX : *ret * base + (text->data[count] - '0');
     *text = slice_of(text->data + count, text->size - count);
     return count > 0;
+}
+
+static bool parse_octal(struct slice field, int64_t *ret)
+{
+    while (take_prefix(&field, " "))
+        continue;
+    return take_number(&field, 8, ret);
 }
 
 static bool parse_time(struct slice text, struct timespec *ret)
@@ -156,13 +170,13 @@ bool pax_records_read(struct slice headers, struct pax_overrides *global, struct
     while (headers.size >= PAX_BLOCK) {
         /* These types carry data about the member whose own header follows. */
         uint8_t type = headers.data[TYPE_OFFSET];
-        if (type == '\0' || strchr("xXgLKAV", type) == NULL)
+        int64_t size, mode;
+        if (type == '\0' || strchr("xXgLKAV", type) == NULL) {
+            ret->has_mode = parse_octal(slice_of(headers.data + MODE_OFFSET, MODE_LENGTH), &mode);
+            ret->mode = (mode_t)(mode & 07777);
             break;
-        struct slice field = slice_of(headers.data + SIZE_OFFSET, SIZE_LENGTH);
-        int64_t size;
-        while (take_prefix(&field, " "))
-            continue;
-        take_number(&field, 8, &size);
+        }
+        parse_octal(slice_of(headers.data + SIZE_OFFSET, SIZE_LENGTH), &size);
         uint64_t padded = PAX_BLOCK + (uint64_t)size + -(uint64_t)size % PAX_BLOCK;
         if (padded > headers.size)
             return false;

@@ -1,7 +1,8 @@
 /* Reads the records of pax extended headers that libarchive gets wrong or leaves out.
  *
  * libarchive adds the fraction of a time before 1970 instead of subtracting it, ignores global
- * headers, and since 3.7.5 drops extended attributes whose names exceed 128 bytes. */
+ * headers, and since 3.7.5 drops extended attributes whose names exceed 128 bytes. Version 3.8
+ * also loses the mode of a member that has an ACL. */
 #ifndef TOYSTORE_CLI_BACKUP_PAX_RECORDS_H
 #define TOYSTORE_CLI_BACKUP_PAX_RECORDS_H
 
@@ -18,7 +19,8 @@ struct pax_records {
     struct pax_overrides overrides;
     struct vfs_xattr *xattrs; /* names and values are owned */
     size_t xattr_count;
-    bool by_toystore;
+    bool by_toystore, has_mode;
+    mode_t mode; /* the permission bits of the ustar header */
 };
 
 /* `headers` holds all blocks of one member that precede its data. `global` carries the global

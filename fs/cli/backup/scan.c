@@ -85,6 +85,7 @@ static void walk_directory(struct walk *walk, size_t position)
 {
     struct store_io *io = walk->io;
     const char *path = walk->scan->entries[position].path;
+    assert(walk->scan->entries[position].directory != NULL);
     struct vfs_path at = {.at = walk->scan->entries[position].directory->node};
     if (!path_is_within(path, walk->only)) {
         walk_towards_only(walk, position);

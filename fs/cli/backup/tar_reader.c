@@ -162,6 +162,8 @@ static struct member *member_new(struct archive_entry *entry, const struct pax_r
                               .xattrs = records->xattrs,
                               .xattr_count = records->xattr_count,
                               .xattrs_are_complete = records->by_toystore};
+    if (records->has_mode)
+        member->attr.st_mode = (member->attr.st_mode & S_IFMT) | records->mode;
     if (pax->set & VFS_SET_UID)
         member->attr.st_uid = pax->uid;
     if (pax->set & VFS_SET_GID)

@@ -24,7 +24,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
 {
     static const char *const names[] = {"user.plain", "user.a=b", "user.a%3Db", "user.%"};
     const char *name = names[prng_below(prng, ARRAY_COUNT(names))];
-    struct pax_entry entry = {.path = "file", .attr.st_mode = S_IFREG};
+    struct pax_entry entry = {.path = "file", .attr.st_mode = S_IFREG | 01750};
     entry.attr.st_mtim.tv_sec = (time_t)prng_below(prng, 5) - 2;
     entry.attr.st_mtim.tv_nsec = (long)prng_below(prng, 4) * 250000000;
     pax_xattr(&entry.records, name, slice_of("a\0\n", 3));
@@ -35,6 +35,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
     struct pax_records records;
     bool valid = pax_records_read(buf_slice(&header), &global, &records);
     assert(valid && records.by_toystore && records.xattr_count == 1);
+    assert(records.has_mode && records.mode == 01750);
     assert(strcmp(records.xattrs[0].name, name) == 0 && records.xattrs[0].value.size == 3);
     assert(records.overrides.mtime.tv_sec == entry.attr.st_mtim.tv_sec &&
            records.overrides.mtime.tv_nsec == entry.attr.st_mtim.tv_nsec);
