@@ -1,7 +1,12 @@
 install_man(
   'mount.toystore.8',
-  'toystore-exports.7', 'toystore-http.7', 'toystore-protocol.7',
+  'toystore-backup.7', 'toystore-exports.7', 'toystore-http.7', 'toystore-protocol.7',
   'toystore-semantics.7', 'toystore-trouble.7',
   'toystore.1',
   'toystored.8',
+)
+install_data(
+  'README.md', 'tutorial.md', 'concepts.md', 'deployment.md', 'operations.md',
+  'cluster.svg', 'status-page.png',
+  install_dir: get_option('datadir') / 'doc/toystore',
 )
