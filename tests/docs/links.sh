@@ -1,12 +1,18 @@
 #!/usr/bin/env bash
-# links.sh SOURCE: files and directories that the READMEs name (`like/this.c`, or linked) are there,
-# and the sections of the protocol that the sources cite. What nodes say to each other at the beginning of
-# the protocol is what they say in a story.
+# links.sh SOURCE: the files, directories and headings that the Markdown pages name or link to exist, and so
+# do the sections of PROTOCOL.md that the sources cite. The trace at the top of PROTOCOL.md matches a story.
 set -u
 cd "$1" || exit 1
 failures=0
-for page in README.md node/README.md node/PROTOCOL.md fs/README.md tests/README.md; do
+for page in README.md node/README.md node/PROTOCOL.md fs/README.md tests/README.md man/*.md; do
     here=$(dirname "$page")
+    while IFS='#' read -r target anchor; do
+        [ -n "$target" ] && target=$here/$target || target=$page
+        sed -n 's/^##* //p' "$target" | tr 'A-Z ' 'a-z-' | tr -cd 'a-z0-9_\n-' | grep -qFx -- "$anchor" || {
+            echo "$page links to the heading #$anchor, which $target does not have"
+            failures=$((failures + 1))
+        }
+    done < <(grep -oE '\]\([^)#: ]*#[^)]*\)' "$page" | sed 's/^](\(.*\))$/\1/')
     names=$({
         grep -oE '\]\([^)#: ]+\)' "$page" | sed 's/^](\(.*\))$/\1/'
         grep -oE '`(\./)?(fs|node|tests|include|man|core|wire|io|base)/[A-Za-z0-9_./-]*`' "$page" | tr -d '`'

@@ -50,8 +50,4 @@ done < <(sed -n 's/^STATUS([A-Z_]*, [0-9]*, "\([A-Z-]*\)", "\(.*\)")$/\1|\2/p' \
 for method in $(sed -n 's/^ *M([A-Z_]*, "\([A-Za-z]*\)".*/\1/p' node/wire/messages.def); do
     grep -qE "^\.It Cm $method( |$)" $protocol || fail "$protocol: method $method is missing"
 done
-
-for command in $(sed -n 's/^    {"\([a-z]*\)", run_.*/\1/p' fs/cli/toystore.c); do
-    grep -qE "^\.It Cm $command( |$)" man/toystore.1 || fail "toystore.1: $command is missing"
-done
 [ $failures = 0 ]

@@ -5,13 +5,14 @@ cd "$1"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 find fs node tests include man -type f | grep -v '/build' >"$work/files"
-# What is made when toystore is built, and what is the user's.
+# Generated files, and headers of libraries.
 cat >>"$work/files" <<EOF
 page.c
+jansson.h
 EOF
 {
     grep -rhoHE --include='*.[ch]' --include='*.def' '^( ?\*|/\*|.*/\*).*' fs node tests include
-    grep -rHE '`' README.md fs/README.md node/README.md node/PROTOCOL.md tests/README.md
+    grep -rHE '`' README.md fs/README.md node/README.md node/PROTOCOL.md tests/README.md man/*.md
 } | grep -oE '^[^:]*:|[a-z][a-z0-9_./]*\.(c|h|def|sh|py)\b' | awk '/:$/ { from = $0; next } { print $0, from }' |
     sort -u >"$work/named"
 awk 'NR == FNR { path = $1; do { known[path] = 1 } while (sub(/^[^\/]*\//, "", path)); next }

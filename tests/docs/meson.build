@@ -5,6 +5,7 @@ if mandoc.found()
   test('man_pages', files('man_pages.sh'), suite: 'docs', args: source)
 endif
 test('links', files('links.sh'), suite: 'docs', args: source)
+test('guides', files('guides.sh'), suite: 'docs', args: source)
 test('mentions', files('mentions.sh'), suite: 'docs', args: source)
 test('versions', files('versions.sh'), suite: 'docs', args: source)
 test('rooms_core', files('rooms.sh'), suite: 'docs',

@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# guides.sh SOURCE: the guides are installed, a test runs each of their procedures, toystore-trouble(7)
+# uses only those tested commands, and the operations guide explains every alert.
+set -u
+cd "$1" || exit 1
+failures=0
+fail() {
+    echo "$*"
+    failures=$((failures + 1))
+}
+
+for file in man/*.{md,svg,png}; do
+    grep -qF "'${file#man/}'" man/meson.build || fail "$file is not installed"
+done
+
+for guide in deployment.md operations.md; do
+    headings=$(python3 tests/system/manual/guide.py procedures "man/$guide")
+    [ -n "$headings" ] || fail "man/$guide has no procedures"
+    while read -r heading; do
+        grep -qF "follow $guide \"$heading\"" tests/system/manual/*.sh || fail "no test follows '$heading' in man/$guide"
+    done <<<"$headings"
+done
+
+commands=$(sed -e 's/^ *//' -e 's/  *# .*//' man/operations.md)
+while read -r command; do
+    grep -qFx -- "$command" <<<"$commands" || fail "toystore-trouble(7) has a command that man/operations.md lacks: $command"
+done < <(sed -n '/^\.Bd -literal/,/^\.Ed/{/^\./!p}' man/toystore-trouble.7)
+
+while read -r alert; do
+    grep -qF "\`$alert\`" man/operations.md || fail "man/operations.md does not explain the alert $alert"
+done < <(sed -n 's/^ *- alert: //p' fs/service/alerts.yml)
+[ $failures = 0 ]

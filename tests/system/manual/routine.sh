@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# The operations guide: growing, shrinking and maintaining a cluster.
+# shellcheck source=tests/system/manual/machines.sh
+. "$(dirname "$0")/machines.sh"
+
+deploy
+follow operations.md "Check health"
+
+new_machine 10.0.0.4
+on 10.0.0.4 toystore --node 10.0.0.1 ls 2>&1 | grep -q secret || fail "the cluster does not ask for the secret"
+follow operations.md "Add a node"
+files_are_intact 10.0.0.4
+follow operations.md "Decommission a node"
+follow operations.md "Maintenance and reboots"
+files_are_intact 10.0.0.2
+
+follow operations.md "Monitoring and alerts"
+# shellcheck disable=SC2016
+on 10.0.0.1 'toystore secret --client /mnt/certificate &&
+    curl -sf --cacert /mnt/certificate/ca.crt -u "toystore:$(toystore secret --http)" https://10.0.0.2:8080/.toystore/metrics' |
+    grep -q '^toystore_' || fail "there are no metrics"
+
+follow operations.md "Change the replication factor"
+on 10.0.0.1 toystore config copies | grep -qw 5 || fail "the replication factor has not changed"
+files_are_intact 10.0.0.3
