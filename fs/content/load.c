@@ -132,7 +132,10 @@ static void load_load(struct content *content, const struct seen *seen, bool fol
         take_inline(loading, blob_slice(seen->value));
         load_end(loading, 0);
     } else if (file_record_decode(blob_slice(seen->value), &seen->file, &loading->record) < 0) {
-        fs_log(content->fs, 0, "a file record is malformed or of a newer format");
+        fs_log(content->fs, 0,
+               "%.*s: cannot open the file: its record is corrupt or has a newer format; upgrade "
+               "this mount, or restore the file",
+               (int)content->key.size, (const char *)content->key.data);
         loading->record = (struct file_record){0};
         load_end(loading, -EIO);
     } else {

@@ -100,6 +100,20 @@ static void take_over(struct publication *publication)
     content->put_ns = fs_now_ns(content->fs);
 }
 
+static const char *cause_of(int error)
+{
+    switch (error) {
+    case -ENOSPC:
+        return "a storage node's disk is full; see toystore status";
+    case -ETIMEDOUT:
+        return "the replicas did not answer within -o timeout; see toystore status";
+    case -EIO:
+        return "too few replicas answered, or a lock on the file was lost; see toystore status";
+    default:
+        return strerror(-error);
+    }
+}
+
 /* A full disk refuses thousands of files: one line every few seconds tells of them. */
 static void log_loss(struct content *content, const char *why)
 {
@@ -111,9 +125,11 @@ static void log_loss(struct content *content, const char *why)
         return;
     }
     if (fs->contents->losses_untold)
-        snprintf(more, sizeof more, " (nor could %zu files before)", fs->contents->losses_untold);
-    fs_log(fs, 1, "%.*s could not be published: %s%s", (int)content->key.size,
-           (const char *)content->key.data, why, more);
+        snprintf(more, sizeof more, " (and %zu more files since the last such message)",
+                 fs->contents->losses_untold);
+    fs_log(fs, 1,
+           "%.*s could not be published, so other mounts do not see its latest changes: %s%s",
+           (int)content->key.size, (const char *)content->key.data, why, more);
     fs->contents->loss_told_ns = now_ns;
     fs->contents->losses_untold = 0;
 }
@@ -188,7 +204,7 @@ static bool end_failed(struct publication *publication, int error)
     else
         give_up(publication, error);
     if (error != -EISDIR && error != -EEXIST && op_none(&content->only_over))
-        log_loss(content, publication->why ? publication->why : strerror(-error));
+        log_loss(content, publication->why ? publication->why : cause_of(error));
     return !keeps;
 }
 

@@ -51,7 +51,10 @@ static void anew_fetched(void *arg, int error)
     struct content *content = publication->content;
     struct segment *segment = publication->chunks.items[publication->anew_at];
     if (error < 0) {
-        fs_log(publication->fs, 0, "a chunk of a retired session is gone before it was published");
+        fs_log(publication->fs, 0,
+               "%.*s: cannot read back data that was written before the cluster declared this "
+               "mount dead; write the file again",
+               (int)content->key.size, (const char *)content->key.data);
         publication->last_try = error == -ESTALE;
         publish_end(publication, error == -ESTALE ? -EIO : error);
         return;

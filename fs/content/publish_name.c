@@ -169,7 +169,7 @@ static void is_unlinked(struct publication *publication)
 {
     struct content *content = publication->content;
     if (content->unsure && !is_unchanged(content)) {
-        publication->why = "another mount has removed or moved it at the same moment";
+        publication->why = "another mount removed or renamed it at the same time";
         publish_end(publication, -EIO);
         return;
     }

@@ -57,7 +57,9 @@ static void record_missing(struct locked *locked)
     locked->stands = locked->whole = false;
     if (locked->here.count == 0)
         return;
-    fs_log(fs, 1, "%.*s: its locks were given to others, since this mount was taken for dead",
+    fs_log(fs, 1,
+           "%.*s: the locks on this file are lost because the cluster declared this mount dead; "
+           "programs that held them get EIO and must reopen the file",
            (int)inode_key(locked->inode).size, (const char *)inode_key(locked->inode).data);
     for (size_t i = 0; i < locked->here.count; i++) {
         struct handle *handle = handle_get(fs, locked->here.items[i].handle);
@@ -111,7 +113,11 @@ static int take_result(struct locked *locked, const struct toystore_result *resu
     if (!there && result->status != TOYSTORE_NOT_FOUND)
         return -ENOLCK;
     if (there && lock_record_decode(slice_from(result->versions[0].value), &record) < 0) {
-        fs_log(locked->fs, 0, "a record of locks is malformed or of a newer format");
+        struct slice key = inode_key(locked->inode);
+        fs_log(locked->fs, 0,
+               "%.*s: cannot lock the file: its lock record is corrupt or has a newer format; "
+               "upgrade this mount",
+               (int)key.size, (const char *)key.data);
         return -ENOLCK;
     }
     struct toystore_op op = there ? result->versions[0].op : (struct toystore_op){0};

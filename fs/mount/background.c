@@ -25,7 +25,7 @@ static void parent(int fd, int (*check)(void *arg), void *arg, int failed)
             _exit(check(arg));
     }
     text[used] = 0;
-    fprintf(stderr, "%s", used ? text : "mount.toystore: the process ended without a word\n");
+    fprintf(stderr, "%s", used ? text : "mount.toystore: the mount process died before it had mounted; run it with -f to see why\n");
     _exit(failed);
 }
 
@@ -43,13 +43,13 @@ void background_begin(struct background *background, int (*check)(void *arg), vo
 {
     int fds[2];
     if (pipe2(fds, O_CLOEXEC) != 0) {
-        perror("mount.toystore: pipe");
+        perror("mount.toystore: cannot create a pipe");
         exit(failed);
     }
     fflush(NULL);
     pid_t child = fork();
     if (child < 0) {
-        perror("mount.toystore: fork");
+        perror("mount.toystore: cannot start the background process");
         exit(failed);
     }
     if (child > 0) {

@@ -73,7 +73,7 @@ static int take_context(struct mount_options *options, const char *word, char *e
 {
     char escaped[FUSE_OPTIONS_SIZE], *to = escaped;
     if (strlen(options->fuse) + 2 * strlen(word) + 2 > sizeof escaped) {
-        snprintf(error, error_size, "-o %.20s...: the labels are too long", word);
+        snprintf(error, error_size, "-o %.20s...: the SELinux labels are too long", word);
         return -EINVAL;
     }
     for (const char *from = word; *from; from++) {
@@ -93,7 +93,8 @@ static int take_timeout(struct mount_options *options, const char *value, char *
     char *end;
     unsigned long seconds = value ? strtoul(value, &end, 10) : 0;
     if (value == NULL || *value == 0 || *end || seconds < 1 || seconds > TIMEOUT_S_MAX) {
-        snprintf(error, error_size, "-o timeout: seconds from 1 to %d are wanted", TIMEOUT_S_MAX);
+        snprintf(error, error_size, "-o timeout: expected a number of seconds from 1 to %d",
+                 TIMEOUT_S_MAX);
         return -EINVAL;
     }
     options->timeout_s = (unsigned)seconds;
@@ -128,7 +129,8 @@ static int take_root(struct mount_options *options, const char *value, char *err
 {
     value += value ? strspn(value, "/") : 0;
     if (value == NULL || *value == 0) {
-        snprintf(error, error_size, "--root: wants a directory of the store, such as photos/2019");
+        snprintf(error, error_size,
+                 "--root: expected a directory of the store, such as photos/2019");
         return -EINVAL;
     }
     free(options->root);
@@ -267,11 +269,15 @@ static void usage(void)
          " [-o OPTS] [-f] [-d]\n"
          "       mount.toystore SOURCE MOUNTPOINT [-o OPTS] [-N NAMESPACE]"
          "   (as mount(8) and fstab call it)\n\n"
-         "  -f  stay in the foreground        -d  show every request of the kernel, too\n"
-         "  -o  ro, nosuid, nodev, noexec, noatime, allow_other, noallow_other,\n"
-         "      acl, export, inode32, timeout=SECONDS (30), cache=lease|none, notify=on|off,\n"
-         "      locks=cluster|local|none, conflicts=show, and the options below as name=value\n"
-         "  --root DIR                  show this directory of the store alone; for root\n");
+         "  -f                          stay in the foreground\n"
+         "  -d                          stay in the foreground and log every FUSE request\n"
+         "  -N NAMESPACE                mount in the mount namespace of this process id or file\n"
+         "  -o OPTS                     set options, separated by commas: ro, nosuid, nodev,\n"
+         "                              noexec, noatime, allow_other, noallow_other, acl, export,\n"
+         "                              inode32, timeout=SECONDS (30), cache=lease|none,\n"
+         "                              notify=on|off, locks=cluster|local|none, conflicts=show,\n"
+         "                              and the options below as name=value\n"
+         "  --root DIR                  mount only this directory of the store (needs root)\n");
     options_help(print_line);
     puts("  --help, --version\n\nSee mount.toystore(8).");
 }
@@ -333,7 +339,8 @@ static int take_argument(struct mount_options *options, int argc, char **argv, i
     char *word = argv[*at];
     if (has_argument(word)) {
         if (*at + 1 >= argc) {
-            snprintf(error, error_size, "%s: its argument is missing", word);
+            snprintf(error, error_size, "%s: an argument is missing; see mount.toystore --help",
+                     word);
             return -EINVAL;
         }
         char *argument = argv[++*at];
@@ -351,7 +358,8 @@ static int take_argument(struct mount_options *options, int argc, char **argv, i
         } else if (options->mountpoint == NULL) {
             options->mountpoint = word;
         } else {
-            snprintf(error, error_size, "%.100s: one argument too many", word);
+            snprintf(error, error_size, "%.100s: unexpected argument; see mount.toystore --help",
+                     word);
             return -EINVAL;
         }
         return 0;

@@ -69,7 +69,8 @@ static int choose_data(struct mount *mount, char *error, size_t error_size)
     if (config->data == NULL && config->seed_count == 0 && !memory) {
         char *data = mount_point_data(mount->mountpoint);
         if (data == NULL) {
-            snprintf(error, error_size, "--data DIR is needed: there is no HOME to put it in");
+            snprintf(error, error_size,
+                     "cannot choose a data directory because HOME is not set; pass --data DIR");
             return -EINVAL;
         }
         int result = toystore_config_set(config, "data", data, error, error_size);
@@ -139,8 +140,8 @@ static int check_mounted(void *arg)
         result = checking.result;
     if (result == 0)
         return 0;
-    fprintf(stderr, "mount.toystore: %s does not answer: %s\n", checking.mount->mountpoint,
-            strerror(-result));
+    fprintf(stderr, "mount.toystore: %s is mounted but does not answer: %s; see the system log\n",
+            checking.mount->mountpoint, strerror(-result));
     return EXIT_FAILED;
 }
 
@@ -206,14 +207,14 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     if (result == 0)
         return 0;
     if (result == -EINTR) {
-        snprintf(error, error_size, "called off before it was mounted");
+        snprintf(error, error_size, "interrupted before the file system was mounted");
         return result;
     }
     const char *reason = toystore_stop_reason(mount->node);
     if (reason[0])
         snprintf(error, error_size, "%s", reason);
     else if (refusal[0])
-        snprintf(error, error_size, "not let in by %s", refusal);
+        snprintf(error, error_size, "cannot join the cluster: refused by %s", refusal);
     else if (result == -ETIMEDOUT && mount->options.config.seed_count > 0)
         snprintf(
             error, error_size,
@@ -221,7 +222,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
             "port and its RPC port open?",
             mount->options.timeout_s, mount->options.config.seeds[0]);
     else
-        snprintf(error, error_size, "the node did not start: %s", strerror(-result));
+        snprintf(error, error_size, "cannot start the mount's node: %s", strerror(-result));
     return result;
 }
 
@@ -238,7 +239,9 @@ static void serve(void *arg)
 {
     struct mount *mount = arg;
     if (session_serve(mount->session) < 0)
-        log_line(mount, 0, "the FUSE device cannot be watched");
+        log_line(
+            mount, 0,
+            "cannot poll the FUSE device, so no request will be answered; unmount and mount again");
 }
 
 static int begin_session(struct mount *mount, char *error, size_t error_size)

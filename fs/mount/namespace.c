@@ -77,7 +77,7 @@ int mount_namespace_open(const char *name, char *error, size_t error_size)
     int result = namespace < 0 ? -errno : mount_namespace_run(namespace, nothing, NULL);
     if (result == 0)
         return namespace;
-    snprintf(error, error_size, "-N %.200s: this mount namespace cannot be entered: %s", name,
+    snprintf(error, error_size, "-N %.200s: cannot enter this mount namespace: %s", name,
              strerror(-result));
     if (namespace >= 0)
         close(namespace);

@@ -38,10 +38,10 @@ static int post(void *arg, void (*call)(void *call_arg), void *call_arg)
 
 static void log_step(struct fs *fs, const struct news_step *step)
 {
-    static const char *const words[] = {"made", "written", "changed", "gone", "moved"};
+    static const char *const words[] = {"created", "written", "attributes", "removed", "renamed"};
     const struct news_place *from = &step->from, *to = &step->to;
-    fs_log(fs, 3, "elsewhere %s, for events %x: %s/%s %s/%s", words[step->what], step->events,
-           from->directory ? from->directory : "", from->name ? from->name : "",
+    fs_log(fs, 3, "remote change: %s, for event mask %x: %s/%s %s/%s", words[step->what],
+           step->events, from->directory ? from->directory : "", from->name ? from->name : "",
            to->directory ? to->directory : "", to->name ? to->name : "");
 }
 
@@ -63,7 +63,7 @@ static void step_over(void *arg, int fd)
     eventfd_t count;
     eventfd_read(fd, &count);
     if (notify->config.debug && replay_error(notify->replay) != 0)
-        fs_log(notify->config.fs, 3, "that could not be told to who watches: %s",
+        fs_log(notify->config.fs, 3, "cannot replay the remote change for local watchers: %s",
                strerror(replay_error(notify->replay)));
     notify->busy = false;
     news_at_top(notify->news, replay_top(notify->replay));

@@ -54,7 +54,7 @@ static int unmount_dead(const char *path, char *error, size_t error_size)
         result = run_fusermount(path);
     if (result < 0)
         snprintf(error, error_size,
-                 "%s: a mount whose process has died could not be taken away: %s", path,
+                 "%s: cannot unmount the dead mount that is there: %s; run umount -l as root", path,
                  strerror(-result));
     return result;
 }
@@ -65,7 +65,7 @@ static int check_directory(const char *path, char *error, size_t error_size)
     if (stat(path, &st) != 0) {
         int result = -errno;
         snprintf(error, error_size, "%s: %s", path,
-                 result == -ENOENT ? "the mount point does not exist; make it first"
+                 result == -ENOENT ? "the mount point does not exist; create it first"
                                    : strerror(-result));
         return result;
     }
@@ -74,7 +74,7 @@ static int check_directory(const char *path, char *error, size_t error_size)
         return -ENOTDIR;
     }
     if (mounts_device(path) != 0) {
-        snprintf(error, error_size, "%s: a toystore is mounted there already", path);
+        snprintf(error, error_size, "%s: a toystore is already mounted there; unmount it first, or use -o remount", path);
         return -EBUSY;
     }
     DIR *directory = opendir(path);
@@ -90,7 +90,7 @@ static int check_directory(const char *path, char *error, size_t error_size)
             empty = false;
     closedir(directory);
     if (!empty) {
-        snprintf(error, error_size, "%s: the mount point is not empty", path);
+        snprintf(error, error_size, "%s: the mount point is not empty; choose an empty directory", path);
         return -ENOTEMPTY;
     }
     return 0;
@@ -100,7 +100,7 @@ int mount_point_check(const char *given, char **ret_path, char *error, size_t er
 {
     char *path = absolute(given);
     if (path == NULL) {
-        snprintf(error, error_size, "%s: the mount point does not exist; make it first", given);
+        snprintf(error, error_size, "%s: the mount point does not exist; create it first", given);
         return -ENOENT;
     }
     struct statfs fs; /* which the kernel always asks for; attributes it may still know */
@@ -193,6 +193,6 @@ int mount_point_data_check(const char *mountpoint, const char *data, char *error
     if (!below)
         return 0;
     snprintf(error, error_size,
-             "--data %s: lies below the mount point, and would wait for itself for ever", data);
+             "--data %s: the directory is below the mount point, which would deadlock; choose one outside it", data);
     return -EINVAL;
 }

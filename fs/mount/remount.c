@@ -65,7 +65,7 @@ int mount_again(const char *mountpoint, const struct mount_flags *flags, char *e
     if (mount("none", path, NULL, MS_REMOUNT | all, NULL) == 0)
         return 0;
     int result = -errno;
-    snprintf(error, error_size, "%s: %s%s", path, strerror(-result),
-             result == -EBUSY ? ": files are open for writing" : "");
+    snprintf(error, error_size, "cannot remount %s: %s%s", path, strerror(-result),
+             result == -EBUSY ? "; files are open for writing, close them first" : "");
     return result;
 }

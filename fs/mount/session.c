@@ -85,7 +85,7 @@ static void device_ready(void *arg, int fd)
         if (answered == 0)
             fuse_session_process_buf(session->fuse, &session->buffer);
         else if (write(fd, answer, answered) < 0)
-            log_line(session, 3, "nobody waits for an answer any more");
+            log_line(session, 3, "a request was abandoned before it was answered");
         pasts_leave(session->ops.pasts, &session->ops);
     }
 }
@@ -261,14 +261,17 @@ static void mount_now(void *arg)
     const char *mountpoint = session->config.mountpoint;
     if (fuse_session_mount(session->fuse, mountpoint) != 0) {
         int reason = errno ? errno : EIO;
-        snprintf(mounting->error, mounting->error_size, "%s could not be mounted: %s", mountpoint,
-                 access("/dev/fuse", R_OK | W_OK) != 0 ? "no access to /dev/fuse"
-                                                       : strerror(reason));
+        snprintf(mounting->error, mounting->error_size, "cannot mount %s: %s", mountpoint,
+                 access("/dev/fuse", R_OK | W_OK) != 0
+                     ? "cannot open /dev/fuse; load the fuse module, or start the container with "
+                       "--device /dev/fuse --cap-add SYS_ADMIN"
+                     : strerror(reason));
         mounting->result = -reason;
     } else if (restrict_mount(&session->config) != 0) {
         mounting->result = -errno;
-        snprintf(mounting->error, mounting->error_size, "-o %s: %s",
-                 session->config.no_symlinks ? "nosymfollow" : "ro", strerror(errno));
+        snprintf(mounting->error, mounting->error_size, "cannot apply -o %s to %s: %s%s",
+                 session->config.no_symlinks ? "nosymfollow" : "ro", mountpoint, strerror(errno),
+                 errno == ENOSYS ? "; it needs Linux 5.12 or later" : "");
     } else {
         session->device = mounts_device(mountpoint);
         guard_watch(session->device);
@@ -292,13 +295,13 @@ static int mount_fuse(struct session *session, char *error, size_t error_size)
         session->fuse = fuse_session_new(&args, &table, sizeof table, &session->ops);
     fuse_opt_free_args(&args);
     if (session->fuse == NULL) {
-        snprintf(error, error_size, "FUSE did not take the options %s",
+        snprintf(error, error_size, "libfuse rejected the options %s",
                  session->config.fuse_options);
         return -EINVAL;
     }
     int result = mount_namespace_run(session->config.namespace, mount_now, &mounting);
     if (result < 0)
-        snprintf(error, error_size, "the mount namespace is gone: %s", strerror(-result));
+        snprintf(error, error_size, "cannot enter the mount namespace: %s", strerror(-result));
     if (result < 0 || mounting.result < 0)
         return result < 0 ? result : mounting.result;
     static const struct fuse_custom_io io = {.writev = device_writev, .read = device_read};
@@ -307,7 +310,7 @@ static int mount_fuse(struct session *session, char *error, size_t error_size)
     if (result == 0 && fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) < 0)
         result = -errno;
     if (result != 0)
-        snprintf(error, error_size, "the FUSE device could not be set up: %s", strerror(-result));
+        snprintf(error, error_size, "cannot set up the FUSE device: %s", strerror(-result));
     return result;
 }
 
@@ -325,7 +328,8 @@ int session_new(const struct session_config *config, struct session **ret_sessio
     if (result == 0)
         result = pages_new(&pages, &session->mappings);
     if (result < 0)
-        snprintf(error, error_size, "no thread could be started: %s", strerror(-result));
+        snprintf(error, error_size, "cannot start a thread: %s; check the limit on processes",
+                 strerror(-result));
     else
         result = mount_fuse(session, error, error_size);
     if (result < 0) {
@@ -373,7 +377,9 @@ static void begin_to_notify(void *arg)
                                          .device = session->device,
                                          .debug = session->config.debug};
     if (!session->config.deaf && notify_new(&config, &session->ops.notify) < 0)
-        log_line(session, 1, "no thread could be started for -o notify: it is off");
+        log_line(session, 1,
+                 "cannot start the threads for -o notify, so inotify misses changes from other "
+                 "machines; check the limit on processes");
 }
 
 int session_serve(struct session *session)
@@ -389,7 +395,9 @@ void session_moved(struct session *session, int namespace)
 {
     session->config.namespace = namespace;
     if (toystore_post(session->config.node, begin_to_notify, session) < 0)
-        log_line(session, 1, "nobody is asked for what other machines change");
+        log_line(
+            session, 1,
+            "cannot start -o notify, so inotify misses changes from other machines; mount again");
 }
 
 /* ---- the end ---- */

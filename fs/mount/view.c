@@ -21,7 +21,7 @@ int view_begin(struct view *view, char *error, size_t error_size)
     if (view->hidden >= 0)
         return 0;
     snprintf(error, error_size, "--root %s: %s", view->directory,
-             view->hidden == -EPERM ? "only root can mount one directory of a store"
+             view->hidden == -EPERM ? "only root can mount a subdirectory of the store"
                                     : strerror(-view->hidden));
     return view->hidden;
 }
@@ -55,17 +55,22 @@ static const char *why(const struct view *view, int error)
 {
     static const char past[] = ".toystore/at/";
     if (error == -ENOENT && strncmp(view->directory, past, sizeof past - 1) == 0)
-        return "no such moment is kept, or it has no such directory: `toystore history` says which "
-               "are";
+        return "no such snapshot, or no such directory in it; `toystore history` lists the "
+               "snapshots";
     switch (error) {
     case -ENOENT:
-        return "there is no such directory in the store: make it first";
+        return "no such directory in the store; create it first";
     case -ENOTDIR:
-        return "is no directory";
+        return "not a directory";
     case -ELOOP:
-        return "a symbolic link is on the way: name the directory itself";
+        return "the path contains a symbolic link; give the real path";
+    case -EIO:
+    case -ETIMEDOUT:
+        return "too few replicas answered; see toystore status";
+    case -ESTALE:
+        return "the snapshot has just expired or been released";
     case -EXDEV:
-        return "leads out of the store";
+        return "the path leads out of the store";
     default:
         return strerror(-error);
     }

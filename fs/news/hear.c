@@ -299,7 +299,8 @@ static bool has_room(struct news *news)
     bool room = news->event_count < EVENTS_WAIT_MAX;
     if (!room && !news->full)
         fs_log(news->fs, 1,
-               "more is changed elsewhere than programs here can be told: they miss some of it");
+               "other machines change watched files faster than the changes can be reported, so "
+               "inotify events are being dropped; rescan the watched directories");
     news->full = !room;
     return room;
 }

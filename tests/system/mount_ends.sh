@@ -77,7 +77,7 @@ caller=$!
 wait_for 10 grep -q "waiting for a seed" "$work/error" || fail "no notice in the foreground"
 start=$(now_ms)
 kill -TERM $caller && wait $caller
-[ $? = 32 ] && grep -q "called off" "$work/error" || fail "called off: $(cat "$work/error")"
+[ $? = 32 ] && grep -q "interrupted before" "$work/error" || fail "interrupted: $(cat "$work/error")"
 [ $(($(now_ms) - start)) -lt 5000 ] || fail "called off only after $(($(now_ms) - start)) ms"
 mount.toystore "$m" --seed 127.0.0.9:7946 2>"$work/error" &
 caller=$!

@@ -74,11 +74,11 @@ refused() { # WORDS ROOT
     grep -q -- "$1" "$work/said" || fail "--root $2: $(cat "$work/said")"
     answers "$p" && fail "--root $2 leaves a mount"
 }
-refused "no such directory in the store: make it first" nothing
-refused "no such moment is kept" /.toystore/at/never
-refused "is no directory" other/one
-refused "a symbolic link is on the way" link
-refused "a symbolic link is on the way" other/pictures/etc
+refused "no such directory in the store; create it first" nothing
+refused "no such snapshot" /.toystore/at/never
+refused "not a directory" other/one
+refused "contains a symbolic link" link
+refused "contains a symbolic link" other/pictures/etc
 refused "leads out of the store" ../all
-refused "wants a directory of the store" /
+refused "expected a directory of the store" /
 exit 0

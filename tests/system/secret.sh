@@ -53,7 +53,7 @@ for file in "" "$work/other"; do
     kill_node 4
     mount.toystore "$work/stranger" -f --seed "$(host 1)" ${file:+--secret-file "$file"} >"$work/out" 2>&1 &&
         fail "a mount without the secret"
-    grep -q "not let in by .*: .*$why" "$work/out" || fail "a mount does not say why: $(cat "$work/out")"
+    grep -q "refused by .*: .*$why" "$work/out" || fail "a mount does not say why: $(cat "$work/out")"
 done
 ts 1 members --json | grep -q '"n4"' && fail "a node without the secret became a member"
 
