@@ -118,7 +118,7 @@ static const char *cause_of(int error)
 static void log_loss(struct content *content, const char *why)
 {
     struct fs *fs = content->fs;
-    char more[60] = "";
+    char more[80] = "";
     uint64_t now_ns = fs_now_ns(fs);
     if (fs->contents->loss_told_ns && now_ns - fs->contents->loss_told_ns < LOSS_EVERY_NS) {
         fs->contents->losses_untold++;
