@@ -32,7 +32,7 @@ enum {
     LEDGER_BYTES_MAX = 64 << 20,   /* not in the store yet: then the loop waits for the disk */
     SYNC_INTERVAL_MS = 1000,       /* the log of ordinary writes is fsynced so often */
     SYNC_VALUES_MS = 30000,        /* and with it what the store keeps beside its log */
-    DISK_RESERVE_BYTES = 64 << 20, /* what a full disk keeps for metadata and compaction */
+    DISK_RESERVE_BYTES = 64 << 20, /* the least that a large disk keeps for metadata and compaction */
     STOP_TIMEOUT_MS = 8000,        /* for the core to say goodbye */
     LINGER_MS = 500,               /* for the last frames to leave */
 };
@@ -97,6 +97,9 @@ struct ledger {
     uv_timer_t sync_timer;
     struct ledger_names names;
     struct list purges; /* unfinished ACTION_PURGE requests, oldest first */
+    uint64_t table_bytes;    /* of the database, as last measured */
+    uint64_t reclaim_at_ms;  /* the earliest time to look for garbage again */
+    bool garbage_is_counted; /* false: an earlier process, or a failed compaction, may have left some */
     bool dirty, values_dirty, sync_running;
     bool sync_log; /* the one that runs is of the log alone */
     uint64_t values_synced_ms;

@@ -6,6 +6,8 @@
 #include "io/ledger.h"
 #include "io/aside.h"
 #include "io/rocks.h"
+#include "io/stores.h"
+#include "io/value_files.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -126,14 +128,17 @@ enum {
     TINY = 512,               /* a tombstone, a promise */
     SMALL = 2048,             /* records of this size are not worth a look at the disk each */
     UNMEASURED_MAX = 1 << 18, /* but together, after so many bytes, they are */
+    SHORT_RESERVES = 3,       /* see space_is_short() */
 };
 
-static uint64_t reserve_on(const struct statvfs *disk_now)
+/* A compaction needs the workspace at most, and never more than the size of the database. */
+static uint64_t reserve_on(const struct ledger *ledger, const struct statvfs *disk_now)
 {
-    return min_u64(DISK_RESERVE_BYTES, disk_now->f_blocks * disk_now->f_frsize / 16);
+    return min_u64(max_u64(DISK_RESERVE_BYTES, ledger->table_bytes),
+                   rocks_workspace(disk_now->f_blocks * disk_now->f_frsize));
 }
 
-static void measure_room(struct ledger *ledger)
+void ledger_measure_room(struct ledger *ledger)
 {
     struct statvfs now;
     ledger->unmeasured = 0;
@@ -141,7 +146,7 @@ static void measure_room(struct ledger *ledger)
     if (ledger->data == NULL || statvfs(ledger->data, &now) < 0)
         return;
     ledger->room = now.f_bavail * now.f_frsize;
-    ledger->reserve = reserve_on(&now);
+    ledger->reserve = reserve_on(ledger, &now);
 }
 
 static size_t added_bytes(const struct batch *batch)
@@ -160,14 +165,22 @@ static size_t added_bytes(const struct batch *batch)
 static bool too_much(struct ledger *ledger, const struct batch *batch)
 {
     size_t added = added_bytes(batch);
-    if (added <= TINY || batch->need != BATCH_ADDS)
+    if (added <= TINY)
         return false;
     ledger->unmeasured += added;
     if (added > SMALL || ledger->unmeasured > UNMEASURED_MAX || ledger->room < ledger->reserve)
-        measure_room(ledger);
+        ledger_measure_room(ledger);
+    if (batch->need != BATCH_ADDS)
+        return false;
     if (added > SMALL)
         return ledger->room < ledger->reserve + added;
     return ledger->room < ledger->reserve / 2;
+}
+
+/* From here on, rewriting a record must not take as much space as the record itself. */
+static bool space_is_short(const struct ledger *ledger)
+{
+    return ledger->room / SHORT_RESERVES < ledger->reserve;
 }
 
 /* ---- commits ---- */
@@ -199,6 +212,10 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
         ledger_waiters_add(&ledger->done, waiter);
         return;
     }
+    /* Only a sync deletes a replaced value file. Waiting for it paces a mass deletion. */
+    if (action->batch.need == BATCH_REWRITES && space_is_short(ledger) &&
+        added_bytes(&action->batch) > VALUE_FILE_MIN)
+        waiter.durable = true;
     struct ledger_group *group = group_to_add(ledger);
     for (size_t i = 0; i < action->batch.count; i++)
         add_and_stage(ledger, group, &action->batch.writes[i]);
@@ -230,11 +247,17 @@ void ledger_complain(struct ledger *ledger, const char *what, int status)
                    : "");
 }
 
+/* Once the cluster has agreed on this version, older programs refuse the data directory. */
+enum { DELTAS_PROTOCOL = 5 };
+
 static int group_write(struct ledger *ledger, struct ledger_group *group)
 {
     if (group->write_count == 0)
         return 0;
     int status = ledger_stage_take(group);
+    if (ledger->store->ops == &store_rocksdb)
+        rocksdb_use_deltas(ledger->store, space_is_short(ledger) &&
+                                              core_protocol(ledger->driver->core) >= DELTAS_PROTOCOL);
     if (status == 0)
         status = ledger->store->ops->write(ledger->store, group->writes, group->write_count);
     ledger_stage_end(ledger, group, status == 0);
@@ -389,6 +412,7 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
     char aside[PATH_MAX];
     struct statvfs disk_now;
     struct sysinfo memory;
+    ledger_reclaim_if_due(ledger);
     if (ledger->data != NULL && aside_find(ledger->data, aside, sizeof aside))
         event.aside = aside;
     event.names_missing = ledger->names.state == NAMES_MADE;
@@ -400,7 +424,7 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
     } else if (ledger->data != NULL && statvfs(ledger->data, &disk_now) == 0) {
         uint64_t used = (disk_now.f_blocks - disk_now.f_bfree) * disk_now.f_frsize;
         uint64_t left = disk_now.f_bavail * disk_now.f_frsize;
-        event.room_free = left - min_u64(left, reserve_on(&disk_now));
+        event.room_free = left - min_u64(left, reserve_on(ledger, &disk_now));
         event.room_size = used + event.room_free;
     } else {
         event.status = -errno;

@@ -27,7 +27,11 @@ void ledger_names_unread(struct ledger *ledger);
 void ledger_names_synced(struct ledger *ledger);
 void ledger_names_free(struct ledger *ledger);
 
+void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
+
 /* ledger_purge.c */
+/* Starts a compaction if replaced records take space that is needed. Cheap; call it regularly. */
+void ledger_reclaim_if_due(struct ledger *ledger);
 void ledger_purge_synced(struct ledger_purge *purge, int status);
 void ledger_purge_cancel(struct ledger *ledger); /* the node stops */
 void ledger_purge_free(struct ledger *ledger);   /* after the loop has ended */

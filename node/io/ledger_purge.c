@@ -2,19 +2,31 @@
  *
  * A request first waits for a sync, which deletes the value files that earlier commits replaced.
  * Then the database is purged on the thread pool, one request at a time, and the core gets
- * EVENT_PURGED. Requests that are unfinished when the node stops get no answer. */
+ * EVENT_PURGED. Requests that are unfinished when the node stops get no answer.
+ *
+ * The same steps reclaim the space of replaced records, when io/garbage.h says that it is due. */
 #include <limits.h>
 #include <stdlib.h>
 
 #include "io/aside.h"
+#include "io/garbage.h"
 #include "io/ledger.h"
 #include "io/stores.h"
+
+enum {
+    RECLAIM_CHECK_MS = 500,
+    RECLAIM_PAUSE_MS = 2000, /* after a compaction, at least; else as long as it took */
+    RECLAIM_RETRY_MS = 10000,
+    FULL_BYTES = 2 << 20, /* with less space beyond the reserve, puts begin to fail */
+};
 
 struct ledger_purge {
     struct list link; /* in ledger->purges */
     struct ledger *ledger;
     struct resume resume;
     struct batch keys;
+    bool reclaims; /* the node's own request: the core gets no answer */
+    uint64_t began_ms;
     enum { PURGE_SYNCING, PURGE_QUEUED, PURGE_RUNNING } state;
     uv_work_t work;
     int status;
@@ -38,7 +50,17 @@ static void purge_free(struct ledger_purge *purge)
 
 static void purge_finish(struct ledger_purge *purge, int status)
 {
-    answer(purge->ledger, purge->resume, status);
+    struct ledger *ledger = purge->ledger;
+    if (purge->reclaims) {
+        uint64_t now_ms = uv_hrtime() / 1000000, took_ms = now_ms - purge->began_ms;
+        ledger->reclaim_at_ms =
+            now_ms + max_u64(took_ms, status < 0 ? RECLAIM_RETRY_MS : RECLAIM_PAUSE_MS);
+        ledger->garbage_is_counted = ledger->garbage_is_counted && status == 0;
+        driver_log(ledger->driver, 3, "compaction to reclaim space: %s after %llu ms",
+                   status == 0 ? "done" : strerror(-status), (unsigned long long)took_ms);
+    } else {
+        answer(ledger, purge->resume, status);
+    }
     purge_free(purge);
 }
 
@@ -87,6 +109,44 @@ void ledger_purge_synced(struct ledger_purge *purge, int status)
     start_next(ledger);
 }
 
+/* Takes the keys. */
+static struct ledger_purge *purge_begin(struct ledger *ledger, struct batch *keys)
+{
+    struct ledger_purge *purge = base_alloc(sizeof *purge);
+    *purge =
+        (struct ledger_purge){.ledger = ledger, .keys = *keys, .began_ms = uv_hrtime() / 1000000};
+    *keys = (struct batch){0};
+    list_push_back(&ledger->purges, &purge->link);
+    ledger_waiters_add(&ledger->unsynced, (struct ledger_waiter){.purge = purge, .durable = true});
+    ledger_sync_wanted(ledger);
+    return purge;
+}
+
+void ledger_reclaim_if_due(struct ledger *ledger)
+{
+    uint64_t now_ms = uv_hrtime() / 1000000;
+    if (ledger->store == NULL || ledger->store->ops != &store_rocksdb ||
+        now_ms < ledger->reclaim_at_ms || !list_empty(&ledger->purges) || ledger->driver->leaving ||
+        ledger->driver->stopping)
+        return;
+    ledger->reclaim_at_ms = now_ms + RECLAIM_CHECK_MS;
+    ledger->table_bytes = rocksdb_table_bytes(ledger->store);
+    ledger_measure_room(ledger);
+    struct garbage *garbage = rocksdb_garbage(ledger->store);
+    struct batch keys = {0};
+    uint64_t available = ledger->room - min_u64(ledger->room, ledger->reserve);
+    if (!ledger->garbage_is_counted && available < FULL_BYTES && ledger->table_bytes > FULL_BYTES) {
+        ledger->garbage_is_counted = true; /* no keys: all of them */
+    } else if (garbage_is_due(garbage, ledger->table_bytes, available)) {
+        for (size_t i = 0; i < garbage->key_count; i++)
+            batch_remove(&keys, TOYSTORE_RECORDS, blob_slice(garbage->keys[i]));
+    } else {
+        return;
+    }
+    garbage_clear(garbage);
+    purge_begin(ledger, &keys)->reclaims = true;
+}
+
 void ledger_purge_action(struct ledger *ledger, struct action *action)
 {
     if (ledger->store == NULL || ledger->store->ops == &store_memory) {
@@ -97,14 +157,8 @@ void ledger_purge_action(struct ledger *ledger, struct action *action)
         answer(ledger, action->resume, -ENOTSUP);
         return;
     }
-    struct ledger_purge *purge = base_alloc(sizeof *purge);
-    *purge =
-        (struct ledger_purge){.ledger = ledger, .resume = action->resume, .keys = action->batch};
-    action->batch = (struct batch){0};
-    list_push_back(&ledger->purges, &purge->link);
     ledger_flush_all(ledger);
-    ledger_waiters_add(&ledger->unsynced, (struct ledger_waiter){.purge = purge, .durable = true});
-    ledger_sync_wanted(ledger);
+    purge_begin(ledger, &action->batch)->resume = action->resume;
 }
 
 void ledger_purge_cancel(struct ledger *ledger)

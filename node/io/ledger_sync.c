@@ -76,6 +76,7 @@ static void on_synced(uv_work_t *work, int status)
     }
     if (ledger->driver->closing)
         return;
+    ledger_reclaim_if_due(ledger);
     ledger_sync_wanted(ledger);
     arm(ledger);
 }

@@ -4,7 +4,6 @@
 #include "io/rocks.h"
 #include "io/database_files.h"
 #include "io/log_mark.h"
-#include "io/table_mend.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -27,16 +26,6 @@ const char *rocks_family_name(size_t family)
 }
 
 enum {
-    BLOCK_CACHE_SIZE = 12 << 20,
-    METADATA_BLOCK_SIZE = 4 << 10,
-    MEMTABLES_SIZE = 16 << 20, /* of all families together; an idle node stays small */
-    MEMTABLE_SIZE = 4 << 20,
-    ARENA_BLOCK_SIZE = 256 << 10,
-    WAL_SIZE_MAX = 64 << 20, /* seldom written families hold no more log than this */
-    WAL_BYTES_PER_SYNC = 1 << 20,
-    COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
-    OPEN_FILES_MAX = 512,
-    CHECKSUM_XXH3 = 4,
     PROBE_SIZE = 256 << 10,
     MEND_PAUSE_MS = 2000,     /* between attempts to open it again after an error */
     FULL_DISK_LEFT = 4 << 20, /* an error with less room than this is called a full disk */
@@ -112,94 +101,6 @@ int rocks_error(struct rocks *rocks, size_t family, char *text)
     return status_of(rocks, text, NULL, 0);
 }
 
-/* The defaults change with the version of RocksDB. Our repair code parses these files, and a data
- * directory must be able to move to a machine with an older library. */
-static void pin_table_format(rocksdb_block_based_table_options_t *table)
-{
-    rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
-    rocksdb_block_based_options_set_checksum(table, CHECKSUM_XXH3);
-}
-
-static void pin_log_format(rocksdb_options_t *options)
-{
-    rocksdb_options_set_recycle_log_file_num(options, 0);
-    rocksdb_options_set_wal_compression(options, rocksdb_no_compression);
-#ifdef HAVE_ROCKSDB_IDENTITY_OPTION
-    rocksdb_options_set_write_identity_file(options, 1); /* log_mark.c reads it */
-#endif
-}
-
-bool rocks_reads_table_format(uint32_t version)
-{
-    char *text = NULL;
-    rocksdb_env_t *memory = rocksdb_create_mem_env();
-    rocksdb_options_t *options = rocksdb_options_create();
-    rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-    rocksdb_block_based_options_set_format_version(table, (int)version);
-    rocksdb_options_set_block_based_table_factory(options, table);
-    rocksdb_options_set_env(options, memory);
-    rocksdb_options_set_create_if_missing(options, 1);
-    rocksdb_t *db = rocksdb_open(options, "/probe", &text);
-    if (db != NULL)
-        rocksdb_close(db);
-    rocksdb_free(text);
-    rocksdb_block_based_options_destroy(table);
-    rocksdb_options_destroy(options);
-    rocksdb_env_destroy(memory);
-    return db != NULL;
-}
-
-static void make_options(struct rocks *rocks)
-{
-    rocks->cache = rocksdb_cache_create_lru(BLOCK_CACHE_SIZE);
-    rocks->table = rocksdb_block_based_options_create();
-    pin_table_format(rocks->table);
-    rocksdb_block_based_options_set_block_cache(rocks->table, rocks->cache);
-    rocksdb_block_based_options_set_cache_index_and_filter_blocks(rocks->table, 1);
-    rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(rocks->table, 1);
-    /* An index in one piece is as large as a shard of the cache, or larger: it would be read and
-     * unpacked again for every record. In pieces those that are used stay. */
-    rocksdb_block_based_options_set_index_type(
-        rocks->table, rocksdb_block_based_table_index_type_two_level_index_search);
-    rocksdb_block_based_options_set_partition_filters(rocks->table, 1);
-    rocksdb_block_based_options_set_metadata_block_size(rocks->table, METADATA_BLOCK_SIZE);
-    rocksdb_block_based_options_set_pin_top_level_index_and_filter(rocks->table, 1);
-    rocksdb_block_based_options_set_filter_policy(rocks->table,
-                                                  rocksdb_filterpolicy_create_bloom_full(10));
-    rocksdb_options_t *options = rocks->options = rocksdb_options_create();
-    rocksdb_options_set_block_based_table_factory(options, rocks->table);
-    pin_log_format(options);
-    rocksdb_options_set_paranoid_checks(options, 1);
-    rocksdb_options_set_write_buffer_size(options, MEMTABLE_SIZE);
-    rocksdb_options_set_db_write_buffer_size(options, MEMTABLES_SIZE);
-    rocksdb_options_set_max_write_buffer_number(options, 4);
-    rocksdb_options_set_arena_block_size(options, ARENA_BLOCK_SIZE);
-    rocksdb_options_set_max_total_wal_size(options, WAL_SIZE_MAX);
-    rocksdb_options_set_wal_bytes_per_sync(options, WAL_BYTES_PER_SYNC);
-    rocksdb_options_compaction_readahead_size(options, COMPACTION_READ_SIZE);
-    rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
-    rocksdb_options_set_keep_log_file_num(options, 2);
-    /* Headers only: RocksDB aborts the process when it adds a line to its text log after a write
-     * to it failed, as happens on a full disk. */
-    rocksdb_options_set_info_log_level(options, 5);
-    rocksdb_options_set_compression(options, rocksdb_lz4_compression);
-    /* A log cut off at its end is what a power loss leaves. Whatever else is wrong in it is an
-     * error: the caller must know before it goes on with less (ROCKS_SKIP_DAMAGE). */
-    rocksdb_options_set_wal_recovery_mode(options,
-                                          rocksdb_tolerate_corrupted_tail_records_recovery);
-    rocks->read = rocksdb_readoptions_create();
-    rocks->write = rocksdb_writeoptions_create();
-}
-
-static void free_options(struct rocks *rocks)
-{
-    rocksdb_writeoptions_destroy(rocks->write);
-    rocksdb_readoptions_destroy(rocks->read);
-    rocksdb_options_destroy(rocks->options);
-    rocksdb_block_based_options_destroy(rocks->table);
-    rocksdb_cache_destroy(rocks->cache);
-}
-
 static int open_db(struct rocks *rocks, char *error, size_t error_size)
 {
     const rocksdb_options_t *options[ROCKS_FAMILIES];
@@ -270,7 +171,7 @@ int rocks_open(struct rocks *rocks, const char *path, enum rocks_open how, char 
                size_t error_size)
 {
     *rocks = (struct rocks){.path = base_string(slice_str(path))};
-    make_options(rocks);
+    rocks_options_make(rocks);
     rocksdb_options_set_create_if_missing(rocks->options, how == ROCKS_NEW);
     rocksdb_options_set_create_missing_column_families(rocks->options, how == ROCKS_NEW);
     if (how == ROCKS_TORN)
@@ -293,7 +194,7 @@ int rocks_open(struct rocks *rocks, const char *path, enum rocks_open how, char 
     rocksdb_options_set_create_if_missing(rocks->options, 0);
     rocksdb_options_set_create_missing_column_families(rocks->options, 0);
     if (status < 0) {
-        free_options(rocks);
+        rocks_options_free(rocks);
         free(rocks->path);
         return status;
     }
@@ -305,7 +206,7 @@ void rocks_close(struct rocks *rocks)
 {
     close_db(rocks);
     pthread_rwlock_destroy(&rocks->lock);
-    free_options(rocks);
+    rocks_options_free(rocks);
     free(rocks->path);
 }
 
@@ -438,6 +339,39 @@ int rocks_commit(struct rocks *rocks, rocksdb_writebatch_t *batch)
     return status == -ENOSPC || status == -EDQUOT ? -ENOSPC : -EIO;
 }
 
+int rocks_commit_once(struct rocks *rocks, rocksdb_writebatch_t *batch, unsigned openings)
+{
+    char *text = NULL;
+    if (rocks_read_begin(rocks) < 0)
+        return -EIO;
+    bool unchanged = !atomic_load(&rocks->failed) && atomic_load(&rocks->openings) == openings;
+    if (unchanged)
+        rocksdb_write(rocks->db, rocks->write, batch, &text);
+    rocks_read_end(rocks);
+    if (text == NULL)
+        return unchanged ? 0 : -EIO;
+    atomic_store(&rocks->failed, true);
+    return rocks_error(rocks, ROCKS_FAMILIES, text);
+}
+
+int rocks_recover(struct rocks *rocks)
+{
+    return atomic_load(&rocks->failed) ? mend(rocks) : 0;
+}
+
+uint64_t rocks_table_bytes(struct rocks *rocks)
+{
+    uint64_t total = 0, bytes;
+    if (pthread_rwlock_tryrdlock(&rocks->lock) != 0)
+        return 0;
+    for (size_t i = 0; i < ROCKS_FAMILIES && rocks->db != NULL; i++)
+        if (rocksdb_property_int_cf(rocks->db, rocks->families[i], "rocksdb.live-sst-files-size",
+                                    &bytes) == 0)
+            total += bytes;
+    rocks_read_end(rocks);
+    return total;
+}
+
 static int sync_log(int directory, uint64_t number, uint64_t *ret_size)
 {
     struct stat st;
@@ -505,7 +439,7 @@ static int sync_logs(struct rocks *rocks)
 int rocks_sync(struct rocks *rocks)
 {
     /* What a failed sync left unwritten, the next one would take for written. */
-    int status = atomic_load(&rocks->failed) ? mend(rocks) : 0;
+    int status = rocks_recover(rocks);
     if (status == 0)
         status = sync_logs(rocks);
     if (status < 0)
@@ -541,14 +475,14 @@ int rocks_repair(const char *path, bool ret_lost[ROCKS_FAMILIES], char *error, s
 {
     struct rocks rocks = {.path = base_string(slice_str(path))};
     char *text = NULL;
-    make_options(&rocks);
+    rocks_options_make(&rocks);
     rocksdb_repair_db(rocks.options, path, &text);
     int status = text == NULL ? 0 : status_of(&rocks, text, error, error_size);
     if (status == 0)
         status = find_families(&rocks, ret_lost, error, error_size);
     for (size_t i = 0; i < ROCKS_FAMILIES; i++)
         ret_lost[i] = !ret_lost[i];
-    free_options(&rocks);
+    rocks_options_free(&rocks);
     free(rocks.path);
     return status;
 }

@@ -39,6 +39,11 @@ const char *rocks_family_name(size_t family);
     ", which this program's RocksDB cannot read. Keep the directory, and run the build that last " \
     "used it, or one with a newer RocksDB"
 
+/* rocks_options.c */
+void rocks_options_make(struct rocks *rocks); /* rocks->path must be set */
+void rocks_options_free(struct rocks *rocks);
+/* The most free space that a compaction needs on a disk of this size. */
+uint64_t rocks_workspace(uint64_t disk_bytes);
 /* Whether the linked RocksDB supports this format of tables. Does not touch the disk. */
 bool rocks_reads_table_format(uint32_t version);
 
@@ -57,6 +62,13 @@ void rocks_read_end(struct rocks *rocks);
  * data. One that is damaged takes nothing more: what meets the damaged block would fail for ever.
  */
 int rocks_commit(struct rocks *rocks, rocksdb_writebatch_t *batch);
+/* For a batch with merge operands, which must be applied exactly once and to the values that they
+ * were made from: fails if the database has failed, or was opened again since rocks->openings had
+ * this value, and does not retry. */
+int rocks_commit_once(struct rocks *rocks, rocksdb_writebatch_t *batch, unsigned openings);
+/* Opens the database again if it has failed. Any thread that does not hold the lock. */
+int rocks_recover(struct rocks *rocks);
+uint64_t rocks_table_bytes(struct rocks *rocks); /* of all families; 0 if unknown */
 int rocks_sync(struct rocks *rocks); /* any thread */
 /* Makes a new MANIFEST from the tables and the log of a database that is not open. The last resort:
  * it does not know which tables were replaced, and drops what the log has of families without a

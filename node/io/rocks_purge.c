@@ -1,7 +1,8 @@
 /* rocks_purge: removes overwritten and deleted values of chosen keys from a database's files.
  *
  * 1. Flush every column family, which makes the write-ahead logs obsolete.
- * 2. Compact the tables that cover the keys. Keys that share a table are compacted together, so the
+ * 2. Compact the key ranges in which several tables overlap; a single table has only one value for
+ *    each key. A range ends where any table ends, so that each step needs little free space. The
  *    cost is about one table per level for each key, and at most that of the whole family.
  * 3. Wait until RocksDB has deleted the obsolete files.
  *
@@ -16,13 +17,15 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "io/value_files.h"
 
 enum {
     COMPACT_ATTEMPTS = 3,
     DELETE_POLL_MS = 20,
     DELETE_TIMEOUT_MS = 120000,
-    SPARE_BYTES = 4 << 20,          /* left for the writes that go on meanwhile */
+    DELETE_IDLE_MS = 3000,          /* no flush or compaction runs, and yet the files stay */
+    SPARE_BYTES = 1 << 20,          /* with less free space nothing is tried */
     BOTTOMMOST_FORCE_OPTIMIZED = 3, /* rewrite the last level too, but each table only once */
 };
 
@@ -32,10 +35,10 @@ struct key_range {
 
 /* The live tables of one family that overlap a key range. */
 struct overlap {
-    uint64_t bytes, oldest_table; /* oldest_table is 0 if there is none */
-    uint64_t newest_anywhere;     /* the highest table number in the whole database */
+    size_t count;
+    uint64_t bytes, oldest_table;
+    uint64_t newest_anywhere; /* the highest table number in the whole database */
     int deepest_level;
-    size_t keys_in_deepest; /* of the keys given, how many the deepest table reaches */
 };
 
 static int compare_keys(const void *a, const void *b)
@@ -59,94 +62,130 @@ static struct key_range table_range(const rocksdb_livefiles_t *tables, int index
     return range;
 }
 
-static size_t keys_up_to(const struct slice *keys, size_t count, struct slice last)
+static bool is_in_family(const rocksdb_livefiles_t *tables, int index, size_t family)
 {
-    size_t taken = 0;
-    while (taken < count && slice_compare(keys[taken], last) <= 0)
-        taken++;
-    return taken;
+    return strcmp(rocksdb_livefiles_column_family_name(tables, index), rocks_family_name(family)) ==
+           0;
 }
 
-/* Looks at the range from keys[0] to keys[used - 1]; `keys` has `count` sorted entries. */
-static struct overlap find_overlap(struct rocks *rocks, size_t family, const struct slice *keys,
-                                   size_t used, size_t count)
+static struct overlap find_overlap(struct rocks *rocks, size_t family, struct key_range wanted)
 {
-    struct overlap found = {.deepest_level = -1};
+    struct overlap found = {.oldest_table = UINT64_MAX, .deepest_level = -1};
     const rocksdb_livefiles_t *tables = rocksdb_livefiles(rocks->db);
     for (int i = 0; i < rocksdb_livefiles_count(tables); i++) {
         struct key_range range = table_range(tables, i);
-        uint64_t number = table_number(tables, i);
-        found.newest_anywhere = max_u64(found.newest_anywhere, number);
-        if (strcmp(rocksdb_livefiles_column_family_name(tables, i), rocks_family_name(family)) !=
-                0 ||
-            slice_compare(range.last, keys[0]) < 0 ||
-            slice_compare(range.first, keys[used - 1]) > 0)
+        found.newest_anywhere = max_u64(found.newest_anywhere, table_number(tables, i));
+        if (!is_in_family(tables, i, family) || slice_compare(range.last, wanted.first) < 0 ||
+            slice_compare(range.first, wanted.last) > 0)
             continue;
+        found.count++;
         found.bytes += rocksdb_livefiles_size(tables, i);
-        if (found.oldest_table == 0 || number < found.oldest_table)
-            found.oldest_table = number;
-        if (rocksdb_livefiles_level(tables, i) > found.deepest_level) {
+        found.oldest_table = min_u64(found.oldest_table, table_number(tables, i));
+        if (rocksdb_livefiles_level(tables, i) > found.deepest_level)
             found.deepest_level = rocksdb_livefiles_level(tables, i);
-            found.keys_in_deepest = keys_up_to(keys, count, range.last);
-        }
     }
     rocksdb_livefiles_destroy(tables);
     return found;
 }
 
-/* A flush or compaction that fills the disk would make the database refuse all writes. */
-static int check_space(const struct rocks *rocks, uint64_t bytes)
+/* Returns the lowest key from `from` on with which a table ends, or NULL if there is none. */
+static struct blob *next_table_end(struct rocks *rocks, size_t family, struct slice from)
 {
-    struct statvfs disk;
-    if (statvfs(rocks->path, &disk) < 0)
-        return -EIO;
-    return (uint64_t)disk.f_bavail * disk.f_frsize < bytes + SPARE_BYTES ? -ENOSPC : 0;
+    struct slice end = {0};
+    const rocksdb_livefiles_t *tables = rocksdb_livefiles(rocks->db);
+    for (int i = 0; i < rocksdb_livefiles_count(tables); i++) {
+        struct slice last = table_range(tables, i).last;
+        if (is_in_family(tables, i, family) && slice_compare(last, from) >= 0 &&
+            (end.data == NULL || slice_compare(last, end) < 0))
+            end = last;
+    }
+    struct blob *copy = end.data == NULL ? NULL : blob_copy(end);
+    rocksdb_livefiles_destroy(tables);
+    return copy;
 }
 
-static void compact(struct rocks *rocks, size_t family, struct slice first, struct slice last)
+static bool has_space(const struct rocks *rocks, uint64_t bytes)
+{
+    struct statvfs disk;
+    return statvfs(rocks->path, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize >= bytes + SPARE_BYTES;
+}
+
+static void compact(struct rocks *rocks, size_t family, struct key_range range)
 {
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
     rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
     rocksdb_compactoptions_set_bottommost_level_compaction(options, BOTTOMMOST_FORCE_OPTIMIZED);
     /* A null pointer would mean the start or the end of the family. */
-    rocksdb_compact_range_cf_opt(rocks->db, rocks->families[family], options,
-                                 first.size > 0 ? (const char *)first.data : "", first.size,
-                                 last.size > 0 ? (const char *)last.data : "", last.size);
+    rocksdb_compact_range_cf_opt(
+        rocks->db, rocks->families[family], options,
+        range.first.size > 0 ? (const char *)range.first.data : "", range.first.size,
+        range.last.size > 0 ? (const char *)range.last.data : "", range.last.size);
     rocksdb_compactoptions_destroy(options);
 }
 
-/* Compacts the first keys, as many as share a table, and stores their number in *ret_used. */
-static int compact_group(struct rocks *rocks, size_t family, const struct slice *keys, size_t count,
-                         size_t *ret_used)
+/* The size of the output is not known in advance, and is tiny after a mass deletion. So this just
+ * tries; a step normally fits into the workspace (rocks_options.c). */
+static int compact_and_verify(struct rocks *rocks, size_t family, struct key_range range)
 {
-    struct overlap before = find_overlap(rocks, family, keys, 1, count);
-    size_t used = *ret_used = before.keys_in_deepest > 0 ? before.keys_in_deepest : 1;
-    if (before.oldest_table == 0)
-        return 0;
-    before = find_overlap(rocks, family, keys, used, count);
+    struct overlap before = find_overlap(rocks, family, range);
     uint64_t newest_before = before.newest_anywhere;
+    if (before.count <= 1)
+        return 0;
     for (int attempt = 0; attempt < COMPACT_ATTEMPTS; attempt++) {
-        int status =
-            atomic_load(&rocks->purge_cancelled) ? -ESHUTDOWN : check_space(rocks, before.bytes);
-        if (status < 0)
-            return status;
-        compact(rocks, family, keys[0], keys[used - 1]);
-        struct overlap after = find_overlap(rocks, family, keys, used, count);
-        bool rewritten = after.oldest_table == 0 || after.oldest_table > newest_before;
+        compact(rocks, family, range);
+        if (atomic_load(&rocks->purge_cancelled))
+            return -ESHUTDOWN;
+        struct overlap after = find_overlap(rocks, family, range);
         /* An automatic compaction may have moved an old value below the last level of ours. */
-        if (rewritten && after.deepest_level <= before.deepest_level)
+        if (after.count <= 1 ||
+            (after.oldest_table > newest_before && after.deepest_level <= before.deepest_level))
             return 0;
         before = after;
     }
-    return -EBUSY;
+    /* After a failed compaction RocksDB starts no other until it is opened again. */
+    atomic_store(&rocks->failed, true);
+    return has_space(rocks, before.bytes) ? -EBUSY : -ENOSPC;
+}
+
+static int compact_keys(struct rocks *rocks, size_t family, struct slice *keys, size_t count)
+{
+    int status = 0;
+    struct blob *end;
+    qsort(keys, count, sizeof *keys, compare_keys);
+    for (size_t at = 0;
+         status == 0 && at < count && (end = next_table_end(rocks, family, keys[at]));) {
+        struct key_range range = {.first = keys[at]};
+        while (at < count && slice_compare(keys[at], blob_slice(end)) <= 0)
+            range.last = keys[at++];
+        blob_unref(&end);
+        status = compact_and_verify(rocks, family, range);
+    }
+    return status;
+}
+
+static int compact_family(struct rocks *rocks, size_t family)
+{
+    int status = 0;
+    struct buf from = {0};
+    for (struct blob *end;
+         status == 0 && (end = next_table_end(rocks, family, buf_slice(&from)));) {
+        status = compact_and_verify(rocks, family,
+                                    (struct key_range){buf_slice(&from), blob_slice(end)});
+        from.size = 0;
+        buf_append(&from, end->data, end->size);
+        buf_append(&from, "", 1); /* the next possible key */
+        blob_unref(&end);
+    }
+    buf_free(&from);
+    return status;
 }
 
 static int flush_all(struct rocks *rocks)
 {
     char *text = NULL;
-    int status = check_space(rocks, 0);
-    if (status < 0)
-        return status;
+    if (!has_space(rocks, 0))
+        return -ENOSPC;
     /* RocksDB starts a new log only if there is something to flush. The empty key is never used. */
     rocksdb_delete_cf(rocks->db, rocks->write, rocks->families[ROCKS_FILES], "", 0, &text);
     rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
@@ -212,6 +251,14 @@ static void drop_deleted(const struct rocks *rocks, const char *suffix, struct n
     files->count = kept;
 }
 
+static bool is_idle(struct rocks *rocks)
+{
+    uint64_t compactions = 1, flushes = 1;
+    rocksdb_property_int(rocks->db, "rocksdb.num-running-compactions", &compactions);
+    rocksdb_property_int(rocks->db, "rocksdb.num-running-flushes", &flushes);
+    return compactions == 0 && flushes == 0;
+}
+
 /* RocksDB deletes obsolete files in the background, once no iterator uses them. A table that is
  * not live may also be the output of a running compaction, and then becomes live. */
 static int wait_for_deletion(struct rocks *rocks, struct numbers *logs)
@@ -219,18 +266,20 @@ static int wait_for_deletion(struct rocks *rocks, struct numbers *logs)
     const struct timespec pause = {.tv_nsec = DELETE_POLL_MS * 1000000L};
     struct numbers tables = {0};
     int status = list_files(rocks, ".sst", &tables);
-    for (unsigned waited_ms = 0; status == 0; waited_ms += DELETE_POLL_MS) {
+    for (unsigned waited_ms = 0, idle_ms = 0; status == 0; waited_ms += DELETE_POLL_MS) {
         drop_live_tables(rocks, &tables);
         drop_deleted(rocks, ".sst", &tables);
         drop_deleted(rocks, ".log", logs);
         if (tables.count == 0 && logs->count == 0)
             break;
+        idle_ms = is_idle(rocks) ? idle_ms + DELETE_POLL_MS : 0;
+        /* The output of a failed compaction may stay until the database is opened again. */
+        if (idle_ms >= DELETE_IDLE_MS)
+            atomic_store(&rocks->failed, true);
         if (atomic_load(&rocks->purge_cancelled))
             status = -ESHUTDOWN;
-        else if (atomic_load(&rocks->failed))
-            status = -EIO; /* a writer waits for our lock, to open the database again */
-        else if (waited_ms >= DELETE_TIMEOUT_MS)
-            status = -EBUSY;
+        else if (atomic_load(&rocks->failed) || waited_ms >= DELETE_TIMEOUT_MS)
+            status = -EBUSY; /* a failed database cannot be opened again while we hold its lock */
         else
             nanosleep(&pause, NULL);
     }
@@ -243,16 +292,17 @@ int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t c
     struct numbers logs = {0};
     if (atomic_load(&rocks->purge_cancelled))
         return -ESHUTDOWN;
-    int status = rocks_read_begin(rocks);
+    int status = rocks_recover(rocks);
+    if (status == 0)
+        status = rocks_read_begin(rocks);
     if (status < 0)
         return status;
-    if (count > 0)
-        qsort(keys, count, sizeof *keys, compare_keys);
     status = list_files(rocks, ".log", &logs);
     if (status == 0)
         status = flush_all(rocks);
-    for (size_t done = 0, used = 0; status == 0 && done < count; done += used)
-        status = compact_group(rocks, family, keys + done, count - done, &used);
+    if (status == 0)
+        status =
+            count > 0 ? compact_keys(rocks, family, keys, count) : compact_family(rocks, family);
     if (status == 0)
         status = wait_for_deletion(rocks, &logs);
     rocks_read_end(rocks);

@@ -5,7 +5,8 @@
 #include "io/rocks.h"
 
 /* After a return of 0, no log or table holds a value of these keys of `family` that had been
- * overwritten or deleted before the call. Key names may remain. Sorts `keys`. Blocks; may run on
+ * overwritten or deleted before the call. A count of 0 means all keys. Key names
+ * may remain. Sorts `keys`. Blocks; may run on
  * any thread while others read and write, but only one call at a time.
  *
  * Errors, after which the call may be repeated: -ENOSPC, there is no space to rewrite the tables;

@@ -94,6 +94,7 @@ static int get_cached(struct rocksdb_store *self, struct slice key, toystore_val
         return status;
     if (found.size > 0 && found.data[0] == TAG_INLINE)
         record_cache_read(cache, key, slice_of(found.data + 1, found.size - 1));
+    garbage_note_read(&self->garbage, key, found.size);
     status = give_value(self, found, value, arg);
     rocksdb_look_end(self, pin);
     return status;
@@ -223,6 +224,21 @@ int rocksdb_records_purge(struct toystore_store *store, struct slice *keys, size
 void rocksdb_purge_cancel(struct toystore_store *store)
 {
     rocks_purge_cancel(&rocksdb_of(store)->rocks);
+}
+
+struct garbage *rocksdb_garbage(struct toystore_store *store)
+{
+    return &rocksdb_of(store)->garbage;
+}
+
+uint64_t rocksdb_table_bytes(struct toystore_store *store)
+{
+    return rocks_table_bytes(&rocksdb_of(store)->rocks);
+}
+
+void rocksdb_use_deltas(struct toystore_store *store, bool use)
+{
+    rocksdb_of(store)->use_deltas = use;
 }
 
 /* ---- syncing ---- */

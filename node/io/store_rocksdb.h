@@ -3,6 +3,7 @@
 #define TOYSTORE_IO_STORE_ROCKSDB_H
 
 #include "base/buf.h"
+#include "io/garbage.h"
 #include "io/record_cache.h"
 #include "io/rocks.h"
 #include "io/stores.h"
@@ -21,6 +22,8 @@ struct rocksdb_store {
     rocksdb_writebatch_t *batch;     /* empty, with the room that the last ones took; or NULL */
     struct record_cache cache;       /* of TOYSTORE_RECORDS; the thread's that reads and writes */
     unsigned cache_openings;         /* rocks.openings when it was empty */
+    struct garbage garbage;          /* of TOYSTORE_RECORDS; the same thread's */
+    bool use_deltas;                 /* see rocksdb_use_deltas() */
 };
 
 static inline struct rocksdb_store *rocksdb_of(struct toystore_store *store)

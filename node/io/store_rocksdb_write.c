@@ -3,6 +3,7 @@
  *
  * Enters from io/ledger.c; leaves to io/rocks.c and io/value_files.c. */
 #include "io/store_rocksdb.h"
+#include "io/record_delta.h"
 
 #include <stdlib.h>
 
@@ -18,7 +19,12 @@ struct change {
     struct named_file *made;
     size_t made_count;
     struct numbers replaced;
+    const struct toystore_write *writes; /* all of them */
+    bool use_deltas, has_deltas;
 };
+
+/* A delta is tried from this size of value on, and used if it takes at most this share of it. */
+enum { DELTA_VALUE_MIN = 1024, DELTA_SHARE = 2 };
 
 void rocksdb_file_key(struct buf *out, const struct toystore_write *write)
 {
@@ -33,14 +39,21 @@ static bool is_large(const struct toystore_write *write)
     return !write->remove && (write->staged != NULL || write->value.size > VALUE_FILE_MIN);
 }
 
-static void cache_writes(struct record_cache *cache, const struct toystore_write *writes,
-                         size_t count)
+/* After a commit: counts what it made obsolete, and updates the cache. */
+static void note_writes(struct rocksdb_store *self, const struct toystore_write *writes,
+                        size_t count)
 {
+    struct record_cache *cache = rocksdb_cache(self);
     for (size_t i = 0; i < count; i++) {
         const struct toystore_write *write = &writes[i];
-        struct slice key = slice_from(write->key), value = slice_from(write->value);
+        struct slice key = slice_from(write->key), value = slice_from(write->value), old;
         if (write->space != TOYSTORE_RECORDS)
             continue;
+        size_t old_size = garbage_take_read(&self->garbage, key);
+        if (record_cache_get(cache, key, &old))
+            old_size = old.size;
+        garbage_note_write(&self->garbage, key, old_size,
+                           write->remove || is_large(write) ? 0 : value.size);
         if (write->remove)
             record_cache_put(cache, key, slice_of(NULL, 0));
         else if (is_large(write))
@@ -165,6 +178,58 @@ static void put_inline(struct rocksdb_store *self, struct change *change,
                                &write->key.size, 2, value, sizes);
 }
 
+static void append_inline(struct buf *out, const struct toystore_write *write)
+{
+    const char tag = TAG_INLINE;
+    buf_append(out, &tag, 1);
+    buf_append(out, write->value.data, write->value.size);
+}
+
+/* Appends the value, with its tag, that `write` will replace; nothing if it is not inline. */
+static void find_base(struct rocksdb_store *self, const struct change *change,
+                      const struct toystore_write *write, struct buf *out)
+{
+    rocksdb_pinnableslice_t *pin;
+    struct slice found;
+    for (const struct toystore_write *earlier = write; earlier > change->writes;) {
+        if (!same_key(--earlier, write))
+            continue;
+        if (!earlier->remove && !is_large(earlier))
+            append_inline(out, earlier);
+        return;
+    }
+    if (rocksdb_look_up(self, write->space, slice_from(write->key), &pin, &found) < 0)
+        return;
+    if (found.size > 0 && found.size <= RECORD_DELTA_VALUE_MAX && found.data[0] == TAG_INLINE)
+        buf_append(out, found.data, found.size);
+    rocksdb_look_end(self, pin);
+}
+
+/* Returns false if the value is better written whole. */
+static bool put_delta(struct rocksdb_store *self, struct change *change,
+                      const struct toystore_write *write)
+{
+    struct buf base = {0}, value = {0}, delta = {0};
+    if (!change->use_deltas || write->space != TOYSTORE_RECORDS ||
+        write->value.size < DELTA_VALUE_MIN)
+        return false;
+    find_base(self, change, write, &base);
+    if (base.size > 0) {
+        append_inline(&value, write);
+        record_delta_make(&delta, buf_slice(&base), buf_slice(&value));
+    }
+    bool worth = delta.size > 0 && delta.size <= value.size / DELTA_SHARE;
+    if (worth)
+        rocksdb_writebatch_merge_cf(change->batch, self->rocks.families[write->space],
+                                    write->key.data, write->key.size,
+                                    (const char *)delta.blob->data, delta.size);
+    change->has_deltas = change->has_deltas || worth;
+    buf_free(&base);
+    buf_free(&value);
+    buf_free(&delta);
+    return worth;
+}
+
 static int add_write(struct rocksdb_store *self, struct change *change,
                      const struct toystore_write *write, struct buf *name)
 {
@@ -180,7 +245,7 @@ static int add_write(struct rocksdb_store *self, struct change *change,
     if (write->remove)
         rocksdb_writebatch_delete_cf(change->batch, self->rocks.families[write->space],
                                      write->key.data, write->key.size);
-    else
+    else if (!put_delta(self, change, write))
         put_inline(self, change, write);
     return 0;
 }
@@ -206,12 +271,14 @@ static void batch_give_back(struct rocksdb_store *self, rocksdb_writebatch_t *ba
     self->batch = batch;
 }
 
-int rocksdb_store_write(struct toystore_store *store, const struct toystore_write *writes,
-                        size_t count)
+static int write_batch(struct rocksdb_store *self, const struct toystore_write *writes,
+                       size_t count, bool use_deltas)
 {
-    struct rocksdb_store *self = rocksdb_of(store);
     struct change change = {.batch = batch_take(self),
-                            .made = base_alloc(count * sizeof *change.made)};
+                            .made = base_alloc(count * sizeof *change.made),
+                            .writes = writes,
+                            .use_deltas = use_deltas};
+    unsigned openings = atomic_load(&self->rocks.openings);
     struct buf name = {0};
     /* A batch keeps the numbers of its families: their handles, which another thread may replace
      * when it opens the database again, are needed until it is made. */
@@ -224,9 +291,10 @@ int rocksdb_store_write(struct toystore_store *store, const struct toystore_writ
     if (open)
         rocks_read_end(&self->rocks);
     if (status == 0)
-        status = rocks_commit(&self->rocks, change.batch);
+        status = change.has_deltas ? rocks_commit_once(&self->rocks, change.batch, openings)
+                                   : rocks_commit(&self->rocks, change.batch);
     if (status == 0)
-        cache_writes(rocksdb_cache(self), writes, count);
+        note_writes(self, writes, count);
     else
         record_cache_clear(&self->cache); /* the database says what has become of them */
     for (size_t i = 0; status < 0 && i < change.made_count; i++)
@@ -239,4 +307,14 @@ int rocksdb_store_write(struct toystore_store *store, const struct toystore_writ
     buf_free(&name);
     batch_give_back(self, change.batch);
     return status;
+}
+
+int rocksdb_store_write(struct toystore_store *store, const struct toystore_write *writes,
+                        size_t count)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    /* Whole values override whatever a failed attempt with deltas has left. */
+    if (self->use_deltas && write_batch(self, writes, count, true) == 0)
+        return 0;
+    return write_batch(self, writes, count, false);
 }

@@ -20,6 +20,13 @@ void rocksdb_names_synced(struct toystore_store *store);
 int rocksdb_records_purge(struct toystore_store *store, struct slice *keys, size_t count);
 void rocksdb_purge_cancel(struct toystore_store *store);
 
+/* Of store_rocksdb, for the thread that writes. */
+struct garbage *rocksdb_garbage(struct toystore_store *store);
+uint64_t rocksdb_table_bytes(struct toystore_store *store);
+/* Whether a record that mostly repeats its previous value is written as a delta (record_delta.h).
+ * Programs that speak only protocol version 4 cannot read such a record. */
+void rocksdb_use_deltas(struct toystore_store *store, bool use);
+
 const struct toystore_store_ops *store_by_name(const char *name); /* NULL: no such */
 
 static inline struct slice slice_from(struct toystore_bytes bytes)

@@ -4,3 +4,6 @@ test('purge', executable('test_purge', 'test_purge.c', include_directories: incl
 test('database_formats', executable('test_formats', 'test_formats.c', include_directories: include,
                                     link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)
+test('deltas', executable('test_deltas', 'test_deltas.c', include_directories: include,
+                          link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 60)

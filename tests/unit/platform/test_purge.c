@@ -209,6 +209,24 @@ static void old_values_leave_logs_tables_and_value_files(void **state)
     assert_int_equal(check_value("deleted", 0), -ENOENT);
 }
 
+static void no_keys_means_all_keys(void **state)
+{
+    (void)state;
+    static const char *const keys[] = {"a", "m", "z"};
+    open_store(&store_rocksdb);
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        put(keys[i], 1 + i, SMALL);
+        log_to_table();
+        move_down(keys[i], keys[i]);
+        replace(keys[i], i == 0 ? 0 : 100 + i);
+    }
+    run.key_count = 0;
+    run_node(ARRAY_COUNT(keys));
+    assert_int_equal(run.status, 0);
+    open_store(&store_rocksdb);
+    assert_int_equal(check_value("m", 101), 0);
+}
+
 static void tables_of_other_keys_are_not_rewritten(void **state)
 {
     (void)state;
@@ -301,6 +319,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(old_values_leave_logs_tables_and_value_files),
+        TEST(no_keys_means_all_keys),
         TEST(tables_of_other_keys_are_not_rewritten),
         TEST(directories_left_by_a_repair_are_reported),
         TEST(a_node_stops_during_a_purge),

@@ -1,0 +1,34 @@
+/* garbage: estimates how many bytes of the database's files belong to replaced records, and where.
+ *
+ * RocksDB compacts only when new writes push it. After a mass deletion nothing does, and on a full
+ * disk nothing can, so the node uses this estimate to compact by itself. It is kept in memory. */
+#ifndef TOYSTORE_IO_GARBAGE_H
+#define TOYSTORE_IO_GARBAGE_H
+
+#include "base/blob.h"
+
+enum { GARBAGE_READS = 4096, GARBAGE_KEYS_MAX = 8192 };
+
+struct garbage {
+    uint64_t replaced_bytes; /* of all values that were replaced */
+    uint64_t freed_bytes;    /* the part of it by which records shrank */
+    struct blob **keys;      /* an even sample of the keys concerned */
+    size_t key_count;
+    uint64_t writes, halvings; /* every 2^halvings-th write is sampled */
+    struct {
+        uint32_t hash, size;
+    } reads[GARBAGE_READS]; /* recent reads: a write then knows the old size without a lookup */
+};
+
+void garbage_note_read(struct garbage *garbage, struct slice key, size_t size);
+/* Returns the size of the key's value if it was read lately, else 0, and forgets that read. */
+size_t garbage_take_read(struct garbage *garbage, struct slice key);
+/* A write replaced `old_size` bytes in the database by `new_size` bytes. */
+void garbage_note_write(struct garbage *garbage, struct slice key, size_t old_size,
+                        size_t new_size);
+
+/* Is a compaction worth its cost? `available`: the disk's free bytes beyond the reserve. */
+bool garbage_is_due(const struct garbage *garbage, uint64_t database_bytes, uint64_t available);
+void garbage_clear(struct garbage *garbage); /* also frees it */
+
+#endif

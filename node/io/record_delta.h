@@ -1,0 +1,24 @@
+/* record_delta: describes a value as a small change to the previous value of its key.
+ *
+ * Deleting a small file keeps its content in the record for snapshots, so the whole record would be
+ * written again. On a nearly full disk the store writes a delta instead, as a RocksDB merge
+ * operand.
+ *
+ * A delta is a row of steps, each beginning with a 32-bit little-endian word: the length times two,
+ * plus one for a copy. A copy is followed by a word with its offset in the base, any other step by
+ * its bytes. */
+#ifndef TOYSTORE_IO_RECORD_DELTA_H
+#define TOYSTORE_IO_RECORD_DELTA_H
+
+#include "base/buf.h"
+
+enum { RECORD_DELTA_VALUE_MAX = 64 << 10 }; /* of a base and of a result */
+
+/* Appends to `out` a delta that turns `base` into `value`. */
+void record_delta_make(struct buf *out, struct slice base, struct slice value);
+
+/* Appends the result to `out`. Returns false if the delta is malformed or does not fit `base`. It
+ * cannot tell a wrong base of sufficient size: the record's own checksum does that. */
+bool record_delta_apply(struct buf *out, struct slice base, struct slice delta);
+
+#endif
