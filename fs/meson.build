@@ -71,6 +71,7 @@ fs_names = [
   'rename/steps.c',
   'rename/turn.c',
   'quotas/quotas.c',
+  'quotas/tree_moves.c',
   'requests/attributes.c',
   'requests/by_handle.c',
   'requests/change.c',

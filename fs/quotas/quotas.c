@@ -2,7 +2,7 @@
  *
  * Enters from the requests that change something; leaves to the store: the list of quotas, and USE.
  */
-#include "quotas/quotas.h"
+#include "quotas/quotas_priv.h"
 #include "inodes/inode.h"
 
 #include "rules/key.h"
@@ -12,9 +12,7 @@
 
 enum {
     REPORT_MS = 2000,
-    MEASURE_MS = 3000, /* for summing up a tree that has moved in or out */
-    DEPTH_MAX = 4096,  /* of directories */
-    NESTED_MAX = 16    /* quotas above one directory that count */
+    DEPTH_MAX = 4096 /* of directories */
 };
 #define LOOK_NS   (5 * 1000000000ull)  /* so old the list of quotas may be */
 #define OLD_NS    (4 * 1000000000ull)  /* near the limit an answer may not be older */
@@ -26,35 +24,7 @@ struct waiting {
     void *arg;
 };
 
-struct quota {
-    struct toystore_op file; /* the directory's FILEID */
-    struct blob *prefix;
-    uint64_t limits[QUOTA_KINDS];
-    bool listed; /* while the list is being read */
-    bool asking, known, moved;
-    unsigned measuring;            /* trees that have moved in or out, and are being summed up */
-    uint64_t answered_ns, used_ns; /* 0: never */
-    uint64_t used[QUOTA_KINDS];
-    struct quota_change change, told; /* since the last answer: not told yet, and on its way */
-    struct list waiting;
-};
-
-struct quotas {
-    struct quota **all;
-    size_t count;
-    struct map by_prefix;
-    bool looking;
-    uint64_t looked_ns;  /* 0: the list is not known yet */
-    struct list waiting; /* for it */
-    uint64_t timer;
-};
-
 /* ---- which quotas a directory is below ---- */
-
-struct above {
-    struct quota *quotas[NESTED_MAX];
-    size_t count;
-};
 
 /* The directory in which this one stands. False: that is not known here. */
 static bool step_up(struct fs *fs, struct slice *directory)
@@ -67,7 +37,7 @@ static bool step_up(struct fs *fs, struct slice *directory)
     return true;
 }
 
-static void find_above(struct fs *fs, struct slice directory, struct above *ret)
+void quotas_find_above(struct fs *fs, struct slice directory, struct above *ret)
 {
     ret->count = 0;
     if (fs->quotas == NULL || fs->quotas->count == 0)
@@ -81,7 +51,7 @@ static void find_above(struct fs *fs, struct slice directory, struct above *ret)
     }
 }
 
-static bool has(const struct above *above, const struct quota *quota)
+bool quotas_include(const struct above *above, const struct quota *quota)
 {
     for (size_t i = 0; i < above->count; i++)
         if (above->quotas[i] == quota)
@@ -101,14 +71,14 @@ static void wake(struct list *waiting)
     }
 }
 
-static void wait_in(struct list *waiting, void (*go)(void *arg), void *arg)
+void quotas_wait_in(struct list *waiting, void (*go)(void *arg), void *arg)
 {
     struct waiting *one = base_alloc(sizeof *one);
     *one = (struct waiting){.go = go, .arg = arg};
     list_push_back(waiting, &one->link);
 }
 
-static struct quota *quota_of(const struct quotas *quotas, const struct toystore_op *file)
+struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op *file)
 {
     for (size_t i = 0; i < quotas->count; i++)
         if (op_equal(&quotas->all[i]->file, file))
@@ -119,7 +89,7 @@ static struct quota *quota_of(const struct quotas *quotas, const struct toystore
 static void take_item(struct quotas *quotas, const struct quota_item *item)
 {
     struct toystore_op file = op_to_public(item->file);
-    struct quota *quota = quota_of(quotas, &file);
+    struct quota *quota = quotas_find(quotas, &file);
     if (quota == NULL) {
         quota = base_alloc(sizeof *quota);
         quota->file = file;
@@ -225,13 +195,11 @@ static void not_told(struct quota *quota)
     add_changes(&quota->change, &quota->told);
 }
 
-static void ask_use(struct fs *fs, struct quota *quota);
-
 static void use_answered(void *arg, const struct toystore_result *result)
 {
     struct asking asking = *(struct asking *)arg;
     struct fs *fs = asking.fs;
-    struct quota *quota = quota_of(fs->quotas, &asking.file);
+    struct quota *quota = quotas_find(fs->quotas, &asking.file);
     struct use_reply reply;
     free(arg);
     if (quota == NULL)
@@ -255,13 +223,13 @@ static void use_answered(void *arg, const struct toystore_result *result)
     /* The counter disregards what the first report after a count adds, and the first answer has
      * usually waited for a count. That report is spent now, before anything is written. */
     if (quota->known && !was_known)
-        ask_use(fs, quota);
+        quotas_ask_use(fs, quota);
     if (quota->measuring == 0)
         wake(&quota->waiting);
 }
 
 /* Not while a tree is measured: a count may include the tree, so it must be in our next report. */
-static void ask_use(struct fs *fs, struct quota *quota)
+void quotas_ask_use(struct fs *fs, struct quota *quota)
 {
     if (quota->asking || quota->measuring > 0)
         return;
@@ -306,14 +274,14 @@ static void report(void *arg)
         struct quota *quota = quotas->all[i];
         if (quota->used_ns == 0 || now_ns - quota->used_ns > IN_USE_NS)
             continue;
-        ask_use(fs, quota);
+        quotas_ask_use(fs, quota);
         any = true;
     }
     if (any)
         quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report, fs);
 }
 
-static void in_use(struct fs *fs, struct quota *quota)
+void quotas_in_use(struct fs *fs, struct quota *quota)
 {
     quota->used_ns = fs_now_ns(fs);
     if (fs->quotas->timer == 0)
@@ -360,9 +328,9 @@ static bool wait_for_use(struct fs *fs, struct quota *quota, void (*go)(void *ar
 {
     if (answer_holds(fs, quota))
         return false;
-    in_use(fs, quota);
-    ask_use(fs, quota);
-    wait_in(&quota->waiting, go, arg);
+    quotas_in_use(fs, quota);
+    quotas_ask_use(fs, quota);
+    quotas_wait_in(&quota->waiting, go, arg);
     return true;
 }
 
@@ -374,15 +342,15 @@ int quotas_check_move(struct fs *fs, struct slice from, struct slice to)
     if (fs->quotas == NULL)
         return 0;
     look_at_list(fs);
-    find_above(fs, to, &above);
+    quotas_find_above(fs, to, &above);
     if (above.count > 0 && from.data != NULL)
-        find_above(fs, from, &source);
+        quotas_find_above(fs, from, &source);
     int error = 0;
     for (size_t i = 0; i < above.count; i++) {
-        in_use(fs, above.quotas[i]);
+        quotas_in_use(fs, above.quotas[i]);
         if (!answer_holds(fs, above.quotas[i]))
-            ask_use(fs, above.quotas[i]);
-        if (!has(&source, above.quotas[i]) && is_full(above.quotas[i]))
+            quotas_ask_use(fs, above.quotas[i]);
+        if (!quotas_include(&source, above.quotas[i]) && is_full(above.quotas[i]))
             error = -EDQUOT;
     }
     return error;
@@ -400,10 +368,10 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
         return false;
     look_at_list(fs);
     if (fs->quotas->looked_ns == 0) {
-        wait_in(&fs->quotas->waiting, go, arg);
+        quotas_wait_in(&fs->quotas->waiting, go, arg);
         return true;
     }
-    find_above(fs, directory, &above);
+    quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++)
         if (wait_for_use(fs, above.quotas[i], go, arg))
             return true;
@@ -413,7 +381,7 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
 bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg)
 {
     struct above above;
-    find_above(fs, directory, &above);
+    quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
         if (!is_full(above.quotas[i]) && !is_first_asked(above.quotas[i]) &&
             above.quotas[i]->measuring == 0)
@@ -439,7 +407,7 @@ bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg)
         return false;
     look_at_list(fs);
     if (fs->quotas->looking)
-        wait_in(&fs->quotas->waiting, go, arg);
+        quotas_wait_in(&fs->quotas->waiting, go, arg);
     return fs->quotas->looking;
 }
 
@@ -449,13 +417,13 @@ static void change(struct fs *fs, struct quota *quota, int files, uint64_t added
     quota->change.removed[QUOTA_BYTES] += removed;
     quota->change.added[QUOTA_FILES] += files > 0;
     quota->change.removed[QUOTA_FILES] += files < 0;
-    in_use(fs, quota);
+    quotas_in_use(fs, quota);
 }
 
 void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes)
 {
     struct above above;
-    find_above(fs, directory, &above);
+    quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++)
         change(fs, above.quotas[i], count, count > 0 ? stored_blocks(bytes) : 0,
                count < 0 ? stored_blocks(bytes) : 0);
@@ -467,7 +435,7 @@ void quotas_follow(const struct content *content, uint64_t before)
     struct above above = {.count = 0};
     uint64_t was = stored_blocks(before), is = stored_blocks(content->view.extents.bytes);
     if (was != is && content->key.size > 0 && !content->unlinked)
-        find_above(fs, key_parent_of(content->key), &above);
+        quotas_find_above(fs, key_parent_of(content->key), &above);
     for (size_t i = 0; i < above.count; i++)
         change(fs, above.quotas[i], 0, is - min_u64(is, was), was - min_u64(is, was));
 }
@@ -476,137 +444,14 @@ void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64
 {
     struct above source, target;
     uint64_t blocks = stored_blocks(bytes);
-    find_above(fs, from, &source);
-    find_above(fs, to, &target);
+    quotas_find_above(fs, from, &source);
+    quotas_find_above(fs, to, &target);
     for (size_t i = 0; i < source.count; i++)
-        if (!has(&target, source.quotas[i]))
+        if (!quotas_include(&target, source.quotas[i]))
             change(fs, source.quotas[i], -1, 0, blocks);
     for (size_t i = 0; i < target.count; i++)
-        if (!has(&source, target.quotas[i]))
+        if (!quotas_include(&source, target.quotas[i]))
             change(fs, target.quotas[i], 1, blocks, 0);
-}
-
-/* ---- directories that move in or out ---- */
-
-/* The quotas above `directory` that are not above `other`. */
-static void find_only_above(struct fs *fs, struct slice directory, struct slice other,
-                            struct above *ret)
-{
-    struct above all, shared;
-    find_above(fs, directory, &all);
-    find_above(fs, other, &shared);
-    ret->count = 0;
-    for (size_t i = 0; i < all.count; i++)
-        if (!has(&shared, all.quotas[i]))
-            ret->quotas[ret->count++] = all.quotas[i];
-}
-
-struct preparing {
-    struct fs *fs;
-    struct blob *from, *to;
-    size_t pending;
-    void (*go)(void *arg);
-    void *arg;
-};
-
-static void prepare_on_answer(void *arg)
-{
-    struct preparing *preparing = arg;
-    if (--preparing->pending > 0)
-        return;
-    preparing->go(preparing->arg);
-    blob_unref(&preparing->from);
-    blob_unref(&preparing->to);
-    free(preparing);
-}
-
-/* A report just before the move makes the counter accept the one after it, which has the tree. */
-static void prepare_on_list(void *arg)
-{
-    struct preparing *preparing = arg;
-    struct above left, entered;
-    /* One tree at a time, or a series of moves would keep writers waiting. */
-    find_only_above(preparing->fs, blob_slice(preparing->from), blob_slice(preparing->to), &left);
-    for (size_t i = 0; i < left.count; i++) {
-        if (left.quotas[i]->measuring == 0)
-            continue;
-        preparing->pending++;
-        wait_in(&left.quotas[i]->waiting, prepare_on_answer, preparing);
-    }
-    find_only_above(preparing->fs, blob_slice(preparing->to), blob_slice(preparing->from),
-                    &entered);
-    for (size_t i = 0; i < entered.count; i++) {
-        preparing->pending++;
-        in_use(preparing->fs, entered.quotas[i]);
-        ask_use(preparing->fs, entered.quotas[i]);
-        wait_in(&entered.quotas[i]->waiting, prepare_on_answer, preparing);
-    }
-    prepare_on_answer(preparing);
-}
-
-void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
-                              void (*go)(void *arg), void *arg)
-{
-    struct preparing *preparing = base_alloc(sizeof *preparing);
-    *preparing = (struct preparing){fs, blob_copy(from), blob_copy(to), 1, go, arg};
-    bool unknown = fs->quotas && fs->quotas->looked_ns == 0;
-    if (!unknown || !quotas_wait_for_list(fs, prepare_on_list, preparing))
-        prepare_on_list(preparing);
-}
-
-/* The quotas are named by FILEID, since any of them may end before the sum arrives. */
-struct measuring {
-    struct fs *fs;
-    size_t count, left_count; /* the tree has left the first `left_count`, and entered the others */
-    struct toystore_op quotas[2 * NESTED_MAX];
-};
-
-static void measure_apply(struct fs *fs, struct quota *quota, bool left, const struct sums *sums)
-{
-    if (sums) {
-        uint64_t *amounts = left ? quota->change.removed : quota->change.added;
-        amounts[QUOTA_BYTES] += sums->bytes;
-        amounts[QUOTA_FILES] += sums->files + sums->directories + 1;
-    } else { /* the size is unknown, so nobody is refused until the quota was counted anew */
-        quota->moved = true;
-        quota->known = false;
-    }
-    in_use(fs, quota);
-    quota->measuring--;
-    ask_use(fs, quota);
-}
-
-static void measure_on_sum(void *arg, const struct toystore_result *result)
-{
-    struct measuring *measuring = arg;
-    struct sums sums;
-    bool summed = result->status == TOYSTORE_OK && result->version_count > 0 &&
-                  sums_decode(slice_from(result->versions[0].value), &sums);
-    for (size_t i = 0; i < measuring->count; i++) {
-        struct quota *quota = quota_of(measuring->fs->quotas, &measuring->quotas[i]);
-        if (quota && quota->measuring > 0)
-            measure_apply(measuring->fs, quota, i < measuring->left_count, summed ? &sums : NULL);
-    }
-    free(measuring);
-}
-
-void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix)
-{
-    struct above left, entered;
-    find_only_above(fs, from, to, &left);
-    find_only_above(fs, to, from, &entered);
-    if (left.count + entered.count == 0)
-        return;
-    struct measuring *measuring = base_alloc(sizeof *measuring);
-    *measuring = (struct measuring){fs, left.count + entered.count, .left_count = left.count};
-    for (size_t i = 0; i < measuring->count; i++) {
-        struct quota *quota = i < left.count ? left.quotas[i] : entered.quotas[i - left.count];
-        quota->measuring++;
-        measuring->quotas[i] = quota->file;
-    }
-    struct toystore_request request = {
-        .type = TOYSTORE_SUM, .key = bytes_of(prefix), .deadline_ms = MEASURE_MS};
-    fs_submit(fs, &request, measure_on_sum, measuring);
 }
 
 bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
@@ -614,7 +459,7 @@ bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, ui
 {
     struct above above;
     bool any = false;
-    find_above(fs, directory, &above);
+    quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
         const struct quota *quota = above.quotas[i];
         uint64_t limit = quota->limits[kind];
