@@ -33,6 +33,11 @@ elsewhere=$work/other/volumes/app
 inside one sh -c "echo one >$work/data/file" || fail "a container cannot write"
 [ "$(inside two cat "$in_two/file") $(cat "$elsewhere/file")" = "one one" ] || fail "others do not see the file"
 
+identity=$(inside one python3 -c "import os; print(os.getxattr('$work/data/file', 'toystore.mount').decode())")
+[[ $identity == *"\"ino\": $(stat -c %i "$elsewhere/file")}" ]] || fail "toystore.mount has another inode: $identity"
+ts 1 status --json | grep -qF "$(grep -o '"cluster": "[0-9a-f]*"' <<<"$identity" || echo none at all)" ||
+    fail "toystore.mount names another cluster: $identity"
+
 inside one flock "$work/data/file" sh -c "touch $work/locked; until [ -e $work/unlock ]; do sleep 0.05; done" &
 holder=$!
 wait_for 10 test -e "$work/locked" || die "the container gets no lock"

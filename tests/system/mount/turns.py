@@ -12,6 +12,7 @@ import mmap
 import multiprocessing
 import os
 import sys
+import time
 
 ROUNDS = 5
 how, directories = sys.argv[1], sys.argv[2:]
@@ -23,8 +24,13 @@ def in_child(action):
     child.join()
 
 
-def lock_once(path):
-    fcntl.flock(os.open(path, os.O_RDWR), fcntl.LOCK_EX)
+def lock_often(path):
+    """After some locks without a rival, the mount keeps the lock record and grants locks by itself."""
+    lock = os.open(path, os.O_RDWR)
+    for _ in range(20):
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        fcntl.flock(lock, fcntl.LOCK_UN)
+        time.sleep(0.005)
 
 
 def take_turns(number, inherited):
@@ -74,6 +80,6 @@ while any(child.is_alive() for child in children):
         if what == "write":
             os.pwrite(opened[argument], b"x", 100)
         else:
-            in_child(lambda: lock_once(argument + ".lock"))
+            in_child(lambda: lock_often(argument + ".lock"))
         parent_end.send(None)
 sys.exit(any(child.exitcode for child in children))
