@@ -118,7 +118,7 @@ class Case:
         for directory in (self.plain, self.here if maker == "here" else self.there):
             os.makedirs(directory)
             os.mkdir(f"{directory}/../away")
-            for name, text in (("f", "a" * size), ("g", "g"), ("../same", "b" * size), ("../other", "other")):
+            for name, text in (("f", "a" * size), ("g", "g"), ("../same", "b" * size), ("../other", "o" * 20)):
                 with open(f"{directory}/{name}", "w") as file:
                     file.write(text + "\n")
             if linked:
