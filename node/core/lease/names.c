@@ -236,6 +236,9 @@ size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_aft
     const struct directory *known = map_get(&core->names->directories, key_parent(key));
     uint64_t cookie = key_cookie(key_name(key));
     *ret_after = counter->many ? cookie - 1 : 0;
+    /* A listing with a quorum of its own takes no lease, so each of its gets would ask for another. */
+    if (core->config.read_quorum_given)
+        return 0;
     if (known != NULL && memory_holds(core, &known->ask)) {
         if (known->reading || covers(known, key))
             return 0;
