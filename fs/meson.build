@@ -96,6 +96,7 @@ fs_names = [
   'store/past_face.c',
   'store/memory_of_names.c',
   'store/siblings.c',
+  'store/snapshot.c',
   'store/submit.c',
   'store/xattr_row.c',
   ]

@@ -61,20 +61,6 @@ int cli_exit_of_errno(int error)
     }
 }
 
-int cli_look_for(struct cli *cli, const char *path, char **ret_key)
-{
-    struct lookup found;
-    lookup_run(cli, LOOKUP_KEY, path, &found);
-    *ret_key = found.key;
-    return found.error;
-}
-
-void cli_trim_path(char *path)
-{
-    for (size_t size = strlen(path); size > 1 && path[size - 1] == '/'; size--)
-        path[size - 1] = '\0';
-}
-
 void cli_explain(const struct cli *cli, enum toystore_status status, const char *message)
 {
     const char *key = cli->argc > 1 ? cli->argv[1] : cli->argv[0];

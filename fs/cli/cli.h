@@ -51,10 +51,6 @@ static inline struct toystore_bytes cli_key(const char *text)
     return (struct toystore_bytes){text, strlen(text)};
 }
 
-/* Removes trailing slashes. */
-void cli_trim_path(char *path);
-/* lookup_run() with LOOKUP_KEY: returns its error, and the malloc()ed key. */
-int cli_look_for(struct cli *cli, const char *path, char **ret_key);
 /* "toystore: WHAT: WHY"; EXIT_NO_QUORUM. */
 int cli_complain(const char *what, const char *why);
 /* The same of a file of this machine, standard output for instance; `error` is a negative errno.

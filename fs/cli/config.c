@@ -1,7 +1,6 @@
-/* config: the settings of the cluster, a line each: how one is read, and how it is changed.
- * Enters from toystore.c; leaves to history.c and change.c. */
-#include "cli/moment.h"
+/* config: the settings of the cluster, a line each: how one is read, and how it is changed. */
 #include "cli/quota.h"
+#include "cli/snapshot_settings.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 
@@ -11,24 +10,36 @@
 
 /* ---- copies ---- */
 
+struct wanted_copies {
+    struct copies_setting setting; /* 0: never set */
+    enum toystore_status status;
+};
+
 static void copies_seen(void *arg, const struct toystore_result *result)
 {
-    struct copies_setting *setting = arg;
-    if (result->status != TOYSTORE_OK || result->version_count == 0 ||
-        !copies_setting_decode(slice_public(result->versions[0].value), setting))
-        setting->copies = 0;
+    struct wanted_copies *wanted = arg;
+    wanted->status = result->status == TOYSTORE_NOT_FOUND ? TOYSTORE_OK : result->status;
+    if (result->status == TOYSTORE_OK &&
+        (result->version_count == 0 ||
+         !copies_setting_decode(slice_public(result->versions[0].value), &wanted->setting)))
+        wanted->status = TOYSTORE_INVALID;
 }
 
 /* What was asked for last, else what the cluster was founded with; the layout follows. */
 static json_t *copies_read(struct cli *cli)
 {
     struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_COPIES), .strict = 1};
-    struct copies_setting setting = {0};
+    struct wanted_copies stored = {.status = TOYSTORE_UNAVAILABLE};
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
-    if (!remote_call(cli->remote, &get, copies_seen, &setting) ||
+    if (!remote_call(cli->remote, &get, copies_seen, &stored) ||
         !remote_report(cli->remote, "ring", slice_str(""), &status, &text)) {
         cli->exit_status = cli_finish(cli, false);
+        return NULL;
+    }
+    if (stored.status != TOYSTORE_OK) {
+        free(text);
+        cli->exit_status = cli_complain("copies", toystore_status_meaning(stored.status));
         return NULL;
     }
     json_t *ring = status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
@@ -36,7 +47,7 @@ static json_t *copies_read(struct cli *cli)
     json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
     json_int_t now = json_integer_value(json_object_get(newest, "replicas"));
     json_int_t members = (json_int_t)json_array_size(json_object_get(newest, "members"));
-    json_int_t wanted = setting.copies != 0 ? (json_int_t)setting.copies : now;
+    json_int_t wanted = stored.setting.copies != 0 ? (json_int_t)stored.setting.copies : now;
     json_decref(ring);
     free(text);
     if (now == 0) {
@@ -54,14 +65,6 @@ static json_t *copies_read(struct cli *cli)
 static int copies_change(struct cli *cli, const char *word)
 {
     return change_copies(cli->remote, cli->node, word, &cli->change);
-}
-
-/* ---- history ---- */
-
-static json_t *history_read(struct cli *cli)
-{
-    bool on;
-    return history_is_on(cli, &on) ? json_string(on ? "on" : "off") : NULL;
 }
 
 /* ---- quotas ---- */
@@ -96,9 +99,11 @@ static const struct setting {
     json_t *(*read)(struct cli *cli); /* NULL: it was said why not */
     int (*change)(struct cli *cli, const char *word);
 } settings[] = {
-    {"history", history_read, history_turn},
+    {"history", config_history_read, config_history_change},
     {"copies", copies_read, copies_change},
     {"quotas", quotas_read, quotas_change},
+    {"retention", config_retention_read, config_retention_change},
+    {"history-limit", config_limit_read, config_limit_change},
 };
 
 static const struct setting *find(const char *name)

@@ -77,11 +77,15 @@ static const json_t *find_by_time(const json_t *report, const char *word, struct
     int64_t us = when.kind == WHEN_AGE
                      ? json_integer_value(json_object_get(report, "now_us")) - when.us
                      : when.us;
-    size_t count = 0; /* of snapshots up to that time; the list begins with the oldest */
-    while (count < json_array_size(snapshots) && us_of(json_array_get(snapshots, count)) <= us)
-        count++;
-    const json_t *before = count > 0 ? json_array_get(snapshots, count - 1) : NULL;
-    const json_t *after = json_array_get(snapshots, count);
+    const json_t *before = NULL, *after = NULL, *snapshot;
+    size_t i;
+    json_array_foreach(snapshots, i, snapshot) /* after a wrong clock, times are out of order */
+    {
+        if (us_of(snapshot) <= us && (before == NULL || us_of(snapshot) > us_of(before)))
+            before = snapshot;
+        if (us_of(snapshot) > us && (after == NULL || us_of(snapshot) < us_of(after)))
+            after = snapshot;
+    }
     if (before != NULL && when.kind != WHEN_EXACT)
         fprintf(stderr, "toystore: as of %s UTC\n", time_of(before));
     if (before != NULL && (when.kind != WHEN_EXACT || us_of(before) == us))
@@ -127,9 +131,8 @@ bool moment_go_to(struct cli *cli, const char *word)
     if (report == NULL)
         return false;
     const json_t *found = moment_select(report, word);
-    if (found != NULL)
-        remote_be_at(cli->remote, (uint64_t)us_of(found));
+    uint64_t time_us = (uint64_t)us_of(found);
     cli->exit_status = found ? EXIT_DONE : EXIT_NO;
     json_decref(report);
-    return found != NULL;
+    return time_us != 0 && moment_hold(cli, time_us);
 }

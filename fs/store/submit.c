@@ -216,6 +216,8 @@ int error_of(const struct toystore_result *result)
         return -EPERM;
     case TOYSTORE_NO_SPACE:
         return -ENOSPC;
+    case TOYSTORE_EXPIRED:
+        return -ESTALE;
     default:
         return -EIO;
     }

@@ -191,15 +191,17 @@ enum toystore_request_type {
                      * changes: answered soon after it has, and every other second in any case */
     TOYSTORE_ENDED, /* has the process whose session `op` names ended, so that nothing is taken from
                      * it any more? OK; NOT_FOUND: not yet */
-    TOYSTORE_GET_AT, /* what a GET showed at a moment of the past that is kept: `op.sequence`, in
-                      * microseconds since the epoch. IO: that version could not be kept */
+    TOYSTORE_GET_AT, /* a GET of a snapshot. `op.sequence` is its time, in microseconds since the
+                      * epoch. EXPIRED: no such snapshot is kept. IO: that version was lost */
     TOYSTORE_LIST_AT, /* the same of a LIST */
     TOYSTORE_FOLLOW,  /* for a minute this node is told what others change in the directories `keys`
                        * (the keys below which their entries stand): toystore_on_change */
     TOYSTORE_SUM,     /* how much stands below a directory: `key` as in LIST; `limit` directories in
                        * it at most are told of, too. The value is a `sums` of wire/messages.def */
-    TOYSTORE_USE      /* tells what was added to a quota, `key`, and hears what is used of it. The value
+    TOYSTORE_USE,     /* tells what was added to a quota, `key`, and hears what is used of it. The value
                        * is a `use_request` of wire/messages.def, that of the answer a `use_reply` */
+    TOYSTORE_SNAPSHOT /* lists, takes or holds snapshots. The value is a `snapshot_request` of
+                       * wire/messages.def */
 };
 
 enum toystore_condition {

@@ -15,8 +15,8 @@
 #include "core/move/move.h"
 #include "core/repair/entropy.h"
 #include "core/replica/grave.h"
-#include "core/replica/late.h"
 #include "core/replica/hint.h"
+#include "core/replica/retained.h"
 #include "core/replica/tree.h"
 #include "core/report/trouble.h"
 #include "core/retire/retire.h"
@@ -327,12 +327,12 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         retire_restore(core, key, value);
     else if (has_prefix(key, "grave/"))
         grave_restore(core, key, value);
-    else if (has_prefix(key, "late/"))
-        late_restore(core, key, value);
-    else if (slice_equal(key, slice_str("history")))
-        history_restore(core, value);
-    else if (slice_equal(key, slice_str("history_founds")))
-        history_found_before(core);
+    else if (has_prefix(key, META_RETAINED) || has_prefix(key, META_RETAINED_V4))
+        retained_restore(core, key, value);
+    else if (slice_equal(key, slice_str(META_SNAPSHOT_CLOCK)))
+        snapshot_clock_restore(core, value);
+    else if (has_prefix(key, "history"))
+        history_restore(core, key, value);
     return true;
 }
 

@@ -20,8 +20,8 @@
 #include "core/repair/sum_serve.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
-#include "core/replica/late.h"
 #include "core/replica/replica.h"
+#include "core/replica/retained.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/report/report.h"
@@ -72,7 +72,7 @@ struct core *core_new(const struct core_config *config)
     leading_init(core->lead);
     core->move = move_new(core);
     core->graves = graves_new();
-    core->late = late_new();
+    core->retained = retained_new();
     core->collect = collect_new();
     core->reports = reports_new();
     core->history = history_new();
@@ -91,7 +91,7 @@ void core_free(struct core *core)
     history_free(core->history);
     reports_free(core->reports);
     collect_free(core->collect);
-    late_free(core->late);
+    retained_free(core->retained);
     graves_free(core->graves);
     move_free(core->move);
     leading_free(core->lead);
@@ -217,6 +217,7 @@ static void on_event(struct core *core, const struct core_event *event)
         break;
     case EVENT_CLOSED:
         rpc_on_closed(core, event->conn, event->status);
+        history_on_closed(core);
         break;
     case EVENT_FRAME:
         rpc_on_frame(core, event->conn, event->bytes);
@@ -254,9 +255,14 @@ static void on_event(struct core *core, const struct core_event *event)
 
 static void enter(struct core *core, uint64_t now_us, int64_t wall_us, struct actions *out)
 {
+    int64_t expected_us = core->wall_us + (int64_t)(max_u64(core->now_us, now_us) - core->now_us);
     core->now_us = max_u64(core->now_us, now_us);
     core->wall_us = wall_us;
     core->out = out;
+    if (!core->started)
+        return;
+    swim_clock_stepped(core, wall_us - expected_us);
+    history_on_step(core);
 }
 
 /* A process that was stopped, or starved, first hears what arrived meanwhile: else every answer
@@ -344,6 +350,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_ENDED:
     case METHOD_LOOK:
     case METHOD_SIZES:
+    case METHOD_SEAL:
         return true;
     default:
         return false;
@@ -389,6 +396,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_ENDED] = retire_handle_ended,
     [METHOD_PROTOCOL] = level_handle,
     [METHOD_WANT] = level_handle_want,
+    [METHOD_SEAL] = history_handle_seal,
     [METHOD_CHANGE] = move_handle_change,
     [METHOD_CALL] = client_handle,
     [METHOD_COORDINATE_GET] = client_handle,
@@ -467,6 +475,7 @@ static void on_view_changed(struct core *core)
     move_view_changed(core);
     hints_view_changed(core);
     entropy_view_changed(core);
+    history_on_view_changed(core);
 }
 
 static void on_damaged(struct core *core, struct slice key)
@@ -494,6 +503,7 @@ static const struct core_hooks hooks = {
     .collected = collect_heard,
     .damaged = on_damaged,
     .outdated = on_outdated,
+    .snapshot = history_ask,
 };
 
 /* ---- small answers ---- */

@@ -325,14 +325,11 @@ static bool left_behind(const struct record *base, const struct op_id *op)
 }
 
 /* What stood there is kept, or is to be copied first. */
-static void follow_past(struct arena *arena, const struct record *base, const struct record *seen,
-                        const struct judge_put *put, struct judgement *ret)
+static void follow_past(struct arena *arena, const struct record *base, const struct judge_put *put,
+                        struct judgement *ret)
 {
     static const struct past_rules none;
-    struct visible visible;
-    record_visible(seen, &visible);
-    if (!past_follow(arena, put->past ? put->past : &none, base,
-                     visible.count ? visible.versions[0] : NULL, put->op.time_us, &ret->record.reg,
+    if (!past_follow(arena, put->past ? put->past : &none, base, put->op.time_us, &ret->record.reg,
                      &ret->copy))
         ret->verdict = VERDICT_COPY;
 }
@@ -387,5 +384,5 @@ void judge(struct arena *arena, const struct record *shown, const struct judge_p
         if (era_compare(base->reg.version.covers[i].era, put->collected) < 0 &&
             era_compare(ret->record.reg.born, put->collected) < 0)
             ret->record.reg.born = put->collected;
-    follow_past(arena, base, &seen, put, ret);
+    follow_past(arena, base, put, ret);
 }

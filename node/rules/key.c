@@ -61,7 +61,8 @@ bool key_is_immutable(struct slice key)
 
 bool key_is_durable(struct slice key)
 {
-    return key_has_prefix(key, KEY_LAYOUTS) || key_has_prefix(key, KEY_SESSIONS);
+    return key_has_prefix(key, KEY_LAYOUTS) || key_has_prefix(key, KEY_SESSIONS) ||
+           slice_equal(key, slice_str(KEY_HISTORY));
 }
 
 struct slice key_parent(struct slice key)
@@ -151,4 +152,27 @@ struct toystore_bytes key_part(char text[PART_KEY_SIZE_MAX], const char *room,
         size = snprintf(text, PART_KEY_SIZE_MAX, "%s%s", room, file_text);
     }
     return (struct toystore_bytes){text, (size_t)size};
+}
+
+struct op_id key_file(struct slice key)
+{
+    static const char *const prefixes[] = {KEY_FILES, KEY_CHUNKS, KEY_PAGES};
+    static const char digits[] = "0123456789abcdef";
+    struct op_id file = {.sequence = 0};
+    size_t at = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
+        if (key_has_prefix(key, prefixes[i]))
+            at = strlen(prefixes[i]);
+    if (at == 0 || key.size < at + OP_TEXT_SIZE)
+        return file;
+    for (size_t i = 0; i < OP_TEXT_SIZE; i++) {
+        const char *digit = memchr(digits, key.data[at + i], sizeof digits - 1);
+        if (digit == NULL)
+            return (struct op_id){.sequence = 0};
+        if (i < 2 * SESSION_SIZE)
+            file.session.bytes[i / 2] = (uint8_t)(file.session.bytes[i / 2] << 4 | (digit - digits));
+        else
+            file.sequence = file.sequence << 4 | (uint64_t)(digit - digits);
+    }
+    return file;
 }

@@ -24,7 +24,7 @@ enum toystore_status key_check(struct slice key, char *error, size_t error_size)
 bool key_is_reserved(struct slice key);
 bool key_is_internal(struct slice key);  /* reserved, and no name of anybody's file */
 bool key_is_immutable(struct slice key); /* chunks and pages */
-bool key_is_durable(struct slice key);   /* promises and ballots fsynced: layouts, sessions */
+bool key_is_durable(struct slice key);   /* promises and ballots fsynced: layouts, sessions, history */
 bool key_has_prefix(struct slice key, const char *prefix);
 struct slice key_parent(struct slice key); /* "" for a top-level key */
 struct slice key_name(struct slice key);
@@ -39,6 +39,9 @@ void key_listing(struct buf *out, struct slice parent, uint64_t cookie, struct s
 /* 40 hex digits: session then sequence. */
 enum { OP_TEXT_SIZE = 2 * SESSION_SIZE + 16 };
 void op_text(char text[OP_TEXT_SIZE + 1], const struct op_id *op);
+
+/* The FILEID in the key of a file record, a chunk or a page; zero for any other key. */
+struct op_id key_file(struct slice key);
 
 /* The key below which the entries of a directory stand (PROTOCOL 11); the rest is what its record at
  * `key` says. */

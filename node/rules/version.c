@@ -160,6 +160,9 @@ static struct sloppy join_same(struct arena *arena, const struct sloppy *a, cons
     covers_add(arena, &result.version, other->version.covers, other->version.cover_count);
     if (ballot_compare(&other->sees, &result.sees) > 0)
         result.sees = other->sees;
+    /* A snapshot may already show the earlier try. */
+    result.since_us = min_u64(a->since_us, b->since_us);
+    result.first_us = min_u64(a->first_us, b->first_us);
     return result;
 }
 

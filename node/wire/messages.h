@@ -12,12 +12,12 @@
  * field more at the end of every message. */
 #ifndef PROTOCOL_LOW
 #define PROTOCOL_LOW  1
-#define PROTOCOL_HIGH 4
+#define PROTOCOL_HIGH 5
 #endif
 enum {
     PROTOCOL_VERSION_LOW = PROTOCOL_LOW,
     PROTOCOL_VERSION_HIGH = PROTOCOL_HIGH,
-    PROTOCOL_TAIL = PROTOCOL_HIGH > 4 ? PROTOCOL_HIGH - 4 : 0
+    PROTOCOL_TAIL = PROTOCOL_HIGH > 5 ? PROTOCOL_HIGH - 5 : 0
 };
 /* The version that allows it: PROTOCOL_LINKS and so on. */
 enum protocol_allows {
@@ -32,6 +32,24 @@ enum transfer_reason {
     TRANSFER_MOVE,
     TRANSFER_IMMUTABLE,
     TRANSFER_SETTLE
+};
+
+/* seal_request.step */
+enum seal_step {
+    SEAL_CONFIRM,       /* keep versions for a snapshot at `at_us`, which is still to come */
+    SEAL_CANCEL,        /* that snapshot will not be taken */
+    SEAL_FENCE_INSTANT, /* accept no more puts that are stamped at or before that time */
+    SEAL_FENCE_MINUTE,  /* the same for a full minute, which needs no confirmation */
+    SEAL_REFRESH        /* read the history settings, which have changed */
+};
+
+/* snapshot_request.action */
+enum snapshot_action {
+    SNAPSHOT_LIST,    /* answers the "moments" report, from settings that were read just now */
+    SNAPSHOT_TAKE,    /* answers a snapshot_reply; an empty `name` takes a held snapshot */
+    SNAPSHOT_HOLD,    /* keeps the snapshot `time_us` from expiring */
+    SNAPSHOT_UNHOLD,  /* ends one such hold */
+    SNAPSHOT_ANNOUNCE /* has all storage nodes read the settings; answers a report of them */
 };
 
 /* An array of items in packed form. Decoding: read item by item with a cursor over `items`.

@@ -1,7 +1,8 @@
 /* A key's record as bytes, format 1: [1, register or nil, [sloppy ...]] in MessagePack, shortest
  * forms only, lists in order. No record is no bytes. In format 2 the register says besides since
  * when it has stood, and what stood before: what has neither is written in format 1, so that it is
- * the same bytes as ever. */
+ * the same bytes as ever. Format 3 adds `vouched` to the register and two stamps to each sloppy
+ * put, and is used only if one of these is set. */
 #include "wire/record.h"
 
 #include "wire/messages.h"
@@ -42,6 +43,21 @@ static bool has_past(const struct reg *reg)
     return reg->since_us != 0 || reg->past_count > 0;
 }
 
+static uint64_t format_of(const struct record *record)
+{
+    if (record->has_register && record->reg.vouched)
+        return RECORD_FORMAT_STAMPED;
+    for (size_t i = 0; i < record->sloppy_count; i++)
+        if (record->sloppy[i].since_us != 0)
+            return RECORD_FORMAT_STAMPED;
+    return record->has_register && has_past(&record->reg) ? RECORD_FORMAT_PAST : RECORD_FORMAT;
+}
+
+static uint32_t register_fields(uint64_t format)
+{
+    return format == RECORD_FORMAT ? 5 : format == RECORD_FORMAT_PAST ? 7 : 8;
+}
+
 static void put_past(struct buf *out, const struct reg *reg)
 {
     pack_u64(out, reg->since_us);
@@ -54,9 +70,9 @@ static void put_past(struct buf *out, const struct reg *reg)
     }
 }
 
-static void put_register(struct buf *out, const struct reg *reg)
+static void put_register(struct buf *out, uint64_t format, const struct reg *reg)
 {
-    pack_array(out, has_past(reg) ? 7 : 5);
+    pack_array(out, register_fields(format));
     wire_put_BALLOT(out, reg->ballot);
     put_version(out, &reg->version);
     pack_array(out, (uint32_t)reg->recent_count);
@@ -71,8 +87,10 @@ static void put_register(struct buf *out, const struct reg *reg)
     }
     pack_u64(out, reg->floor);
     wire_put_ERA(out, reg->born);
-    if (has_past(reg))
+    if (format != RECORD_FORMAT)
         put_past(out, reg);
+    if (format == RECORD_FORMAT_STAMPED)
+        pack_bool(out, reg->vouched);
 }
 
 void record_encode(struct buf *out, const struct record *record)
@@ -82,17 +100,21 @@ void record_encode(struct buf *out, const struct record *record)
     /* at once, so that a large value is not copied again when the buffer grows behind it */
     buf_reserve(out, record->reg.version.value.size + record->reg.version.extra.size + 1024);
     pack_array(out, 3);
-    pack_u64(out,
-             record->has_register && has_past(&record->reg) ? RECORD_FORMAT_PAST : RECORD_FORMAT);
+    uint64_t format = format_of(record);
+    pack_u64(out, format);
     if (record->has_register)
-        put_register(out, &record->reg);
+        put_register(out, format, &record->reg);
     else
         pack_nil(out);
     pack_array(out, (uint32_t)record->sloppy_count);
     for (size_t i = 0; i < record->sloppy_count; i++) {
-        pack_array(out, 2);
+        pack_array(out, format == RECORD_FORMAT_STAMPED ? 4 : 2);
         put_version(out, &record->sloppy[i].version);
         wire_put_BALLOT(out, record->sloppy[i].sees);
+        if (format == RECORD_FORMAT_STAMPED) {
+            pack_u64(out, record->sloppy[i].since_us);
+            pack_u64(out, record->sloppy[i].first_us);
+        }
     }
 }
 
@@ -175,7 +197,7 @@ static bool get_past(struct cursor *cursor, struct arena *arena, struct reg *ret
 {
     if (!cursor_u64(cursor, &ret->since_us) || !get_count(cursor, PAST_SIZE_MIN, &ret->past_count))
         return false;
-    if (ret->past_count > PAST_VERSIONS_MAX || !has_past(ret))
+    if (ret->past_count > PAST_VERSIONS_MAX)
         return wire_fail(cursor);
     struct past *past = arena_alloc(arena, ret->past_count * sizeof *past + 1);
     ret->past = past;
@@ -193,15 +215,18 @@ static bool get_past(struct cursor *cursor, struct arena *arena, struct reg *ret
 static bool get_register(struct cursor *cursor, struct arena *arena, uint64_t format,
                          struct reg *ret)
 {
-    return get_fields(cursor, format == RECORD_FORMAT_PAST ? 7 : 5) &&
+    return get_fields(cursor, register_fields(format)) &&
            wire_get_BALLOT(cursor, &ret->ballot) && get_version(cursor, arena, &ret->version) &&
            get_recent(cursor, ret) && cursor_u64(cursor, &ret->floor) &&
            wire_get_ERA(cursor, &ret->born) &&
-           (format == RECORD_FORMAT || get_past(cursor, arena, ret));
+           (format == RECORD_FORMAT || get_past(cursor, arena, ret)) &&
+           (format != RECORD_FORMAT_STAMPED || cursor_bool(cursor, &ret->vouched));
 }
 
-static bool get_sloppy(struct cursor *cursor, struct arena *arena, struct record *ret)
+static bool get_sloppy(struct cursor *cursor, struct arena *arena, uint64_t format,
+                       struct record *ret)
 {
+    bool stamped = format == RECORD_FORMAT_STAMPED;
     if (!get_count(cursor, SLOPPY_SIZE_MIN, &ret->sloppy_count))
         return false;
     if (ret->sloppy_count == 0)
@@ -209,9 +234,14 @@ static bool get_sloppy(struct cursor *cursor, struct arena *arena, struct record
     ret->sloppy = arena_alloc(arena, ret->sloppy_count * sizeof *ret->sloppy);
     for (size_t i = 0; i < ret->sloppy_count; i++) {
         struct sloppy *sloppy = &ret->sloppy[i];
-        if (!get_fields(cursor, 2) || !get_version(cursor, arena, &sloppy->version) ||
+        if (!get_fields(cursor, stamped ? 4 : 2) || !get_version(cursor, arena, &sloppy->version) ||
             !wire_get_BALLOT(cursor, &sloppy->sees))
             return false;
+        if (stamped &&
+            (!cursor_u64(cursor, &sloppy->since_us) || !cursor_u64(cursor, &sloppy->first_us)))
+            return false;
+        if (sloppy->first_us > sloppy->since_us)
+            return wire_fail(cursor);
         if (i > 0 && op_id_compare(&sloppy[-1].version.op, &sloppy->version.op) >= 0)
             return wire_fail(cursor);
     }
@@ -247,16 +277,15 @@ int record_decode(struct arena *arena, struct slice bytes, struct record *ret_re
         uint64_t format;
         if (!cursor_array(&cursor, &count) || count == 0 || !cursor_u64(&cursor, &format))
             return -EBADMSG;
-        if (format > RECORD_FORMAT_PAST)
+        if (format > RECORD_FORMAT_STAMPED)
             return -EPROTO;
         if (format < RECORD_FORMAT || count != 3)
             return -EBADMSG;
         record.has_register = cursor_peek(&cursor) != CURSOR_NIL;
-        if (format == RECORD_FORMAT_PAST && !record.has_register)
-            return -EBADMSG;
         bool whole = record.has_register ? get_register(&cursor, arena, format, &record.reg)
                                          : cursor_nil(&cursor);
-        if (!whole || !get_sloppy(&cursor, arena, &record) || cursor.at != cursor.end)
+        if (!whole || !get_sloppy(&cursor, arena, format, &record) || cursor.at != cursor.end ||
+            format != format_of(&record))
             return -EBADMSG;
         if (!record_intact(&record))
             return -EUCLEAN;

@@ -34,9 +34,18 @@ struct era {
     uint32_t layout, epoch;
 };
 
+/* What a member knows of snapshots, passed on with every view (PROTOCOL 12). No field ever
+ * decreases. All are zero before protocol version 5. */
+struct snapshot_marks {
+    uint64_t clock_us;   /* the highest stamp */
+    uint64_t fence_us;   /* the newest sealed time: no new put is stamped at or before it */
+    uint64_t generation; /* of the newest history settings */
+};
+
 struct view {
     uint32_t oldest, newest, epoch; /* live layouts, and the partition's epoch */
     struct era collected;           /* and the era in which its tombstones were collected last */
+    struct snapshot_marks marks;    /* not compared: they never make a request stale */
 };
 
 /* PROTOCOL: compared in this order. All zero: none. */
@@ -84,7 +93,7 @@ struct version {
 /* A version that a register has replaced, and that some moment still shows (PROTOCOL 12). */
 enum past_how {
     PAST_WHOLE,
-    PAST_COPY, /* its value and extra are in a copy (rules/past.h) */
+    PAST_COPY, /* its value and extra are in a copy; see past_copy_name() */
     PAST_GAP   /* it could not be kept */
 };
 
@@ -104,11 +113,14 @@ struct reg {
     uint64_t since_us;       /* when it took its place; 0: before the past was kept */
     const struct past *past; /* oldest first */
     size_t past_count;
+    bool vouched; /* accepted again after it was known to be chosen, so its stamp is final */
 };
 
 struct sloppy {
     struct version version;
     struct ballot sees;
+    uint64_t since_us; /* its stamp (PROTOCOL 12); 0: it has none */
+    uint64_t first_us; /* the earliest stamp among it and the sloppy puts that it replaced */
 };
 
 /* What members exchange for a key. Zeroed: no record. */

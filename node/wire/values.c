@@ -163,21 +163,39 @@ bool wire_get_OP(struct cursor *cursor, struct op *ret)
            wire_get_ERA(cursor, &ret->era) && wire_array_end(cursor, tail);
 }
 
+/* The marks are an optional tail, which members of protocol version 4 skip. */
+enum { VIEW_FIELDS = 4, VIEW_MARK_FIELDS = 3 };
+
 void wire_put_VIEW(struct buf *out, struct view value)
 {
-    pack_array(out, 4);
+    const struct snapshot_marks *marks = &value.marks;
+    bool marked = marks->clock_us != 0 || marks->fence_us != 0 || marks->generation != 0;
+    pack_array(out, marked ? VIEW_FIELDS + VIEW_MARK_FIELDS : VIEW_FIELDS);
     pack_u64(out, value.oldest);
     pack_u64(out, value.newest);
     pack_u64(out, value.epoch);
     wire_put_ERA(out, value.collected);
+    if (!marked)
+        return;
+    pack_u64(out, marks->clock_us);
+    pack_u64(out, marks->fence_us);
+    pack_u64(out, marks->generation);
 }
 
 bool wire_get_VIEW(struct cursor *cursor, struct view *ret)
 {
     uint32_t tail;
-    return wire_array_begin(cursor, 4, &tail) && wire_get_U32(cursor, &ret->oldest) &&
-           wire_get_U32(cursor, &ret->newest) && wire_get_U32(cursor, &ret->epoch) &&
-           wire_get_ERA(cursor, &ret->collected) && wire_array_end(cursor, tail);
+    struct snapshot_marks *marks = &ret->marks;
+    *marks = (struct snapshot_marks){0};
+    if (!wire_array_begin(cursor, VIEW_FIELDS, &tail) || !wire_get_U32(cursor, &ret->oldest) ||
+        !wire_get_U32(cursor, &ret->newest) || !wire_get_U32(cursor, &ret->epoch) ||
+        !wire_get_ERA(cursor, &ret->collected))
+        return false;
+    if (tail < VIEW_MARK_FIELDS)
+        return wire_array_end(cursor, tail);
+    return cursor_u64(cursor, &marks->clock_us) && cursor_u64(cursor, &marks->fence_us) &&
+           cursor_u64(cursor, &marks->generation) &&
+           wire_array_end(cursor, tail - VIEW_MARK_FIELDS);
 }
 
 void wire_put_BALLOT(struct buf *out, struct ballot value)

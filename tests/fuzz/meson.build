@@ -9,6 +9,7 @@ fuzz_targets = {
   'entry': [wire_lib],
   'file_record': [fs_lib, wire_lib],
   'frame': [wire_lib],
+  'history_settings': [rules_lib],
   'http_fields': [http_text_lib],
   'http_headers': [http_text_lib],
   'layout': [rules_lib],

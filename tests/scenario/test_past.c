@@ -4,6 +4,7 @@
 
 #include "cluster.h"
 
+#include "rules/history_settings.h"
 #include "rules/key.h"
 #include "rules/past.h"
 
@@ -85,7 +86,7 @@ static enum toystore_status delete_key(const char *key)
 static void each_moment_shows_what_stood_then(void **state)
 {
     (void)state;
-    uint64_t before_us = now_us();
+    uint64_t before_us = pass_minute();
     cluster_put(0, "k", "one");
     uint64_t first_us = pass_minute();
     cluster_put(1, "k", "never at a full minute");
@@ -96,11 +97,11 @@ static void each_moment_shows_what_stood_then(void **state)
     cluster_put(2, "k", "again");
 
     for (unsigned node = 0; node < 3; node++) {
-        assert_int_equal(get_at(node, "k", before_us - 1000000)->status, TOYSTORE_NOT_FOUND);
+        assert_int_equal(get_at(node, "k", before_us)->status, TOYSTORE_NOT_FOUND);
         assert_true(shows(get_at(node, "k", first_us), "one"));
         assert_true(shows(get_at(node, "k", second_us), "two"));
         assert_int_equal(get_at(node, "k", third_us)->status, TOYSTORE_NOT_FOUND);
-        assert_true(shows(get_at(node, "k", now_us()), "again"));
+        assert_int_equal(get_at(node, "k", now_us())->status, TOYSTORE_EXPIRED); /* no snapshot */
         assert_true(shows(cluster_get(node, "k"), "again"));
     }
 }
@@ -199,8 +200,12 @@ static void what_is_forgotten_no_moment_shows(void **state)
     cluster_put(0, "k", "behind");
     struct op_id secret = op_from_public(get_at(0, "k", second_us)->versions[0].op);
     char text[PART_KEY_SIZE_MAX];
+    struct entry entry;
+    struct record record;
+    assert_true(cluster_stored(0, "k", &entry, &record));
+    struct op_id copy = past_copy_name(&secret, record.reg.past[1].version.value);
     struct toystore_request fetch = {.type = TOYSTORE_FETCH,
-                                     .key = key_part(text, KEY_CHUNKS, &secret, &secret)};
+                                     .key = key_part(text, KEY_CHUNKS, &secret, &copy)};
     assert_int_equal(cluster_call(0, &fetch)->status, TOYSTORE_OK);
     cluster_kill(2);
     keep_but(MINUTE_US, &secret);
@@ -210,8 +215,6 @@ static void what_is_forgotten_no_moment_shows(void **state)
     cluster_restart(2);
     cluster_run_ms(40000);
     for (unsigned node = 0; node < 3; node++) {
-        struct entry entry;
-        struct record record;
         assert_int_equal(cluster_call(node, &fetch)->status, TOYSTORE_NOT_FOUND);
         assert_true(cluster_stored(node, text, &entry, &record));
         assert_int_equal(record.reg.version.kind, TOYSTORE_TOMBSTONE);
@@ -227,9 +230,9 @@ static void kept_then_gone(void **state)
     chunk(TOYSTORE_STORE, false);
     cluster_put(0, "k", "one");
     pass_minute_of(SHORT_MINUTE_US);
+    delete_key("k"); /* as the file layer does: first the record, then its chunks */
     chunk(TOYSTORE_STORE, true);
     chunk(TOYSTORE_STORE, true);
-    delete_key("k");
     assert_int_equal(chunk(TOYSTORE_FETCH, false), TOYSTORE_OK);
     struct entry entry;
     struct record record;
@@ -244,27 +247,14 @@ static void kept_then_gone(void **state)
         assert_int_equal(record.reg.past_count, 0);
 }
 
-static void a_new_cluster_keeps_its_past(void **state)
-{
-    (void)state;
-    cluster_keeps_past(true);
-    cluster_start(3);
-    cluster_keeps_past(false);
-    cluster_run_ms(61000);
-    for (unsigned node = 0; node < 3; node++)
-        assert_true(keeping_moments(cluster_core(node))->minute_us == MOMENT_MINUTE_US);
-    cluster_run_ms(6 * 60 * 1000);
-    uint64_t then_us = now_us() / MOMENT_MINUTE_US * MOMENT_MINUTE_US;
-    uint64_t list[MOMENTS_MAX + MOMENTS_NAMED_MAX];
-    assert_int_not_equal(moments_list(keeping_moments(cluster_core(1)), now_us(), list), 0);
-    assert_true(list[0] + 7 * MOMENT_MINUTE_US > then_us); /* none is older than the cluster */
-}
-
-/* What stood from `from_us` to `to_us`: is it kept? -1: it is just going. */
+/* Is a version of that time kept? -1: its snapshot is about to expire, or just has. */
 static int is_needed(uint64_t from_us, uint64_t to_us)
 {
-    uint64_t until_us = moments_until(keeping_moments(cluster_core(0)), from_us, to_us);
-    uint64_t going_us = 5 * SHORT_MINUTE_US;
+    uint64_t until_us = 0, going_us = 10 * SHORT_MINUTE_US;
+    for (uint64_t at_us = (from_us / SHORT_MINUTE_US + 1) * SHORT_MINUTE_US; at_us < to_us;
+         at_us += SHORT_MINUTE_US)
+        until_us = max_u64(until_us, at_us + schedule_lifetime_us(&schedule_default, SHORT_MINUTE_US,
+                                                                  at_us - 1, at_us));
     return until_us > now_us() + going_us ? 1 : until_us + going_us < now_us() ? 0 : -1;
 }
 
@@ -309,16 +299,19 @@ static void a_full_disk_lets_go_of_the_past(void **state)
     chunk(TOYSTORE_STORE, false);
     cluster_put(0, "k", "one");
     uint64_t then_us = pass_minute();
-    chunk(TOYSTORE_STORE, true);
     cluster_put(0, "k", "two");
+    chunk(TOYSTORE_STORE, true);
     assert_int_equal(chunk(TOYSTORE_FETCH, false), TOYSTORE_OK);
     assert_true(shows(get_at(0, "k", then_us), "one"));
     struct condition *disk = &cluster_core(1)->condition;
     disk->disk_size = 1000;
     disk->disk_free = 20;
-    cluster_run_ms(90000);
+    cluster_run_ms(10000);
+    assert_true(shows(get_at(0, "k", then_us), "one")); /* a brief shortage spares the newer half */
+    cluster_run_ms(80000);
     assert_int_equal(chunk(TOYSTORE_FETCH, false), TOYSTORE_NOT_FOUND);
-    assert_true(keeping_moments(cluster_core(2))->from_us > then_us);
+    assert_int_equal(get_at(2, "k", then_us)->status, TOYSTORE_EXPIRED);
+    assert_true(cluster_says(2, "status", "snapshots_expired\""));
     assert_true(shows(cluster_get(0, "k"), "two"));
     struct entry entry;
     struct record record;
@@ -335,7 +328,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_directory_has_the_names_of_then, begin, end),
         cmocka_unit_test_setup_teardown(a_deleted_chunk_stays_as_long_as_a_moment_needs_it, begin,
                                         end),
-        cmocka_unit_test_teardown(a_new_cluster_keeps_its_past, end),
         cmocka_unit_test_setup_teardown(what_is_forgotten_no_moment_shows, begin, end),
         cmocka_unit_test_teardown(kept_then_gone, end),
         cmocka_unit_test_teardown(a_week_leaves_what_its_moments_name, end),

@@ -35,6 +35,7 @@ struct clients *clients_new(struct sim *sim)
     clients->history.operations = base_alloc(OPERATIONS_MAX * sizeof *clients->history.operations);
     clients->count = sim->plan.clients;
     sim->files = files_new();
+    snapshots_new(sim);
     return clients;
 }
 
@@ -42,6 +43,7 @@ void clients_free(struct sim *sim)
 {
     struct clients *clients = sim->clients;
     files_free(sim->files);
+    snapshots_free(sim->snapshots);
     if (clients == NULL)
         return;
     free(clients->client);
@@ -358,8 +360,8 @@ void clients_on_reply(struct sim *sim, struct sim_node *node, uint64_t call,
         files_on_reply(sim, node, call, result);
         return;
     }
-    if (pasts_is_call(call)) {
-        pasts_on_reply(sim, node, call, result);
+    if (snapshots_is_call(call)) {
+        snapshots_on_reply(sim, node, call, result);
         return;
     }
     if (mounts_is_call(call)) {
@@ -382,6 +384,10 @@ void clients_on_reply(struct sim *sim, struct sim_node *node, uint64_t call,
     if (op->outcome == OUTCOME_OPEN)
         sim_fail(sim, "%s of %s is answered %s: %s", op->kind == OPERATION_GET ? "a get" : "a put",
                  client_key(op->key), toystore_status_word(result->status), result->message);
+    if (sim->plan.flavour == FLAVOUR_STALLS && op->kind != OPERATION_GET &&
+        op->outcome != OUTCOME_DONE && op->outcome != OUTCOME_REFUSED)
+        sim_fail(sim, "a put of %s fails in a healthy cluster: %s", client_key(op->key),
+                 toystore_status_word(result->status));
     if (op->strict && op->sloppy)
         sim_fail(sim, "a strict request is answered sloppily");
     if (op->kind != OPERATION_GET && op->outcome == OUTCOME_DONE)
@@ -394,10 +400,16 @@ void clients_on_reply(struct sim *sim, struct sim_node *node, uint64_t call,
     finish(sim, op);
 }
 
+void clients_on_start(struct sim *sim)
+{
+    snapshots_on_start(sim);
+}
+
 void clients_on_death(struct sim *sim, struct sim_node *node)
 {
     struct history *history = &sim->clients->history;
     files_on_death(sim, node);
+    snapshots_on_death(sim, node);
     if (sim->mounts != NULL)
         mounts_on_death(sim, node);
     for (size_t i = 0; i < history->count; i++) {

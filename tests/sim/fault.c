@@ -48,7 +48,8 @@ void faults_start_later(struct sim *sim, struct sim_node *node)
 {
     uint64_t pause = sim_chance(sim, STREAM_FAULT, 300) ? between(sim, 1 * MS, 50 * MS)
                                                         : between(sim, 50 * MS, 4 * SECOND);
-    sim_at(sim, sim->now_us + pause, start_again)->who = node->index;
+    sim_at(sim, sim->now_us + pause + node->restart_delay_us, start_again)->who = node->index;
+    node->restart_delay_us = 0;
 }
 
 static void fault_kill(struct sim *sim)
@@ -90,6 +91,21 @@ static void fault_kill_all(struct sim *sim)
             node_kill(sim, &sim->nodes[i]);
             faults_start_later(sim, &sim->nodes[i]);
         }
+}
+
+/* All processes are stopped cleanly, and start again up to 20 s apart. */
+static void fault_restart_all(struct sim *sim)
+{
+    trace_say(sim, NULL, "all nodes are restarted");
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->state != NODE_UP || node->paused || node->leaving)
+            continue;
+        node->leaving = true;
+        node->restart_delay_us = between(sim, 0, 20 * SECOND);
+        struct core_event event = {.type = EVENT_LEAVE};
+        node_deliver(sim, node, &event);
+    }
 }
 
 /* Nobody else may have forgotten anything, and no partition may depend on this member alone. */
@@ -148,6 +164,17 @@ static void fault_pause(struct sim *sim)
                          ? between(sim, 10 * MS, 800 * MS)
                          : between(sim, SECOND, sim->plan.pause_max_us);
     sim_at_node(sim, sim->now_us + pause, go_on, node);
+}
+
+/* One process at a time pauses, too briefly to be taken for dead. */
+static void fault_stall(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].paused || sim->now_us < sim->nodes[i].resumed_us + 500 * MS)
+            return;
+    struct sim_node *node = fault_pick(sim, NODE_UP);
+    node_pause(sim, node);
+    sim_at_node(sim, sim->now_us + between(sim, 100 * MS, 1500 * MS), go_on, node);
 }
 
 static void heal_net(struct sim *sim, struct sim_event *event)
@@ -209,6 +236,40 @@ static void fault_clock(struct sim *sim)
         return;
     node->skew_us = (int64_t)between(sim, 0, 1200 * SECOND) - (int64_t)(600 * SECOND);
     trace_say(sim, node, "its clock jumps to %+lld s", (long long)(node->skew_us / 1000000));
+}
+
+static void correct_clocks(struct sim *sim, struct sim_event *event)
+{
+    (void)event;
+    trace_say(sim, NULL, "all clocks are corrected");
+    for (unsigned i = 0; i < sim->node_count; i++)
+        sim->nodes[i].skew_us = 0;
+}
+
+/* One clock or all of them are set back or ahead by up to two days, and corrected later. */
+static void fault_clocks_wrong(struct sim *sim)
+{
+    static const uint64_t limits_s[] = {10, 200, 7200, 172800};
+    uint64_t limit_us = limits_s[between(sim, 0, ARRAY_COUNT(limits_s) - 1)] * SECOND;
+    int64_t skew_us = (int64_t)between(sim, 0, 2 * limit_us) - (int64_t)limit_us;
+    uint64_t only = between(sim, 0, 2 * sim->node_count - 1);
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        if (only < sim->node_count && only != i)
+            continue;
+        sim->nodes[i].skew_us = skew_us;
+        trace_say(sim, &sim->nodes[i], "its clock jumps to %+lld ms", (long long)(skew_us / 1000));
+    }
+    sim_at(sim, sim->now_us + between(sim, 1, sim->plan.safety_us / 4), correct_clocks);
+}
+
+/* Another program fills the disk up to the node's reserve. */
+static void fault_fill(struct sim *sim)
+{
+    struct sim_node *node = fault_pick(sim, NODE_UP);
+    if (node == NULL)
+        return;
+    node->disk_reserve_until = sim->now_us + between(sim, 1, sim->plan.safety_us / 4);
+    trace_say(sim, node, "its disk is filled up to the reserve for a while");
 }
 
 static void fault_full(struct sim *sim)
@@ -326,7 +387,8 @@ void faults_heal(struct sim *sim)
         versions_heal(sim);
     for (unsigned i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
-        node->disk_full_until = 0;
+        node->disk_full_until = node->disk_reserve_until = 0;
+        node->restart_delay_us = 0;
         node->crash_after = 0;
         if (node->state == NODE_UP)
             node_resume(sim, node);

@@ -28,7 +28,11 @@
     F(LOSE_LOG, fault_lose_log, "lose-log")                                                        \
     F(LOSE_TABLE, fault_lose_table, "lose-table")                                                  \
     F(LOSE_HOUR, fault_lose_hour, "lose-hour")                                                     \
-    F(COPIES, fault_copies, "copies")
+    F(COPIES, fault_copies, "copies")                                                              \
+    F(RESTART_ALL, fault_restart_all, "restart-all")                                               \
+    F(CLOCKS_WRONG, fault_clocks_wrong, "clocks-wrong")                                            \
+    F(FILL, fault_fill, "fill")                                                                    \
+    F(STALL, fault_stall, "stall")
 
 enum fault {
 #define F(constant, function, name) FAULT_##constant,

@@ -160,6 +160,15 @@ static void take_page(struct sim *sim, struct file_client *client,
 
 /* ---- chunks ---- */
 
+/* A replica that keeps a deleted chunk for a snapshot notes the deletion for itself alone. If the
+ * chunk moves to another node, only the sweep after its session has ended frees it. */
+static bool may_have_moved(const struct sim *sim)
+{
+    const unsigned *weights = sim->plan.weights;
+    return sim->plan.joining != 0 ||
+           weights[FAULT_AWAY] + weights[FAULT_REMOVE] + weights[FAULT_WEIGHT] != 0;
+}
+
 static void take_fetch(struct sim *sim, struct file_client *client,
                        const struct toystore_result *result)
 {
@@ -169,7 +178,8 @@ static void take_fetch(struct sim *sim, struct file_client *client,
         if (result->version_count != 1 || !files_chunk_is(chunk, result->versions[0].value))
             sim_fail(sim, "node %u gives other bytes of chunk %u", client->node, client->index);
         bool one_copy = chunk->sloppy && one_copy_may_go(sim); /* of the tombstone */
-        if (chunk->known == KNOWN_ABSENT && chunk->since < client->began && last && !one_copy)
+        if (chunk->known == KNOWN_ABSENT && chunk->since < client->began && last && !one_copy &&
+            !may_have_moved(sim))
             sim_fail(sim, "when all is quiet chunk %u is found, which was dropped", client->index);
         return;
     }

@@ -86,6 +86,5 @@ void sim_free(struct sim *sim)
     retired_free(sim->retired);
     mounts_free(sim->mounts);
     movers_free(sim->movers);
-    pasts_free(sim->pasts);
     versions_free(sim->versions);
 }

@@ -57,7 +57,7 @@ struct options {
 struct worker {
     uint64_t seed, since_s; /* being run */
     bool running;
-    uint64_t runs, events;
+    uint64_t runs, events, snapshot_reads;
 };
 
 struct board {
@@ -143,6 +143,7 @@ static void work(const struct options *options, struct board *board, struct work
         worker->running = false;
         worker->runs++;
         worker->events += sim.events;
+        worker->snapshot_reads += sim.snapshot_reads;
     }
 }
 
@@ -219,17 +220,19 @@ static int run_all(const struct options *options)
         mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (board == MAP_FAILED)
         return 2;
-    uint64_t began = now_s(), runs = 0, events = 0;
+    uint64_t began = now_s(), runs = 0, events = 0, snapshot_reads = 0;
     supervise(options, board);
     for (unsigned i = 0; i < options->jobs; i++) {
         runs += board->workers[i].runs;
         events += board->workers[i].events;
+        snapshot_reads += board->workers[i].snapshot_reads;
     }
     uint64_t took = now_s() - began;
     printf("%llu seeds, %llu events, %llu s, %llu a minute; %llu failed\n",
            (unsigned long long)runs, (unsigned long long)events, (unsigned long long)took,
            (unsigned long long)(runs * 60 / (took ? took : 1)),
            (unsigned long long)board->failures);
+    printf("%llu reads of snapshots were checked\n", (unsigned long long)snapshot_reads);
     bool failed = board->failures > 0;
     munmap(board, sizeof *board);
     if (options->caught && !failed && options->minutes && getenv("TOYSTORE_LONG") == NULL) {

@@ -45,22 +45,27 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->write_quorum = sim->plan.write_quorum;
     config->read_quorum = sim->plan.read_quorum;
     config->partitions = sim->plan.partitions;
+    /* An operator gives the options that differ from the defaults. Quorums that were given would
+     * outlast a change of the replication factor, and void its guarantees. */
+    bool fixed = sim->plan.weights[FAULT_COPIES] == 0;
+    config->partitions_given = true;
+    config->replicas_given = config->replicas != 3;
+    config->write_quorum_given = fixed && config->write_quorum != 2;
+    config->read_quorum_given = fixed && config->read_quorum != 2;
     config->strict_quorum = sim->plan.strict;
     config->asks_always = sim->plan.asks_always;
     config->handoff_interval_ms = sim->plan.handoff_interval_ms;
     config->probe_interval_ms = sim->plan.probe_interval_ms;
     config->collect_min = sim->plan.collect_min;
     config->takes_parts = true;
-    config->minute_ms = sim->pasts != NULL ? PAST_MINUTE_MS : 0;
+    config->keeps_past = true;
+    config->on_disk = storing;
     config->log_level = sim->print ? 3 : 0;
-    /* Half of the clusters that are not upgraded (versions.c) go by the first version, in which
-     * there is nothing to agree on, unless they need another. */
-    bool newest = sim->movers != NULL || sim->pasts != NULL ||
-                  sim->plan.flavour == FLAVOUR_LEASES || sim->seed % 2 == 1;
-    config->protocol = sim->versions != NULL ? versions_old(sim) : newest ? 0 : 1;
+    /* Older protocol versions run only in clusters that are upgraded (versions.c). */
+    config->protocol = sim->versions != NULL ? versions_old(sim) : 0;
     if (seed_of != index)
         add_seed(config, seed_of);
-    if (sim->plan.flavour == FLAVOUR_ROT && storing)
+    if (storing)
         rot_init(node);
 }
 
@@ -73,7 +78,7 @@ static uint64_t node_now(const struct sim *sim, const struct sim_node *node)
 static int64_t node_wall(const struct sim *sim, const struct sim_node *node)
 {
     int64_t since = (int64_t)(sim->now_us - node->started_us);
-    return 1700000000000000 + (int64_t)sim->now_us + since * node->drift_ppm / 1000000 +
+    return (int64_t)(WALL_START_US + sim->now_us) + since * node->drift_ppm / 1000000 +
            node->skew_us;
 }
 
@@ -190,11 +195,21 @@ static void watch_deadline(struct sim *sim, struct sim_node *node)
 
 /* ---- events ---- */
 
+/* Like node_wall(), and records how wrong the clock is. */
+static int64_t read_wall(struct sim *sim, const struct sim_node *node)
+{
+    int64_t wall_us = node_wall(sim, node);
+    int64_t ahead_us = wall_us - (int64_t)(WALL_START_US + sim->now_us);
+    uint64_t *worst_us = ahead_us > 0 ? &sim->clock_ahead_max_us : &sim->clock_behind_max_us;
+    *worst_us = max_u64(*worst_us, (uint64_t)llabs(ahead_us));
+    return wall_us;
+}
+
 static void step(struct sim *sim, struct sim_node *node, struct core_event *event)
 {
     struct actions out = {0};
     event->now_us = node_now(sim, node);
-    event->wall_us = node_wall(sim, node);
+    event->wall_us = read_wall(sim, node);
     trace_event(sim, node, event);
     core_step(node->core, event, &out);
     check_step(sim, node);
@@ -307,10 +322,11 @@ void node_start(struct sim *sim, struct sim_node *node)
     node->config.random_seed = prng_next(&sim->streams[STREAM_CORE]);
     trace_say(sim, node, "starts, process %llu", (unsigned long long)node->life);
     rot_start(node);
+    clients_on_start(sim);
     node->core = core_new(&node->config);
     sim_at_node(sim, sim->now_us + SECOND, sync_log, node);
     struct actions out = {0};
-    core_start(node->core, node_now(sim, node), node_wall(sim, node), &out);
+    core_start(node->core, node_now(sim, node), read_wall(sim, node), &out);
     uint64_t life = node->life;
     act_all(sim, node, &out);
     if (node->state == NODE_UP && node->life == life)

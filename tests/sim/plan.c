@@ -133,6 +133,7 @@ void plan_draw(struct sim *sim)
     plan->gets = 40;
     plan->deletes = 12;
     plan->blind = 450;
+    plan->disk_size = 1 << 30;
     if (plan->collect_min != 0 && chance(sim, 400))
         draw_deletes(sim, plan);
     if (retired_drawn(sim))

@@ -68,7 +68,7 @@ void rot_synced(struct sim *sim, struct sim_node *node)
     for (size_t i = 0; i < meta->count; i++)
         if (core_start_keeps(blob_slice(meta->pairs[i].key)))
             kept_add(&rot->now, &meta->pairs[i]);
-    if (!sim_chance(sim, STREAM_FLAVOUR, FLUSH_CHANCE))
+    if (sim->plan.flavour != FLAVOUR_ROT || !sim_chance(sim, STREAM_FLAVOUR, FLUSH_CHANCE))
         return;
     disk_copy(&rot->tables, &node->disk);
     kept_copy(&rot->then, &rot->now);

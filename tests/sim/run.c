@@ -5,6 +5,8 @@
 
 /* The longest pause of an owner that was deposed, and some time to find that out. */
 enum { LED_AFTER_US = 12 * SECOND };
+/* The longest pause before a node connects again to a peer that it could not reach. */
+enum { RECONNECTED_AFTER_US = 5 * SECOND };
 
 static void cluster_new(struct sim *sim)
 {
@@ -17,15 +19,14 @@ static void cluster_new(struct sim *sim)
             node_start(sim, &sim->nodes[i]);
 }
 
-/* Waits for a condition that must come; the last words say what it waited for. */
-static void wait_for(struct sim *sim, const char *(*missing)(struct sim *), uint64_t limit_us,
-                     const char *what)
+void sim_wait_for(struct sim *sim, const char *(*missing)(struct sim *), uint64_t limit_us,
+                  const char *when)
 {
     uint64_t end = sim->now_us + limit_us;
     const char *words;
     while ((words = missing(sim)) != NULL) {
         if (sim->now_us >= end)
-            sim_fail(sim, "%s: %s", what, words);
+            sim_fail(sim, "%s: %s", when, words);
         sim_loop_until(sim, sim->now_us + 50 * MS);
         clients_check_deadlines(sim);
     }
@@ -45,8 +46,7 @@ static void safety_phase(struct sim *sim)
         versions_start(sim);
     if (sim->movers != NULL)
         movers_start(sim);
-    if (sim->pasts != NULL)
-        pasts_start(sim);
+    snapshots_start(sim);
     clients_start(sim);
     uint64_t end = sim->now_us + sim->plan.safety_us;
     while (sim->now_us < end) {
@@ -64,7 +64,7 @@ static bool second_put_is_led(struct sim *sim)
     struct ballot ballots[2];
     for (unsigned i = 0; i < 2; i++) {
         clients_put_last(sim);
-        wait_for(sim, calls_open, 20 * SECOND, "a put at the end");
+        sim_wait_for(sim, calls_open, 20 * SECOND, "a put at the end");
         ballots[i] = check_last_ballot(sim);
     }
     return ballots[1].turn > 0 || era_compare(ballots[0].era, ballots[1].era) != 0;
@@ -84,46 +84,52 @@ static void put_twice(struct sim *sim)
 static void liveness_phase(struct sim *sim)
 {
     clients_stop(sim);
-    if (sim->pasts != NULL)
-        pasts_stop(sim);
+    snapshots_stop(sim);
     faults_heal(sim);
-    wait_for(sim, check_settled, 120 * SECOND, "after everything is mended");
-    wait_for(sim, calls_open, 20 * SECOND + sim->plan.again_max_us, "after everything is mended");
+    sim_wait_for(sim, check_settled, 120 * SECOND, "after everything is mended");
+    sim_wait_for(sim, calls_open, 20 * SECOND + sim->plan.again_max_us,
+                 "after everything is mended");
+    sim_wait_for(sim, snapshots_busy, 120 * SECOND, "after everything is mended");
     if (sim->movers != NULL)
-        wait_for(sim, movers_busy, 120 * SECOND, "after everything is mended");
+        sim_wait_for(sim, movers_busy, 120 * SECOND, "after everything is mended");
     if (sim->versions != NULL)
-        wait_for(sim, versions_unsettled, 120 * SECOND, "after everything is upgraded");
-    wait_for(sim, check_replicas, 120 * SECOND, "when all is quiet");
+        sim_wait_for(sim, versions_unsettled, 120 * SECOND, "after everything is upgraded");
+    sim_wait_for(sim, check_replicas, 120 * SECOND, "when all is quiet");
+    sim_loop_until(sim, max_u64(sim->now_us, sim->healed_us + RECONNECTED_AFTER_US));
+    snapshots_verify(sim);
+    snapshots_turn_off(sim); /* deleted data must be gone in the checks below */
+    sim_wait_for(sim, check_replicas, 120 * SECOND, "when history is off");
     if (sim->mounts != NULL) {
-        wait_for(sim, mounts_unswept, 600 * SECOND, "when all is quiet");
-        wait_for(sim, mounts_unrepaired, 600 * SECOND, "after a repair");
-        wait_for(sim, check_replicas, 120 * SECOND, "when all is swept");
+        sim_wait_for(sim, mounts_unswept, 600 * SECOND, "when all is quiet");
+        sim_wait_for(sim, mounts_unrepaired, 600 * SECOND, "after a repair");
+        sim_wait_for(sim, check_replicas, 120 * SECOND, "when all is swept");
     }
     if (sim->movers != NULL) {
-        wait_for(sim, movers_unseen, 120 * SECOND, "when all is quiet");
-        wait_for(sim, movers_mounted, 120 * SECOND, "when all was seen");
-        wait_for(sim, check_replicas, 120 * SECOND, "when all was seen");
+        sim_wait_for(sim, movers_unseen, 120 * SECOND, "when all is quiet");
+        sim_wait_for(sim, movers_mounted, 120 * SECOND, "when all was seen");
+        sim_wait_for(sim, check_replicas, 120 * SECOND, "when all was seen");
     }
     check_trees(sim);
     clients_read_all(sim);
-    wait_for(sim, calls_open, 20 * SECOND, "reads at the end");
+    sim_wait_for(sim, calls_open, 20 * SECOND, "reads at the end");
     check_history(sim);
-    wait_for(sim, check_alive, 120 * SECOND, "when all is quiet");
+    sim_wait_for(sim, check_alive, 120 * SECOND, "when all is quiet");
     sim_loop_until(sim, sim->now_us + LED_AFTER_US);
     /* Who leads begins anew when a collection has just raised the epoch. */
-    wait_for(sim, check_leaders, 10 * SECOND, "some seconds after the last fault");
+    sim_wait_for(sim, check_leaders, 10 * SECOND, "some seconds after the last fault");
     put_twice(sim);
     /* The last one to be retired or repaired may take some dozen syncs, one after the other. */
-    wait_for(sim, check_queues_empty, 60 * SECOND + 60 * sim->plan.sync_max_us,
-             "when all is quiet");
+    sim_wait_for(sim, check_queues_empty, 60 * SECOND + 60 * sim->plan.sync_max_us,
+                 "when all is quiet");
 }
 
 static void phases(struct sim *sim)
 {
     cluster_new(sim);
     if (sim->plan.calm_start) {
-        wait_for(sim, check_settled, 120 * SECOND, "before anything fails");
+        sim_wait_for(sim, check_settled, 120 * SECOND, "before anything fails");
         trace_say(sim, NULL, "the cluster stands");
+        snapshots_configure(sim);
     }
     safety_phase(sim);
     liveness_phase(sim);

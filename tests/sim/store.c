@@ -65,12 +65,28 @@ static uint64_t sync_end(struct sim *sim, struct sim_node *node)
     return node->synced_at;
 }
 
+/* As in io/ledger.c, the reserve is kept for the node's own state and for tiny records. */
+static bool exceeds_reserve(const struct batch *batch)
+{
+    enum { TINY = 512 };
+    size_t added = 0;
+    for (size_t i = 0; i < batch->count; i++)
+        if (batch->writes[i].space == TOYSTORE_RECORDS || batch->writes[i].space == TOYSTORE_HINTS)
+            added += blob_slice(batch->writes[i].value).size;
+    return added > TINY && batch->need == BATCH_ADDS;
+}
+
 static void run_commit(struct sim *sim, struct sim_node *node, struct action *action)
 {
     struct core_event event = {.type = EVENT_COMMITTED, .resume = action->resume};
     bool full = sim->now_us < node->disk_full_until;
     /* Of every other one the write is made, and its sync fails. */
     event.written = !full || (action->durable && sim->now_us % 2 == 0);
+    if (sim->now_us < node->disk_reserve_until && exceeds_reserve(&action->batch)) {
+        full = true;
+        event.written = false;
+    }
+    sim->disk_was_full = sim->disk_was_full || full;
     if (full)
         event.status = event.written ? -EIO : -ENOSPC;
     if (event.written) {
@@ -92,8 +108,12 @@ static void run_commit(struct sim *sim, struct sim_node *node, struct action *ac
 
 static void run_room(struct sim *sim, struct sim_node *node, struct action *action)
 {
-    struct core_event event = {
-        .type = EVENT_ROOM, .resume = action->resume, .room_size = 1 << 30, .room_free = 1 << 29};
+    bool full = sim->now_us < max_u64(node->disk_full_until, node->disk_reserve_until);
+    struct core_event event = {.type = EVENT_ROOM,
+                               .resume = action->resume,
+                               .room_size = sim->plan.disk_size,
+                               .room_free = sim->plan.disk_size / (full ? 100 : 2)};
+    sim->disk_was_full = sim->disk_was_full || full;
     node_deliver(sim, node, &event);
 }
 

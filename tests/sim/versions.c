@@ -15,6 +15,7 @@
 #include "core/state/state.h"
 #include "core/view/view.h"
 #include "sim/sim.h"
+#include "wire/messages.h"
 
 struct versions {
     uint32_t old, new;
@@ -54,10 +55,17 @@ uint32_t versions_old(const struct sim *sim)
     return sim->versions->old;
 }
 
+uint32_t versions_newest(const struct sim *sim)
+{
+    return sim->versions->new;
+}
+
 void versions_plan(struct sim *sim)
 {
     struct plan *plan = &sim->plan;
-    versions_new(sim, 1, 2);
+    /* From the protocol version of each release to the newest one. */
+    static const uint32_t released[] = {1, 3, PROTOCOL_PAST, PROTOCOL_PAST};
+    versions_new(sim, released[sim->seed / 16 % ARRAY_COUNT(released)], PROTOCOL_HIGH);
     plan->gateways = (unsigned)between(sim, 1, 2);
     plan->storing = (unsigned)between(sim, 1, 5);
     plan->joining = (unsigned)between(sim, 0, 2);

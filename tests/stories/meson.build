@@ -1,31 +1,11 @@
 # Scripted stories on the simulated cluster, compared with golden traces.
 tell = executable('tell', files(
-  '../sim/check.c',
-  '../sim/check_cover.c',
-  '../sim/check_hint.c',
-  '../sim/check_queue.c',
-  '../sim/check_rival.c',
-  '../sim/check_rule.c',
-  '../sim/check_tree.c',
-  '../sim/disk.c',
-  '../sim/loop.c',
-  '../sim/net.c',
-  '../sim/node.c',
-  '../sim/pasts.c',
-  '../sim/mounts.c',
-  '../sim/movers.c',
-  '../sim/movers_mount.c',
-  '../sim/retired.c',
-  '../sim/rot.c',
-  '../sim/store.c',
-  '../sim/versions.c',
-  '../sim/writers.c',
   'main.c',
   'scene.c',
   'scene_era.c',
   'scene_trace.c',
   'stories.c',
-  ), include_directories: [include, include_directories('..')], link_with: [sim_core, sim_fs])
+  ), include_directories: [include, include_directories('..')], link_with: sim_cluster)
 foreach story : [
   'a_damaged_copy_is_taken_from_others',
   'a_damaged_copy_on_a_full_disk',

@@ -10,6 +10,11 @@
 
 /* ---- what the simulator asks of a workload ---- */
 
+void clients_on_start(struct sim *sim)
+{
+    (void)sim;
+}
+
 void clients_on_death(struct sim *sim, struct sim_node *node)
 {
     (void)sim;
@@ -81,6 +86,7 @@ void scene_begin(struct scene *scene, unsigned nodes, unsigned replicas, const c
                               .write_quorum = replicas / 2 + 1,
                               .read_quorum = replicas / 2 + 1,
                               .partitions = 4,
+                              .disk_size = 1 << 30,
                               .storing = nodes,
                               .delay_low_us = 100,
                               .delay_high_us = 100,

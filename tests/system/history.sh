@@ -56,12 +56,12 @@ diff -r --no-dereference "$work/kept" "$work/out" || fail "the backup of then is
 [ "$(ts 1 history docs/inside/ | grep -c 12000000)" = 2 ] || fail "docs/inside has other versions: $(ts 1 history docs/inside)"
 [ "$(ts 1 --json history docs/small | grep -o '"kind": "file"' | wc -l)" = 2 ] ||
     fail "as JSON, docs/small has other versions: $(ts 1 --json history docs/small)"
-[ "$(ts 1 --json config)" = '{"history": "on", "copies": 3, "quotas": []}' ] || fail "the settings as JSON: $(ts 1 --json config)"
+[[ "$(ts 1 --json config)" == '{"history": "on", "copies": 3, "quotas": []'* ]] || fail "the settings as JSON: $(ts 1 --json config)"
 ts 1 get --at 1999-01-01T00.00 docs/small && fail "a moment is read that is not kept"
 
 # In a mount each moment is a directory.
 at=$top/.toystore/at
-ls "$at" | grep -qx "$then" || fail "$then is not listed"
+grep -qx "$then" <<<"$(ls "$at")" || fail "$then is not listed"
 diff -r --no-dereference "$work/kept" "$at/$then/docs" || fail "the mount shows another tree"
 [ "$(cat "$at/$later/docs/new/deep")" = deep ] || fail "the later moment lacks the renamed directory"
 for change in "touch $at/$then/x" "rm $at/$then/docs/small" "truncate -s 0 $at/$then/docs/large" \
@@ -101,7 +101,7 @@ wait_for 100 half_deleted || die "no moment has ten of docs/many after one with 
 ts 1 undelete docs/many || fail "docs/many does not come back"
 count() { ls "$top/docs/many" 2>/dev/null | wc -l; }
 has() { [ "$(count)" = "$1" ]; }
-wait_for 10 has 40 || fail "of docs/many came back: $(ls "$top/docs/many" | xargs)"
+wait_for 10 has 40 || fail "of docs/many came back: $(ls -m "$top/docs/many")"
 rm -r "$top/docs/many"
 for then in $(ts 1 history | awk '{ print $1 }'); do
     [ "$(ts 1 ls --at "$then" docs/many 2>/dev/null | wc -l)" != 10 ] || break

@@ -15,6 +15,7 @@ unit_tests = {
   'frame': [wire_lib],
   'fs': [fs_lib, wire_lib],
   'hint': [core_lib],
+  'history_settings': [rules_lib],
   'holes': [fs_lib, wire_lib],
   'http_fields': [http_text_lib],
   'http_headers': [http_text_lib],

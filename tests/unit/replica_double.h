@@ -7,6 +7,7 @@
 #include "core/lease/grant.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica_priv.h"
+#include "core/replica/retained.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_priv.h"
@@ -261,6 +262,12 @@ void hint_add(struct core *core, struct batch *batch, node_id owner, struct slic
     world.hints++;
 }
 
+void hint_note_sloppy(struct core *core, node_id owner)
+{
+    (void)core;
+    (void)owner;
+}
+
 bool hints_travel(const struct core *core, node_id id)
 {
     (void)core;
@@ -411,6 +418,7 @@ static void world_open(unsigned owners)
         core->config.storing = true;
         core->hooks = &world_hooks;
         core->replica = replica_new(core);
+        core->retained = retained_new();
         core->trees = trees_new();
         core->syncs = syncs_new();
         core->graves = graves_new();
@@ -425,6 +433,7 @@ static void world_close(void)
     world_run();
     for (node_id id = 1; id <= CORES; id++) {
         replica_free(world.cores[id].replica);
+        retained_free(world.cores[id].retained);
         syncs_free(world.cores[id].syncs);
         trees_free(world.cores[id].trees);
         graves_free(world.cores[id].graves);

@@ -376,6 +376,7 @@ static int double_submit(void *arg, const struct toystore_request *request, toys
     case TOYSTORE_GET_AT: /* it has no past */
     case TOYSTORE_LIST_AT:
     case TOYSTORE_SUM:
+    case TOYSTORE_SNAPSHOT:
     case TOYSTORE_USE:
         answer->status = TOYSTORE_NOT_FOUND;
         break;

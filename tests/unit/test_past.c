@@ -1,4 +1,4 @@
-/* Which moments are kept, and which versions a register keeps for them. */
+/* Which versions a register keeps for snapshots, and what a snapshot shows of it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,113 +6,97 @@
 
 #include <cmocka.h>
 
+#include "rules/history_settings.h"
 #include "rules/past.h"
 
-#define MINUTE MOMENT_MINUTE_US
+#define MINUTE HISTORY_MINUTE_US
 #define HOUR   (60 * MINUTE)
 #define DAY    (24 * HOUR)
 
-static const struct moments on = {.minute_us = MINUTE};
 static const uint64_t noon = 20000 * DAY + 12 * HOUR;
-
-static void what_no_full_minute_saw_is_not_needed(void **state)
-{
-    (void)state;
-    assert_int_equal(moments_until(&on, noon + 1, noon + MINUTE), 0);
-    assert_true(moments_until(&on, noon + 1, noon + MINUTE + 1) > noon + 11 * MINUTE);
-    assert_int_equal(moments_until(&on, noon, noon), 0);
-    assert_int_equal(moments_until(&(struct moments){0}, noon, noon + DAY), 0);
-}
-
-static void the_rounder_the_moment_the_longer_it_stays(void **state)
-{
-    (void)state;
-    uint64_t minute = moments_until(&on, noon + MINUTE, noon + MINUTE + 1);
-    uint64_t five = moments_until(&on, noon + 5 * MINUTE, noon + 5 * MINUTE + 1);
-    uint64_t hour = moments_until(&on, noon, noon + 1);
-    uint64_t day = moments_until(&on, noon - 12 * HOUR, noon - 12 * HOUR + 1);
-    assert_true(minute < five && five < hour && hour < day);
-    assert_true(day >= noon - 12 * HOUR + 30 * DAY);
-}
-
-static void a_name_keeps_it_for_ever(void **state)
-{
-    (void)state;
-    struct moments named = on;
-    named.named[named.named_count++] = noon + MINUTE;
-    assert_true(moments_until(&named, noon + 1, noon + 2 * MINUTE) == UINT64_MAX);
-    assert_true(moments_until(&named, noon + MINUTE + 1, noon + 3 * MINUTE) != UINT64_MAX);
-}
-
-/* Whoever reads the oldest one that is listed has two minutes left for it. */
-static void nothing_goes_that_is_listed(void **state)
-{
-    (void)state;
-    for (uint64_t now = noon; now < noon + 2 * HOUR; now += 17 * MINUTE / 3) {
-        uint64_t list[MOMENTS_MAX + MOMENTS_NAMED_MAX];
-        size_t count = moments_list(&on, now, list);
-        assert_in_range(count, 60, MOMENTS_MAX);
-        for (size_t i = 0; i < count; i++) {
-            assert_true(moments_until(&on, list[i], list[i] + 1) >= now + 2 * MINUTE);
-            assert_true(list[i] + 35000000 <= now);
-            assert_true(i == 0 || list[i - 1] < list[i]);
-        }
-    }
-}
-
-/* ---- a register ---- */
 
 static struct arena arena;
 static struct record record;
+static struct retention plan;
+static struct past_rules rules;
 
-static int clear(void **state)
+static int begin(void **state)
 {
     (void)state;
-    arena_free(&arena);
     record = (struct record){0};
+    plan = (struct retention){.known = true, .minute_us = MINUTE, .closed_us = noon};
+    rules = (struct past_rules){.plan = &plan, .monotonic = true};
     return 0;
 }
 
-/* What is put at that time; false: a copy is wanted. */
-static bool put(uint64_t now_us, uint64_t asker_us, const char *value, struct past_copy *ret_copy)
+static int end(void **state)
 {
-    struct past_rules rules = {.moments = &on, .now_us = now_us, .gone_us = now_us};
-    struct reg reg = {.version.kind = value ? TOYSTORE_FILE : TOYSTORE_TOMBSTONE};
-    reg.version.op.sequence = now_us;
-    reg.version.value = slice_str(value ? value : "");
-    reg.version.checksum = version_checksum(&reg.version);
-    bool there = record.has_register && record.reg.version.kind != TOYSTORE_TOMBSTONE;
-    bool kept = past_follow(&arena, &rules, &record, there ? &record.reg.version : NULL, asker_us,
-                            &reg, ret_copy);
-    if (kept)
+    (void)state;
+    arena_free(&arena);
+    return 0;
+}
+
+/* NULL is a tombstone. The op and the file are numbered by the time. */
+static struct version version_of(uint64_t now_us, const char *value)
+{
+    struct version version = {.kind = value ? TOYSTORE_FILE : TOYSTORE_TOMBSTONE};
+    version.op.sequence = now_us;
+    version.attributes.file.sequence = value ? 1 : 0;
+    version.value = slice_str(value ? value : "");
+    version.checksum = version_checksum(&version);
+    return version;
+}
+
+/* Returns false if the put needs a copy first. */
+static bool put_copying(uint64_t now_us, uint64_t asker_us, const char *value,
+                        struct past_copy *ret_copy)
+{
+    struct reg reg = {.version = version_of(now_us, value)};
+    rules.now_us = now_us;
+    for (size_t i = 0; i < record.sloppy_count; i++)
+        covers_add_one(&arena, &reg.version, &record.sloppy[i].version.op, (struct era){0});
+    bool done = past_follow(&arena, &rules, &record, asker_us, &reg, ret_copy);
+    if (done)
         record = (struct record){.has_register = true, .reg = reg};
-    return kept;
+    return done;
+}
+
+static void put(uint64_t now_us, const char *value)
+{
+    struct past_copy copy;
+    assert_true(put_copying(now_us, 0, value, &copy));
+}
+
+/* Replaces the register and the sloppy put before it, if there is one. */
+static void put_sloppy(uint64_t now_us, const char *value)
+{
+    struct sloppy *sloppy = arena_alloc(&arena, sizeof *sloppy);
+    sloppy->version = version_of(now_us, value);
+    sloppy->version.op.session.bytes[0] = 1;
+    sloppy->version.time_us = 5; /* the asker's clock decides nothing */
+    sloppy->sees = record.reg.ballot;
+    rules.now_us = now_us;
+    past_stamp_sloppy(&rules, &record, sloppy);
+    record.sloppy = sloppy;
+    record.sloppy_count = 1;
+}
+
+static enum past_sight sight_at(uint64_t at_us)
+{
+    const struct version *version = NULL;
+    return past_at(&arena, &rules, &record, at_us, &version);
 }
 
 static bool shows_at(uint64_t at_us, const char *value)
 {
     const struct version *version = NULL;
-    enum past_sight sight = past_at(&record, at_us, &version);
+    enum past_sight sight = past_at(&arena, &rules, &record, at_us, &version);
     return value ? sight == PAST_SEEN && slice_equal(version->value, slice_str(value))
                  : sight == PAST_NOTHING;
 }
 
-static void each_moment_has_its_version(void **state)
+static void assert_encodes(void)
 {
-    (void)state;
-    struct past_copy copy;
-    assert_true(put(noon + 1, 0, "one", &copy));
-    assert_true(put(noon + MINUTE + 1, 0, "two", &copy));
-    assert_true(put(noon + MINUTE + 2, 0, "three", &copy));
-    assert_true(put(noon + 2 * MINUTE + 1, 0, NULL, &copy));
-    assert_true(put(noon + 4 * MINUTE, 0, "four", &copy));
-    assert_true(shows_at(noon, NULL));
-    assert_true(shows_at(noon + MINUTE, "one"));
-    assert_true(shows_at(noon + 2 * MINUTE, "three"));
-    assert_true(shows_at(noon + 3 * MINUTE, NULL));
-    assert_true(shows_at(noon + 4 * MINUTE, "four"));
-    assert_int_equal(record.reg.past_count, 3); /* two stood at no full minute */
-
     struct buf bytes = {0};
     struct record read;
     record_encode(&bytes, &record);
@@ -121,59 +105,183 @@ static void each_moment_has_its_version(void **state)
     buf_free(&bytes);
 }
 
-/* Two who change one key have clocks that differ: what came later is later. */
-static void a_stamp_is_above_what_it_replaces_and_what_its_asker_has_seen(void **state)
+static const char *large_value(void)
+{
+    static char large[PAST_VALUE_MAX + 2];
+    memset(large, 'x', sizeof large - 1);
+    return large;
+}
+
+static void a_plan_needs_listed_snapshots_and_open_minutes(void **state)
+{
+    struct snapshot_span span;
+    (void)state;
+    retention_add(&plan, noon - HOUR + 7);
+    assert_false(retention_needs(&plan, noon - 10 * MINUTE, noon + MINUTE, NULL));
+    assert_false(retention_needs(&plan, noon - 2 * HOUR, noon - HOUR + 7, NULL));
+    assert_true(retention_needs(&plan, noon - HOUR + 7, noon - HOUR + 8, NULL));
+    assert_true(retention_needs(&plan, noon + 1, noon + 3 * MINUTE + 1, &span));
+    assert_int_equal(span.first_us, noon + MINUTE);
+    assert_int_equal(span.last_us, noon + 3 * MINUTE);
+    assert_true(retention_needs(&(struct retention){.known = false}, 1, 2, NULL));
+    assert_false(retention_needs(&(struct retention){.known = true}, 0, noon, NULL));
+}
+
+static void each_snapshot_has_its_version(void **state)
 {
     (void)state;
+    put(noon + 1, "one");
+    put(noon + MINUTE + 1, "two");
+    put(noon + MINUTE + 2, "three");
+    put(noon + 2 * MINUTE + 1, NULL);
+    put(noon + 4 * MINUTE, "four");
+    assert_true(shows_at(noon, NULL));
+    assert_true(shows_at(noon + MINUTE, "one"));
+    assert_true(shows_at(noon + 2 * MINUTE, "three"));
+    assert_true(shows_at(noon + 3 * MINUTE, NULL));
+    assert_true(shows_at(noon + 4 * MINUTE, "four"));
+    assert_int_equal(record.reg.past_count, 3); /* "two" was current at no full minute */
+    assert_encodes();
+}
+
+static void a_stamp_never_goes_back(void **state)
+{
+    (void)state;
+    put(noon + DAY, "one");
+    put(noon, "two");
+    assert_int_equal(record.reg.since_us, noon + DAY + 1);
+}
+
+static void protocol_4_follows_an_asker_for_five_seconds(void **state)
+{
     struct past_copy copy;
-    put(noon + 1000, noon + 3000, "one", &copy);
+    (void)state;
+    rules.monotonic = false;
+    put_copying(noon + 1000, noon + 3000, "one", &copy);
     assert_int_equal(record.reg.since_us, noon + 3000);
-    put(noon + 2000, 0, "two", &copy);
+    put(noon + 2000, "two");
     assert_int_equal(record.reg.since_us, noon + 3001);
-    put(noon + 4000, noon + DAY, "three", &copy); /* by a clock that is a day ahead */
+    put_copying(noon + 4000, noon + DAY, "three", &copy);
     assert_int_equal(record.reg.since_us, noon + 4000 + PAST_FOLLOW_US_MAX);
 }
 
-static void what_is_large_is_copied_first(void **state)
+static void a_large_value_is_copied_first(void **state)
 {
-    (void)state;
-    char large[PAST_VALUE_MAX + 2];
-    memset(large, 'x', sizeof large - 1);
-    large[sizeof large - 1] = '\0';
     struct past_copy copy = {0};
-    put(noon + 1, 0, large, &copy);
-    assert_false(put(noon + MINUTE + 1, 0, "small", &copy));
+    const struct version *version = NULL;
+    (void)state;
+    put(noon + 1, large_value());
+    assert_false(put_copying(noon + MINUTE + 1, 0, "small", &copy));
     assert_int_equal(copy.op.sequence, noon + 1);
-    assert_true(put(noon + MINUTE + 1, 0, NULL, &copy));     /* a tombstone takes it along */
-    assert_false(put(noon + 2 * MINUTE, 0, "again", &copy)); /* who lives does not */
+    put(noon + MINUTE + 1, NULL); /* a tombstone carries it */
+    assert_false(put_copying(noon + 2 * MINUTE, 0, "again", &copy));
+
+    copy.name.sequence = 77;
+    rules.copies = &copy;
+    rules.copy_count = 1;
+    put(noon + 2 * MINUTE, "again");
+    assert_int_equal(past_at(&arena, &rules, &record, noon + MINUTE, &version), PAST_COPIED);
+    assert_int_equal(past_copy_name(&version->op, version->value).sequence, 77);
 }
 
-static void what_no_moment_needs_goes(void **state)
+static void a_value_without_a_copy_stays_in_the_record(void **state)
 {
     (void)state;
-    struct past_copy copy;
-    put(noon + 1, 0, "one", &copy);
-    put(noon + MINUTE + 1, 0, "two", &copy);
-    struct past_rules rules = {.moments = &on, .gone_us = noon + 2 * MINUTE};
-    assert_false(past_let_go(&arena, &rules, &record.reg));
-    assert_int_equal(past_due_us(&on, &record.reg), noon + 13 * MINUTE);
-    rules.gone_us = noon + 13 * MINUTE;
-    assert_true(past_let_go(&arena, &rules, &record.reg));
+    put(noon + 1, large_value());
+    struct past_copy lost = {.op = record.reg.version.op, .lost = true};
+    rules.copies = &lost;
+    rules.copy_count = 1;
+    put(noon + MINUTE + 1, "small");
+    assert_true(shows_at(noon + MINUTE, large_value()));
+}
+
+static void a_version_goes_with_its_last_snapshot(void **state)
+{
+    (void)state;
+    put(noon + 1, "one");
+    put(noon + MINUTE + 1, "two");
+    plan.closed_us = noon + DAY;
+    retention_add(&plan, noon + MINUTE);
+    past_let_go(&arena, &rules, &record.reg);
+    assert_true(shows_at(noon + MINUTE, "one"));
+    plan.time_count = 0;
+    past_let_go(&arena, &rules, &record.reg);
     assert_int_equal(record.reg.past_count, 0);
 }
+
+static void an_overflow_spares_the_oldest_versions(void **state)
+{
+    (void)state;
+    put(noon + 1, "named");
+    plan.known = false;
+    for (uint64_t i = 1; i <= 3ull * PAST_VERSIONS_MAX; i++)
+        put(noon + MINUTE + i, "later");
+    assert_int_equal(record.reg.past_count, PAST_VERSIONS_MAX);
+    assert_true(shows_at(noon + MINUTE, "named"));
+    assert_int_equal(sight_at(noon + MINUTE + 2ull * PAST_VERSIONS_MAX), PAST_UNKNOWN);
+    assert_encodes();
+}
+
+static void a_sloppy_delete_changes_no_earlier_snapshot(void **state)
+{
+    (void)state;
+    put(noon + 1, "one");
+    put_sloppy(noon + MINUTE + 1, NULL);
+    assert_encodes();
+    for (int absorbed = 0; absorbed < 2; absorbed++) {
+        assert_true(shows_at(noon + MINUTE, "one"));
+        assert_true(shows_at(noon + 2 * MINUTE, NULL));
+        put(noon + 3 * MINUTE, "two");
+    }
+}
+
+static void a_replaced_sloppy_put_is_an_error(void **state)
+{
+    (void)state;
+    put(noon + 1, "one");
+    put_sloppy(noon + MINUTE + 1, "two");
+    assert_true(shows_at(noon + 2 * MINUTE, "two"));
+    put_sloppy(noon + 2 * MINUTE + 1, "three");
+    for (int absorbed = 0; absorbed < 2; absorbed++) {
+        assert_true(shows_at(noon + MINUTE, "one"));
+        assert_int_equal(sight_at(noon + 2 * MINUTE), PAST_UNKNOWN);
+        assert_true(shows_at(noon + 3 * MINUTE, "three"));
+        put(noon + 4 * MINUTE, "four");
+    }
+}
+
+static void a_forgotten_file_keeps_only_its_current_version(void **state)
+{
+    (void)state;
+    put(noon + 1, "secret");
+    put(noon + MINUTE + 1, "public");
+    struct forgotten file = {.id.sequence = 1, .until_us = noon + HOUR, .visible_from_us = 1};
+    plan.forgotten = &file;
+    plan.forgotten_count = 1;
+    assert_true(shows_at(noon + MINUTE, NULL));
+    assert_true(shows_at(noon + 2 * MINUTE, "public"));
+    file.visible_from_us = noon + 3 * MINUTE;
+    assert_true(shows_at(noon + 2 * MINUTE, NULL));
+    past_let_go(&arena, &rules, &record.reg);
+    assert_int_equal(record.reg.past_count, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_no_full_minute_saw_is_not_needed),
-        cmocka_unit_test(the_rounder_the_moment_the_longer_it_stays),
-        cmocka_unit_test(a_name_keeps_it_for_ever),
-        cmocka_unit_test(nothing_goes_that_is_listed),
-        cmocka_unit_test_setup_teardown(each_moment_has_its_version, clear, clear),
-        cmocka_unit_test_setup_teardown(
-            a_stamp_is_above_what_it_replaces_and_what_its_asker_has_seen, clear, clear),
-        cmocka_unit_test_setup_teardown(what_is_large_is_copied_first, clear, clear),
-        cmocka_unit_test_setup_teardown(what_no_moment_needs_goes, clear, clear),
+        TEST(a_plan_needs_listed_snapshots_and_open_minutes),
+        TEST(each_snapshot_has_its_version),
+        TEST(a_stamp_never_goes_back),
+        TEST(protocol_4_follows_an_asker_for_five_seconds),
+        TEST(a_large_value_is_copied_first),
+        TEST(a_value_without_a_copy_stays_in_the_record),
+        TEST(a_version_goes_with_its_last_snapshot),
+        TEST(an_overflow_spares_the_oldest_versions),
+        TEST(a_sloppy_delete_changes_no_earlier_snapshot),
+        TEST(a_replaced_sloppy_put_is_an_error),
+        TEST(a_forgotten_file_keeps_only_its_current_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

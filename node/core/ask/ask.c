@@ -108,7 +108,8 @@ void ask(struct core *core, const struct toystore_request *request, const struct
         return;
     case TOYSTORE_GET_AT:
     case TOYSTORE_LIST_AT:
-        ask_past(core, request, done, handle);
+    case TOYSTORE_SNAPSHOT:
+        core->hooks->snapshot(core, request, 0, done, handle);
         return;
     case TOYSTORE_USE:
         coord_use(core, request, done, handle);

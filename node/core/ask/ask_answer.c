@@ -38,6 +38,8 @@ static void done(struct core *core, struct ask_put *put, const struct forward_re
 {
     struct toystore_result result = {.status = TOYSTORE_OK, .created = reply->created};
     struct record replaced = {0};
+    /* The next put of this node is stamped later, so no snapshot shows it without this one. */
+    snapshot_clock_observe(core, reply->view.marks);
     if (reply->record.size > 0 && record_decode(&put->arena, reply->record, &replaced) == 0)
         result_versions(&put->arena, &replaced, &result);
     ask_finish(core, put, &result);

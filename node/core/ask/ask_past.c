@@ -134,6 +134,7 @@ static void judge_mark(struct core *core, struct ask_past *past, struct toystore
     struct toystore_request get = {.type = TOYSTORE_GET_AT,
                                    .key = slice_to_public(past->mark.other),
                                    .op = past->request.op,
+                                   .strict = 1,
                                    .deadline_ms = left_ms(core, past)};
     struct ask_past *other = past_new(core, &get, other_end_found, past->handle);
     if (other == NULL)
@@ -162,6 +163,9 @@ static void copy_fetched(struct core *core, uint64_t handle, const struct toysto
         past->shown.extra = result->versions[0].extra;
         found.versions = &past->shown;
         found.version_count = 1;
+    } else if (result->status == TOYSTORE_NOT_FOUND) { /* the version existed: it is not absent */
+        found = (struct toystore_result){.status = TOYSTORE_IO,
+                                         .message = "the snapshot has lost this version"};
     }
     key_found(core, past, &found);
 }
@@ -176,8 +180,9 @@ static void got(struct core *core, uint64_t handle, const struct toystore_result
     char text[PART_KEY_SIZE_MAX];
     past->shown = result->versions[0];
     struct op_id op = op_from_public(past->shown.op);
+    struct op_id name = past_copy_name(&op, slice_public(past->shown.value));
     struct toystore_request fetch = {.type = TOYSTORE_FETCH,
-                                     .key = key_part(text, KEY_CHUNKS, &op, &op),
+                                     .key = key_part(text, KEY_CHUNKS, &op, &name),
                                      .deadline_ms = left_ms(core, past)};
     coord_fetch(core, &fetch, copy_fetched, handle);
 }
@@ -248,6 +253,7 @@ static bool look_at(struct core *core, struct ask_past *past, size_t index)
                                    .key =
                                        slice_to_public(arena_copy(&past->arena, buf_slice(&key))),
                                    .op = past->request.op,
+                                   .strict = 1,
                                    .deadline_ms = left_ms(core, past)};
     *look = (struct past_look){past->handle, index, get};
     past->open++;

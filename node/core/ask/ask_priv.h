@@ -30,7 +30,7 @@ void ask_put(struct core *core, const struct toystore_request *request,
 void raw_ask(struct core *core, const struct toystore_request *request,
              const struct session *session, ask_done_fn *done, uint64_t handle);
 
-/* GET_AT, LIST_AT. */
+/* GET_AT and LIST_AT of the logical time in op.sequence. The caller checks that it is kept. */
 void ask_past(struct core *core, const struct toystore_request *request, ask_done_fn *done,
               uint64_t handle);
 

@@ -173,7 +173,7 @@ static int read_strict(uint32_t strict)
 static bool is_called(uint32_t type)
 {
     return type <= TOYSTORE_ROOM || type == TOYSTORE_GET_AT || type == TOYSTORE_LIST_AT ||
-           type == TOYSTORE_SUM || type == TOYSTORE_USE;
+           type == TOYSTORE_SUM || type == TOYSTORE_USE || type == TOYSTORE_SNAPSHOT;
 }
 
 static bool read_call(struct arena *arena, struct slice params, struct toystore_request *request)
@@ -225,7 +225,9 @@ void client_handle(struct core *core, const struct rpc_request *request)
     } else if (read_call(&arena, request->params, &raw.request)) {
         status = TOYSTORE_OK;
     }
-    if (status == TOYSTORE_OK && !is_allowed(request, slice_public(raw.request.key))) {
+    bool snapshot = status == TOYSTORE_OK && raw.request.type == TOYSTORE_SNAPSHOT;
+    if (status == TOYSTORE_OK && (!is_allowed(request, slice_public(raw.request.key)) ||
+                                  (snapshot && request->right != NULL))) {
         status = TOYSTORE_RESERVED;
         snprintf(error, sizeof error, "the certificate of this client is not for that");
     }
@@ -235,7 +237,10 @@ void client_handle(struct core *core, const struct rpc_request *request)
         client->handle = handle;
         client->origin = request->origin;
         client->method = request->method;
-        ask_any(core, &raw.request, &request->session, done, handle);
+        if (!snapshot)
+            ask_any(core, &raw.request, &request->session, done, handle);
+        else if (ask_check(core, &raw.request, done, handle)) /* its holds end with the connection */
+            core->hooks->snapshot(core, &raw.request, request->origin.conn, done, handle);
     } else if (status == TOYSTORE_OK) {
         rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
     } else {

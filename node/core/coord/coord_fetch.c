@@ -5,6 +5,7 @@
  * Enters from: ask.c. Leaves to: GET (replica_request.c). */
 #include "core/coord/quorum_call.h"
 #include "core/members/protocol.h"
+#include "core/replica/replica.h"
 
 enum { QUORUM_STATES(FETCH), FETCH_ALL };
 
@@ -65,6 +66,19 @@ static void cut(struct quorum_call *fetch, struct toystore_version *version)
     version->value.size = min_u64(own->size, version->value.size - from);
 }
 
+/* A replica that missed a chunk can have its tombstone while the others keep the chunk for a
+ * snapshot. The tombstone then only says that this replica has nothing. */
+static bool may_be_kept_elsewhere(const struct core *core, struct slice bytes)
+{
+    struct arena arena = {0};
+    struct record record;
+    bool deleted = !retention_is_off(&core->retention) && bytes.size <= IMMUTABLE_TOMBSTONE_MAX &&
+                   record_decode(&arena, bytes, &record) == 0 && record.has_register &&
+                   record.reg.version.kind == TOYSTORE_TOMBSTONE;
+    arena_free(&arena);
+    return deleted;
+}
+
 /* True: the reply had the value, and the fetch is over. */
 static bool take(struct core *core, struct quorum_call *fetch, const struct replica_reply *reply)
 {
@@ -109,7 +123,8 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
         quorum_heard(core, &core->coord->fetches, handle, index, answer, &reply);
     if (!fetch)
         return;
-    if (reply.status == TOYSTORE_OK && reply.record.size > 0) {
+    if (reply.status == TOYSTORE_OK && reply.record.size > 0 &&
+        !may_be_kept_elsewhere(core, reply.record)) {
         if (take(core, fetch, &reply))
             return;
         quorum_unreadable(fetch, index);

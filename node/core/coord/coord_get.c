@@ -85,7 +85,8 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     struct tally *tally = &get->call.tally;
     struct toystore_result result = {.sloppy = sloppy};
     if (get->at_us != 0) {
-        result_at(&tally->arena, &tally->base, get->at_us, &result);
+        struct past_rules rules = snapshot_rules(core, get->call.key);
+        result_at(&tally->arena, &rules, &tally->base, get->at_us, &result);
         quorum_answer(core, &get->call, &result);
         get_move(core, get, GET_DONE);
         return;

@@ -34,6 +34,12 @@ void put_remember_round(struct core *core, struct coord_put *put)
     led->view = put->call.view;
 }
 
+void put_stop_leading_key(struct core *core, const struct coord_put *put)
+{
+    free(map_remove(&core->coord->led, put->call.key));
+    lead_open_key(core, put->call.partition, put->call.key);
+}
+
 void coord_forget_led(struct coord *coord)
 {
     MAP_EACH(entry, &coord->led)
@@ -97,14 +103,14 @@ static bool enough_reachable(const struct core *core, const struct coord_put *pu
 }
 
 /* Makes what is accepted; false: not plainly "apply". */
-static bool judge_put(struct coord_put *put, struct replica_work *work, struct record *record)
+static bool judge_put(struct core *core, struct coord_put *put, struct replica_work *work,
+                      struct record *record)
 {
     struct record base = work->record;
     if (put->own.sloppy_count > 0)
         record_merge(&work->arena, &base, &put->own, &base);
     judge(&work->arena, &base, &put->put, &put->judgement);
-    if (put->judgement.verdict == VERDICT_COPY)
-        put_keep_copy(put);
+    put_judged(core, put);
     if (put->judgement.verdict != VERDICT_APPLY)
         return false;
     *record = put->judgement.record;
@@ -117,6 +123,8 @@ static bool judge_base(struct coord_put *put, struct replica_work *work, struct 
 {
     *record = work->record;
     past_let_go(&work->arena, &put->past, &record->reg);
+    /* After a put that was not chosen, this node would not lead the key. */
+    record->reg.vouched = put->past.monotonic && record->reg.since_us != 0;
     put->answer = TOYSTORE_OK;
     return record->has_register;
 }
@@ -172,8 +180,9 @@ static void lead_work(struct core *core, struct replica_work *work)
     if (!enough_reachable(core, put) || !leader_ballot(core, put, work) ||
         ballot_compare(&put->ballot, &put->seen) < 0)
         return;
+    put_follow_past(core, put);
     bool apply =
-        put->kind == TASK_PUT ? judge_put(put, work, record) : judge_base(put, work, record);
+        put->kind == TASK_PUT ? judge_put(core, put, work, record) : judge_base(put, work, record);
     put->leading = apply;
     if (!apply || !put_own_accept(core, put, work, record))
         put->leading = put->holds_op = false;

@@ -46,8 +46,8 @@ struct coord {
 void result_versions(struct arena *arena, const struct record *record,
                      struct toystore_result *result);
 /* What was to be seen at that time; `more`: its value and extra are in a copy. */
-void result_at(struct arena *arena, const struct record *record, uint64_t at_us,
-               struct toystore_result *result);
+void result_at(struct arena *arena, const struct past_rules *rules, const struct record *record,
+               uint64_t at_us, struct toystore_result *result);
 /* A tombstone that carries words of its own (where its file went): shown beside NOT_FOUND. */
 void result_tombstone(struct arena *arena, const struct record *record,
                       struct toystore_result *result);

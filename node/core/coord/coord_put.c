@@ -194,6 +194,7 @@ void put_answer(struct core *core, struct coord_put *put, enum toystore_status s
         reply_repair(core, put, status);
     else if (put->done)
         put->done(core, put->done_handle, put->done_index, status);
+    put_end_past(core, put, status);
     bool accepting = put->call.op.state == PUT_ACCEPT;
     if (put->at)
         leave_queue(core, put);
@@ -217,7 +218,6 @@ bool put_begin(struct core *core, struct coord_put *put)
     put->sent_before = put->sent; /* what a failed commit of this attempt goes back to */
     put->put.era = view_era(put->call.view);
     put->put.collected = put->call.view.collected;
-    put_follow_past(core, put);
     /* Some of it may have been collected since the last attempt. */
     if (put->own_items.count > 0)
         own_read(core, put->call.partition, &put->own_items, &put->request_arena, &put->own);

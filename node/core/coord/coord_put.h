@@ -141,16 +141,19 @@ uint32_t put_targets(struct core *core, struct coord_put *put, enum quorum quoru
 
 /* ---- what is replaced, and kept (coord_past.c) ---- */
 
-/* Before each judgement: what it goes by. */
+/* Sets put->past, the stamp and the plan that a judgement uses. Must directly precede it. */
 void put_follow_past(struct core *core, struct coord_put *put);
-/* The judgement asks for a copy: PUT_COPY stores it, then the put begins again. */
-void put_keep_copy(struct coord_put *put);
+/* Must directly follow the judgement. If that asks for a copy, PUT_COPY stores it, and the put
+ * starts again. */
+void put_judged(struct core *core, struct coord_put *put);
 void put_copy(struct core *core, struct operation *operation);
-/* The put stands, and the copies go once no moment shows them. */
-void put_copies_stand(struct core *core, struct coord_put *put);
+/* The put is answered: deletes its copies, which their replicas keep while a snapshot shows them. */
+void put_end_past(struct core *core, struct coord_put *put, enum toystore_status status);
 
 /* ---- the key's own leadership (coord_leader.c) ---- */
 void put_remember_round(struct core *core, struct coord_put *put);
+/* Makes the next put of the key take a round. */
+void put_stop_leading_key(struct core *core, const struct coord_put *put);
 
 /* In the work of replica_run, whose index is the question of that time: the put, or NULL when it
  * has gone on since. */

@@ -29,14 +29,14 @@ void result_versions(struct arena *arena, const struct record *record,
     result->version_count = visible.count;
 }
 
-void result_at(struct arena *arena, const struct record *record, uint64_t at_us,
-               struct toystore_result *result)
+void result_at(struct arena *arena, const struct past_rules *rules, const struct record *record,
+               uint64_t at_us, struct toystore_result *result)
 {
     const struct version *version = NULL;
-    enum past_sight sight = past_at(record, at_us, &version);
+    enum past_sight sight = past_at(arena, rules, record, at_us, &version);
     if (sight == PAST_NOTHING || sight == PAST_UNKNOWN) {
         result->status = sight == PAST_NOTHING ? TOYSTORE_NOT_FOUND : TOYSTORE_IO;
-        result->message = sight == PAST_NOTHING ? "" : "this version could not be kept";
+        result->message = sight == PAST_NOTHING ? "" : "the snapshot has lost this version";
         return;
     }
     struct toystore_version *shown = arena_alloc(arena, sizeof *shown);

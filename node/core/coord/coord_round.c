@@ -4,6 +4,7 @@
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/coord_put.h"
+#include "rules/late_put.h"
 
 static bool view_moved(const struct core *core, const struct coord_put *put)
 {
@@ -116,6 +117,7 @@ static void judge_round(struct core *core, struct coord_put *put, bool chosen)
     struct judgement *judgement = &put->judgement;
     put->past.unread = put->unread;
     judge(&put->call.tally.arena, &put->call.tally.base, &put->put, judgement);
+    put_judged(core, put);
     put->answer = judgement->answer;
     if (put->unread && needs_value(put)) {
         bool applies = judgement->verdict == VERDICT_APPLY;
@@ -148,7 +150,6 @@ static void judge_round(struct core *core, struct coord_put *put, bool chosen)
         put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_RETIRED);
         break;
     case VERDICT_COPY:
-        put_keep_copy(put);
         put_move(core, put, PUT_COPY);
         break;
     case VERDICT_TOO_LARGE:
@@ -161,6 +162,22 @@ static void prepared(struct core *core, struct coord_put *put)
 {
     tally_merge(&put->call.tally);
     bool chosen = tally_chosen(&put->call.tally);
+    put_follow_past(core, put);
+    if (put->past.monotonic && put->past.now_us != 0 &&
+        !late_put_check(&put->call.tally, put->call.view.marks.fence_us)) {
+        /* The other replicas can prove whether it was chosen. */
+        quorum_ask(core, &put->call, electorate_all(&put->call.tally.electorate));
+        if (quorum_open(&put->call) != 0)
+            return;
+        /* Too few have answered to accept anything. This node's own accept would outlast the round,
+         * and leave a gap in the history of a put that all replicas may have. */
+        if (!electorate_has(&put->call.tally.electorate, put->call.tally.shown, QUORUM_ACCEPT)) {
+            put_short(core, put);
+            return;
+        }
+        late_put_resolve(&put->call.tally, &put->past);
+        snapshot_clock_observe_record(core, &put->call.tally.base);
+    }
     if (put->own.sloppy_count > 0)
         record_merge(&put->call.tally.arena, &put->call.tally.base, &put->own,
                      &put->call.tally.base);

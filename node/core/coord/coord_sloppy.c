@@ -301,6 +301,9 @@ static enum toystore_status make_sibling(struct core *core, struct coord_sloppy 
     if (was_replaced(put))
         return TOYSTORE_INDETERMINATE;
     cover_read(put, &sloppy);
+    struct past_rules rules = snapshot_rules(core, put->call.key);
+    past_stamp_sloppy(&rules, &put->call.tally.base, &sloppy);
+    snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = sloppy.since_us});
     pack_sibling(put, &sloppy);
     return TOYSTORE_OK;
 }

@@ -311,6 +311,10 @@ static uint64_t time_of(struct core *core, const struct toystore_request *reques
         return 0;
     if (request->after != 0)
         return request->after;
+    /* The clock is below the stamp of any later put of this node, which may name the chunk, and not
+     * below that of the version that was seen to do without it. */
+    if (protocol_allows(core, PROTOCOL_SEALS))
+        return core->snapshot_clock.marks.clock_us;
     /* Made: never later than the put that names it. Deleted: behind the put that does so no more.
      */
     return request->change == TOYSTORE_DELETE ? core_hybrid_us(core) : core_cluster_us(core);

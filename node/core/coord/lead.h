@@ -23,6 +23,8 @@ void lead_handle(struct core *core, const struct rpc_request *request);
 bool lead_leads(const struct core *core, uint32_t partition, struct ballot *ret_ballot);
 /* Is the key still open (differed when the lead began), or left to rounds? Then no fast path. */
 bool lead_is_open(const struct core *core, uint32_t partition, struct slice key);
+/* Leaves the key to rounds for as long as this node leads its partition. */
+void lead_open_key(struct core *core, uint32_t partition, struct slice key);
 /* A NACK or a higher promise for a key, or for the partition. */
 void lead_on_nack(struct core *core, uint32_t partition, struct slice key,
                   const struct ballot *promised, bool whole_partition);

@@ -265,6 +265,7 @@ void *quorum_heard(struct core *core, struct pool *pool, uint64_t handle, uint64
     if (!call || index >> 8 != call->question)
         return NULL;
     read_answer(call->method, answer, ret_reply);
+    snapshot_clock_observe(core, ret_reply->view.marks);
     if (ret_reply->status == TOYSTORE_OK)
         call->good |= 1u << quorum_member(index);
     else

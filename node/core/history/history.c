@@ -1,288 +1,311 @@
-/* history: reads the settings, and lets go.
- *
- * Who has not read the settings since a minute was over does not let it go: somebody may have given
- * it a name. And however the clocks jump, what has gone by is let go an hour a minute at most, so
- * that one that is a month ahead for an afternoon does not take the past along.
- *
- * Enters from its timer; leaves to coord_get.c, replica/late.c and coord_settle. */
-#include "core/history/history.h"
-#include "core/ask/ask.h"
+/* history: the life cycle of the module, its periodic work, and the dispatch of requests. */
 #include "core/coord/quorum_call.h"
-#include "core/replica/late.h"
+#include "core/history/history_priv.h"
+#include "core/replica/retained.h"
 #include "core/view/view.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "wire/pack.h"
-
 enum {
-    LOOK_S = 30,
-    LOOK_SHORT_S = 5, /* of room */
-    FIRST_LOOK_S = 1,
-    GONE_AT_ONCE = 60,
-    NOTED_S = 600
-};
-#define SECOND_US    1000000ull
-#define META_GONE_BY "history"
-#define META_FOUNDS  "history_founds"
-
-struct history {
-    struct timer timer;
-    uint64_t asked_us;   /* by this node's clock, and */
-    uint64_t cluster_us; /* by the cluster's: when the settings were asked for */
-    uint64_t noted_us;   /* what stands on the disk of core->keeping.gone_us, */
-    uint64_t from_us;    /* and of the start of the past */
-    bool founds;         /* the cluster, whose settings are to be put */
-    char names[MOMENTS_NAMED_MAX][MOMENT_NAME_MAX + 1]; /* of core->keeping.moments.named */
-    struct forgotten forgotten[MOMENTS_FORGOTTEN_MAX];
+    POLL_S = 10,        /* less than HISTORY_OFF_TERM_US */
+    POLL_CLIENT_S = 30, /* of a member that stores and holds nothing */
+    POLL_RETRY_S = 1,
+    SWEEP_S = 5,
+    TICKS_PER_MINUTE = 12, /* at least; and at least one a second */
+    HOLDS_LOCAL_MAX = 4096
 };
 
 struct history *history_new(void)
 {
-    return base_alloc(sizeof(struct history));
+    struct history *history = base_alloc(sizeof *history);
+    pool_init(&history->calls, sizeof(struct history_call), 2 * (size_t)CALLS_MAX);
+    pool_init(&history->holds.local, sizeof(struct local_hold), HOLDS_LOCAL_MAX);
+    settings_cache_init(&history->cache);
+    list_init(&history->updates.queue);
+    list_init(&history->takes.queue);
+    return history;
+}
+
+static void call_clear(struct history_call *call)
+{
+    arena_free(&call->arena);
+    if (call->result != NULL)
+        arena_free(&call->result->arena);
+    free(call->result);
 }
 
 void history_free(struct history *history)
 {
+    struct history_call *call;
+    POOL_EACH(call, &history->calls)
+    {
+        call_clear(call);
+    }
+    pool_free(&history->calls);
+    pool_free(&history->holds.local);
+    takes_free(&history->takes);
+    settings_updates_free(&history->updates);
+    settings_cache_free(&history->cache);
     free(history);
 }
 
-/* ---- a new cluster ---- */
-
-static void note_founding(struct core *core, bool founds)
-{
-    struct batch batch = {0};
-    core->history->founds = founds;
-    if (founds)
-        batch_put_blob(&batch, TOYSTORE_META, slice_str(META_FOUNDS), blob_copy(slice_str("1")));
-    else
-        batch_remove(&batch, TOYSTORE_META, slice_str(META_FOUNDS));
-    disk_commit(core, &batch, false, (struct resume){0});
-}
-
-void history_found(struct core *core)
-{
-    if (core->config.keeps_past)
-        note_founding(core, true);
-}
-
-void history_found_before(struct core *core)
-{
-    core->history->founds = true;
-}
-
-static void settings_put(struct core *core, uint64_t handle, const struct toystore_result *result)
-{
-    (void)handle;
-    if (result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT)
-        note_founding(core, false);
-}
-
-/* By the first moment all that join have read them, or know that they have not. */
-static void put_settings(struct core *core)
-{
-    static const struct session own;
-    struct buf value = {0};
-    keep_settings_encode(&value, &(struct keep_settings){.minute_us = MOMENT_MINUTE_US,
-                                                         .from_us = core_cluster_us(core) +
-                                                                    KEEPING_KNOWN_S * SECOND_US});
-    struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = slice_to_public(slice_str(KEY_HISTORY)),
-                                   .condition = TOYSTORE_IF_ABSENT,
-                                   .exclusive = true,
-                                   .kind = TOYSTORE_INTERNAL,
-                                   .value = slice_to_public(buf_slice(&value))};
-    ask(core, &put, &own, settings_put, 0);
-    buf_free(&value);
-}
-
-/* ---- what has gone by ---- */
-
-void history_restore(struct core *core, struct slice value)
-{
-    struct cursor cursor = cursor_of(value);
-    if (!cursor_u64(&cursor, &core->keeping.gone_us))
-        core->keeping.gone_us = 0;
-    if (!cursor_u64(&cursor, &core->history->from_us))
-        core->history->from_us = 0;
-    core->history->noted_us = core->keeping.gone_us;
-}
-
-static void note_gone(struct core *core)
+void history_restore(struct core *core, struct slice key, struct slice value)
 {
     struct history *history = core->history;
-    bool stopped = core->keeping.gone_us == 0 && history->noted_us != 0;
-    uint64_t from_us = core->keeping.moments.from_us;
-    bool stands = core->keeping.gone_us < history->noted_us + NOTED_S * SECOND_US &&
-                  from_us == history->from_us;
-    if (stands && !stopped)
-        return;
-    struct batch batch = {0};
-    struct buf out = {0};
-    pack_u64(&out, core->keeping.gone_us);
-    pack_u64(&out, from_us);
-    batch_put_blob(&batch, TOYSTORE_META, slice_str(META_GONE_BY), buf_take(&out));
-    disk_commit(core, &batch, false, (struct resume){0});
-    history->noted_us = core->keeping.gone_us;
-    history->from_us = from_us;
+    struct cursor cursor = cursor_of(value);
+    uint64_t number;
+    if (slice_equal(key, slice_str(META_HISTORY_FOUNDS)))
+        history->cache.founds = true;
+    else if (slice_equal(key, slice_str(META_HISTORY_AGED)) && cursor_u64(&cursor, &number))
+        history->cache.aged_us = history->cache.aged_stored_us = number;
+    else if (slice_equal(key, slice_str(META_HISTORY_PURGED)) && cursor_u64(&cursor, &number))
+        history->purge.done_serial = number;
 }
 
-static void let_go(struct core *core, uint64_t since_us)
+/* ---- periodic work ---- */
+
+static void on_trimmed(struct core *core, uint64_t handle, uint64_t index,
+                       enum toystore_status status)
 {
-    const struct history *history = core->history;
-    struct keeping *keeping = &core->keeping;
-    if (keeping->moments.minute_us == 0) {
-        keeping->gone_us = 0;
-        note_gone(core);
-        return;
-    }
-    uint64_t most_us = keeping->gone_us + GONE_AT_ONCE * (history->asked_us - since_us);
-    if (keeping->gone_us == 0 || since_us == 0) /* a new directory; a start */
-        most_us = keeping->gone_us == 0 ? history->cluster_us : keeping->gone_us;
-    keeping->gone_us = max_u64(keeping->gone_us, min_u64(history->cluster_us, most_us));
-    note_gone(core);
+    (void)handle, (void)index, (void)status; /* a later sweep finds what is left */
+    retained_sweep_continue(core);
 }
 
-/* ---- keys whose past has something to let go of ---- */
-
-static bool leads(struct core *core, struct slice key)
+/* A round that accepts a register unchanged leaves out the versions that no snapshot needs. */
+static void trim_register(struct core *core, struct slice key)
 {
-    uint32_t partition = view_partition_of(core, key);
     struct electorate electorate;
     view_electorate_key(core, key, 0, 0, &electorate);
-    uint32_t reachable = electorate_reachable(core, partition, &electorate);
+    uint32_t reachable = electorate_reachable(core, view_partition_of(core, key), &electorate);
     int self = electorate_index(&electorate, core->id);
-    return self >= 0 && reachable != 0 && view_first(core, &electorate, reachable) == 1u << self;
+    if (self >= 0 && electorate_has(&electorate, reachable, QUORUM_MAJORITY) &&
+        view_first(core, &electorate, reachable) == 1u << self)
+        coord_settle(core, key, on_trimmed, 0, 0);
+    else
+        retained_sweep_continue(core);
 }
 
-/* A round that accepts the register as it is leaves out what no moment needs. */
-static void settle(struct core *core, struct slice key)
+static uint64_t poll_interval_us(const struct core *core)
 {
-    if (leads(core, key))
-        coord_settle(core, key, NULL, 0, 0);
+    const struct settings_cache *cache = &core->history->cache;
+    bool active = core->config.storing || core->history->holds.local.count > 0;
+    uint64_t interval_us = (active ? POLL_S : POLL_CLIENT_S) * SECOND_US;
+    if (cache->loaded_by != cache->reads)
+        return POLL_RETRY_S * SECOND_US;
+    /* Settings of protocol version 4 are changed without a word to the nodes. */
+    if (cache->settings.minute_us != 0 && cache->settings.generation == 0)
+        return min_u64(interval_us, cache->settings.minute_us / 2);
+    return interval_us;
 }
 
-/* ---- the settings ---- */
-
-static bool read_settings(struct history *history, struct slice value, struct moments *ret)
-{
-    struct keep_settings settings;
-    if (!keep_settings_decode(value, &settings) || settings.names.count > MOMENTS_NAMED_MAX ||
-        settings.forgotten.count > MOMENTS_FORGOTTEN_MAX)
-        return false;
-    *ret = (struct moments){.minute_us = settings.minute_us, .from_us = settings.from_us};
-    struct cursor cursor = cursor_of(settings.names.items);
-    for (uint32_t i = 0; i < settings.names.count; i++) {
-        struct keep_item item;
-        if (!keep_item_read(&cursor, &item))
-            return false;
-        snprintf(history->names[i], sizeof history->names[i], "%.*s", (int)item.name.size,
-                 (const char *)item.name.data);
-        ret->named[ret->named_count++] = item.moment_us;
-    }
-    cursor = cursor_of(settings.forgotten.items);
-    ret->forgotten = history->forgotten;
-    for (uint32_t i = 0; i < settings.forgotten.count; i++) {
-        struct forget_item item;
-        if (!forget_item_read(&cursor, &item))
-            return false;
-        history->forgotten[ret->forgotten_count++] = (struct forgotten){item.id, item.until_us};
-    }
-    return true;
-}
-
-static void look(struct core *core, struct timer *timer);
-
-static void settings_read(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void tick(struct core *core, struct timer *timer)
 {
     struct history *history = core->history;
-    struct keeping *keeping = &core->keeping;
-    struct moments moments = {.minute_us = core->config.minute_ms * 1000ull};
-    (void)handle;
-    if (history->founds && result->status == TOYSTORE_NOT_FOUND) {
-        put_settings(core);
-        timer_set_after_ms(core, &history->timer, 1000 * FIRST_LOOK_S, look);
+    const struct settings_cache *cache = &history->cache;
+    if (core->stopping || view_partition_count(core) == 0)
         return;
+    bool overtaken = core->config.storing && cache->settings.generation != 0 &&
+                     !settings_are_newest(core) &&
+                     core->now_us >= cache->asked_us + POLL_RETRY_S * SECOND_US;
+    if (!cache->reading && (cache->reads == 0 || overtaken ||
+                            core->now_us >= cache->asked_us + poll_interval_us(core)))
+        settings_refresh(core, NULL, 0);
+    uint64_t minute_us = cache->settings.minute_us;
+    bool working = (core->config.storing && (minute_us != 0 || !retained_is_swept(core))) ||
+                   history->holds.local.count > 0;
+    uint64_t pause_us = working ? SECOND_US : poll_interval_us(core);
+    if (working && minute_us != 0)
+        pause_us = min_u64(pause_us, minute_us / TICKS_PER_MINUTE);
+    timer_set(core, timer, core->now_us + pause_us, tick);
+    if (cache->loaded_by == 0)
+        return;
+    holds_tick(core);
+    if (!core->config.storing)
+        return;
+    keeper_tick(core);
+    space_tick(core);
+    purge_tick(core);
+    if (core->now_us >= history->sweep_us) {
+        history->sweep_us = core->now_us + SWEEP_S * SECOND_US;
+        retained_sweep(core, trim_register);
     }
-    bool known = result->status == TOYSTORE_NOT_FOUND;
-    if (result->status == TOYSTORE_OK && result->version_count > 0)
-        known = read_settings(history, slice_public(result->versions[0].value), &moments);
-    if (known && core->config.storing) {
-        uint64_t since_us = keeping->read_us;
-        bool shorter = moments.from_us > history->from_us ||
-                       moments.forgotten_count != keeping->moments.forgotten_count;
-        keeping->moments = moments;
-        keeping->read_us = history->asked_us;
-        let_go(core, since_us);
-        late_look(core, settle, shorter);
-        if (moments.minute_us != 0 && result->version_count > 0)
-            history_shorten(core, &result->versions[0]);
-    } else if (known) {
-        keeping->moments = moments;
-        keeping->read_us = history->asked_us;
-    }
-    uint64_t pause_us = (history_is_short(core) ? LOOK_SHORT_S : LOOK_S) * SECOND_US;
-    if (moments.minute_us != 0)
-        pause_us = min_u64(pause_us, moments.minute_us / 2);
-    timer_set(core, &history->timer, core->now_us + pause_us, look);
 }
 
-static void look(struct core *core, struct timer *timer)
+void history_wake(struct core *core)
 {
-    struct history *history = core->history;
-    if (core->stopping)
-        return;
-    if (view_partition_count(core) == 0) {
-        timer_set_after_ms(core, timer, 1000, look);
-        return;
-    }
-    history->asked_us = core->now_us;
-    history->cluster_us = core_cluster_us(core);
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = slice_to_public(slice_str(KEY_HISTORY)), .strict = 1};
-    coord_get(core, &request, settings_read, 0);
+    timer_set(core, &core->history->tick, core->now_us, tick);
 }
 
 void history_start(struct core *core)
 {
-    core->keeping.moments.minute_us = core->config.minute_ms * 1000ull;
-    core->keeping.unknown.minute_us =
-        core->config.minute_ms != 0 ? core->config.minute_ms * 1000ull : MOMENT_MINUTE_US;
-    timer_set_after_ms(core, &core->history->timer, 1000 * FIRST_LOOK_S, look);
+    history_on_view_changed(core);
 }
 
-void history_report(const struct core *core, struct json *json)
+/* A snapshot is confirmed by the nodes of the live layouts. A node that enters one may have missed
+ * that, and keeps everything until it has read the settings again. */
+void history_on_view_changed(struct core *core)
 {
-    const struct moments *moments = &core->keeping.moments;
-    json_bool(json, "history", moments->minute_us != 0);
-    json_u64(json, "deleted_chunks_kept", late_count(core));
-    json_u64(json, "deleted_bytes_kept", late_bytes(core));
-}
-
-void history_moments(const struct core *core, struct json *json)
-{
-    const struct moments *moments = &core->keeping.moments;
-    uint64_t list[MOMENTS_MAX + MOMENTS_NAMED_MAX];
-    size_t count = moments_list(moments, core_cluster_us(core), list);
-    json_open(json, NULL, '{');
-    json_bool(json, "history", moments->minute_us != 0);
-    json_u64(json, "minute_us", moments->minute_us);
-    json_u64(json, "now_us", core_cluster_us(core));
-    json_open(json, "moments", '[');
-    for (size_t i = 0; i < count; i++) {
-        char text[MOMENT_TEXT_SIZE];
-        moment_text(moments, list[i], text);
-        json_open(json, NULL, '{');
-        json_text(json, "time", text);
-        json_u64(json, "us", list[i]);
-        json_open(json, "names", '[');
-        for (size_t n = 0; n < moments->named_count; n++)
-            if (moments->named[n] == list[i])
-                json_text(json, NULL, core->history->names[n]);
-        json_close(json, ']');
-        json_close(json, '}');
+    struct history *history = core->history;
+    const struct layout *newest = view_newest(core);
+    if (!core->started || newest == NULL)
+        return;
+    bool in_layout = layout_find(newest, core->id) || layout_find(view_oldest(core), core->id);
+    bool enters = in_layout && !history->in_layout;
+    history->in_layout = in_layout;
+    if (enters && history->cache.reads > 0) {
+        history->cache.joined_at = history->cache.reads;
+        settings_plan(core);
+        settings_refresh(core, NULL, 0);
     }
-    json_close(json, ']');
-    json_close(json, '}');
+    if (history->cache.reads == 0)
+        history_wake(core);
+}
+
+void history_on_step(struct core *core)
+{
+    uint64_t until_us = core->history->cache.off_until_us;
+    if (until_us != 0 && core->now_us >= until_us)
+        settings_plan(core);
+}
+
+/* ---- calls ---- */
+
+struct history_call *history_call_new(struct core *core, ask_done_fn *done, uint64_t handle)
+{
+    pool_handle own;
+    struct history_call *call = pool_new(&core->history->calls, &own);
+    if (call != NULL)
+        *call = (struct history_call){.handle = own, .done = done, .done_handle = handle};
+    else if (done != NULL)
+        ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
+    return call;
+}
+
+struct history_call *history_call_find(struct core *core, uint64_t handle)
+{
+    struct history_call *call = pool_get(&core->history->calls, handle);
+    assert(call != NULL);
+    return call;
+}
+
+void history_call_free(struct core *core, struct history_call *call)
+{
+    timer_cancel(core, &call->timer);
+    call_clear(call);
+    pool_delete(&core->history->calls, call->handle);
+}
+
+void history_call_answer(struct core *core, struct history_call *call,
+                         const struct toystore_result *result)
+{
+    call->done(core, call->done_handle, result);
+    history_call_free(core, call);
+}
+
+void history_call_fail(struct core *core, struct history_call *call, enum toystore_status status,
+                       const char *message)
+{
+    history_call_answer(core, call,
+                        &(struct toystore_result){.status = status, .message = message});
+}
+
+void history_call_value(struct core *core, struct history_call *call, struct slice value)
+{
+    struct toystore_version version = {.kind = TOYSTORE_INTERNAL, .value = slice_to_public(value)};
+    history_call_answer(
+        core, call,
+        &(struct toystore_result){.message = "", .versions = &version, .version_count = 1});
+}
+
+/* ---- SNAPSHOT_LIST, the report, and SNAPSHOT_ANNOUNCE ---- */
+
+static void list_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct history_call *call = history_call_find(core, handle);
+    struct buf out = {0};
+    if (status == TOYSTORE_OK) {
+        history_moments(core, &(struct json){.out = &out});
+        buf_append(&out, "\n", 1);
+    }
+    if (call->done != NULL && status == TOYSTORE_OK) {
+        history_call_value(core, call, buf_slice(&out));
+    } else if (call->done != NULL) {
+        history_call_fail(core, call, status, SETTINGS_UNREAD);
+    } else {
+        if (status == TOYSTORE_OK)
+            RPC_REPLY(core, &call->origin, report_reply, {.json = buf_slice(&out)});
+        else
+            rpc_fail(core, &call->origin, status, SETTINGS_UNREAD);
+        history_call_free(core, call);
+    }
+    buf_free(&out);
+}
+
+void history_handle_report(struct core *core, const struct rpc_request *request)
+{
+    struct history_call *call = history_call_new(core, NULL, 0);
+    if (call == NULL) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+        return;
+    }
+    call->origin = request->origin;
+    settings_refresh(core, list_on_settings, call->handle);
+}
+
+static void announce_on_replies(struct core *core, uint64_t handle,
+                                const struct rpc_answer *answers, size_t count)
+{
+    struct buf out = {0};
+    struct json json = {.out = &out};
+    json_open(&json, NULL, '[');
+    for (size_t i = 0; i < count; i++) {
+        struct seal_reply reply;
+        bool answered = answers[i].status == TOYSTORE_OK &&
+                        seal_reply_decode(answers[i].result, &reply) && reply.status == TOYSTORE_OK;
+        json_open(&json, NULL, '{');
+        json_text(&json, "name", seal_member_name(core, answers[i].from));
+        json_bool(&json, "answered", answered);
+        json_u64(&json, "purged_serial", answered ? reply.purged_serial : 0);
+        json_bytes(&json, "remains", answered ? reply.remains : slice_str(""));
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    history_call_value(core, history_call_find(core, handle), buf_slice(&out));
+    buf_free(&out);
+}
+
+static void announce_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    if (status == TOYSTORE_OK)
+        seal_round(core, SEAL_REFRESH, 0, announce_on_replies, handle);
+    else
+        history_call_fail(core, history_call_find(core, handle), status, SETTINGS_UNREAD);
+}
+
+void history_ask(struct core *core, const struct toystore_request *request, uint64_t conn,
+                 ask_done_fn *done, uint64_t handle)
+{
+    struct snapshot_request in = {.action = SNAPSHOT_LIST};
+    if (request->type == TOYSTORE_SNAPSHOT &&
+        (!snapshot_request_decode(slice_public(request->value), &in) ||
+         in.action > SNAPSHOT_ANNOUNCE || in.name.size > SNAPSHOT_NAME_SIZE_MAX)) {
+        ask_refuse(core, done, handle, TOYSTORE_INVALID, "malformed snapshot request");
+        return;
+    }
+    struct history_call *call = history_call_new(core, done, handle);
+    if (call == NULL)
+        return;
+    call->time_us = in.time_us;
+    if (request->type != TOYSTORE_SNAPSHOT)
+        snapshot_read(core, call, request);
+    else if (in.action == SNAPSHOT_LIST)
+        settings_refresh(core, list_on_settings, call->handle);
+    else if (in.action == SNAPSHOT_TAKE)
+        take_snapshot(core, call, in.name, conn);
+    else if (in.action == SNAPSHOT_HOLD)
+        holds_add(core, call, conn);
+    else if (in.action == SNAPSHOT_UNHOLD)
+        holds_remove(core, call, conn);
+    else
+        settings_refresh(core, announce_on_settings, call->handle);
 }

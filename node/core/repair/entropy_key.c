@@ -4,7 +4,7 @@
  * Enters from sync; leaves to the key's queue, rpc (TRANSFER), entropy_recheck.c, and sync_next. */
 #include "core/coord/lead.h"
 #include "core/repair/entropy_priv.h"
-#include "core/replica/late.h"
+#include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/sync.h"
 #include "core/rpc/transfer.h"
@@ -54,7 +54,7 @@ static void key_end(struct core *core, struct entropy_key *key)
 static void take_immutable(struct core *core, struct replica_work *work, struct entropy_key *key)
 {
     if (key->theirs.size > 0 && !replica_gone_immutable(core, key->partition, work, key->theirs))
-        key->status = late_immutable(core, work, key->theirs, NULL);
+        key->status = retained_immutable(core, work, key->theirs, NULL);
     if (!work->damaged && work->entry.record.size > 0 &&
         !slice_equal(work->entry.record, key->theirs))
         key->ours = blob_copy(work->entry.record);
@@ -71,7 +71,8 @@ static void take_record(struct core *core, struct replica_work *work, struct ent
     if (replica_gone(core, key->partition, work, &theirs))
         return;
     bool doubt =
-        !key->theirs_settled && holder_unheld(core, key->name, key->peer, &theirs, &work->record);
+        !key->theirs_settled && (holder_unheld(core, key->name, key->peer, &theirs, &work->record) ||
+                                 replica_is_late(core, key->peer, work, &theirs));
     key->status = replica_store(work, &view_partition(core, key->partition)->promised, &theirs,
                                 key->theirs_settled, !doubt);
     if (doubt)

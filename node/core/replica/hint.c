@@ -197,6 +197,26 @@ uint64_t hints_count(const struct core *core, node_id id)
     return count;
 }
 
+void hint_note_sloppy(struct core *core, node_id owner)
+{
+    hint_owner_get(core->hints, owner)->has_sloppy = true;
+}
+
+bool hints_sloppy_undelivered(struct core *core)
+{
+    bool undelivered = false;
+    for (size_t i = 0; i < core->hints->owner_count; i++) {
+        struct hint_owner *owner = core->hints->owners[i];
+        owner->has_sloppy = owner->has_sloppy && owner->keys.count > 0;
+        if (!owner->has_sloppy || !rpc_reachable(core, owner->id))
+            owner->sloppy_due_us = 0;
+        else if (owner->sloppy_due_us == 0)
+            owner->sloppy_due_us = core->now_us + HINTS_FIRST_MS * 1000ull;
+        undelivered = undelivered || core->now_us < owner->sloppy_due_us;
+    }
+    return undelivered;
+}
+
 size_t hints_of_key(const struct core *core, struct slice key, node_id *ret_owners, size_t max)
 {
     uint64_t hash = hint_hash(key);

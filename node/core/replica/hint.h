@@ -10,6 +10,11 @@ void hints_end(struct hints *hints); /* what is on its way; before hints_free */
 void hints_free(struct hints *hints);
 /* Adds the entry (owner, key) to a batch that commits with what it is about. */
 void hint_add(struct core *core, struct batch *batch, node_id owner, struct slice key);
+/* The hint that was just added stands for a sloppy put. */
+void hint_note_sloppy(struct core *core, node_id owner);
+/* Returns true while sloppy puts are on their way to a replica that can be reached. A snapshot that
+ * is sealed now would gain them later. A replica that takes none is waited for a minute at most. */
+bool hints_sloppy_undelivered(struct core *core);
 void hints_start(struct core *core);   /* begins the rounds of delivery, every handoff interval */
 void hints_restore(struct core *core); /* counts what is on disk */
 void hints_on_member(struct core *core, node_id id);    /* it is back: deliver now */

@@ -53,6 +53,8 @@ struct hint_owner {
     struct hint_set keys;
     struct hint_set large; /* those of them that are known to be */
     int64_t since_us;      /* wall clock: since when something has waited for it; 0: not known */
+    bool has_sloppy;       /* some of the hints stand for sloppy puts */
+    uint64_t sloppy_due_us; /* monotonic: snapshots wait for those until then; 0: none has yet */
     struct hint_lane lanes[HINT_LANES];
 };
 

@@ -3,7 +3,7 @@
  * waits for the sync beside the queue: a slow disk delays nobody else. Enters from
  * replica_request.c and local callers; leaves to the disk (core/state/disk.c). */
 #include "core/lease/follow.h"
-#include "core/replica/replica_priv.h"
+#include "core/replica/retained_priv.h"
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
@@ -242,7 +242,7 @@ static void log_failure(struct core *core, const struct core_event *event, bool 
 static void replica_synced(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
-    op->queue->unsynced--;
+    op->queue->unsynced -= op->work.write;
     op->work.written = event->status != 0; /* its own commit was made */
     if (event->status != 0 && event->status != -ESHUTDOWN)
         log_failure(core, event, true);
@@ -260,7 +260,7 @@ static void sync_aside(struct core *core, struct replica_op *op)
     list_remove(&op->link);
     list_push_back(&queue->aside, &op->link);
     op->aside = true;
-    queue->unsynced++;
+    queue->unsynced += op->work.write; /* reads that counted would keep each other waiting */
     disk_commit(core, &nothing, true, resume_to(replica_synced, op->handle, 0));
     if (first && !list_empty(&queue->waiting))
         queue_start(core, queue);
@@ -281,6 +281,8 @@ static void replica_committed(struct core *core, const struct core_event *event,
         if (op->changes && op->writer.sequence != 0) /* nobody's: an older change, told by others */
             follow_changed(core, op->work.key, op->before, &op->work.record);
     }
+    if (event->status == 0 || event->written)
+        retained_on_commit(core, op);
     if (event->status == 0 && op->was_damaged && (op->work.write || op->work.drop)) {
         core->replica->mended++;
         core_log(core, LOG_INFO, "the damaged copy of \"%.*s\" is replaced",

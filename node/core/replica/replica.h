@@ -55,6 +55,8 @@ void replica_change(struct core *core, struct slice key, const struct op_id *wri
 enum toystore_status replica_store(struct replica_work *work, const struct ballot *promised,
                                    const struct record *incoming, bool settled, bool from_owner);
 
+enum { IMMUTABLE_TOMBSTONE_MAX = 1024 }; /* a longer record of an immutable key is no tombstone */
+
 /* Immutable keys (chunks, pages, rules/key.h): the record is a register with a zero ballot and no
  * siblings, stored by Transfer with reason TRANSFER_IMMUTABLE; OK also when it is already there. */
 

@@ -3,8 +3,7 @@
  * commit is asked for, as scans do that come after it: a newer era or a leadership that is noted
  * while an accept is on its way to the disk must see it, since its acknowledgement still counts.
  * What the disk then refuses is taken out again. */
-#include "core/replica/late.h"
-#include "core/replica/replica_priv.h"
+#include "core/replica/retained_priv.h"
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
@@ -51,8 +50,7 @@ static void collect_listing(struct replica_op *op)
     buf_free(&index);
 }
 
-/* What a deletion may add to a record: a tombstone, or the empty version of a truncated file. */
-enum { REWRITE_VALUE_MAX = 256, REWRITE_GROWTH_MAX = 1024 };
+enum { REWRITE_GROWTH_MAX = 512 }; /* what the steps of a deletion may add to a version */
 enum { PART_SIZE_MIN = 16 * 1024 }; /* a smaller record is copied behind its head */
 
 static void collect_entry(const struct core *core, struct replica_op *op, const struct entry *entry)
@@ -98,19 +96,22 @@ bool replica_conflicted(const struct replica_op *op)
     return visible.count > 1;
 }
 
-static uint64_t past_due(const struct core *core, const struct record *record)
+static size_t payload_of(const struct version *version)
 {
-    return record->reg.past_count ? past_due_us(keeping_moments(core), &record->reg) : 0;
+    return version->value.size + version->extra.size;
 }
 
 /* Before work changes it. What is not decoded is looked at only when it is written to. */
 void replica_grave_before(const struct core *core, struct replica_op *op)
 {
     const struct replica_work *work = &op->work;
+    (void)core;
     op->conflicted = replica_conflicted(op);
     op->promised_before = work->entry.promised;
     op->version_before = work->record.reg.version.op;
-    op->past_due_before = past_due(core, &work->record);
+    op->payload_before = payload_of(&work->record.reg.version);
+    op->past_before = work->record.reg.past;
+    op->past_count_before = work->record.reg.past_count;
     if (op->depth == REPLICA_DECODED)
         op->grave_before = grave_of(work->key, &op->promised_before, &work->record);
     op->grave_after = op->grave_before;
@@ -140,11 +141,16 @@ static enum batch_need need_of(const struct replica_op *op, struct slice record)
         return BATCH_ESSENTIAL;
     if (op->depth != REPLICA_DECODED)
         return slice_equal(record, op->before) ? BATCH_REWRITES : BATCH_ADDS;
-    bool same_payload = version->value.size <= REWRITE_VALUE_MAX ||
-                        op_id_equal(&version->op, &op->version_before);
-    return same_payload && record.size <= op->before.size + REWRITE_GROWTH_MAX && op->before.size > 0
-               ? BATCH_REWRITES
-               : BATCH_ADDS;
+    if (op->before.size == 0 ||
+        (op->work.record.sloppy_count > 0 && record.size > op->before.size + REWRITE_GROWTH_MAX))
+        return BATCH_ADDS;
+    /* Removing a name also puts its directory and, with hard links, its file record. */
+    bool new_contents = version->kind == TOYSTORE_FILE && version->value.size > 0;
+    bool rewrites = version->kind == TOYSTORE_TOMBSTONE ||
+                    (op_id_equal(&version->op, &op->version_before) &&
+                     record.size <= op->before.size + REWRITE_GROWTH_MAX) ||
+                    (!new_contents && payload_of(version) <= op->payload_before + REWRITE_GROWTH_MAX);
+    return rewrites ? BATCH_REWRITES : BATCH_ADDS;
 }
 
 static void collect_write(struct core *core, struct replica_op *op)
@@ -166,7 +172,8 @@ static void collect_write(struct core *core, struct replica_op *op)
     work->batch.need = need_of(op, entry.record);
     collect_entry(core, op, &entry);
     collect_grave(core, op, &entry);
-    late_follow(core, work->key, op->past_due_before, past_due(core, &work->record), &work->batch);
+    snapshot_clock_observe_record(core, &work->record);
+    retained_on_write(core, op);
     /* a promise alone leaves the digest and the index as they are */
     op->token_id = key_token(work->key);
     if (op->was_damaged || tree_marked(core, &op->token_id) ||

@@ -47,7 +47,10 @@ struct replica_op {
     struct hash128 token_id, digest_before, digest_after;
     struct ballot promised_before;
     struct op_id version_before;
-    uint64_t past_due_before;
+    size_t payload_before;
+    const struct past *past_before; /* in work.arena */
+    size_t past_count_before;
+    struct retained_change *retained; /* the notes in work.batch */
     struct grave grave_before, grave_after; /* what the index of graves says of the key */
     bool conflicted;                        /* the record had several versions before */
 };
@@ -105,7 +108,6 @@ enum replica_accept { ACCEPT_ONE_OF_MANY, ACCEPT_DECIDES };
 enum toystore_status replica_accept(struct replica_work *work, const struct ballot *partition,
                                     const struct record *incoming, enum replica_accept decides);
 void replica_settled(struct replica_work *work, const struct ballot *ballot);
-enum { IMMUTABLE_TOMBSTONE_MAX = 1024 }; /* a longer record of an immutable key is no tombstone */
 /* PROTOCOL 8: `bytes` are the record's, canonical, and lie in `in`; for REPLICA_RAW. */
 enum toystore_status replica_immutable(struct replica_work *work, struct slice bytes,
                                        struct blob *in);
@@ -167,6 +169,10 @@ struct replica_request *replica_request_new(struct core *core, const struct rpc_
 void replica_request_free(struct core *core, struct replica_request *request);
 void replica_transfer(struct core *core, const struct rpc_request *request);
 void replica_sync(struct core *core, const struct rpc_request *request);
+/* Returns true if `incoming`, which `from` does not know to be chosen, has a sealed stamp and must
+ * be settled by a round instead of being stored. */
+bool replica_is_late(struct core *core, node_id from, const struct replica_work *work,
+                     const struct record *incoming);
 bool replica_from_owner(struct core *core, struct slice key, node_id from);
 enum toystore_status replica_status(int error); /* of a load or commit */
 

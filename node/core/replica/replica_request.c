@@ -4,11 +4,12 @@
  * (replica_transfer.c). */
 #include "core/lease/grant.h"
 #include "core/replica/hint.h"
-#include "core/replica/late.h"
+#include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "rules/late_put.h"
 #include "rules/version.h"
 
 #include <stdlib.h>
@@ -73,6 +74,15 @@ bool replica_from_owner(struct core *core, struct slice key, node_id from)
     struct electorate electorate;
     view_electorate_key(core, key, 0, 0, &electorate);
     return electorate_index(&electorate, from) >= 0;
+}
+
+bool replica_is_late(struct core *core, node_id from, const struct replica_work *work,
+                     const struct record *incoming)
+{
+    struct electorate electorate;
+    view_electorate_key(core, work->key, 0, 0, &electorate);
+    return late_put_needs_round(&electorate, from, incoming, &work->record,
+                                core->snapshot_clock.marks.fence_us);
 }
 
 struct replica_request *replica_request_new(struct core *core, const struct rpc_request *request)
@@ -155,6 +165,9 @@ static enum toystore_status work_put(struct core *core, struct replica_request *
         return status;
     if (put->leader && retire_refuses(core, &put->on_behalf))
         return TOYSTORE_RETIRED;
+    if (late_put_is_fenced(&incoming, &work->record, core->snapshot_clock.marks.fence_us,
+                           put->view.marks.fence_us))
+        return TOYSTORE_TOO_LATE;
     request->accepted = incoming.reg.ballot;
     struct electorate electorate;
     view_electorate_key(core, put->key, 0, 0, &electorate);
@@ -199,7 +212,7 @@ static enum toystore_status work_hint_put(struct core *core, struct replica_requ
         bool here = !work->damaged && work->entry.record.size > 0;
         status = here ? TOYSTORE_OK : TOYSTORE_UNKNOWN;
     } else if (key_is_immutable(put->key)) {
-        status = late_immutable(core, work, put->record, request->frame);
+        status = retained_immutable(core, work, put->record, request->frame);
     } else {
         struct record incoming;
         if (record_decode(&work->arena, put->record, &incoming) != 0)
@@ -210,8 +223,11 @@ static enum toystore_status work_hint_put(struct core *core, struct replica_requ
         status = replica_store(work, &none, &incoming, false, false);
     }
     work->durable = put->durable;
-    if (status == TOYSTORE_OK && put->owner != 0 && put->owner != core->id)
+    if (status == TOYSTORE_OK && put->owner != 0 && put->owner != core->id) {
         hint_add(core, &work->batch, put->owner, put->key);
+        if (!key_is_immutable(put->key))
+            hint_note_sloppy(core, put->owner);
+    }
     return status;
 }
 

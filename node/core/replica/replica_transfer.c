@@ -1,6 +1,6 @@
 /* TRANSFER: store() of many records of one partition, for hints, repair and moves; SYNC: what was
  * acknowledged before is made durable (PROTOCOL 3 and 5). */
-#include "core/replica/late.h"
+#include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
@@ -18,7 +18,7 @@ static enum toystore_status transfer_one(struct core *core, struct replica_reque
     if (key_is_immutable(item->key)) {
         if (replica_gone_immutable(core, request->partition, work, item->record))
             return TOYSTORE_OK;
-        return late_immutable(core, work, item->record, request->frame);
+        return retained_immutable(core, work, item->record, request->frame);
     }
     struct record incoming;
     if (record_take(&work->arena, item->record, view_collected(core, item->key), &incoming) != 0 ||
@@ -30,7 +30,8 @@ static enum toystore_status transfer_one(struct core *core, struct replica_reque
         return TOYSTORE_OK;
     bool owner = replica_from_owner(core, item->key, request->from);
     bool doubt = owner && !item->settled &&
-                 holder_unheld(core, item->key, request->from, &incoming, &work->record);
+                 (holder_unheld(core, item->key, request->from, &incoming, &work->record) ||
+                  replica_is_late(core, request->from, work, &incoming));
     status = replica_store(work, &view_partition(core, request->partition)->promised, &incoming,
                            item->settled, owner && !doubt);
     return doubt && status == TOYSTORE_OK ? TOYSTORE_REFUSED : status;

@@ -378,6 +378,10 @@ void report_handle(struct core *core, const struct rpc_request *request)
         report_plan(core, request, ask.argument);
         return;
     }
+    if (slice_equal(ask.what, slice_str("moments")) && core->started) {
+        history_handle_report(core, request);
+        return;
+    }
     bool collects = slice_equal(ask.what, slice_str("collect"));
     if (collects)
         collect_asked(core);

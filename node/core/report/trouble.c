@@ -3,6 +3,7 @@
 #include "core/report/trouble.h"
 
 #include "base/json.h"
+#include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
 #include "core/report/damage.h"
@@ -73,15 +74,29 @@ __attribute__((format(printf, 4, 5))) static void say(const struct teller *telle
 
 static void find_full_disks(const struct core *core, const struct teller *teller)
 {
+    char names[330];
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
-        if (members_condition(core, member->id)->disk_full && members_alive(core, member->id))
+        if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
+            continue;
+        if (history_describe_named_space(core, names, sizeof names))
+            say(teller, "disk_full", member,
+                "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
+                "(toystore snapshot --release NAME), delete files, or add a node",
+                member->name, names);
+        else
             say(teller, "disk_full", member,
                 "the disk of %s is full, and it takes no more: delete files (toystore rm KEY), "
-                "make "
-                "other room on it, or start one more node (toystored --data DIR --seed %s)",
+                "make other room on it, or start one more node (toystored --data DIR --seed %s)",
                 member->name, member->gossip.host);
     }
+}
+
+static void find_expired_snapshots(const struct core *core, const struct teller *teller)
+{
+    char text[400];
+    if (history_describe_expiry(core, text, sizeof text))
+        say(teller, "snapshots_expired", &(struct member){.id = 0}, "%s", text);
 }
 
 enum { FILES_NAMED = 3 };
@@ -225,6 +240,7 @@ void troubles_tell(struct core *core, trouble_fn *tell, void *arg)
 {
     struct teller teller = {tell, arg};
     find_full_disks(core, &teller);
+    find_expired_snapshots(core, &teller);
     find_damage(core, &teller);
     find_damaged_store(core, &teller);
     find_slow_machine(core, &teller);

@@ -80,6 +80,9 @@ struct rpc_request {
     struct blob *frame; /* what `params` lies in */
 };
 
+/* Returns true if the inbound connection of an rpc_origin is still open. */
+bool rpc_conn_is_open(const struct core *core, uint64_t conn);
+
 /* Exactly one of these per request. rpc_reply takes the buf's contents. */
 void rpc_reply(struct core *core, const struct rpc_origin *origin, struct buf *result);
 void rpc_fail(struct core *core, const struct rpc_origin *origin, enum toystore_status status,

@@ -215,3 +215,8 @@ void inbounds_free(struct rpc *rpc)
     inbound_free(entry->value);
     map_free(&rpc->inbounds);
 }
+
+bool rpc_conn_is_open(const struct core *core, uint64_t conn)
+{
+    return map_get(&core->rpc->inbounds, slice_u64(&conn)) != NULL;
+}

@@ -28,7 +28,7 @@ void disk_room(struct core *core, struct resume resume);
 
 /* Removes from the data directory every value of these keys of TOYSTORE_RECORDS that commits made
  * before this call have overwritten or deleted. Present values stay; key names, sizes and times may
- * remain too. Copies the keys. Each call flushes the store, so pass many keys at once. The work runs
+ * remain too. A count of 0 means all keys. Copies the keys. Each call flushes the store, so pass many keys at once. The work runs
  * off the event loop and rewrites about one table per level for each key.
  *
  * `resume` gets EVENT_PURGED, unless the node stops first; a restart does not resume the work.

@@ -214,8 +214,6 @@ struct core_config {
     unsigned seed_count;
     char boot_id[40]; /* the kernel's, or whatever changes when unsynced writes may be gone */
     bool keeps_past;  /* a cluster that it founds does */
-    uint32_t
-        minute_ms; /* and where no settings say another thing, of such minutes; 0: it does not */
     bool on_disk;  /* the store has a disk of its own, that may run full */
     bool store_repaired;           /* the store lost something when it was opened */
     const struct scan_pair *start; /* see core_start_keeps; borrowed, to the end of the start */

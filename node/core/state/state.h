@@ -9,8 +9,8 @@
 #include "core/state/disk.h"
 #include "core/state/limits.h"
 #include "core/state/member.h"
+#include "core/state/snapshot_clock.h"
 #include "core/state/timer.h"
-#include "rules/moments.h"
 
 struct rpc_request;
 
@@ -38,6 +38,11 @@ struct core_hooks {
     void (*damaged)(struct core *core, struct slice key);
     /* The data directory is of a time before that start of this node, which is over. */
     void (*outdated)(struct core *core, uint64_t nonce);
+    /* A request that concerns snapshots: see history_ask(). */
+    void (*snapshot)(struct core *core, const struct toystore_request *request, uint64_t conn,
+                     void (*done)(struct core *core, uint64_t handle,
+                                  const struct toystore_result *result),
+                     uint64_t handle);
 };
 
 /* Protocol versions; what is let in and agreed on never goes back (core/members/protocol.h). */
@@ -51,16 +56,6 @@ struct protocol {
     struct timer again;
 };
 
-/* What is kept of the past, as the cluster's settings say (core/history/history.h). */
-enum { KEEPING_KNOWN_S = 300 }; /* what was read of the settings longer ago may not hold any more */
-
-struct keeping {
-    struct moments moments, unknown; /* those of the settings, and until they have been read */
-    uint64_t read_us; /* by this node's clock, when they were asked for last; 0: never */
-    uint64_t gone_us; /* by the cluster's: what is needed until then has been let go; 0: nothing is
-                         kept */
-};
-
 struct core {
     const struct core_hooks *hooks;
     struct core_config config;
@@ -68,7 +63,8 @@ struct core {
     int64_t wall_us;
     int64_t clock_off_us; /* so far the cluster's clock stands ahead of this node's */
     uint64_t hybrid_us;   /* highest op time given or told */
-    struct keeping keeping;
+    struct snapshot_clock snapshot_clock;
+    struct retention retention; /* from the history settings (core/history/history.h) */
     struct prng prng;
     struct actions *out; /* valid inside core_start and core_step */
     struct heap timers;
@@ -117,7 +113,7 @@ struct core {
     struct lead *lead;
     struct move *move;
     struct graves *graves;
-    struct late *late;
+    struct retained *retained;
     struct collect *collect;
     struct reports *reports;
     struct retire *retire;
@@ -157,7 +153,6 @@ void core_set_ready(struct core *core);
 /* A time for a new op: the wall clock, but above all that was told (at most 5 s ahead). */
 enum { HYBRID_AHEAD_US_MAX = 5000000 };
 uint64_t core_hybrid_us(struct core *core);
-const struct moments *keeping_moments(const struct core *core);
 /* The time of the cluster: the median of its storing members' clocks. */
 uint64_t core_cluster_us(const struct core *core);
 void core_hybrid_told(struct core *core, uint64_t time_us);

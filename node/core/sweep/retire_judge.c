@@ -213,6 +213,7 @@ static bool fits_all(struct core *core, struct sweep_file *file, const struct rp
         struct replica_reply reply = {.status = TOYSTORE_UNAVAILABLE};
         if (answers[i].status == TOYSTORE_OK && !replica_reply_decode(answers[i].result, &reply))
             reply.status = TOYSTORE_INVALID;
+        snapshot_clock_observe(core, reply.view.marks); /* chunks are deleted after the record */
         if (reply.status == TOYSTORE_STALE) /* the next pass knows */
             view_adopt(core, file->partition, &reply.view, answers[i].from, REPLICA_TIMEOUT_MS,
                        NULL, 0);

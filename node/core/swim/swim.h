@@ -29,4 +29,8 @@ void swim_view_changed(struct core *core);
 /* This member will never come back: nothing is told of it any more. */
 void swim_on_gone(struct core *core, node_id id);
 
+/* This node's wall clock has moved by `step_us` more than the monotonic one. The other members' clocks
+ * have not, so the cluster's time must not follow until they are heard. */
+void swim_clock_stepped(struct core *core, int64_t step_us);
+
 #endif

@@ -3,12 +3,13 @@
  * they stamp is shown to people: a clock far ahead is told in the log, in `members` and in
  * `status`, until somebody sets it. The median of the storing members' clocks is the cluster's
  * (PROTOCOL 12). Enters from swim.c with every datagram; each carries its sender's clock. */
+#include "core/swim/swim.h"
 #include "core/swim/swim_priv.h"
 
 /* Datagrams take their time, and those that waited for a paused process come late: a clock seems
  * behind by that, never ahead. So ahead is what is told. */
 enum { CLOCK_AHEAD_US = HYBRID_AHEAD_US_MAX, CLOCK_WELL_US = CLOCK_AHEAD_US / 2 };
-enum { MEDIAN_OF_MAX = 64 };
+enum { MEDIAN_OF_MAX = 64, CLOCK_STEP_US = 1000000 };
 
 static void sort(int64_t *list, size_t count)
 {
@@ -26,12 +27,31 @@ static void set_median(struct core *core)
     size_t count = 0;
     for (size_t i = 0; i < members_count(core) && count < MEDIAN_OF_MAX; i++) {
         const struct member *member = members_at(core, i);
-        if (member->storing && members_alive(core, member->id))
+        if (member->storing && members_alive(core, member->id) &&
+            (member->id == core->id || core->members->list[i]->clock_heard))
             ahead_us[count++] = member->id == core->id ? 0 : swim_clock_ahead_us(core, i);
     }
     sort(ahead_us, count);
-    /* Of an even number the two in the middle: with two, none is better than the other. */
-    core->clock_off_us = count == 0 ? 0 : ahead_us[(count - 1) / 2] / 2 + ahead_us[count / 2] / 2;
+    int64_t low_us = count == 0 ? 0 : ahead_us[(count - 1) / 2];
+    int64_t high_us = count == 0 ? 0 : ahead_us[count / 2];
+    /* If the two in the middle disagree, one is wrong, and so would be their mean. The one that
+     * continues the cluster's time is more likely right. */
+    if (high_us - low_us <= CLOCK_AHEAD_US)
+        core->clock_off_us = low_us / 2 + high_us / 2;
+    else
+        core->clock_off_us =
+            core->clock_off_us - low_us <= high_us - core->clock_off_us ? low_us : high_us;
+}
+
+void swim_clock_stepped(struct core *core, int64_t step_us)
+{
+    if (step_us > -CLOCK_STEP_US && step_us < CLOCK_STEP_US)
+        return;
+    for (size_t i = 1; i < members_count(core); i++)
+        if (core->members->list[i]->clock_heard)
+            core->members->list[i]->clock_ahead_us -= step_us;
+    core->clock_off_us -= step_us;
+    set_median(core);
 }
 
 void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_us)

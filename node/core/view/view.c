@@ -204,7 +204,8 @@ uint32_t view_partition_of(const struct core *core, struct slice key)
 struct view view_of(const struct core *core, uint32_t partition)
 {
     const struct views *views = core->views;
-    struct view view = {.oldest = views->oldest, .newest = views->newest};
+    struct view view = {
+        .oldest = views->oldest, .newest = views->newest, .marks = core->snapshot_clock.marks};
     if (partition < views->partition_count) {
         view.epoch = views->slots[partition].now.epoch;
         view.collected = views->slots[partition].now.collected;

@@ -129,6 +129,7 @@ void view_wake(struct core *core)
 enum admit view_admit(struct core *core, uint32_t partition, const struct view *theirs,
                       const struct rpc_request *request)
 {
+    snapshot_clock_observe(core, theirs->marks);
     struct view mine = view_of(core, partition);
     bool no_such = partition >= core->views->partition_count && mine.newest != 0;
     bool nobody_knows = mine.newest == 0 && theirs->newest == 0;

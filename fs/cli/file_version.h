@@ -1,0 +1,32 @@
+/* Looks up which version a path has in a snapshot, for `toystore history`. */
+#ifndef TOYSTORE_CLI_FILE_VERSION_H
+#define TOYSTORE_CLI_FILE_VERSION_H
+
+#include "cli/cli.h"
+#include "wire/types.h"
+
+struct file_version {
+    enum {
+        VERSION_PRESENT,
+        VERSION_ABSENT,
+        VERSION_LOST,   /* the snapshot exists, but has lost this version */
+        VERSION_EXPIRED /* the snapshot is gone */
+    } state;
+    enum toystore_kind kind;
+    struct toystore_attributes attributes; /* of the file record, if the file has one */
+    struct op_id name_op;   /* the version of the name; also of a deleted one, in the present */
+    struct op_id record_op; /* the version of the file record; zero: the file has none */
+    uint64_t changed_us;    /* when that record was written */
+    bool renamed;           /* absent now, and its tombstone says that the file has moved */
+};
+
+/* `time_us` 0 means the present. Each returns false if the answer is unknown, after printing the
+ * cause and setting cli->exit_status. The remote shows the present afterwards. */
+bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct file_version *ret);
+bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
+                    struct file_version *ret);
+
+/* `history --forget PATH`; returns the exit status. */
+int run_forget(struct cli *cli);
+
+#endif

@@ -1,0 +1,41 @@
+/* Reads and changes the cluster's history settings (PROTOCOL 12) from the command line. Functions
+ * that fail print the cause and set cli->exit_status. */
+#ifndef TOYSTORE_CLI_SNAPSHOT_SETTINGS_H
+#define TOYSTORE_CLI_SNAPSHOT_SETTINGS_H
+
+#include "cli/cli.h"
+#include "rules/history_edit.h"
+#include "wire/messages.h"
+
+#include <jansson.h>
+
+struct stored_settings {
+    struct history_settings settings; /* with their snapshots, also under protocol version 4 */
+    struct toystore_op version;       /* zero: the cluster has no record */
+    uint64_t wall_us, clock_us;       /* the cluster's wall clock and logical clock */
+};
+
+/* Returns the settings, read by a quorum and malloc()ed, or NULL. */
+struct stored_settings *settings_fetch(struct cli *cli);
+/* Changes the settings, or returns false after setting cli->exit_status. May run several times. */
+typedef bool settings_change_fn(struct cli *cli, struct stored_settings *stored, void *arg);
+/* Reads, changes and writes the settings, and tells the storage nodes. Returns the exit status. */
+int settings_change(struct cli *cli, settings_change_fn *change, void *arg);
+/* Has all storage nodes read the settings. Returns an array with an object for each: name,
+ * answered, purged_serial and remains; or NULL, without a message. */
+json_t *settings_announce(struct cli *cli);
+
+/* Returns true if the cluster's protocol version allows a feature. */
+bool cluster_allows(struct cli *cli, enum protocol_allows feature);
+/* The same, but otherwise prints that `what` must wait for the upgrade. */
+bool cluster_must_allow(struct cli *cli, enum protocol_allows feature, const char *what);
+
+/* The settings history, retention and history-limit of `toystore config`. */
+json_t *config_history_read(struct cli *cli);
+int config_history_change(struct cli *cli, const char *word);
+json_t *config_retention_read(struct cli *cli);
+int config_retention_change(struct cli *cli, const char *word);
+json_t *config_limit_read(struct cli *cli);
+int config_limit_change(struct cli *cli, const char *word);
+
+#endif

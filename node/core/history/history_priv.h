@@ -1,0 +1,202 @@
+/* history_priv: what the files of this folder share. */
+#ifndef TOYSTORE_CORE_HISTORY_PRIV_H
+#define TOYSTORE_CORE_HISTORY_PRIV_H
+
+#include "core/ask/ask.h"
+#include "core/coord/coord_priv.h"
+#include "core/history/history.h"
+#include "core/members/protocol.h"
+#include "rules/history_edit.h"
+
+#define SECOND_US 1000000ull
+
+#define META_HISTORY_AGED   "history"
+#define META_HISTORY_FOUNDS "history_founds"
+#define META_HISTORY_PURGED "history_purged"
+
+/* ---- settings_cache.c: this node's copy of the settings ---- */
+
+typedef void history_done_fn(struct core *core, uint64_t handle, enum toystore_status status);
+
+/* A time that this node keeps versions for, although its settings do not list it yet. */
+struct confirmed_time {
+    uint64_t at_us;
+    uint64_t expires_us; /* monotonic; only while it is not fenced */
+    uint64_t fenced_at;  /* the number of the last read that began before the fence; 0: not yet */
+};
+
+struct settings_cache {
+    struct history_settings settings;
+    struct toystore_op version;         /* zero: the cluster has no record */
+    uint64_t reads;                     /* counts the reads that have begun, from 1 */
+    uint64_t loaded_by;                 /* the read that brought `settings`; 0: none yet */
+    uint64_t asked_us, loaded_asked_us; /* monotonic: when the last read and that one began */
+    uint64_t joined_at;                 /* `reads` when this node last entered a layout */
+    uint64_t off_until_us;              /* monotonic; 0: the plan does not rely on "off" */
+    bool reading;
+    bool founds; /* this node has yet to write the first settings */
+    struct list waiting, next;
+    struct confirmed_time confirmed[RETENTION_CONFIRMED_MAX];
+    size_t confirmed_count;
+    uint64_t aged_us, aged_stored_us; /* see struct history_clocks */
+};
+
+void settings_cache_init(struct settings_cache *cache);
+void settings_cache_free(struct settings_cache *cache);
+/* Calls `done`, which may be NULL, after a quorum read that begins after this call. */
+void settings_refresh(struct core *core, history_done_fn *done, uint64_t handle);
+/* The settings as last read, with their snapshots; NULL if they have never been read. */
+const struct history_settings *settings_current(struct core *core);
+/* Returns true if no member has told this node of newer settings. */
+bool settings_are_newest(const struct core *core);
+/* Rebuilds core->retention from the cache. */
+void settings_plan(struct core *core);
+/* The conditional put of `settings` over the version in the cache. */
+void settings_put(struct core *core, const struct history_settings *settings, ask_done_fn *done,
+                  uint64_t handle);
+
+/* ---- settings_update.c ---- */
+
+/* Changes the settings, or returns false to leave them. Runs again after a conflict. */
+typedef bool settings_edit_fn(struct core *core, uint64_t handle,
+                              struct history_settings *settings);
+
+struct settings_updates {
+    struct list queue;
+    struct timer pause;
+    struct history_settings draft;
+};
+
+/* Reads, edits and writes the settings, one update at a time, then reads them again and tells the
+ * storage nodes. `done` gets OK also if the edit changed nothing. */
+void settings_update(struct core *core, settings_edit_fn *edit, history_done_fn *done,
+                     uint64_t handle);
+void settings_updates_free(struct settings_updates *updates);
+
+/* ---- seal.c: the steps that go to all storage nodes ---- */
+
+struct seal_outcome {
+    size_t asked, done;  /* nodes; `done` have answered OK */
+    size_t too_late;     /* nodes that have refused a SEAL_CONFIRM */
+    node_id absent;      /* one that has given no usable answer, or 0 */
+    node_id clock_ahead; /* one whose wall clock is over 5 s ahead of the cluster's, or 0 */
+    uint64_t highest_us; /* the highest stamp in the replies */
+    uint32_t layout;     /* the newest in the replies */
+    bool fenced;         /* every write quorum has a node among `done`, with no sloppy put left */
+};
+
+void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+                uint64_t handle);
+struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers,
+                                  size_t count);
+const char *seal_member_name(const struct core *core, node_id id);
+
+/* ---- requests of clients ---- */
+
+struct history_call {
+    pool_handle handle;
+    ask_done_fn *done;
+    uint64_t done_handle;
+    struct rpc_origin origin; /* of a Seal or Report request */
+    struct arena arena;
+    struct toystore_request request; /* of a read; a copy */
+    struct timer timer;
+    uint64_t time_us, at_us;    /* the snapshot */
+    uint64_t forgets;           /* of a read: changes with each --forget */
+    uint64_t wait_until_us;     /* of a read: how long it waits for a minute to be sealed */
+    struct call_result *result; /* of a read: waits for the check of the settings */
+    pool_handle hold;
+};
+
+/* Returns NULL, after arranging the answer, if too many are under way. */
+struct history_call *history_call_new(struct core *core, ask_done_fn *done, uint64_t handle);
+struct history_call *history_call_find(struct core *core, uint64_t handle);
+void history_call_free(struct core *core, struct history_call *call);
+/* Each answers the call and frees it. */
+void history_call_answer(struct core *core, struct history_call *call,
+                         const struct toystore_result *result);
+void history_call_fail(struct core *core, struct history_call *call, enum toystore_status status,
+                       const char *message);
+void history_call_value(struct core *core, struct history_call *call, struct slice value);
+#define SETTINGS_UNREAD "the list of snapshots cannot be read: too few replicas answered"
+
+void snapshot_read(struct core *core, struct history_call *call,
+                   const struct toystore_request *request);
+
+/* ---- take.c ---- */
+
+struct takes {
+    struct list queue;
+};
+
+void take_snapshot(struct core *core, struct history_call *call, struct slice name, uint64_t conn);
+void takes_free(struct takes *takes);
+
+/* ---- holds.c ---- */
+
+struct local_hold {
+    pool_handle handle;
+    uint64_t conn, at_us; /* at_us 0: its snapshot is not known yet */
+    uint64_t time_us;     /* by which it was asked for; 0: it came with its snapshot */
+    enum history_refusal refusal;
+};
+
+struct holds {
+    struct pool local;
+    bool syncing;
+};
+
+void holds_add(struct core *core, struct history_call *call, uint64_t conn);
+void holds_remove(struct core *core, struct history_call *call, uint64_t conn);
+/* Renews this node's holds in the settings, and removes those that have ended. */
+void holds_tick(struct core *core);
+
+/* ---- the duties of a storage node ---- */
+
+struct keeper {
+    bool busy;
+    uint64_t next_us; /* monotonic: no attempt begins earlier */
+    struct history_clocks clocks;
+};
+void keeper_tick(struct core *core);
+bool keeper_is_first(const struct core *core);
+
+struct space {
+    bool busy;
+    uint64_t next_us;        /* monotonic */
+    uint64_t short_since_us; /* monotonic; 0: the disk has room */
+    size_t spared;           /* automatic snapshots that a brief shortage leaves */
+    uint64_t expiring;       /* by the update under way, for lack of space */
+};
+void space_tick(struct core *core);
+/* What all nodes together keep of one copy, if this node keeps `own_bytes`. */
+uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes);
+/* What this node keeps for the snapshots in `settings`. */
+uint64_t space_kept_bytes(const struct core *core, const struct history_settings *settings);
+
+struct purge {
+    enum { PURGE_IDLE, PURGE_SWEEPING, PURGE_COMPACTING } state;
+    uint64_t serial, done_serial; /* of history_settings.forget_serial */
+    uint64_t next_us;             /* monotonic */
+    char remains[300];
+};
+void purge_tick(struct core *core);
+
+struct history {
+    struct timer tick;
+    uint64_t sweep_us; /* monotonic: when the next sweep is due */
+    bool in_layout;
+    struct pool calls;
+    struct settings_cache cache;
+    struct settings_updates updates;
+    struct takes takes;
+    struct holds holds;
+    struct keeper keeper;
+    struct space space;
+    struct purge purge;
+};
+
+/* New settings have been read, or a time is due: runs the periodic work soon. */
+void history_wake(struct core *core);
+
+#endif

@@ -1,0 +1,75 @@
+/* keeper: seals each full minute and advances the settings: lists the minute, expires old
+ * snapshots, and moves the logical clock after a wall clock was wrong (PROTOCOL 12).
+ *
+ * The first live storage node does this shortly after the minute. The others follow at intervals if
+ * the minute is still open. Two at once do no harm, because the put is conditional. */
+#include "core/history/history_priv.h"
+#include "core/members/members.h"
+#include "core/view/view.h"
+
+enum {
+    GRACE_SHARE = 12, /* of a minute: puts under way end before it is fenced */
+    RANKS_MAX = 4
+};
+
+static uint64_t rank(const struct core *core)
+{
+    const struct layout *newest = view_newest(core);
+    uint64_t before = 0;
+    for (size_t i = 0; i < newest->member_count && newest->members[i].id != core->id; i++)
+        before += members_alive(core, newest->members[i].id);
+    return min_u64(before, RANKS_MAX);
+}
+
+bool keeper_is_first(const struct core *core)
+{
+    return core->history->in_layout && rank(core) == 0;
+}
+
+static bool advance(struct core *core, uint64_t handle, struct history_settings *settings)
+{
+    struct history *history = core->history;
+    struct history_clocks *clocks = &history->keeper.clocks;
+    (void)handle;
+    clocks->wall_us = core_cluster_us(core);
+    clocks->aged_us = min_u64(history->cache.aged_us, clocks->wall_us);
+    bool converts = history->cache.settings.generation == 0 && settings->minute_us != 0;
+    return history_advance(settings, clocks) || converts;
+}
+
+static void keeper_on_updated(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct keeper *keeper = &core->history->keeper;
+    (void)handle, (void)status; /* the next tick sees whether the minute is still open */
+    keeper->busy = false;
+    keeper->next_us = core->now_us + min_u64(SECOND_US, core->retention.minute_us / GRACE_SHARE);
+}
+
+static void keeper_on_fenced(struct core *core, uint64_t at_us, const struct rpc_answer *answers,
+                             size_t count)
+{
+    struct seal_outcome outcome = seal_evaluate(core, answers, count);
+    core->history->keeper.clocks = (struct history_clocks){.highest_us = outcome.highest_us,
+                                                           .sealed_us = outcome.fenced ? at_us : 0};
+    settings_update(core, advance, keeper_on_updated, 0);
+}
+
+void keeper_tick(struct core *core)
+{
+    struct keeper *keeper = &core->history->keeper;
+    const struct history_settings *settings = &core->history->cache.settings;
+    uint64_t minute_us = settings->minute_us;
+    if (keeper->busy || core->now_us < keeper->next_us || minute_us == 0 ||
+        !core->history->in_layout || !protocol_allows(core, PROTOCOL_SEALS) ||
+        core->history->cache.loaded_by != core->history->cache.reads)
+        return;
+    uint64_t now_us = snapshot_clock_now_us(core), grace_us = minute_us / GRACE_SHARE;
+    uint64_t at_us = (now_us - min_u64(now_us, grace_us)) / minute_us * minute_us;
+    bool overdue = now_us > settings->closed_us + minute_us + grace_us * (1 + 2 * rank(core));
+    bool behind = keeper_is_first(core) && history_is_behind(settings, core_cluster_us(core),
+                                                             core->snapshot_clock.marks.clock_us);
+    if (!overdue && !behind && settings->generation != 0)
+        return;
+    keeper->busy = true;
+    seal_round(core, SEAL_FENCE_MINUTE, at_us, keeper_on_fenced, at_us);
+}

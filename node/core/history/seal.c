@@ -1,0 +1,215 @@
+/* seal: METHOD_SEAL, by which one node asks all storage nodes to confirm or fence a snapshot time
+ * (PROTOCOL 12). This file serves the request, sends it, and evaluates the replies. */
+#include "core/history/history_priv.h"
+#include "core/members/members.h"
+#include "core/replica/hint.h"
+#include "core/view/view.h"
+
+#include <stdlib.h>
+
+enum {
+    CONFIRMED_S = 60, /* a time that is not fenced by then was given up */
+    CONFIRM_TIMEOUT_MS = 2000,
+    FENCE_TIMEOUT_MS = 10000, /* includes a sync */
+    REFRESH_TIMEOUT_MS = 3000
+};
+
+/* ---- at a storage node ---- */
+
+static void reply(struct core *core, const struct rpc_origin *origin, enum toystore_status status)
+{
+    const struct purge *purge = &core->history->purge;
+    RPC_REPLY(core, origin, seal_reply,
+              {.status = status,
+               .clock_us = core->snapshot_clock.marks.clock_us,
+               .wall_us = core->wall_us > 0 ? (uint64_t)core->wall_us : 0,
+               .layout = view_newest(core)->number,
+               .undelivered = hints_sloppy_undelivered(core),
+               .purged_serial = purge->done_serial,
+               .remains = slice_str(purge->remains)});
+}
+
+static void reply_later(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct history_call *call = history_call_find(core, handle);
+    reply(core, &call->origin, status);
+    history_call_free(core, call);
+}
+
+static struct confirmed_time *find_confirmed(struct settings_cache *cache, uint64_t at_us)
+{
+    for (size_t i = 0; i < cache->confirmed_count; i++)
+        if (cache->confirmed[i].at_us == at_us)
+            return &cache->confirmed[i];
+    return NULL;
+}
+
+/* A version that this node has replaced with a stamp after `at_us` may be gone already. */
+static enum toystore_status confirm(struct core *core, uint64_t at_us)
+{
+    struct settings_cache *cache = &core->history->cache;
+    if (core->snapshot_clock.marks.clock_us >= at_us || find_confirmed(cache, at_us) != NULL)
+        return TOYSTORE_TOO_LATE;
+    if (cache->confirmed_count == RETENTION_CONFIRMED_MAX)
+        return TOYSTORE_TOO_LATE;
+    cache->confirmed[cache->confirmed_count++] = (struct confirmed_time){
+        .at_us = at_us, .expires_us = core->now_us + CONFIRMED_S * SECOND_US};
+    settings_plan(core);
+    return TOYSTORE_OK;
+}
+
+static void cancel(struct core *core, uint64_t at_us)
+{
+    struct settings_cache *cache = &core->history->cache;
+    struct confirmed_time *confirmed = find_confirmed(cache, at_us);
+    if (confirmed == NULL || confirmed->fenced_at != 0)
+        return;
+    *confirmed = cache->confirmed[--cache->confirmed_count];
+    settings_plan(core);
+}
+
+static void fence_on_synced(struct core *core, const struct core_event *event, struct resume resume)
+{
+    reply_later(core, resume.handle,
+                event->status == 0 ? (enum toystore_status)resume.index : TOYSTORE_IO);
+}
+
+/* The status is NOT_FOUND if the node has not kept versions for the time without a break: it has
+ * restarted since it confirmed an instant snapshot. */
+static void fence(struct core *core, struct history_call *call, enum seal_step step, uint64_t at_us)
+{
+    struct settings_cache *cache = &core->history->cache;
+    struct confirmed_time *confirmed = find_confirmed(cache, at_us);
+    struct batch batch = {0};
+    if (confirmed != NULL)
+        confirmed->fenced_at = max_u64(cache->reads, 1);
+    bool kept = step == SEAL_FENCE_MINUTE || confirmed != NULL;
+    snapshot_clock_observe(core, (struct snapshot_marks){.fence_us = at_us});
+    snapshot_clock_save(core, &batch);
+    disk_commit(core, &batch, true,
+                resume_to(fence_on_synced, call->handle, kept ? TOYSTORE_OK : TOYSTORE_NOT_FOUND));
+}
+
+void history_handle_seal(struct core *core, const struct rpc_request *request)
+{
+    struct seal_request in;
+    if (!seal_request_decode(request->params, &in) || in.step > SEAL_REFRESH) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Seal");
+        return;
+    }
+    if (view_newest(core) == NULL ||
+        (in.step != SEAL_REFRESH && core->protocol.lets_in < PROTOCOL_SEALS)) {
+        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not ready for snapshots");
+        return;
+    }
+    if (in.step == SEAL_CONFIRM || in.step == SEAL_CANCEL) {
+        if (in.step == SEAL_CANCEL)
+            cancel(core, in.at_us);
+        reply(core, &request->origin,
+              in.step == SEAL_CONFIRM ? confirm(core, in.at_us) : TOYSTORE_OK);
+        return;
+    }
+    struct history_call *call = history_call_new(core, NULL, 0);
+    if (call == NULL) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+        return;
+    }
+    call->origin = request->origin;
+    if (in.step == SEAL_REFRESH)
+        settings_refresh(core, reply_later, call->handle);
+    else
+        fence(core, call, (enum seal_step)in.step, in.at_us);
+}
+
+/* ---- at the node that asks ---- */
+
+static void ignore_replies(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                           size_t count)
+{
+    (void)core, (void)handle, (void)answers, (void)count;
+}
+
+void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+                uint64_t handle)
+{
+    const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
+    node_id *ids = base_alloc((oldest->member_count + newest->member_count + 1) * sizeof *ids);
+    size_t count = 0;
+    for (size_t i = 0; i < newest->member_count; i++)
+        if (!gone_is(core, newest->members[i].id))
+            ids[count++] = newest->members[i].id;
+    for (size_t i = 0; i < oldest->member_count; i++)
+        if (!layout_find(newest, oldest->members[i].id) && !gone_is(core, oldest->members[i].id))
+            ids[count++] = oldest->members[i].id;
+    if (count == 0)
+        ids[count++] = newest->members[0].id;
+    unsigned timeout_ms = step == SEAL_REFRESH                          ? REFRESH_TIMEOUT_MS
+                          : step == SEAL_CONFIRM || step == SEAL_CANCEL ? CONFIRM_TIMEOUT_MS
+                                                                        : FENCE_TIMEOUT_MS;
+    /* A minute needs no reply from a node that is silent, and must not wait for one. */
+    for (size_t i = count; step == SEAL_FENCE_MINUTE && i-- > 0 && count > 1;)
+        if (!rpc_reachable(core, ids[i]))
+            ids[i] = ids[--count];
+    members_call(core, ids, count, METHOD_SEAL,
+                 RPC_PARAMS(seal_request, {.step = step, .at_us = at_us}), timeout_ms,
+                 done != NULL ? done : ignore_replies, handle);
+    free(ids);
+}
+
+/* Returns true if the replicas of every partition that have not fenced are too few to choose a put.
+ */
+static bool blocks_every_quorum(const struct core *core, const node_id *fenced, size_t count)
+{
+    for (uint32_t partition = 0; partition < view_partition_count(core); partition++) {
+        struct electorate electorate;
+        view_electorate(core, partition, 0, 0, &electorate);
+        uint32_t others = 0;
+        for (unsigned i = 0; i < electorate.member_count; i++) {
+            size_t at = 0;
+            while (at < count && fenced[at] != electorate.members[i])
+                at++;
+            others |= at == count && !gone_is(core, electorate.members[i]) ? 1u << i : 0;
+        }
+        for (unsigned i = 0; i < electorate.layout_count; i++)
+            if ((unsigned)__builtin_popcount(others & electorate.layouts[i].mask) >=
+                max_size(electorate.layouts[i].q, 1))
+                return false;
+    }
+    return true;
+}
+
+struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers, size_t count)
+{
+    struct seal_outcome outcome = {.asked = count};
+    node_id *done = base_alloc(count * sizeof *done);
+    bool undelivered = false;
+    for (size_t i = 0; i < count; i++) {
+        struct seal_reply in;
+        if (answers[i].status != TOYSTORE_OK || !seal_reply_decode(answers[i].result, &in)) {
+            outcome.absent = answers[i].from;
+            continue;
+        }
+        if (in.status == TOYSTORE_OK)
+            done[outcome.done++] = answers[i].from;
+        else if (in.status == TOYSTORE_TOO_LATE)
+            outcome.too_late++;
+        else
+            outcome.absent = answers[i].from;
+        if (in.wall_us > core_cluster_us(core) + HYBRID_AHEAD_US_MAX)
+            outcome.clock_ahead = answers[i].from;
+        snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = in.clock_us});
+        outcome.layout = (uint32_t)max_u64(outcome.layout, in.layout);
+        undelivered = undelivered || in.undelivered;
+    }
+    outcome.highest_us = core->snapshot_clock.marks.clock_us;
+    outcome.fenced = !undelivered && outcome.layout <= view_newest(core)->number &&
+                     blocks_every_quorum(core, done, outcome.done);
+    free(done);
+    return outcome;
+}
+
+const char *seal_member_name(const struct core *core, node_id id)
+{
+    const struct member *member = members_find(core, id);
+    return member != NULL ? member->name : "a storage node that was never seen";
+}

@@ -1,0 +1,322 @@
+/* take: takes a named or held snapshot (PROTOCOL 12). The snapshots of one node are taken in order.
+ *
+ * Normal path: every storage node confirms a time shortly ahead, so all of them keep versions for
+ * it. The time is recorded in the settings, all nodes fence it once it has come, and it is listed.
+ * If a node does not confirm or fence, or a clock is far ahead, the next full minute is recorded
+ * instead: every node keeps that one unasked, and the keeper seals it. */
+#include "core/history/history_priv.h"
+#include "core/state/operation.h"
+#include "core/view/view.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    LEAD_US = 50000, /* how far ahead the first time is; doubles after each refusal */
+    TRIES_MAX = 6
+};
+
+struct take {
+    struct operation op;
+    struct list link;
+    struct history_call *call;
+    char name[SNAPSHOT_NAME_SIZE_MAX + 1];
+    struct snapshot snapshot;
+    uint64_t recorded_us; /* an earlier time of this take that the settings may list */
+    uint64_t due_us;      /* monotonic: when the logical clock reaches the snapshot */
+    uint32_t layout;      /* the newest when the time was confirmed */
+    unsigned tries;
+    enum history_refusal refusal;
+    enum toystore_status status;
+    char delayed[200];
+};
+
+#define STATE(name) TAKE_##name
+#define TO(name)    (1u << TAKE_##name)
+
+static void take_check(struct core *core, struct operation *operation);
+static void take_confirm(struct core *core, struct operation *operation);
+static void take_record(struct core *core, struct operation *operation);
+static void take_fence(struct core *core, struct operation *operation);
+static void take_list(struct core *core, struct operation *operation);
+static void take_await(struct core *core, struct operation *operation);
+static void take_done(struct core *core, struct operation *operation);
+
+#define TAKE_STATES(S)                                                                             \
+    S(QUEUED, NULL, TO(CHECK))                                                                     \
+    S(CHECK, take_check, TO(CONFIRM) | TO(DONE))                                                   \
+    S(CONFIRM, take_confirm, TO(CONFIRM) | TO(RECORD) | TO(AWAIT))                                 \
+    S(RECORD, take_record, TO(CONFIRM) | TO(FENCE) | TO(AWAIT) | TO(DONE))                         \
+    S(FENCE, take_fence, TO(CONFIRM) | TO(LIST) | TO(AWAIT))                                       \
+    S(LIST, take_list, TO(DONE))                                                                   \
+    S(AWAIT, take_await, TO(DONE))                                                                 \
+    S(DONE, take_done, 0)
+
+enum { TAKE_STATES(OPERATION_ENUM) };
+
+static struct take *take_of(struct operation *operation)
+{
+    return container_of(operation, struct take, op);
+}
+
+/* Only a time that the settings list is fenced. */
+static bool take_holds(struct operation *operation)
+{
+    const struct take *take = take_of(operation);
+    return (operation->state != TAKE_FENCE && operation->state != TAKE_LIST) ||
+           take->recorded_us == take->snapshot.at_us;
+}
+
+OPERATION_TABLE_THAT(take_table, "snapshot", TAKE_STATES, take_holds)
+
+static struct take *running(struct core *core)
+{
+    return container_of(core->history->takes.queue.next, struct take, link);
+}
+
+static void move(struct core *core, unsigned state)
+{
+    operation_move(core, &running(core)->op, state);
+}
+
+static struct snapshot_owner owner_of(const struct core *core, const struct take *take)
+{
+    return (struct snapshot_owner){take->name, core->session};
+}
+
+/* ---- the end ---- */
+
+static void take_done(struct core *core, struct operation *operation)
+{
+    struct take *take = take_of(operation);
+    struct history_call *call = take->call;
+    bool taken = take->status == TOYSTORE_OK && take->refusal == HISTORY_DONE;
+    struct buf value = {0};
+    if (!taken && pool_get(&core->history->holds.local, call->hold) != NULL)
+        pool_delete(&core->history->holds.local, call->hold);
+    snapshot_reply_encode(&value,
+                          &(struct snapshot_reply){take->snapshot.at_us, slice_str(take->delayed)});
+    if (taken)
+        history_call_value(core, call, buf_slice(&value));
+    else if (take->status != TOYSTORE_OK)
+        history_call_fail(core, call, take->status,
+                          "the snapshot cannot be recorded: too few replicas answered");
+    else
+        history_call_fail(core, call, TOYSTORE_CONFLICT, history_refusal_text(take->refusal));
+    buf_free(&value);
+    list_remove(&take->link);
+    free(take);
+    if (!list_empty(&core->history->takes.queue))
+        move(core, TAKE_CHECK);
+}
+
+static void take_on_last_update(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    (void)handle;
+    running(core)->status = status;
+    move(core, TAKE_DONE);
+}
+
+/* Replaces the time that an earlier try has recorded by take->snapshot. */
+static bool record_edit(struct core *core, uint64_t handle, struct history_settings *settings)
+{
+    struct take *take = running(core);
+    struct snapshot_owner owner = owner_of(core, take);
+    const struct snapshot *earlier = history_find_at(settings, take->recorded_us);
+    bool replaces = earlier != NULL && earlier->state == SNAPSHOT_CONFIRMED;
+    (void)handle;
+    if (replaces)
+        history_remove(settings, take->recorded_us);
+    if (take->snapshot.state == SNAPSHOT_AWAITED && settings->minute_us != 0)
+        take->snapshot = history_next_minute(
+            settings, max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us));
+    take->refusal = history_add(settings, &owner, take->snapshot);
+    struct local_hold *hold = pool_get(&core->history->holds.local, take->call->hold);
+    if (hold != NULL)
+        hold->at_us = take->snapshot.at_us;
+    return take->refusal == HISTORY_DONE || replaces;
+}
+
+/* ---- the next full minute ---- */
+
+static void take_await(struct core *core, struct operation *operation)
+{
+    take_of(operation)->snapshot.state = SNAPSHOT_AWAITED;
+    settings_update(core, record_edit, take_on_last_update, 0);
+}
+
+static void fall_back(struct core *core, const char *before, node_id member, const char *after)
+{
+    struct take *take = running(core);
+    snprintf(take->delayed, sizeof take->delayed, "%s%s%s", before,
+             member != 0 ? seal_member_name(core, member) : "", after);
+    seal_round(core, SEAL_CANCEL, take->snapshot.at_us, NULL, 0);
+    move(core, TAKE_AWAIT);
+}
+
+static void try_again(struct core *core, const char *reason)
+{
+    struct take *take = running(core);
+    if (++take->tries == TRIES_MAX) {
+        fall_back(core, reason, 0, "");
+        return;
+    }
+    seal_round(core, SEAL_CANCEL, take->snapshot.at_us, NULL, 0);
+    move(core, TAKE_CONFIRM);
+}
+
+/* ---- an instant snapshot ---- */
+
+static bool list_edit(struct core *core, uint64_t handle, struct history_settings *settings)
+{
+    struct take *take = running(core);
+    (void)handle;
+    take->refusal = history_seal(settings, take->snapshot.at_us);
+    return take->refusal == HISTORY_DONE;
+}
+
+static void take_list(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    settings_update(core, list_edit, take_on_last_update, 0);
+}
+
+static void take_on_fenced(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                           size_t count)
+{
+    struct seal_outcome outcome = seal_evaluate(core, answers, count);
+    (void)handle;
+    if (outcome.absent != 0)
+        fall_back(core, "storage node ", outcome.absent, " has not confirmed the snapshot");
+    else if (outcome.layout != running(core)->layout || view_newest(core)->number != outcome.layout)
+        try_again(core, "storage nodes are joining or leaving"); /* one may not have confirmed */
+    else if (!outcome.fenced)
+        try_again(core, "some writes have not reached their replicas yet");
+    else
+        move(core, TAKE_LIST);
+}
+
+static void take_on_due(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    seal_round(core, SEAL_FENCE_INSTANT, running(core)->snapshot.at_us, take_on_fenced, 0);
+}
+
+/* Fencing earlier would make the clock jump, and each snapshot would move it further ahead. */
+static void take_fence(struct core *core, struct operation *operation)
+{
+    struct take *take = take_of(operation);
+    timer_set(core, &take->call->timer, max_u64(take->due_us, core->now_us), take_on_due);
+}
+
+static void take_on_recorded(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct take *take = running(core);
+    (void)handle;
+    take->status = status;
+    if (status == TOYSTORE_OK && take->refusal == HISTORY_DONE) {
+        take->recorded_us = take->snapshot.at_us;
+        move(core, TAKE_FENCE);
+    } else if (status == TOYSTORE_OK && take->refusal == HISTORY_CLOSED) {
+        try_again(core, "the storage nodes answer too slowly");
+    } else {
+        seal_round(core, SEAL_CANCEL, take->snapshot.at_us, NULL, 0);
+        move(core, TAKE_DONE);
+    }
+}
+
+static void take_record(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    settings_update(core, record_edit, take_on_recorded, 0);
+}
+
+static void take_on_confirmed(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                              size_t count)
+{
+    struct seal_outcome outcome = seal_evaluate(core, answers, count);
+    (void)handle;
+    if (outcome.absent != 0)
+        fall_back(core, "storage node ", outcome.absent, " does not answer");
+    else if (outcome.clock_ahead != 0)
+        fall_back(core, "the clock of ", outcome.clock_ahead, " is more than 5 s ahead");
+    else if (outcome.too_late != 0)
+        try_again(core, "the storage nodes answer too slowly");
+    else
+        move(core, TAKE_RECORD);
+}
+
+static void take_confirm(struct core *core, struct operation *operation)
+{
+    struct take *take = take_of(operation);
+    uint64_t lead_us = (uint64_t)LEAD_US << take->tries;
+    uint64_t now_us = max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us);
+    take->snapshot = (struct snapshot){
+        .at_us = max_u64(now_us, core->history->cache.settings.closed_us) + lead_us,
+        .time_us = core_cluster_us(core) + lead_us,
+        .state = SNAPSHOT_CONFIRMED};
+    take->due_us = core->now_us + lead_us;
+    take->layout = view_newest(core)->number;
+    seal_round(core, SEAL_CONFIRM, take->snapshot.at_us, take_on_confirmed, 0);
+}
+
+static void take_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct take *take = running(core);
+    struct snapshot_owner owner = owner_of(core, take);
+    (void)handle;
+    take->status = status;
+    if (status == TOYSTORE_OK)
+        take->refusal = history_check_add(settings_current(core), &owner);
+    move(core, status == TOYSTORE_OK && take->refusal == HISTORY_DONE ? TAKE_CONFIRM : TAKE_DONE);
+}
+
+static void take_check(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    settings_refresh(core, take_on_settings, 0);
+}
+
+static void refuse(struct core *core, struct history_call *call, enum toystore_status status,
+                   const char *message)
+{
+    ask_refuse(core, call->done, call->done_handle, status, message);
+    history_call_free(core, call);
+}
+
+void take_snapshot(struct core *core, struct history_call *call, struct slice name, uint64_t conn)
+{
+    struct list *queue = &core->history->takes.queue;
+    if (!protocol_allows(core, PROTOCOL_SEALS)) {
+        refuse(core, call, TOYSTORE_MISMATCH, "a member runs an older version of toystore");
+        return;
+    }
+    if (name.size > 0 && !history_name_is_valid(name)) {
+        refuse(core, call, TOYSTORE_INVALID, HISTORY_NAME_RULE);
+        return;
+    }
+    if (name.size == 0) {
+        struct local_hold *hold = pool_new(&core->history->holds.local, &call->hold);
+        if (hold == NULL) {
+            refuse(core, call, TOYSTORE_BUSY, "too many holds");
+            return;
+        }
+        *hold = (struct local_hold){.handle = call->hold, .conn = conn};
+    }
+    struct take *take = base_alloc(sizeof *take);
+    bool idle = list_empty(queue);
+    take->op = (struct operation){.table = &take_table, .handle = call->handle};
+    take->call = call;
+    if (name.size > 0)
+        memcpy(take->name, name.data, name.size);
+    list_push_back(queue, &take->link);
+    if (idle)
+        move(core, TAKE_CHECK);
+}
+
+void takes_free(struct takes *takes)
+{
+    struct list *link;
+    while ((link = list_pop_front(&takes->queue)) != NULL)
+        free(container_of(link, struct take, link));
+}

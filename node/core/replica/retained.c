@@ -1,0 +1,270 @@
+/* retained: writes and counts the notes of retained.h. */
+#include "core/members/protocol.h"
+#include "core/replica/retained_priv.h"
+#include "rules/key.h"
+#include "wire/values.h"
+
+#include <stdlib.h>
+
+enum { VERSION_OVERHEAD_BYTES = 150 }; /* of an old version in its record, besides the value */
+
+struct retained *retained_new(void)
+{
+    return base_alloc(sizeof(struct retained));
+}
+
+void retained_free(struct retained *retained)
+{
+    MAP_EACH(entry, &retained->buckets)
+    {
+        free(entry->value);
+    }
+    map_free(&retained->buckets);
+    map_free(&retained->chunks);
+    blob_unref(&retained->sweep.after);
+    for (size_t i = 0; i < RETAINED_PAGE_NOTES; i++)
+        blob_unref(&retained->sweep.note_keys[i]);
+    free(retained);
+}
+
+/* ---- counting ---- */
+
+static void count(struct retained *retained, struct slice key, const struct retained_note *note,
+                  bool adds)
+{
+    struct slice name = slice_of(&note->span, sizeof note->span);
+    struct retained_bucket *bucket = map_get(&retained->buckets, name);
+    if (key_is_immutable(key) && adds)
+        map_put(&retained->chunks, key, retained);
+    else if (key_is_immutable(key))
+        map_remove(&retained->chunks, key);
+    if (note->bytes == 0 || (bucket == NULL && !adds))
+        return;
+    if (bucket == NULL) {
+        bucket = base_alloc(sizeof *bucket);
+        bucket->span = note->span;
+        map_put(&retained->buckets, name, bucket);
+    }
+    retained->changes += adds;
+    bucket->count = adds ? bucket->count + 1 : bucket->count - 1;
+    bucket->bytes =
+        adds ? bucket->bytes + note->bytes : bucket->bytes - min_u64(note->bytes, bucket->bytes);
+    if (bucket->count == 0)
+        free(map_remove(&retained->buckets, name));
+}
+
+void retained_on_commit(struct core *core, const struct replica_op *op)
+{
+    /* Removals first: a note that is filed anew stays in the set of chunks. */
+    for (int adds = 0; adds < 2; adds++)
+        for (const struct retained_change *change = op->retained; change; change = change->next)
+            if (change->adds == adds)
+                count(core->retained, op->work.key, &change->note, change->adds);
+}
+
+size_t retained_chunk_count(const struct core *core)
+{
+    return core->retained->chunks.count;
+}
+
+uint64_t retained_bytes(const struct core *core)
+{
+    static const struct retention everything;
+    return retained_bytes_for(core, &everything);
+}
+
+uint64_t retained_bytes_for(const struct core *core, const struct retention *plan)
+{
+    uint64_t bytes = 0;
+    MAP_EACH(entry, &core->retained->buckets)
+    {
+        const struct retained_bucket *bucket = entry->value;
+        if (retention_needs(plan, bucket->span.first_us, bucket->span.last_us + 1, NULL))
+            bytes += bucket->bytes;
+    }
+    return bytes;
+}
+
+/* ---- notes ---- */
+
+static void append_big_endian(struct buf *out, uint64_t number)
+{
+    uint8_t bytes[8];
+    for (int i = 0; i < 8; i++)
+        bytes[i] = (uint8_t)(number >> (56 - 8 * i));
+    buf_append(out, bytes, sizeof bytes);
+}
+
+static uint64_t read_big_endian(const uint8_t *bytes)
+{
+    uint64_t number = 0;
+    for (int i = 0; i < 8; i++)
+        number = number << 8 | bytes[i];
+    return number;
+}
+
+void retained_pin_key(struct buf *out, uint64_t pin_us)
+{
+    buf_append(out, META_RETAINED, strlen(META_RETAINED));
+    append_big_endian(out, pin_us);
+}
+
+static void note_change(struct replica_work *work, struct retained_note note, bool adds)
+{
+    struct replica_op *op = replica_op_of(work);
+    struct retained_change *change = arena_alloc(&work->arena, sizeof *change);
+    *change = (struct retained_change){op->retained, note, adds};
+    op->retained = change;
+}
+
+void retained_note_add(struct replica_work *work, struct retained_note note)
+{
+    struct buf key = {0}, value = {0};
+    retained_pin_key(&key, note.span.last_us);
+    append_big_endian(&key, note.since_us);
+    buf_append(&key, work->key.data, work->key.size);
+    wire_put_U64(&value, note.span.first_us);
+    wire_put_U64(&value, note.deleted_us);
+    wire_put_U64(&value, note.bytes);
+    batch_put_blob(&work->batch, TOYSTORE_META, buf_slice(&key), buf_take(&value));
+    buf_free(&key);
+    note_change(work, note, true);
+}
+
+void retained_note_remove(struct replica_work *work, struct slice meta_key,
+                          struct retained_note note)
+{
+    batch_remove(&work->batch, TOYSTORE_META, meta_key);
+    note_change(work, note, false);
+}
+
+bool retained_note_decode(struct slice meta_key, struct slice value, struct retained_note *ret_note,
+                          struct slice *ret_key)
+{
+    struct cursor cursor = cursor_of(value);
+    bool old = key_has_prefix(meta_key, META_RETAINED_V4);
+    size_t head = old ? strlen(META_RETAINED_V4) + 8 : strlen(META_RETAINED) + 16;
+    *ret_note = (struct retained_note){.bytes = 0};
+    if (meta_key.size < head)
+        return false;
+    *ret_key = slice_of(meta_key.data + head, meta_key.size - head);
+    if (old)
+        return wire_get_U64(&cursor, &ret_note->deleted_us);
+    ret_note->span.last_us = read_big_endian(meta_key.data + head - 16);
+    ret_note->since_us = read_big_endian(meta_key.data + head - 8);
+    return wire_get_U64(&cursor, &ret_note->span.first_us) &&
+           wire_get_U64(&cursor, &ret_note->deleted_us) && wire_get_U64(&cursor, &ret_note->bytes);
+}
+
+void retained_restore(struct core *core, struct slice meta_key, struct slice value)
+{
+    struct retained_note note;
+    struct slice key;
+    if (!retained_note_decode(meta_key, value, &note, &key))
+        return;
+    count(core->retained, key, &note, true);
+    if (key_has_prefix(meta_key, META_RETAINED_V4))
+        core->retained->visit_all = true;
+}
+
+/* ---- old versions in registers ---- */
+
+struct retained_note retained_version_note(const struct core *core, const struct replica_work *work,
+                                           size_t index)
+{
+    const struct past *past = &work->record.reg.past[index];
+    struct past_rules rules = snapshot_rules(core, work->key);
+    struct retained_note note = {.since_us = past->since_us,
+                                 .bytes = VERSION_OVERHEAD_BYTES + past->version.value.size +
+                                          past->version.extra.size};
+    if (!past_is_needed(&rules, &work->record.reg, index, &note.span))
+        note.span = (struct snapshot_span){0};
+    return note;
+}
+
+void retained_on_write(struct core *core, struct replica_op *op)
+{
+    struct replica_work *work = &op->work;
+    const struct reg *reg = &work->record.reg;
+    if (work->drop) { /* the partition has moved: its notes would be counted until they are due */
+        if (op->past_count_before > 0 || map_get(&core->retained->chunks, work->key) != NULL)
+            core->retained->visit_all = true;
+        return;
+    }
+    size_t before = 0;
+    for (size_t i = 0; work->record.has_register && i < reg->past_count; i++) {
+        while (before < op->past_count_before &&
+               op->past_before[before].since_us < reg->past[i].since_us)
+            before++;
+        if (before == op->past_count_before ||
+            op->past_before[before].since_us != reg->past[i].since_us)
+            retained_note_add(work, retained_version_note(core, work, i));
+    }
+}
+
+/* ---- deleted chunks ---- */
+
+static const struct reg *decode_immutable(struct replica_work *work, struct slice bytes)
+{
+    struct record *record = arena_alloc(&work->arena, sizeof *record);
+    return bytes.size > 0 && record_decode(&work->arena, bytes, record) == 0 && record->has_register
+               ? &record->reg
+               : NULL;
+}
+
+static const struct reg *decode_tombstone(struct replica_work *work, struct slice bytes)
+{
+    const struct reg *reg =
+        bytes.size <= IMMUTABLE_TOMBSTONE_MAX ? decode_immutable(work, bytes) : NULL;
+    return reg != NULL && reg->version.kind == TOYSTORE_TOMBSTONE ? reg : NULL;
+}
+
+bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
+                         uint64_t deleted_us, struct retained_note *ret_note)
+{
+    const struct reg *reg = decode_immutable(work, chunk);
+    if (reg == NULL || reg->version.kind == TOYSTORE_TOMBSTONE)
+        return false;
+    /* The key of a chunk names its file. That of a copy names a version, whose file is inside. */
+    struct op_id named = key_file(work->key), file = op_from_public(reg->version.attributes.file);
+    const struct retention *plan = &core->retention;
+    *ret_note = (struct retained_note){
+        .since_us = reg->version.time_us, .deleted_us = deleted_us, .bytes = chunk.size};
+    uint64_t from_us = max_u64(reg->version.time_us,
+                               retention_visible_from(plan, file.sequence != 0 ? &file : &named));
+    return !retention_forgets(plan, &named, &file, deleted_us) &&
+           retention_needs(plan, from_us, deleted_us, &ret_note->span);
+}
+
+/* Returns true if the chunk stays, and then adds its note. */
+static bool retain(struct core *core, struct replica_work *work, struct slice chunk,
+                   uint64_t deleted_us)
+{
+    struct retained_note note;
+    if (!retained_chunk_note(core, work, chunk, deleted_us, &note))
+        return false;
+    retained_note_add(work, note);
+    return true;
+}
+
+enum toystore_status retained_immutable(struct core *core, struct replica_work *work,
+                                        struct slice bytes, struct blob *in)
+{
+    if (retention_is_off(&core->retention) || !protocol_allows(core, PROTOCOL_PAST))
+        return replica_immutable(work, bytes, in);
+    const struct reg *deletion = decode_tombstone(work, bytes);
+    bool noted = map_get(&core->retained->chunks, work->key) != NULL;
+    if (deletion != NULL) {
+        uint64_t deleted_us = deletion->version.time_us;
+        /* A snapshot that this node confirms later must lie after the deletion. */
+        snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = deleted_us});
+        /* A corrupt copy keeps nothing, and its replica recovers only once it is replaced. */
+        if (!work->damaged && (noted || retain(core, work, work->entry.record, deleted_us)))
+            return TOYSTORE_OK;
+        return replica_immutable(work, bytes, in);
+    }
+    deletion = decode_tombstone(work, work->entry.record);
+    if (deletion != NULL && retain(core, work, bytes, deletion->version.time_us))
+        work->entry.record = slice_of(NULL, 0);
+    return replica_immutable(work, bytes, in);
+}

@@ -1,0 +1,49 @@
+/* retained: the index of what this replica keeps only for snapshots (PROTOCOL 12): deleted chunks
+ * and pages, and the old versions in registers. It counts their bytes, and frees them when the last
+ * snapshot that shows them is gone.
+ *
+ * Each item has a note in TOYSTORE_META, filed under the newest snapshot that shows it. When that
+ * snapshot goes, its notes are visited: each is filed under an older snapshot, or its item is
+ * freed. Whoever deletes a chunk therefore need not know about snapshots. */
+#ifndef TOYSTORE_CORE_RETAINED_H
+#define TOYSTORE_CORE_RETAINED_H
+
+#include "core/replica/replica.h"
+#include "rules/retention.h"
+
+#define META_RETAINED    "retained/"
+#define META_RETAINED_V4 "late/" /* notes of an earlier release, converted by the first sweep */
+
+struct retained;
+struct retained *retained_new(void);
+void retained_free(struct retained *retained);
+/* Reads back a note with either prefix. */
+void retained_restore(struct core *core, struct slice meta_key, struct slice value);
+
+/* Like replica_immutable(), but a tombstone does not replace a chunk that a snapshot shows, and
+ * such a chunk replaces a tombstone that arrived first. All replicas thus end up with the chunk. */
+enum toystore_status retained_immutable(struct core *core, struct replica_work *work,
+                                        struct slice bytes, struct blob *in);
+
+/* ---- counting ---- */
+
+size_t retained_chunk_count(const struct core *core);
+uint64_t retained_bytes(const struct core *core);
+/* The bytes that some snapshot of `plan` shows. */
+uint64_t retained_bytes_for(const struct core *core, const struct retention *plan);
+
+/* ---- retained_sweep.c ---- */
+
+/* Old versions leave a register only by a put. The sweep calls this for each register that has some
+ * to lose, and the function calls retained_sweep_continue() when it is done with the key. */
+typedef void retained_trim_fn(struct core *core, struct slice key);
+void retained_sweep_continue(struct core *core);
+
+/* Starts to free what core->retention no longer needs, unless a sweep is running. */
+void retained_sweep(struct core *core, retained_trim_fn *trim);
+/* Makes the next sweep visit every note, as is needed after `history --forget`. */
+void retained_sweep_all(struct core *core);
+/* Returns true if no sweep is running and none has anything to do. */
+bool retained_is_swept(const struct core *core);
+
+#endif

@@ -1,0 +1,73 @@
+/* retained_priv: the notes that retained.c writes and retained_sweep.c visits. */
+#ifndef TOYSTORE_CORE_RETAINED_PRIV_H
+#define TOYSTORE_CORE_RETAINED_PRIV_H
+
+#include "core/replica/replica_priv.h"
+#include "core/replica/retained.h"
+#include "rules/past.h"
+
+/* Stored as META_RETAINED, span.last_us, since_us, key -> span.first_us, deleted_us, bytes. */
+struct retained_note {
+    struct snapshot_span span; /* zero: no known snapshot needs the item; it is due */
+    uint64_t since_us;         /* the stamp of the version, or when the chunk was made */
+    uint64_t deleted_us;       /* of a chunk */
+    uint64_t bytes;
+};
+
+/* A note that a commit adds or removes. The counters follow only if the commit succeeds. */
+struct retained_change {
+    struct retained_change *next;
+    struct retained_note note;
+    bool adds;
+};
+
+/* All notes with the same span. */
+struct retained_bucket {
+    struct snapshot_span span;
+    uint64_t count, bytes;
+};
+
+enum { RETAINED_PAGE_NOTES = 64 };
+
+struct retained_sweep {
+    enum { SWEEP_IDLE, SWEEP_DUE, SWEEP_ALL_V4, SWEEP_ALL } state;
+    retained_trim_fn *trim;
+    uint64_t pin_us;    /* SWEEP_DUE: the snapshot whose notes are being visited */
+    struct blob *after; /* the last note that was read */
+    bool more;          /* notes follow it */
+    uint64_t changes;   /* retained->changes when the scan was started */
+    size_t open;        /* notes of this page that are being visited */
+    struct retained_note notes[RETAINED_PAGE_NOTES];
+    struct blob *note_keys[RETAINED_PAGE_NOTES];
+};
+
+struct retained {
+    struct map buckets; /* span -> struct retained_bucket */
+    struct map chunks;  /* the keys of deleted chunks that have a note; a set */
+    uint64_t changes;   /* counts added notes */
+    bool visit_all;     /* the next sweep visits every note */
+    struct retained_sweep sweep;
+};
+
+void retained_note_add(struct replica_work *work, struct retained_note note);
+/* `meta_key` is where the note was read. */
+void retained_note_remove(struct replica_work *work, struct slice meta_key,
+                          struct retained_note note);
+/* Returns false if the pair is malformed. A note of protocol version 4 has no span and no bytes. */
+bool retained_note_decode(struct slice meta_key, struct slice value, struct retained_note *ret_note,
+                          struct slice *ret_key);
+/* The lowest key of the notes that are filed under `pin_us`. */
+void retained_pin_key(struct buf *out, uint64_t pin_us);
+
+/* The note of work->record.reg.past[index], as the current plan has it. */
+struct retained_note retained_version_note(const struct core *core, const struct replica_work *work,
+                                           size_t index);
+/* Returns true, with a note, if a snapshot needs the encoded `chunk`, deleted at `deleted_us`. */
+bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
+                         uint64_t deleted_us, struct retained_note *ret_note);
+
+/* Adds notes for the old versions that a write adds to a register. */
+void retained_on_write(struct core *core, struct replica_op *op);
+void retained_on_commit(struct core *core, const struct replica_op *op);
+
+#endif

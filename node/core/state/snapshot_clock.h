@@ -1,0 +1,38 @@
+/* snapshot_clock: the logical clock that stamps versions, and the fence behind which no put may be
+ * stamped any more (PROTOCOL 12).
+ *
+ * The clock follows the cluster's wall clock, plus the offset in the history settings, but never
+ * goes back: it stays above every stamp that this node has seen, also across restarts. The marks
+ * travel in every view, so a put that follows another one is stamped later. */
+#ifndef TOYSTORE_CORE_SNAPSHOT_CLOCK_H
+#define TOYSTORE_CORE_SNAPSHOT_CLOCK_H
+
+#include "core/state/event.h"
+#include "rules/retention.h"
+
+struct past_rules;
+
+#define META_SNAPSHOT_CLOCK "snapshot_clock"
+
+struct snapshot_clock {
+    struct snapshot_marks marks;
+    struct snapshot_marks stored; /* on the disk; clock_us is a bound somewhat ahead */
+    uint64_t offset_us;           /* from the history settings */
+};
+
+/* The current logical time, without the stamps that may be ahead of it. */
+uint64_t snapshot_clock_now_us(const struct core *core);
+/* Raises the marks. A storage node commits them before any later write. */
+void snapshot_clock_observe(struct core *core, struct snapshot_marks marks);
+/* Raises the clock to the stamps in a record. */
+void snapshot_clock_observe_record(struct core *core, const struct record *record);
+/* Adds the marks to a batch, for a caller that must know when they are durable. */
+void snapshot_clock_save(struct core *core, struct batch *batch);
+void snapshot_clock_restore(struct core *core, struct slice value);
+
+/* Returns true if snapshots show the key: names, directories and file records. */
+bool snapshot_covers_key(struct slice key);
+/* The rules by which this node stamps, keeps and reads versions of the key now. */
+struct past_rules snapshot_rules(const struct core *core, struct slice key);
+
+#endif

@@ -1,0 +1,108 @@
+/* history_edit: every change that can be made to the history settings (PROTOCOL 12). Pure. The
+ * caller reads the record, calls history_begin_edit(), applies a function and writes the record
+ * back with a conditional put.
+ *
+ * Invariant: a snapshot is only ever added after closed_us, and either at a full minute or at a
+ * time that all storage nodes have confirmed. Nodes with older settings therefore keep its
+ * versions. */
+#ifndef TOYSTORE_RULES_HISTORY_EDIT_H
+#define TOYSTORE_RULES_HISTORY_EDIT_H
+
+#include "rules/history_settings.h"
+
+/* Why a change was not made. The settings are then unchanged. */
+enum history_refusal {
+    HISTORY_DONE,
+    HISTORY_IS_OFF,
+    HISTORY_NAME_TAKEN,
+    HISTORY_TOO_MANY_NAMES,
+    HISTORY_TOO_MANY_VERSIONS, /* the schedule, names and holds together exceed SNAPSHOTS_MAX */
+    HISTORY_TOO_MANY_HOLDS,
+    HISTORY_CLOSED, /* the time is not after closed_us; choose a later one */
+    HISTORY_NO_SUCH_SNAPSHOT
+};
+
+/* The cause and the remedy, as a phrase that follows the name of the object. */
+const char *history_refusal_text(enum history_refusal refusal);
+
+/* Must precede every other change. Under protocol version 5 (`sealed`) it converts older settings,
+ * as of the wall-clock time `now_us`, and raises the generation above `heard_generation`. */
+void history_begin_edit(struct history_settings *settings, bool sealed, uint64_t now_us,
+                        uint64_t heard_generation);
+
+/* ---- the passing of time ---- */
+
+/* Settings of protocol version 4 list no snapshots: they follow from the time. Fills in those that
+ * the schedule keeps at `aged_us`, and the named ones. Minutes after `closed_us` stay open. */
+void history_derive(struct history_settings *settings, uint64_t aged_us, uint64_t closed_us);
+/* Derives the snapshots that a node of protocol version 4 lists at the wall-clock time `now_us`. */
+void history_derive_listed(struct history_settings *settings, uint64_t now_us);
+
+/* The logical time at the wall-clock time `wall_us`. It includes less of the offset once a clock
+ * that was set back has been corrected. */
+uint64_t history_logical_us(uint64_t minute_us, uint64_t closed_us, uint64_t offset_us,
+                            uint64_t wall_us);
+
+struct history_clocks {
+    uint64_t wall_us;    /* the cluster's wall clock */
+    uint64_t aged_us;    /* the same for expiry: it follows a forward jump only slowly */
+    uint64_t highest_us; /* the highest stamp of any storage node */
+    uint64_t sealed_us;  /* the full minute that enough replicas have fenced; 0: none */
+};
+
+/* Returns true if stamps or closed minutes are so far ahead of the logical clock that the offset
+ * must grow, as happens after a wall clock was wrong. */
+bool history_is_behind(const struct history_settings *settings, uint64_t wall_us,
+                       uint64_t highest_us);
+/* Lists the minutes up to clocks->sealed_us, gives up earlier ones that could not be sealed, and
+ * expires snapshots and holds. Returns false if there was nothing to do. */
+bool history_advance(struct history_settings *settings, const struct history_clocks *clocks);
+
+/* ---- named snapshots and holds ---- */
+
+/* A name, or a hold if `name` is empty. */
+struct snapshot_owner {
+    const char *name;
+    struct session holder;
+};
+
+#define HISTORY_NAME_RULE                                                                          \
+    "a snapshot name has at most 64 bytes, no slash, and does not begin with a digit or a dot"
+bool history_name_is_valid(struct slice name);
+/* The first full minute after the logical time `after_us` that every node keeps versions for. */
+struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us);
+/* Checks whether history_add() would find room for one more snapshot. */
+enum history_refusal history_check_add(const struct history_settings *settings,
+                                       const struct snapshot_owner *owner);
+/* Adds `snapshot`, which is not sealed yet, or shares the awaited minute that has its time. */
+enum history_refusal history_add(struct history_settings *settings,
+                                 const struct snapshot_owner *owner, struct snapshot snapshot);
+/* Lists a confirmed snapshot. */
+enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us);
+/* Removes a snapshot with its names and holds. */
+void history_remove(struct history_settings *settings, uint64_t at_us);
+/* Removes a name. With the last name of a snapshot, its holds end too. */
+enum history_refusal history_release(struct history_settings *settings, const char *name);
+
+/* Adds or renews a hold. */
+enum history_refusal history_hold(struct history_settings *settings, const struct session *holder,
+                                  uint64_t at_us);
+void history_unhold(struct history_settings *settings, const struct session *holder,
+                    uint64_t at_us);
+/* The minutes that a hold lasts without renewal. */
+uint32_t history_hold_minutes(const struct history_settings *settings);
+
+/* ---- settings ---- */
+
+/* Applies from the next call of history_advance(). */
+enum history_refusal history_set_schedule(struct history_settings *settings,
+                                          const struct schedule *schedule);
+/* Automatic snapshots begin once no node can believe any longer that history is off. */
+void history_turn_on(struct history_settings *settings, uint64_t logical_now_us);
+/* Removes all snapshots, and keeps the schedule and the limit. */
+void history_turn_off(struct history_settings *settings);
+/* Expires one snapshot without a name: the oldest that is not held, or else with `held_too` the
+ * oldest that is. Returns false if there is none. */
+bool history_expire_oldest(struct history_settings *settings, bool held_too);
+
+#endif

@@ -1,0 +1,101 @@
+/* history_settings: the cluster's record of its snapshots, .toystore/config/history (PROTOCOL 12).
+ * This file has the struct, its encoding and its queries; history_edit.h changes it. Pure.
+ *
+ * Two kinds of time appear. Fields called `at_us` are on the logical snapshot clock, which never
+ * goes back and is compared with the stamps of versions. Fields called `time_us` are wall-clock
+ * labels, by which users and requests name a snapshot. They differ only after a clock was wrong. */
+#ifndef TOYSTORE_RULES_HISTORY_SETTINGS_H
+#define TOYSTORE_RULES_HISTORY_SETTINGS_H
+
+#include "rules/retention.h"
+#include "rules/schedule.h"
+
+enum {
+    /* A key keeps one version per snapshot at most. The rest of its PAST_VERSIONS_MAX is for open
+     * minutes and for instant snapshots that are being confirmed. */
+    SNAPSHOTS_MAX = PAST_VERSIONS_MAX - 4,
+    SNAPSHOT_NAMES_MAX = 40,
+    SNAPSHOT_NAME_SIZE_MAX = 64,
+    SNAPSHOT_HOLDS_MAX = 256,
+    SNAPSHOT_FORGOTTEN_MAX = 400,
+    SNAPSHOT_RANGES_MAX = 8,
+    SNAPSHOT_TEXT_SIZE = 32
+};
+#define HISTORY_MINUTE_US 60000000ull
+/* How long a node believes that history is off without reading the settings again, and the same for
+ * a node of protocol version 4. */
+#define HISTORY_OFF_TERM_US    20000000ull
+#define HISTORY_OFF_TERM_V4_US 300000000ull
+
+/* Stored: never renumber. */
+enum snapshot_state {
+    SNAPSHOT_SEALED,    /* listed and readable */
+    SNAPSHOT_CONFIRMED, /* instant, and being sealed by the node that takes it */
+    SNAPSHOT_AWAITED    /* a full minute that is named or held, and sealed when it has passed */
+};
+
+/* A snapshot exists as long as it is automatic, named or held. */
+struct snapshot {
+    uint64_t at_us, time_us;
+    uint64_t previous_us; /* the label of the automatic snapshot before it; 0: not automatic */
+    enum snapshot_state state;
+};
+
+struct snapshot_name {
+    char text[SNAPSHOT_NAME_SIZE_MAX + 1];
+    uint64_t at_us;
+};
+
+struct snapshot_hold {
+    struct session holder; /* the member process that renews it */
+    uint64_t at_us;
+    uint32_t minutes_left;
+};
+
+struct history_settings {
+    /* Grows with each change. 0: the record has the format of protocol version 4, which stores only
+     * minute_us, from_us, names and forgotten; see history_derive(). */
+    uint64_t generation;
+    uint64_t minute_us;    /* 0: history is off */
+    uint64_t from_us;      /* no automatic snapshot is added before this logical time */
+    uint64_t closed_us;    /* no snapshot is added at or before this logical time */
+    uint64_t offset_us;    /* the logical clock minus the wall clock; whole minutes */
+    uint64_t last_time_us; /* the label of the last minute that was sealed */
+    struct schedule schedule;
+    uint64_t limit_bytes;   /* of automatic snapshots; 0: no limit */
+    uint64_t forget_serial; /* counts `history --forget` */
+    struct {
+        uint64_t count, time_us;
+        char by[SNAPSHOT_NAME_SIZE_MAX + 1];
+    } expired_early; /* for lack of space; count 0: none, or acknowledged */
+
+    struct snapshot snapshots[SNAPSHOTS_MAX]; /* by at_us */
+    struct snapshot_name names[SNAPSHOT_NAMES_MAX];
+    struct snapshot_hold holds[SNAPSHOT_HOLDS_MAX];
+    struct forgotten forgotten[SNAPSHOT_FORGOTTEN_MAX];
+    /* The stretches of wall-clock time whose minutes have been labels, in order. */
+    struct snapshot_span labelled[SNAPSHOT_RANGES_MAX + 1];
+    size_t snapshot_count, name_count, hold_count, forgotten_count, labelled_count;
+};
+
+/* The settings of a cluster that has no record: history is off. */
+void history_settings_init(struct history_settings *ret);
+/* Returns false if the value is malformed or exceeds a limit; *ret is then unusable. */
+bool history_settings_decode(struct slice value, struct history_settings *ret);
+void history_settings_encode(const struct history_settings *settings, struct buf *out);
+
+/* Each returns NULL if there is no such snapshot or name. Only the second requires a sealed one. */
+const struct snapshot *history_find_at(const struct history_settings *settings, uint64_t at_us);
+const struct snapshot *history_find_time(const struct history_settings *settings, uint64_t time_us);
+const struct snapshot_name *history_find_name(const struct history_settings *settings,
+                                              const char *name);
+bool history_is_named(const struct history_settings *settings, uint64_t at_us);
+bool history_is_held(const struct history_settings *settings, uint64_t at_us);
+
+/* The plan that these settings ask for. It borrows from them. */
+void history_retention(const struct history_settings *settings, struct retention *ret);
+
+/* "2026-12-24T13.05" in UTC, followed by seconds and microseconds where the time has them. */
+void history_time_text(uint64_t minute_us, uint64_t time_us, char ret[SNAPSHOT_TEXT_SIZE]);
+
+#endif

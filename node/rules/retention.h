@@ -1,0 +1,54 @@
+/* retention: decides whether a replaced version is still needed by a snapshot (PROTOCOL 12). Pure.
+ *
+ * A stale plan is safe, because it only keeps more: every snapshot that later settings can add is
+ * either an open minute of the plan, or a time that the node has confirmed and added to it. */
+#ifndef TOYSTORE_RULES_RETENTION_H
+#define TOYSTORE_RULES_RETENTION_H
+
+#include "wire/types.h"
+
+enum {
+    RETENTION_CONFIRMED_MAX = 16, /* instant snapshots under way, as one node has confirmed them */
+    RETENTION_TIMES_MAX = PAST_VERSIONS_MAX + RETENTION_CONFIRMED_MAX
+};
+
+/* A version or a file that `history --forget` has removed from the snapshots. */
+struct forgotten {
+    struct op_id id;   /* of a version, or of a file */
+    uint64_t until_us; /* applies to versions and chunks that were replaced by then */
+    /* Earlier snapshots do not show the file at all. 0: written under protocol version 4, where
+     * `id` matches no small file but by the op of its version. */
+    uint64_t visible_from_us;
+};
+
+/* A zeroed plan keeps everything, as a node must that does not know the settings. */
+struct retention {
+    bool known;
+    uint64_t minute_us;                  /* 0: history is off */
+    uint64_t closed_us;                  /* every later full minute may still become a snapshot */
+    uint64_t times[RETENTION_TIMES_MAX]; /* of snapshots, ascending */
+    size_t time_count;
+    const struct forgotten *forgotten; /* borrowed */
+    size_t forgotten_count;
+};
+
+/* The first and the last snapshot that show a version. Both 0: the plan is not known. */
+struct snapshot_span {
+    uint64_t first_us, last_us;
+};
+
+/* Adds a snapshot time, unless the plan has it already. The plan must have room. */
+void retention_add(struct retention *plan, uint64_t at_us);
+/* Returns true if the plan keeps nothing, so that puts need no stamp. */
+bool retention_is_off(const struct retention *plan);
+/* Returns true if a snapshot may show a version that was current in [from_us, to_us).
+ * `ret_span` may be NULL. */
+bool retention_needs(const struct retention *plan, uint64_t from_us, uint64_t to_us,
+                     struct snapshot_span *ret_span);
+/* Returns true if the version `op` of the file `file`, replaced at `to_us`, was forgotten. */
+bool retention_forgets(const struct retention *plan, const struct op_id *op,
+                       const struct op_id *file, uint64_t to_us);
+/* Snapshots before the returned time do not show the file; 0 if it was never forgotten. */
+uint64_t retention_visible_from(const struct retention *plan, const struct op_id *file);
+
+#endif

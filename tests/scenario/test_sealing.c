@@ -1,0 +1,346 @@
+/* A listed snapshot never changes, whatever happens to nodes and clocks; instant snapshots; holds
+ * (PROTOCOL 12). The clusters start as in production: the founder turns history on, and minutes
+ * have 60 seconds. */
+#include <stdio.h>
+
+#include "cluster.h"
+
+#include "core/history/history_priv.h"
+#include "core/replica/retained.h"
+
+#define MINUTE_MS 60000u
+#define HOUR_US   3600000000ll
+
+static int begin(void **state)
+{
+    (void)state;
+    cluster_keeps_past(true);
+    cluster_start(3);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    cluster_stop();
+    return 0;
+}
+
+static const struct toystore_result *snapshot_call(unsigned node, struct snapshot_request message)
+{
+    struct buf value = {0};
+    snapshot_request_encode(&value, &message);
+    struct toystore_request request = {.type = TOYSTORE_SNAPSHOT,
+                                       .value = slice_to_public(buf_slice(&value))};
+    const struct toystore_result *result = cluster_call(node, &request);
+    buf_free(&value);
+    return result;
+}
+
+static const struct history_settings *settings_at(unsigned node)
+{
+    assert_int_equal(
+        snapshot_call(node, (struct snapshot_request){.action = SNAPSHOT_LIST})->status,
+        TOYSTORE_OK);
+    return &cluster_core(node)->history->cache.settings;
+}
+
+static uint64_t newest_time(unsigned node)
+{
+    const struct history_settings *settings = settings_at(node);
+    assert_int_not_equal(settings->snapshot_count, 0);
+    return settings->snapshots[settings->snapshot_count - 1].time_us;
+}
+
+/* Returns the snapshot's time once it is listed. */
+static uint64_t take_expecting(unsigned node, const char *name, bool instant)
+{
+    struct snapshot_reply reply;
+    const struct toystore_result *result = snapshot_call(
+        node, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str(name)});
+    assert_int_equal(result->status, TOYSTORE_OK);
+    assert_true(snapshot_reply_decode(slice_public(result->versions[0].value), &reply));
+    assert_int_equal(reply.delayed.size == 0, instant);
+    for (unsigned second = 0; second < 2 * 60; second++) {
+        const struct snapshot *snapshot = history_find_at(settings_at(node), reply.at_us);
+        assert_non_null(snapshot);
+        if (snapshot->state == SNAPSHOT_SEALED)
+            return snapshot->time_us;
+        assert_false(instant);
+        cluster_run_ms(1000);
+    }
+    fail();
+    return 0;
+}
+
+static uint64_t take(unsigned node, const char *name)
+{
+    return take_expecting(node, name, true);
+}
+
+static const struct toystore_result *get_at(unsigned node, const char *key, uint64_t time_us)
+{
+    struct toystore_request get = {
+        .type = TOYSTORE_GET_AT, .key = bytes_text(key), .op.sequence = time_us};
+    return cluster_call(node, &get);
+}
+
+enum { KEYS = 24 };
+
+static void put_all(unsigned node, const char *value)
+{
+    char key[8];
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        struct toystore_request put = put_request_of(key, value);
+        put.exclusive = true;
+        assert_int_equal(cluster_call(node, &put)->status, TOYSTORE_OK);
+    }
+}
+
+static void assert_all_show(unsigned node, uint64_t time_us, const char *value)
+{
+    char key[8];
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        const struct toystore_result *result = get_at(node, key, time_us);
+        assert_int_equal(result->status, TOYSTORE_OK);
+        assert_true(shows(result, value));
+    }
+}
+
+static void a_new_cluster_lists_its_first_full_minute(void **state)
+{
+    (void)state;
+    uint64_t from_us = settings_at(0)->from_us;
+    cluster_run_ms(MINUTE_MS + 10000);
+    assert_int_not_equal(settings_at(1)->snapshot_count, 0);
+    assert_in_range(settings_at(1)->snapshots[0].time_us, from_us, from_us + HISTORY_MINUTE_US);
+    assert_true(from_us <= core_cluster_us(cluster_core(0)) - 1000ull * (MINUTE_MS + 10000));
+}
+
+static void a_snapshot_is_instant_and_exact(void **state)
+{
+    (void)state;
+    cluster_clock(1, 3000000); /* within the tolerance */
+    cluster_clock(2, -3000000);
+    cluster_run_ms(5000);
+    put_all(1, "before");
+    uint64_t began_us = cluster_now_us(), time_us = take(2, "s");
+    assert_true(cluster_now_us() - began_us < 2000000);
+    put_all(2, "after");
+    assert_all_show(0, time_us, "before");
+}
+
+static void a_node_that_is_down_or_far_ahead_means_the_next_minute(void **state)
+{
+    (void)state;
+    put_all(0, "one");
+    cluster_clock(1, 60000000);
+    uint64_t first_us = take_expecting(0, "ahead", false);
+    cluster_clock(1, 0);
+    put_all(0, "two");
+    cluster_kill(2);
+    uint64_t second_us = take_expecting(0, "down", false);
+    put_all(0, "three");
+    assert_all_show(1, first_us, "one");
+    assert_all_show(1, second_us, "two");
+}
+
+static void a_joining_node_keeps_the_snapshots(void **state)
+{
+    (void)state;
+    put_all(0, "named");
+    uint64_t time_us = take(0, "s");
+    cluster_begin();
+    for (unsigned round = 0; round < 60; round++) {
+        put_all(round % 3, "later");
+        cluster_run_ms(40);
+    }
+    cluster_run_ms(2 * MINUTE_MS);
+    assert_all_show(3, time_us, "named");
+}
+
+static void a_staggered_restart_keeps_the_snapshots(void **state)
+{
+    (void)state;
+    put_all(0, "named");
+    uint64_t time_us = take(0, "s");
+    put_all(0, "later");
+    cluster_run_ms(80 * MINUTE_MS);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_kill(node);
+    cluster_restart(0);
+    cluster_run_ms(10000);
+    cluster_restart(1);
+    cluster_restart(2);
+    cluster_run_ms(3000);
+    put_all(0, "last");
+    cluster_run_ms(MINUTE_MS);
+    assert_all_show(2, time_us, "named");
+}
+
+static void set_all_clocks(int64_t ahead_us)
+{
+    for (unsigned node = 0; node < 3; node++)
+        cluster_clock(node, ahead_us);
+}
+
+/* Each phase writes while the clocks have just jumped, and takes one snapshot of each kind. */
+static void wrong_clocks_change_no_snapshot(void **state)
+{
+    static const int64_t clocks_us[] = {0, -2 * HOUR_US, 0, 48 * HOUR_US, 0};
+    static const char *const values[] = {"a", "b", "c", "d", "e"};
+    uint64_t named_us[ARRAY_COUNT(values)];
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        set_all_clocks(clocks_us[i]);
+        put_all((unsigned)i % 3, values[i]);
+        cluster_run_ms(3 * MINUTE_MS);
+        uint64_t automatic_us = newest_time(0), wall_us = core_cluster_us(cluster_core(0));
+        assert_in_range(automatic_us, wall_us - 2 * HISTORY_MINUTE_US, wall_us);
+        assert_all_show(1, automatic_us, values[i]);
+        named_us[i] = take(0, values[i]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++)
+        assert_all_show(2, named_us[i], values[i]);
+}
+
+static void a_node_that_missed_a_snapshot_returns_with_an_old_clock(void **state)
+{
+    (void)state;
+    put_all(0, "named");
+    cluster_kill(2);
+    uint64_t time_us = take_expecting(0, "s", false);
+    cluster_kill(1);
+    cluster_clock(2, -2 * HOUR_US);
+    cluster_restart(2);
+    cluster_run_ms(2500);
+    put_all(2, "later");
+    assert_all_show(0, time_us, "named");
+}
+
+/* Leaves "late" on the key's first replica alone, which is killed. Returns the replicas. */
+static void strand_a_put(unsigned owners[CLUSTER_MAX])
+{
+    struct toystore_request put = put_request_of("k", "late");
+    put.exclusive = true;
+    cluster_owners("k", owners);
+    assert_int_equal(cluster_put(owners[0], "k", "early"), TOYSTORE_OK);
+    cluster_run_ms(1000);
+    cluster_lose(METHOD_PUT, true);
+    cluster_ask(owners[0], &put);
+    cluster_run_ms(10);
+    cluster_kill(owners[0]);
+    cluster_lose(METHOD_PUT, false);
+    cluster_run_ms(2 * MINUTE_MS);
+}
+
+static void a_put_that_surfaces_late_stays_out_of_the_snapshot(void **state)
+{
+    unsigned owners[CLUSTER_MAX];
+    (void)state;
+    strand_a_put(owners);
+    uint64_t time_us = newest_time(owners[1]);
+    assert_true(shows(get_at(owners[1], "k", time_us), "early"));
+    cluster_restart(owners[0]);
+    cluster_run_ms(MINUTE_MS);
+    assert_true(shows(cluster_get(owners[0], "k"), "late"));
+    assert_true(shows(get_at(owners[0], "k", time_us), "early"));
+}
+
+static void a_late_put_that_may_have_been_chosen_is_an_error(void **state)
+{
+    unsigned owners[CLUSTER_MAX];
+    (void)state;
+    strand_a_put(owners);
+    uint64_t time_us = newest_time(owners[1]);
+    cluster_kill(owners[2]);
+    cluster_restart(owners[0]);
+    cluster_run_ms(MINUTE_MS);
+    assert_int_equal(get_at(owners[0], "k", time_us)->status, TOYSTORE_IO);
+}
+
+/* One node at a time is away, and the first has not caught up when the second goes. */
+static void a_put_that_one_replica_missed_stays_in_the_snapshot(void **state)
+{
+    (void)state;
+    cluster_kill(1);
+    put_all(0, "acknowledged");
+    uint64_t time_us = take_expecting(0, "s", false);
+    cluster_kill(2);
+    cluster_restart(1);
+    cluster_run_ms(5000);
+    assert_all_show(1, time_us, "acknowledged");
+}
+
+static void a_held_snapshot_stays_and_an_expired_one_is_an_error(void **state)
+{
+    (void)state;
+    unsigned reader = cluster_join_client();
+    put_all(0, "old");
+    do
+        cluster_run_ms(MINUTE_MS);
+    while (settings_at(0)->snapshot_count == 0 || newest_time(0) % (5 * HISTORY_MINUTE_US) == 0);
+    struct snapshot_request hold = {.action = SNAPSHOT_HOLD, .time_us = newest_time(0)};
+    assert_int_equal(snapshot_call(reader, hold)->status, TOYSTORE_OK);
+    put_all(0, "new");
+    cluster_run_ms(45 * MINUTE_MS);
+    assert_all_show(reader, hold.time_us, "old");
+
+    cluster_kill(reader);
+    cluster_run_ms(12 * MINUTE_MS);
+    assert_int_equal(get_at(0, "k0", hold.time_us)->status, TOYSTORE_EXPIRED);
+    assert_int_equal(snapshot_call(0, hold)->status, TOYSTORE_EXPIRED);
+}
+
+static void ending_a_hold_frees_its_versions(void **state)
+{
+    (void)state;
+    cluster_run_ms(MINUTE_MS - (unsigned)(core_cluster_us(cluster_core(0)) / 1000 % MINUTE_MS) +
+                   10000);
+    put_all(0, "old");
+    uint64_t time_us = take(0, "");
+    put_all(0, "new");
+    assert_true(retained_bytes(cluster_core(1)) > KEYS);
+    snapshot_call(0, (struct snapshot_request){.action = SNAPSHOT_UNHOLD, .time_us = time_us});
+    cluster_run_ms(20000);
+    for (unsigned node = 0; node < 3; node++)
+        assert_int_equal(retained_bytes(cluster_core(node)), 0);
+}
+
+static void a_node_that_hears_nothing_stops_believing_that_history_is_off(void **state)
+{
+    (void)state;
+    cluster_keeps_past(false);
+    cluster_start(3);
+    cluster_run_ms(11000);
+    assert_true(retention_is_off(&cluster_core(2)->retention));
+    cluster_cut(2, 0);
+    cluster_cut(2, 1);
+    cluster_run_ms(HISTORY_OFF_TERM_US / 1000);
+    assert_false(retention_is_off(&cluster_core(2)->retention));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_new_cluster_lists_its_first_full_minute),
+        TEST(a_snapshot_is_instant_and_exact),
+        TEST(a_node_that_is_down_or_far_ahead_means_the_next_minute),
+        TEST(a_joining_node_keeps_the_snapshots),
+        TEST(a_staggered_restart_keeps_the_snapshots),
+        TEST(wrong_clocks_change_no_snapshot),
+        TEST(a_node_that_missed_a_snapshot_returns_with_an_old_clock),
+        TEST(a_put_that_surfaces_late_stays_out_of_the_snapshot),
+        TEST(a_late_put_that_may_have_been_chosen_is_an_error),
+        TEST(a_put_that_one_replica_missed_stays_in_the_snapshot),
+        TEST(a_held_snapshot_stays_and_an_expired_one_is_an_error),
+        TEST(ending_a_hold_frees_its_versions),
+        cmocka_unit_test_teardown(a_node_that_hears_nothing_stops_believing_that_history_is_off,
+                                  end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
