@@ -6,6 +6,14 @@
 #include "core/ask/ask_priv.h"
 #include "wire/file_pieces.h"
 
+/* A directory on the way to the key, as the walk saw it. */
+struct raw_directory {
+    struct raw_directory *parent; /* NULL: it is in the root */
+    struct slice key, prefix;
+    struct toystore_attributes attributes;
+    struct slice extra; /* its extended attributes */
+};
+
 struct raw {
     struct operation op;
     ask_done_fn *done;
@@ -18,12 +26,12 @@ struct raw {
     char message[200];
 
     /* on the way to the key (raw_walk.c) */
-    struct slice path;       /* as the caller names the key */
-    size_t walked;           /* so many bytes of it have been looked up; 0: it is the key */
-    struct slice prefix;     /* below which the next component stands */
-    struct slice above;      /* the key of the directory that is looked at, or was last */
-    struct op_id above_is;   /* and the file that it is */
-    struct toystore_op mark; /* of a rename that is under way there */
+    struct slice path;               /* as the caller names the key */
+    size_t walked;                   /* so many bytes of it have been looked up; 0: it is the key */
+    struct slice prefix;             /* below which the next component stands */
+    struct slice above;              /* the key of the directory that is looked at, or was last */
+    struct raw_directory *directory; /* the deepest one found so far */
+    struct toystore_op mark;         /* of a rename that is under way there */
     struct slice mark_value;
     struct timer pause;
 
@@ -80,7 +88,6 @@ void raw_pause(struct core *core, struct operation *operation);
 bool raw_walk_begin(struct core *core, struct raw *raw);
 /* What was found is being renamed: it is looked at again, soon. False: it is not. */
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version);
-struct toystore_attributes raw_fresh_directory(struct core *core);
 
 void raw_behind(struct core *core, struct operation *operation);
 void raw_home(struct core *core, struct operation *operation);

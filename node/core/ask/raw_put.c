@@ -1,7 +1,6 @@
-/* raw_put: a raw put that made a new name looks at its directory again behind its answer: gone
- * meanwhile, it is made again, since a write beats a delete.
- *
- * Enters from: raw.c. Leaves to: ask.c. */
+/* After a raw put has created a name, it reads the name's directory again. A concurrent rmdir may
+ * have removed that; a write beats a delete, so the directory is restored as the put's walk saw it.
+ * The same check then applies to the directory's own parent. */
 #include "core/ask/raw.h"
 
 enum { MAKE_TRIES_MAX = 16 };
@@ -12,8 +11,9 @@ static void looked_again(struct core *core, uint64_t handle, const struct toysto
     const struct toystore_version *there =
         result->status == TOYSTORE_OK ? &result->versions[0] : NULL;
     struct op_id is = there ? op_from_public(there->attributes.file) : (struct op_id){0};
+    struct op_id was = op_from_public(raw->directory->attributes.file);
     raw->closing = false;
-    if (result->status == TOYSTORE_NOT_FOUND || (there && !op_id_equal(&is, &raw->above_is))) {
+    if (result->status == TOYSTORE_NOT_FOUND || (there && !op_id_equal(&is, &was))) {
         raw_move(core, raw, ++raw->tries < MAKE_TRIES_MAX ? RAW_HOME : RAW_DONE);
     } else if (there && (there->attributes.flags & TOYSTORE_FLAG_CLOSING)) {
         raw->closing = true;
@@ -54,17 +54,24 @@ void raw_home(struct core *core, struct operation *operation)
     struct raw *raw = raw_of(operation);
     char key[sizeof KEY_DIRS + OP_TEXT_SIZE];
     memcpy(key, KEY_DIRS, sizeof KEY_DIRS);
-    op_text(key + sizeof KEY_DIRS - 1, &raw->above_is);
+    struct op_id file = op_from_public(raw->directory->attributes.file);
+    op_text(key + sizeof KEY_DIRS - 1, &file);
     struct toystore_request look = {.type = TOYSTORE_GET, .key = slice_to_public(slice_str(key))};
     ask(core, &look, &raw->session, home_seen, raw->op.handle);
 }
 
-/* What is above that one was there a moment ago. */
 static void revived(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
     bool conflict = result->status == TOYSTORE_CONFLICT && ++raw->tries < MAKE_TRIES_MAX;
-    raw_move(core, raw, conflict ? RAW_BEHIND : RAW_DONE);
+    bool climbs = result->status == TOYSTORE_OK && !raw->closing && raw->directory->parent &&
+                  slice_equal(raw->above, raw->directory->key); /* else it was renamed */
+    if (climbs) {
+        raw->directory = raw->directory->parent;
+        raw->above = raw->directory->key;
+        raw->tries = 0;
+    }
+    raw_move(core, raw, conflict || climbs ? RAW_BEHIND : RAW_DONE);
 }
 
 /* The mark is taken away, or the directory made again, with the same entries. */
@@ -84,10 +91,12 @@ void raw_revive(struct core *core, struct operation *operation)
         request.attributes = raw->shown.attributes;
         request.extra = raw->shown.extra;
     } else {
-        dir_place_encode(&value, &(struct dir_place){.prefix = raw->prefix});
+        dir_place_encode(&value, &(struct dir_place){.prefix = raw->directory->prefix});
         request.condition = TOYSTORE_IF_ABSENT;
-        request.attributes = raw_fresh_directory(core);
-        request.attributes.file = op_to_public(raw->above_is);
+        request.attributes = raw->directory->attributes;
+        request.attributes.mtime_ns = request.attributes.ctime_ns =
+            (int64_t)core_hybrid_us(core) * 1000;
+        request.extra = slice_to_public(raw->directory->extra);
         request.attributes.flags = TOYSTORE_FLAG_PREFIX;
         request.value = slice_to_public(buf_slice(&value));
     }

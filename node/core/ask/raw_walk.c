@@ -82,7 +82,7 @@ static void made(struct core *core, uint64_t handle, const struct toystore_resul
         raw_fail_above(core, raw, way(raw), result->status, RAW_UNMADE);
 }
 
-struct toystore_attributes raw_fresh_directory(struct core *core)
+static struct toystore_attributes fresh_directory(struct core *core)
 {
     int64_t now_ns = (int64_t)core_hybrid_us(core) * 1000;
     return (struct toystore_attributes){
@@ -95,7 +95,7 @@ static void make(struct core *core, struct raw *raw)
                                        .key = slice_to_public(raw->above),
                                        .condition = TOYSTORE_IF_ABSENT,
                                        .kind = TOYSTORE_DIRECTORY,
-                                       .attributes = raw_fresh_directory(core),
+                                       .attributes = fresh_directory(core),
                                        .exclusive = true,
                                        .durable = raw->request.durable,
                                        .deadline_ms = raw_left_ms(core, raw)};
@@ -104,14 +104,21 @@ static void make(struct core *core, struct raw *raw)
 
 /* What a name on the way shows. */
 static void take(struct core *core, struct raw *raw, unsigned kind,
-                 const struct toystore_attributes *attributes, struct slice value)
+                 const struct toystore_attributes *attributes, struct slice value,
+                 struct slice extra)
 {
     bool puts = raw->request.type == TOYSTORE_PUT && raw->request.change == TOYSTORE_SET_VALUE;
     bool lists = raw->request.type == TOYSTORE_LIST;
     if (kind == TOYSTORE_DIRECTORY) {
         component(raw, &raw->walked);
-        raw->above_is = op_from_public(attributes->file);
         raw->prefix = entries_of(raw, attributes, value);
+        struct raw_directory *directory = arena_alloc(&raw->arena, sizeof *directory);
+        *directory = (struct raw_directory){.parent = raw->directory,
+                                            .key = raw->above,
+                                            .prefix = raw->prefix,
+                                            .attributes = *attributes,
+                                            .extra = arena_copy(&raw->arena, extra)};
+        raw->directory = directory;
         go_on(core, raw);
     } else if (kind == TOYSTORE_TOMBSTONE && puts) {
         make(core, raw);
@@ -132,9 +139,10 @@ static void seen(struct core *core, uint64_t handle, const struct toystore_resul
     if (!there && result->status != TOYSTORE_NOT_FOUND) {
         raw_fail_above(core, raw, way(raw), result->status, "could not be read");
     } else if (!there) {
-        take(core, raw, TOYSTORE_TOMBSTONE, NULL, slice_of(NULL, 0));
+        take(core, raw, TOYSTORE_TOMBSTONE, NULL, slice_of(NULL, 0), slice_of(NULL, 0));
     } else if ((there->attributes.flags & TOYSTORE_FLAG_MOVING) == 0) {
-        take(core, raw, there->kind, &there->attributes, slice_public(there->value));
+        take(core, raw, there->kind, &there->attributes, slice_public(there->value),
+             slice_public(there->extra));
     } else {
         raw->mark = there->op;
         raw->mark_value = arena_copy(&raw->arena, slice_public(there->value));
@@ -169,7 +177,7 @@ static void take_standing(struct core *core, struct raw *raw, struct slice bytes
 {
     struct standing standing;
     if (standing_decode(bytes, &standing))
-        take(core, raw, standing.kind, &standing.attributes, standing.value);
+        take(core, raw, standing.kind, &standing.attributes, standing.value, standing.extra);
     else
         raw_fail(core, raw, TOYSTORE_IO, "a rename that is under way cannot be read");
 }
