@@ -21,7 +21,7 @@ static void upload_on_stored(void *arg, const struct vfs_result *result)
         reply_failure(exchange, result);
     else
         reply_text(exchange, result->created ? 201 : 204, "text/plain", slice_of(NULL, 0));
-    if (result->error == 0 && exchange->method == HTTP_PUT) {
+    if (result->error == 0 && exchange->method == HTTP_PUT && result->version.sequence != 0) {
         tag_write(&result->version, tag);
         reply_header(exchange, "ETag", tag);
     }

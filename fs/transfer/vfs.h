@@ -66,7 +66,7 @@ struct vfs_result {
     /* The file that was found, opened, created or changed. */
     struct vfs_node *node;
     struct stat attr;
-    struct toystore_op version; /* changes with the file's contents and attributes */
+    struct toystore_op version; /* changes with contents, attributes and links; may be none */
     bool siblings;
     bool created; /* the name did not exist before */
     /* The first extended attribute that was left out because the store cannot hold it (unknown
@@ -99,6 +99,9 @@ struct vfs_config {
     /* Limits the wait for a quorum, except while a large file is open: a long transfer should
      * survive the restart of a node, as on a mount. 0: always as on a mount. */
     unsigned timeout_ms;
+    bool durable; /* a change is on disk when its call succeeds */
+    int strict;   /* these two as in struct toystore_request, for every request */
+    unsigned w;
 };
 
 struct vfs *vfs_new(const struct vfs_config *config);

@@ -1,6 +1,6 @@
 /* The store as the vfs shows it to the file layer. The file layer reduces every failure to an
  * errno, so this face notes the status and message on the way, and which answers came without a
- * quorum. It also applies the caller's timeout. */
+ * quorum. It also applies the caller's timeout and quorum settings. */
 #include "transfer/vfs_priv.h"
 
 #include <stdio.h>
@@ -56,6 +56,12 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
     if (vfs->timeout_ms != 0 && vfs->large_files == 0 && !waits_for_disks &&
         limited.deadline_ms > vfs->timeout_ms)
         limited.deadline_ms = vfs->timeout_ms;
+    if (request->type == TOYSTORE_PUT || request->type == TOYSTORE_STORE)
+        limited.w = vfs->config.w;
+    if (request->type == TOYSTORE_PUT && request->change != TOYSTORE_TOUCH)
+        limited.durable = request->durable || vfs->config.durable;
+    if (request->strict == 0)
+        limited.strict = vfs->config.strict;
     struct forwarded *forwarded = base_alloc(sizeof *forwarded);
     *forwarded = (struct forwarded){vfs, done, done_arg};
     int error = inner(vfs)->submit(inner(vfs)->arg, &limited, on_result, forwarded);

@@ -205,10 +205,26 @@ static void commit_end(struct vfs_call *call, int error)
     struct content *content = vfs_content(file);
     if (error == 0)
         vfs_describe(call, file->node);
-    else if (error == -EEXIST && !content->base.born && !content_small(content))
+    /* A rename changes the file record once more in the background. */
+    if (error == 0 && call->temporary && content->base.reference)
+        call->result.version = (struct toystore_op){0};
+    if (error == -EEXIST && !content->base.born && !content_small(content))
         reclaim_file(call->vfs->fs, &content->file); /* its record was put before the name */
     call->restart = NULL;
     vfs_finish(call, error);
+}
+
+static void commit_on_synced(void *arg, const struct fs_answer *answer)
+{
+    commit_end(arg, answer->error < 0 ? -ETIMEDOUT : 0); /* visible, but perhaps not on disk */
+}
+
+static void commit_sync(struct vfs_call *call, int error)
+{
+    if (error == 0 && call->vfs->config.durable)
+        fs_fsync(call->vfs->fs, call->file->handle, commit_on_synced, call);
+    else
+        commit_end(call, error);
 }
 
 static void commit_on_published(void *arg, const struct fs_answer *answer)
@@ -225,12 +241,12 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
     /* A file that another client created at the same time keeps that client's FILEID. */
     call->result.created = error == 0 && op_equal(&file->id, &content->file) &&
                            call->vfs->marks.sloppy == call->marks.sloppy;
-    commit_end(call, error);
+    commit_sync(call, error);
 }
 
 static void commit_on_placed(struct vfs_call *call)
 {
-    commit_end(call, call->result.error);
+    commit_sync(call, call->result.error);
 }
 
 static void commit_place(struct vfs_call *call)
