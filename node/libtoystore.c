@@ -8,6 +8,7 @@
 #include "requests/fs.h"
 #include "secret/secrets.h"
 #include "store/node_face.h"
+#include "transfer/simple.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -81,6 +82,14 @@ static void on_unnamed(void *arg, const struct toystore_op *file, struct slice n
     fs_unnamed(node->files, file, name);
 }
 
+static void on_file_request(void *arg, const struct toystore_request *request,
+                            toystore_done_fn *done, void *done_arg)
+{
+    struct toystore *node = arg;
+    struct store_face face = node_face(&node->self);
+    simple_change(&face, request, done, done_arg);
+}
+
 /* ---- beginning and end ---- */
 
 int toystore_new(const struct toystore_config *config, struct toystore **ret_node, char *error,
@@ -101,6 +110,7 @@ int toystore_new(const struct toystore_config *config, struct toystore **ret_nod
                                        .member = on_member,
                                        .ready = on_ready,
                                        .unnamed = on_unnamed,
+                                       .file_request = on_file_request,
                                        .changed = on_changed,
                                        .arg = node};
     int status = node_open(config, &callbacks, &node->driver, error, error_size);

@@ -154,6 +154,7 @@ core_names = [
   'core/ask/ask_times.c',
   'core/ask/client.c',
   'core/ask/raw.c',
+  'core/ask/raw_delegate.c',
   'core/ask/raw_file.c',
   'core/ask/raw_put.c',
   'core/ask/raw_walk.c',

@@ -3,6 +3,7 @@ transfer_sources = files(
   'path.c',
   'pax.c',
   'quota.c',
+  'simple.c',
   'transfer.c',
   'vfs.c',
   'vfs_attributes.c',

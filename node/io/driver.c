@@ -57,6 +57,29 @@ static void stop_by_core(struct driver *driver, const struct action *action)
     atomic_store(&driver->reason_told, true);
 }
 
+struct file_request {
+    struct driver *driver;
+    struct resume resume;
+};
+
+static void file_request_on_result(void *arg, const struct toystore_result *result)
+{
+    struct file_request request = *(struct file_request *)arg;
+    free(arg);
+    if (!request.driver->closing)
+        driver_event(request.driver, &(struct core_event){.type = EVENT_FILE_RESULT,
+                                                          .resume = request.resume,
+                                                          .result = result});
+}
+
+static void file_request_action(struct driver *driver, const struct action *action)
+{
+    struct file_request *request = base_alloc(sizeof *request);
+    *request = (struct file_request){driver, action->resume};
+    driver->options.file_request(driver->options.arg, action->request, file_request_on_result,
+                                 request);
+}
+
 static void carry_out(struct driver *driver, struct action *action)
 {
     const struct driver_options *options = &driver->options;
@@ -103,6 +126,9 @@ static void carry_out(struct driver *driver, struct action *action)
             struct toystore_op file = op_to_public(action->file);
             options->unnamed(options->arg, &file, blob_slice(action->key));
         }
+        break;
+    case ACTION_FILE_REQUEST:
+        file_request_action(driver, action);
         break;
     case ACTION_CHANGED:
         if (options->changed != NULL)

@@ -27,6 +27,9 @@ struct driver_options {
     void (*ready)(void *arg);
     /* A client's request has taken `name` from a file in chunks. */
     void (*unnamed)(void *arg, const struct toystore_op *file, struct slice name);
+    /* Carries out a simple put or delete with the file layer; `done` once, never from inside. */
+    void (*file_request)(void *arg, const struct toystore_request *request, toystore_done_fn *done,
+                         void *done_arg);
     /* Somebody else has changed something in a directory that is followed. */
     void (*changed)(void *arg, const struct toystore_changed *changed);
     void *arg;

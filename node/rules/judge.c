@@ -10,13 +10,15 @@ static bool no_file(const struct toystore_attributes *attributes)
     return attributes->file.sequence == 0;
 }
 
-/* A raw put: the bytes are new, the rest stays with a file that is there. What names chunks
- * becomes a file of its own: other names may still stand for the old one. */
+/* A raw put replaces the contents and keeps the attributes. An older node also sends it for a name
+ * that refers to a file record; that name becomes a separate file. */
 static enum toystore_status set_value(const struct version *old, const struct judge_put *put,
                                       struct version *version)
 {
     if (old && old->kind == TOYSTORE_DIRECTORY)
         return TOYSTORE_IS_DIRECTORY;
+    if (old && old->kind == TOYSTORE_REFERENCE && (put->attributes.flags & JUDGE_INLINE_ONLY))
+        return TOYSTORE_CONFLICT;
     version->kind = TOYSTORE_FILE;
     version->value = put->value;
     if (old && (old->kind == TOYSTORE_FILE || old->kind == TOYSTORE_REFERENCE))

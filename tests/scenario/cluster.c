@@ -76,6 +76,7 @@ static struct cluster {
     struct arena arena;
     struct blob *stored;
     cluster_unnamed_fn *unnamed;
+    cluster_file_request_fn *file_request;
     cluster_changed_fn *changed;
 } cluster;
 
@@ -269,6 +270,26 @@ void cluster_lose(enum wire_method method, bool lost)
 void cluster_on_unnamed(cluster_unnamed_fn *unnamed)
 {
     cluster.unnamed = unnamed;
+}
+
+void cluster_on_file_request(cluster_file_request_fn *file_request)
+{
+    cluster.file_request = file_request;
+}
+
+struct file_request {
+    unsigned node;
+    struct resume resume;
+};
+
+static void step(unsigned node, struct core_event *event);
+
+static void file_request_on_result(void *arg, const struct toystore_result *result)
+{
+    struct file_request request = *(struct file_request *)arg;
+    free(arg);
+    step(request.node, &(struct core_event){
+                           .type = EVENT_FILE_RESULT, .resume = request.resume, .result = result});
 }
 
 void cluster_on_changed(cluster_changed_fn *changed)
@@ -515,6 +536,12 @@ static void act(unsigned node, struct action *action)
             struct toystore_op file = op_to_public(action->file);
             cluster.unnamed(node, &file, blob_slice(action->key));
         }
+        break;
+    case ACTION_FILE_REQUEST:
+        assert_non_null(cluster.file_request);
+        cluster.file_request(
+            node, action->request, file_request_on_result,
+            base_copy(&(struct file_request){node, action->resume}, sizeof(struct file_request)));
         break;
     case ACTION_CHANGED:
         if (cluster.changed)

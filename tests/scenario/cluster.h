@@ -48,6 +48,10 @@ uint64_t cluster_now_us(void);
 /* Told when a client's request has taken `name` from a file in chunks, as node/libtoystore.c is. */
 typedef void cluster_unnamed_fn(unsigned node, const struct toystore_op *file, struct slice name);
 void cluster_on_unnamed(cluster_unnamed_fn *unnamed);
+/* Carries out what a node hands to the file layer, as node/libtoystore.c does. */
+typedef void cluster_file_request_fn(unsigned node, const struct toystore_request *request,
+                                     toystore_done_fn *done, void *arg);
+void cluster_on_file_request(cluster_file_request_fn *file_request);
 /* What a node is told that others have changed. */
 typedef void cluster_changed_fn(unsigned node, const struct toystore_changed *changed);
 void cluster_on_changed(cluster_changed_fn *changed);

@@ -7,6 +7,7 @@
 enum { KEPT_MS = 20, DRAIN_MS = 30000, NODES_MAX = 1000 };
 
 struct mounted {
+    struct store_face face;
     unsigned node;
     struct fs *fs;
     bool answered;
@@ -95,8 +96,14 @@ struct mounted *mounted_new(unsigned node)
                                       .now_ns = face_now_ns,
                                       .wall_ns = face_wall_ns,
                                       .protocol = face_protocol};
+    mounted->face = config.face;
     mounted->fs = fs_new(&config);
     return mounted;
+}
+
+const struct store_face *mounted_face(const struct mounted *mounted)
+{
+    return &mounted->face;
 }
 
 static void drained(void *arg)

@@ -14,6 +14,7 @@ struct mounted *mounted_new(unsigned node);
 void mounted_heed_quotas(bool heeds);
 void mounted_free(struct mounted *mounted); /* drained before */
 struct fs *mounted_fs(struct mounted *mounted);
+const struct store_face *mounted_face(const struct mounted *mounted);
 
 /* Paths are those of programs. Calls return 0 or a negative errno. */
 int mounted_cd(struct mounted *mounted, const char *path);

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "transfer/simple.h"
 #include "wire/file_pieces.h"
 
 #include <stdio.h>
@@ -87,10 +88,11 @@ static void store_record(const char *first, const char *second)
 
 static void refer(const char *name)
 {
-    struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = bytes_text(name),
-                                   .kind = TOYSTORE_REFERENCE,
-                                   .attributes = {.file = file, .size = 15}};
+    struct toystore_request put = {
+        .type = TOYSTORE_PUT,
+        .key = bytes_text(name),
+        .kind = TOYSTORE_REFERENCE,
+        .attributes = {.mode = S_IFREG | 0644, .file = file, .size = 15}};
     assert_int_equal(cluster_call(0, &put)->status, TOYSTORE_OK);
 }
 
@@ -114,10 +116,19 @@ static void unnamed(unsigned node, const struct toystore_op *which, struct slice
     fs_unnamed(mounted_fs(files), which, name);
 }
 
+static void file_request(unsigned node, const struct toystore_request *request,
+                         toystore_done_fn *done, void *arg)
+{
+    if (files == NULL)
+        files = mounted_new(node);
+    simple_change(mounted_face(files), request, done, arg);
+}
+
 static void start(unsigned count)
 {
     cluster_start(count);
     cluster_on_unnamed(unnamed);
+    cluster_on_file_request(file_request);
 }
 
 static void stop(void)
@@ -193,7 +204,8 @@ static void a_raw_put_takes_what_it_replaces(void **state)
     assert_int_equal(raw("big", TOYSTORE_SET_VALUE), TOYSTORE_OK);
     cluster_run_ms(10000);
     assert_int_equal(parts_left(), 0);
-    assert_true(shows(cluster_get(3, "big"), "small"));
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = bytes_text("big"), .simple = true};
+    assert_true(shows(cluster_call(3, &get), "small"));
     assert_int_equal(raw("big", TOYSTORE_SET_VALUE), TOYSTORE_OK); /* nothing left to take */
     cluster_run_ms(10000);
     stop();

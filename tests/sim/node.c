@@ -136,6 +136,9 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
             sim_fail(sim, "node %u ends by itself: %s", node->index, action->text);
         node->stop_asked = true;
         break;
+    case ACTION_FILE_REQUEST:
+        sim_fail(sim, "node %u needs a file layer, though no request is simple", node->index);
+        break;
     case ACTION_MEMBER:
     case ACTION_UNNAMED:
     case ACTION_CHANGED:

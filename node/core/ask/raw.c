@@ -4,6 +4,7 @@
  *
  * Enters from: ask.c (a request that is `simple`) and client.c. Leaves to: ask.c. */
 #include "core/ask/raw.h"
+#include "rules/judge.h"
 
 #include <stdio.h>
 
@@ -19,13 +20,14 @@ static void raw_end(struct core *core, struct operation *operation);
 
 #define RAW_STATES(S)                                                                              \
     S(NEW, NULL, TO(WALK) | TO(LOOK) | TO(DO))                                                     \
-    S(WALK, raw_walk, TO(WALK) | TO(OTHER) | TO(LOOK) | TO(DO) | ANSWERED)                         \
-    S(OTHER, raw_other, TO(WALK) | TO(LOOK) | TO(DO) | ANSWERED)                                   \
-    S(PAUSE, raw_pause, TO(LOOK) | TO(DO) | ANSWERED)                                              \
-    S(LOOK, raw_look, TO(PAUSE) | TO(DO) | ANSWERED)                                               \
-    S(DO, raw_do, TO(PAUSE) | TO(LOOK) | TO(RECORD) | ANSWERED)                                    \
+    S(WALK, raw_walk, TO(WALK) | TO(OTHER) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)             \
+    S(OTHER, raw_other, TO(WALK) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)                       \
+    S(PAUSE, raw_pause, TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)                                  \
+    S(LOOK, raw_look, TO(PAUSE) | TO(DO) | TO(FILES) | ANSWERED)                                   \
+    S(DO, raw_do, TO(PAUSE) | TO(LOOK) | TO(RECORD) | TO(FILES) | ANSWERED)                        \
     S(RECORD, raw_record, TO(PIECES) | TO(DO) | ANSWERED)                                          \
     S(PIECES, raw_pieces, TO(PIECES) | TO(DO) | ANSWERED)                                          \
+    S(FILES, raw_delegate, TO(DONE))                                                               \
     S(BEHIND, raw_behind, TO(HOME) | TO(REVIVE) | TO(DONE))                                        \
     S(HOME, raw_home, TO(BEHIND) | TO(REVIVE) | TO(DONE))                                          \
     S(REVIVE, raw_revive, TO(BEHIND) | TO(DONE))                                                   \
@@ -67,7 +69,8 @@ static void raw_end(struct core *core, struct operation *operation)
 void raw_answer(struct core *core, struct raw *raw, const struct toystore_result *result)
 {
     operation_answer(core, &raw->op, toystore_status_word(result->status));
-    bool created = result->status == TOYSTORE_OK && result->created && raw->walked > 0;
+    bool created = result->status == TOYSTORE_OK && result->created && raw->walked > 0 &&
+                   raw->op.state != RAW_FILES; /* which has checked the parent itself */
     raw->done(core, raw->done_handle, result);
     raw->tries = 0;
     raw->deadline_us = core->now_us + 1000ull * PUT_DEADLINE_MS;
@@ -152,6 +155,8 @@ static void done(struct core *core, uint64_t handle, const struct toystore_resul
         got(core, raw, result);
     else if (deletes(raw))
         deleted(core, raw, result);
+    else if (raw_met_record(raw, result))
+        raw_move(core, raw, RAW_FILES);
     else if (raw->request.type == TOYSTORE_LIST && nothing && raw->request.key.size > 0)
         raw_move(core, raw, RAW_LOOK);
     else
@@ -196,6 +201,10 @@ static void looked(struct core *core, uint64_t handle, const struct toystore_res
         return;
     if (result->versions[0].kind == TOYSTORE_DIRECTORY) {
         raw_fail(core, raw, TOYSTORE_IS_DIRECTORY, "the key is a directory");
+        return;
+    }
+    if (request->match != raw->match && raw_matches_record(raw, &result->versions[0])) {
+        raw_move(core, raw, RAW_FILES);
         return;
     }
     if (request->condition == TOYSTORE_ALWAYS || request->match == raw->match) {
@@ -261,6 +270,8 @@ void raw_ask(struct core *core, const struct toystore_request *request,
     raw->session = *session;
     request_copy(&raw->arena, request, &raw->request);
     raw->request.simple = false;
+    if (request->type == TOYSTORE_PUT && request->change == TOYSTORE_SET_VALUE)
+        raw->request.attributes.flags |= JUDGE_INLINE_ONLY;
     raw->deadline_us = core->now_us + 1000ull * (request->deadline_ms ? request->deadline_ms
                                                                       : (unsigned)PUT_DEADLINE_MS);
     if (!raw_walk_begin(core, raw))

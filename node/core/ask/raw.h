@@ -58,6 +58,7 @@ enum {
     RAW_DO,     /* the request itself */
     RAW_RECORD, /* the file record of a reference */
     RAW_PIECES, /* the next chunk, or the next page of extents */
+    RAW_FILES,  /* handed to the file layer */
     RAW_BEHIND, /* answered; the parent of a new name is looked at once more */
     RAW_HOME,   /* where it is, if it was renamed */
     RAW_REVIVE, /* and made again when it is gone */
@@ -88,6 +89,16 @@ void raw_pause(struct core *core, struct operation *operation);
 bool raw_walk_begin(struct core *core, struct raw *raw);
 /* What was found is being renamed: it is looked at again, soon. False: it is not. */
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version);
+
+/* ---- raw_delegate.c: changes that only the file layer can make. If one of the predicates holds,
+ * the request moves to RAW_FILES. ---- */
+/* Would a file or directory that the put creates now inherit from its parent? */
+bool raw_inherits(const struct raw *raw);
+/* Was the put refused because the name refers to a file record? */
+bool raw_met_record(const struct raw *raw, const struct toystore_result *result);
+/* Is the condition about the version of the file record that `found` refers to? */
+bool raw_matches_record(const struct raw *raw, const struct toystore_version *found);
+void raw_delegate(struct core *core, struct operation *operation);
 
 void raw_behind(struct core *core, struct operation *operation);
 void raw_home(struct core *core, struct operation *operation);

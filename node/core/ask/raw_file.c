@@ -55,6 +55,7 @@ static void record_read(struct core *core, uint64_t handle, const struct toystor
         raw_fail(core, raw, TOYSTORE_IO, "the file's record is malformed or of a newer format");
         return;
     }
+    raw->shown.op = record->op; /* the name's own version stays the same when the file changes */
     raw->shown.attributes = record->attributes;
     raw->shown.kind = TOYSTORE_FILE;
     raw->content = arena_alloc(&raw->arena, size + 1); /* zeroed: holes */
@@ -68,10 +69,6 @@ void raw_record(struct core *core, struct operation *operation)
     struct raw *raw = raw_of(operation);
     struct op_id file = file_of(raw);
     char text[PART_KEY_SIZE_MAX];
-    if (raw->shown.attributes.size > TOYSTORE_VALUE_SIZE_MAX) {
-        too_large(core, raw, raw->shown.attributes.size);
-        return;
-    }
     struct toystore_request get = {.type = TOYSTORE_GET,
                                    .key = key_part(text, KEY_FILES, &file, NULL),
                                    .deadline_ms = raw_left_ms(core, raw)};

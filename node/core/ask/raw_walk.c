@@ -51,7 +51,7 @@ static void go_on(struct core *core, struct raw *raw)
     if (!lists && end == raw->path.size) {
         request->key = slice_to_public(joined(&raw->arena, raw->prefix, name));
         bool deletes = request->type == TOYSTORE_PUT && request->change == TOYSTORE_DELETE;
-        raw_move(core, raw, deletes ? RAW_LOOK : RAW_DO);
+        raw_move(core, raw, deletes ? RAW_LOOK : raw_inherits(raw) ? RAW_FILES : RAW_DO);
     } else if (lists && raw->walked == raw->path.size) {
         request->key = slice_to_public(raw->prefix);
         raw_move(core, raw, RAW_DO);
@@ -120,6 +120,8 @@ static void take(struct core *core, struct raw *raw, unsigned kind,
                                             .extra = arena_copy(&raw->arena, extra)};
         raw->directory = directory;
         go_on(core, raw);
+    } else if (kind == TOYSTORE_TOMBSTONE && raw_inherits(raw)) {
+        raw_move(core, raw, RAW_FILES);
     } else if (kind == TOYSTORE_TOMBSTONE && puts) {
         make(core, raw);
     } else if (kind == TOYSTORE_TOMBSTONE || (!puts && !lists)) {

@@ -52,6 +52,7 @@ enum event_type {
     EVENT_ROOM, /* resume (or none: unasked), status, room_size, room_free, damaged, names_missing,
                    aside */
     EVENT_PURGED, /* resume, status, aside: see disk_purge() */
+    EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
     EVENT_CALL, /* call, request: from the embedding API */
     EVENT_CHANGE, /* call, change: answered like EVENT_CALL, once the wish is durable */
     EVENT_LEAVE   /* end well: nothing new is taken, calls under way are answered, the others
@@ -90,6 +91,7 @@ struct core_event {
     const char *aside;  /* ROOM, PURGED: where repairs have kept old files, or NULL; borrowed */
     uint64_t call;
     const struct toystore_request *request; /* borrowed */
+    const struct toystore_result *result;   /* borrowed */
     const struct core_change *change;       /* borrowed */
 };
 
@@ -109,6 +111,8 @@ enum action_type {
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
+    ACTION_FILE_REQUEST, /* resume, request: a simple put or delete that needs the file layer
+                            (fs/transfer/simple.h) */
     ACTION_CHANGED,  /* changed, in key: what somebody else did in a directory that is followed */
     ACTION_READY,    /* the node serves */
     ACTION_LOG,      /* level (0 error .. 3 debug), text */
@@ -165,6 +169,7 @@ struct action {
     bool durable;
     uint64_t call;
     struct call_result *result;
+    const struct toystore_request *request; /* borrowed until it is answered */
     enum toystore_event_type member_event;
     struct member_copy *member;
     struct toystore_changed *changed;

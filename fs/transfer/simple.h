@@ -1,0 +1,13 @@
+/* CoordinatePut, CoordinateDelete and the simple calls of the embedding API, for the cases that the
+ * node hands to the file layer (core/ask/raw_delegate.c). */
+#ifndef TOYSTORE_FS_TRANSFER_SIMPLE_H
+#define TOYSTORE_FS_TRANSFER_SIMPLE_H
+
+#include "store/store_face.h"
+
+/* `request` is a PUT of SET_VALUE or DELETE, whose key is a path; it must last until `done`.
+ * Follows no symbolic links, and is not refused by quotas. Calls `done` once, never from inside. */
+void simple_change(const struct store_face *face, const struct toystore_request *request,
+                   toystore_done_fn *done, void *arg);
+
+#endif
