@@ -1,14 +1,11 @@
 /* The commands put, get and rm. They work through transfer/vfs.h, and so act like `cat > KEY`,
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
-#include "cli/cli.h"
-#include "transfer/vfs.h"
+#include "cli/lookup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-enum { QUORUM_TIMEOUT_MS = 5000 };
 
 /* One command, and the result of its latest call. */
 struct command {
@@ -17,8 +14,8 @@ struct command {
     struct vfs_path path;
     bool answered;
     bool disconnected;
-    struct vfs_result result; /* of its pointers only `file` and `why` are valid */
-    char why[400];
+    struct vfs_result result; /* of its pointers only `file` is valid */
+    struct lookup outcome;    /* the message and exit status for it */
     char key[TOYSTORE_KEY_SIZE_MAX + 1];
 };
 
@@ -27,8 +24,7 @@ static void command_on_result(void *arg, const struct vfs_result *result)
     struct command *command = arg;
     command->answered = true;
     command->result = *result;
-    snprintf(command->why, sizeof command->why, "%s", result->error < 0 ? result->why : "");
-    command->result.why = command->why;
+    lookup_take_error(&command->outcome, result);
     if (result->bytes.size > 0)
         snprintf(command->key, sizeof command->key, "%s", (const char *)result->bytes.data);
 }
@@ -43,52 +39,9 @@ static bool command_wait(struct command *command)
 
 static struct command command_begin(struct cli *cli, unsigned path_flags)
 {
-    struct vfs_config config = {.face = remote_face(cli->remote),
-                                .snapshot = remote_is_past(cli->remote),
-                                .quotas = VFS_QUOTAS_COUNT,
-                                .timeout_ms = QUORUM_TIMEOUT_MS};
-    return (struct command){
-        .cli = cli, .vfs = vfs_new(&config), .path = {.text = cli->argv[1], .flags = path_flags}};
-}
-
-static int exit_status_of(const struct vfs_result *result)
-{
-    if (result->status != TOYSTORE_OK)
-        return cli_exit_of(result->status);
-    switch (result->error) {
-    case -EXDEV:
-    case -ELOOP:
-    case -ENXIO:
-    case -EAGAIN:
-    case -ESTALE:
-    case -EROFS:
-        return EXIT_NO;
-    case -EPERM:
-        return EXIT_USAGE;
-    default:
-        return cli_exit_of_errno(result->error);
-    }
-}
-
-static const char *reason_of(const struct vfs_result *result)
-{
-    switch (result->error) {
-    case -ENOENT:
-        return toystore_status_meaning(TOYSTORE_NOT_FOUND);
-    case -EISDIR:
-        return toystore_status_meaning(TOYSTORE_IS_DIRECTORY);
-    case -ENXIO:
-        return "the key is a FIFO, socket or device, which has no stored contents";
-    case -EXDEV:
-        return "a symbolic link in this path is absolute or leads out of the store; use a mount";
-    default:
-        return result->why;
-    }
-}
-
-static void command_on_freed(void *arg)
-{
-    *(bool *)arg = true;
+    return (struct command){.cli = cli,
+                            .vfs = lookup_vfs_open(cli),
+                            .path = {.text = cli->argv[1], .flags = path_flags}};
 }
 
 /* Reports a failure of the latest call, and returns the exit status. */
@@ -98,14 +51,13 @@ static int command_end(struct command *command, bool writes)
     if (command->disconnected) /* calls are in progress, so the vfs cannot be freed */
         return writes ? cli_finish_put(cli, false) : cli_finish(cli, false);
     if (command->result.error < 0)
-        cli_complain(cli->argv[1], reason_of(&command->result));
+        cli_complain(cli->argv[1], command->outcome.why);
     else if (writes && command->result.sloppy)
         cli_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
                                    "replicas can be reached");
-    bool freed = false;
-    vfs_free(command->vfs, command_on_freed, &freed);
-    remote_run(cli->remote, &freed); /* only directory times and cleanup depend on it */
-    return exit_status_of(&command->result);
+    lookup_vfs_close(cli, command->vfs);
+    bool reserved_name = writes && command->result.error == -EPERM;
+    return reserved_name ? EXIT_USAGE : command->outcome.exit_status;
 }
 
 /* ---- put ---- */

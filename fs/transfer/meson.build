@@ -1,10 +1,7 @@
 # File access by path, for HTTP and the command line. Part of fs_lib.
 transfer_sources = files(
-  'path.c',
   'pax.c',
-  'quota.c',
   'simple.c',
-  'transfer.c',
   'vfs.c',
   'vfs_attributes.c',
   'vfs_list.c',
