@@ -4,6 +4,7 @@
 #include "http/headers.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { SIZE = 1000 }; /* of the file that ranges are parts of */
 
@@ -19,13 +20,37 @@ static void take_tags(struct slice text)
 {
     struct toystore_op version;
     char tag[TAG_SIZE];
+    bool well_formed = tags_well_formed(text);
     if (tags_read(text, &version) != TAGS_VERSION)
         return;
+    assert(well_formed);
     assert(version.sequence != 0);
     tag_write(&version, tag);
     /* It stands in the list, or is all of it, without its quotes. */
     assert(tags_have(text, slice_str(tag), false) ||
            memmem(text.data, text.size, tag + 1, strlen(tag) - 2) != NULL);
+}
+
+static void take_date(struct slice text)
+{
+    char written[DATE_SIZE];
+    int64_t seconds, again;
+    if (!date_read(text, &seconds))
+        return;
+    date_write(seconds, written);
+    assert(!date_read(slice_str(written), &again) || again == seconds);
+}
+
+static void take_target(struct slice bytes)
+{
+    char *text = base_string(bytes);
+    const char *target = text;
+    struct slice authority;
+    if (target_read(&target, &authority))
+        assert(target[0] == '/' && memchr(authority.data, '/', authority.size) == NULL);
+    else
+        assert(target == text);
+    free(text);
 }
 
 void fuzz_one(struct slice bytes)
@@ -36,6 +61,8 @@ void fuzz_one(struct slice bytes)
     uint64_t number;
     take_range(bytes);
     take_tags(bytes);
+    take_date(bytes);
+    take_target(bytes);
     if (host_read(bytes, host))
         assert(host[0] && strlen(host) <= bytes.size);
     if (origin_is(bytes, slice_str("localhost")))
@@ -64,6 +91,9 @@ void fuzz_example(struct prng *prng, struct buf *out)
                                          "W/",
                                          "*",
                                          "http://",
+                                         "Sun, 06 Nov 1994 08:49:37 GMT",
+                                         "Sunday, 06-Nov-94 08:49:37 GMT",
+                                         "Sun Nov  6 08:49:37 1994",
                                          "localhost",
                                          "[::1]",
                                          ":8001",
