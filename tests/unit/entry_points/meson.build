@@ -1,0 +1,2 @@
+test('vfs', executable('test_vfs', 'test_vfs.c', include_directories: include,
+  link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
