@@ -91,7 +91,7 @@ static void add_sum(struct page *page, const char *name, const char *label, cons
 static void add_http_times(struct page *page)
 {
     static const char name[] = "http_request_seconds";
-    begin(page, name, HISTOGRAM, "How long requests by HTTP take, with their transfer.");
+    begin(page, name, HISTOGRAM, "Duration of HTTP requests, including their transfer.");
     for (size_t m = 0; m < METHODS; m++) {
         const char *method = method_names[m];
         for (size_t i = 0; i < BOUNDS; i++)
@@ -103,7 +103,7 @@ static void add_http_times(struct page *page)
             (unsigned long long)times[m].count);
         add_sum(page, name, "method", method, times[m].sum_us);
     }
-    begin(page, "http_request_failures", COUNTER, "Requests by HTTP that were answered with 5xx.");
+    begin(page, "http_request_failures", COUNTER, "HTTP requests that were answered with 5xx.");
     for (size_t m = 0; m < METHODS; m++)
         say(page, "toystore_http_request_failures_total{method=\"%s\"} %llu\n", method_names[m],
             (unsigned long long)times[m].failed);
@@ -121,7 +121,7 @@ static void add_request_times(struct page *page, json_t *kinds)
     const char *kind;
     json_t *counts, *bound;
     size_t i;
-    begin(page, name, HISTOGRAM, "How long requests of this process to the cluster take.");
+    begin(page, name, HISTOGRAM, "Duration of this process's requests to the cluster.");
     json_object_foreach(kinds, kind, counts)
     {
         json_array_foreach(json_object_get(counts, "within"), i, bound)
@@ -134,7 +134,7 @@ static void add_request_times(struct page *page, json_t *kinds)
         add_sum(page, name, "request", kind, number(counts, "sum_us"));
     }
     begin(page, "request_failures", COUNTER,
-          "Requests that the cluster could not serve: too few owners answered, or their disks "
+          "Requests that the cluster could not serve: too few replicas answered, or their disks "
           "failed or were full.");
     json_object_foreach(kinds, kind, counts)
         say(page, "toystore_request_failures_total{request=\"%s\"} %llu\n", kind,
@@ -148,8 +148,7 @@ static void add_troubles(struct page *page, const json_t *troubles)
 {
     size_t index;
     json_t *trouble;
-    begin(page, "trouble", GAUGE,
-          "What is the matter and does not end by itself, and what to type.");
+    begin(page, "trouble", GAUGE, "A health warning that needs an administrator's action.");
     json_array_foreach(troubles, index, trouble)
     {
         say(page, "toystore_trouble{what=\"%s\",text=\"",
@@ -163,7 +162,7 @@ static void add_absent(struct page *page, const json_t *absent)
 {
     size_t index;
     json_t *name;
-    begin(page, "member_absent", GAUGE, "A storing member of the layout that does not answer.");
+    begin(page, "member_absent", GAUGE, "A storage node in the layout that does not answer.");
     json_array_foreach(absent, index, name)
     {
         say(page, "toystore_member_absent{member=\"");
@@ -180,8 +179,7 @@ static void add_oldest_hint(struct page *page, const json_t *hints_for)
     json_array_foreach(hints_for, index, owner) oldest_s =
         max_u64(oldest_s, number(owner, "oldest_s"));
     begin(page, "hints_oldest_seconds", GAUGE,
-          "For how long something has been waiting for a member that has missed it; 0: nothing "
-          "waits.");
+          "Age of the oldest write that waits for hinted handoff; 0 if there is none.");
     say(page, "toystore_hints_oldest_seconds %llu\n", (unsigned long long)oldest_s);
 }
 
@@ -258,7 +256,7 @@ static void reply_metrics(struct exchange *exchange, uint64_t backup_s)
     add_http_times(&page);
     if (backup_s > 0) {
         begin(&page, "last_backup_timestamp_seconds", GAUGE,
-              "When the last backup of all files was begun, since 1970.");
+              "Start of the latest backup of the whole store, as Unix time.");
         say(&page, "toystore_last_backup_timestamp_seconds %llu\n", (unsigned long long)backup_s);
     }
     say(&page, "# EOF\n");

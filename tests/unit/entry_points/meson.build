@@ -1,2 +1,4 @@
 test('vfs', executable('test_vfs', 'test_vfs.c', include_directories: include,
   link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
+test('metrics_documented', find_program('bash'), suite: 'docs',
+  args: [files('metrics_documented.sh'), meson.project_source_root()])
