@@ -85,10 +85,10 @@ static bool may(const struct right *right, const struct exchange *exchange)
 static void refuse(const struct right *right, struct exchange *exchange)
 {
     if (right->size == 0)
-        reply_problem(exchange, 403, "this password is for reading files alone");
+        reply_problem(exchange, 403, "this password allows only reading files");
     else
-        reply_problem(exchange, 403, "this password is for %s %.*s/ alone",
-                      right->writes ? "what is below" : "reading below", (int)right->size,
+        reply_problem(exchange, 403, "this password allows only %s below %.*s/",
+                      right->writes ? "access" : "reading", (int)right->size,
                       (const char *)right->below);
 }
 
@@ -99,17 +99,18 @@ bool admission_check(const struct admission *admission, struct exchange *exchang
     struct right right;
     bool limited = false;
     if (named && !host_read(slice_str(named), host)) {
-        reply_problem(exchange, 400, "the header Host must be HOST or HOST:PORT");
+        reply_problem(exchange, 400, "the Host header must be HOST or HOST:PORT");
     } else if (named && !is_own(admission, host)) {
-        reply_problem(exchange, 421, "this node does not go by the name %.100s: use its address",
-                      host);
+        reply_problem(exchange, 421,
+                      "%.100s is not a name of this node; use its IP address or host name", host);
     } else if (!is_from_here(exchange, named ? named : "")) {
-        reply_problem(exchange, 403, "a page of another site may not ask this");
+        reply_problem(exchange, 403, "requests from pages of other sites are refused");
     } else if (admission->password_count > 0 &&
                !knows_password(admission, exchange, &right, &limited)) {
-        reply_problem(exchange, 401,
-                      "the password is what `toystore secret --http` prints; the name is toystore, "
-                      "or the one that is printed with it");
+        reply_problem(
+            exchange, 401,
+            "authentication failed; `toystore secret --http` prints the password, and the "
+            "user name if it is not toystore");
         reply_header(exchange, "WWW-Authenticate", "Basic realm=\"toystore\", charset=\"UTF-8\"");
     } else if (limited && !may(&right, exchange)) {
         refuse(&right, exchange);

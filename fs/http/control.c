@@ -68,7 +68,8 @@ static void serve_health(struct exchange *exchange)
     json_decref(ring);
     free(text);
     if (!toystore_majority(http_node(exchange->http)))
-        reply_problem(exchange, 503, "no majority of the storing members is alive");
+        reply_problem(exchange, 503,
+                      "no majority of the storage nodes is alive; see toystore status");
     else
         exchange_ask(exchange, &request, health_known);
 }
@@ -96,6 +97,7 @@ void control_serve(struct exchange *exchange)
     if (text)
         reply_text(exchange, 200, "application/json", slice_str(text));
     else
-        reply_problem(exchange, 404, "there are members, ring, status, metrics and health here");
+        reply_problem(exchange, 404,
+                      "no such report; try members, ring, status, metrics or health");
     free(text);
 }

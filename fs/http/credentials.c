@@ -154,7 +154,7 @@ static int check_pair(struct credentials *credentials, char *reason, size_t reas
     snprintf(
         reason, reason_size, "%s",
         both
-            ? "the key is not that of the first certificate"
+            ? "the key is not that of the first certificate in the file"
             : "must contain a certificate and its key in PEM format, the key without a passphrase");
     return -EINVAL;
 }

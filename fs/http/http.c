@@ -320,9 +320,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
         else if (!admission_check(&http->admission, exchange))
             ;
         else if (*url == '\0') /* see escape_decode_text */
-            reply_problem(exchange, 400, "the path has a malformed %%XX, or a NUL byte");
+            reply_problem(exchange, 400, "the path contains a malformed %%XX escape or a NUL byte");
         else if (!knows_coding(exchange))
-            reply_problem(exchange, 501, "the only Transfer-Encoding is chunked");
+            reply_problem(exchange, 501, "only the Transfer-Encoding chunked is supported");
         else
             files_begin(exchange);
         return answer(exchange);
