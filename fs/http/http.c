@@ -109,7 +109,9 @@ static void release_vfs(struct http *http, struct vfs *vfs)
 
 static void exchange_free(struct exchange *exchange)
 {
-    if (!exchange->gone || exchange->asked > 0)
+    /* Closing a file may send requests, which is impossible once the node has been freed. */
+    bool cut_off = exchange->http->node == NULL && exchange->file != NULL;
+    if (!exchange->gone || exchange->asked > 0 || cut_off)
         return;
     list_remove(&exchange->link);
     if (exchange->response)

@@ -8,10 +8,21 @@ for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layo
 start_mount m --seed "$(host 1)"
 python3 -B "$(dirname "$0")/races.py" "$work/m" "$(host 1)" "$(host 2)" "$(host 3)" || fail "races.py"
 
-# An error names its cause at any depth.
 ts 1 put deep/er/file x || fail "put: status $?"
 umount "$work/m"
-kill_node 2
+
+# A node stops cleanly in the middle of an upload, which changes nothing.
+mkfifo "$work/body"
+curl -s -o /dev/null -T - "http://$(host 2):8080/deep/er/file" <"$work/body" &
+uploading=$!
+exec 5>"$work/body"
+head -c 20000000 /dev/zero >&5
+stop_node 2 || fail "a node with an open upload ends with status $?"
+exec 5>&-
+wait $uploading
+[ "$(ts 1 get deep/er/file)" = x ] || fail "an upload that was cut off has changed the file"
+
+# An error names its cause at any depth.
 kill_node 3
 alone() { ! curl -sf "http://$(host 1):8080/.toystore/health"; }
 wait_for 20 alone || die "node 1 does not notice that it is alone"
