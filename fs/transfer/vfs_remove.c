@@ -2,6 +2,8 @@
 #include "quotas/quotas.h"
 #include "transfer/vfs_priv.h"
 
+#include "rules/put_flags.h"
+
 bool vfs_condition_holds(const struct vfs_call *call)
 {
     const struct vfs_condition *condition = &call->condition;
@@ -19,7 +21,8 @@ static void corrupt_on_replaced(void *arg, const struct toystore_result *result)
     call->result.version = result->op;
     if (result->status == TOYSTORE_OK)
         parent_changed(call->vfs->fs, call->key, fs_wall_ns(call->vfs->fs));
-    vfs_finish(call, error_of(result));
+    /* CONFLICT: the name has become readable, and has a file record. */
+    vfs_finish(call, result->status == TOYSTORE_CONFLICT ? -ESTALE : error_of(result));
 }
 
 void vfs_replace_corrupt(struct vfs_call *call, enum toystore_change change, struct slice value)
@@ -33,6 +36,7 @@ void vfs_replace_corrupt(struct vfs_call *call, enum toystore_change change, str
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(call->key),
                                        .change = change,
+                                       .attributes.flags = PUT_INLINE_ONLY,
                                        .value = bytes_of(value)};
     fs_submit(call->vfs->fs, &request, corrupt_on_replaced, call);
 }

@@ -1,5 +1,6 @@
 /* judge: conditions, changes and the bookkeeping of a register's chain. */
 #include "rules/judge.h"
+#include "rules/put_flags.h"
 
 #include <sys/stat.h>
 
@@ -17,7 +18,7 @@ static enum toystore_status set_value(const struct version *old, const struct ju
 {
     if (old && old->kind == TOYSTORE_DIRECTORY)
         return TOYSTORE_IS_DIRECTORY;
-    if (old && old->kind == TOYSTORE_REFERENCE && (put->attributes.flags & JUDGE_INLINE_ONLY))
+    if (old && old->kind == TOYSTORE_REFERENCE && (put->attributes.flags & PUT_INLINE_ONLY))
         return TOYSTORE_CONFLICT;
     version->kind = TOYSTORE_FILE;
     version->value = put->value;

@@ -5,10 +5,6 @@
 
 #include "rules/past.h"
 
-/* In the attributes.flags of a SET_VALUE: refuse with CONFLICT if the name refers to a file record,
- * which has the file's true attributes and its other names. Older coordinators ignore it. */
-#define JUDGE_INLINE_ONLY (1u << 30)
-
 /* One put, as a coordinator got it. Slices are borrowed. */
 struct judge_put {
     struct op op;

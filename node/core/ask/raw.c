@@ -4,7 +4,7 @@
  *
  * Enters from: ask.c (a request that is `simple`) and client.c. Leaves to: ask.c. */
 #include "core/ask/raw.h"
-#include "rules/judge.h"
+#include "rules/put_flags.h"
 
 #include <stdio.h>
 
@@ -271,7 +271,7 @@ void raw_ask(struct core *core, const struct toystore_request *request,
     request_copy(&raw->arena, request, &raw->request);
     raw->request.simple = false;
     if (request->type == TOYSTORE_PUT && request->change == TOYSTORE_SET_VALUE)
-        raw->request.attributes.flags |= JUDGE_INLINE_ONLY;
+        raw->request.attributes.flags |= PUT_INLINE_ONLY;
     raw->deadline_us = core->now_us + 1000ull * (request->deadline_ms ? request->deadline_ms
                                                                       : (unsigned)PUT_DEADLINE_MS);
     if (!raw_walk_begin(core, raw))

@@ -1,0 +1,9 @@
+/* Flags that a put carries in its attributes, and that are never stored. */
+#ifndef TOYSTORE_RULES_PUT_FLAGS_H
+#define TOYSTORE_RULES_PUT_FLAGS_H
+
+/* With SET_VALUE: refuse with CONFLICT if the name refers to a file record, which has the file's
+ * true attributes and its other names. Older coordinators ignore the flag. */
+#define PUT_INLINE_ONLY (1U << 30)
+
+#endif
