@@ -28,7 +28,7 @@ static void raw_end(struct core *core, struct operation *operation);
     S(RECORD, raw_record, TO(PIECES) | TO(DO) | ANSWERED)                                          \
     S(PIECES, raw_pieces, TO(PIECES) | TO(DO) | ANSWERED)                                          \
     S(FILES, raw_delegate, TO(DONE))                                                               \
-    S(BEHIND, raw_behind, TO(HOME) | TO(REVIVE) | TO(DONE))                                        \
+    S(BEHIND, raw_behind, TO(BEHIND) | TO(HOME) | TO(REVIVE) | TO(DONE))                           \
     S(HOME, raw_home, TO(BEHIND) | TO(REVIVE) | TO(DONE))                                          \
     S(REVIVE, raw_revive, TO(BEHIND) | TO(DONE))                                                   \
     S(DONE, raw_end, 0)

@@ -12,6 +12,7 @@ struct raw_directory {
     struct slice key, prefix;
     struct toystore_attributes attributes;
     struct slice extra; /* its extended attributes */
+    bool is_new;        /* this put has created or restored it */
 };
 
 struct raw {
@@ -31,6 +32,7 @@ struct raw {
     struct slice prefix;             /* below which the next component stands */
     struct slice above;              /* the key of the directory that is looked at, or was last */
     struct raw_directory *directory; /* the deepest one found so far */
+    bool made_above;                 /* the put has just created the directory at `above` */
     struct toystore_op mark;         /* of a rename that is under way there */
     struct slice mark_value;
     struct timer pause;

@@ -1,9 +1,28 @@
 /* After a raw put has created a name, it reads the name's directory again. A concurrent rmdir may
  * have removed that; a write beats a delete, so the directory is restored as the put's walk saw it.
- * The same check then applies to the directory's own parent. */
+ * A directory that the put has created or restored is a new name too, so its parent is checked
+ * in the same way. */
 #include "core/ask/raw.h"
 
 enum { MAKE_TRIES_MAX = 16 };
+
+/* The directory exists. Goes on with the nearest one above that has got a new entry. */
+static void check_next(struct core *core, struct raw *raw)
+{
+    struct raw_directory *child = raw->directory;
+    if (!slice_equal(raw->above, child->key)) /* renamed: whoever did that checks its new parent */
+        child = NULL;
+    while (child && !child->is_new)
+        child = child->parent;
+    if (child == NULL || child->parent == NULL) {
+        raw_move(core, raw, RAW_DONE);
+        return;
+    }
+    raw->directory = child->parent;
+    raw->above = raw->directory->key;
+    raw->tries = 0;
+    raw_move(core, raw, RAW_BEHIND);
+}
 
 static void looked_again(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
@@ -22,7 +41,7 @@ static void looked_again(struct core *core, uint64_t handle, const struct toysto
         raw->shown.attributes.flags = 0; /* which leaves its entries where they are */
         raw_move(core, raw, RAW_REVIVE);
     } else {
-        raw_move(core, raw, RAW_DONE);
+        check_next(core, raw);
     }
 }
 
@@ -63,15 +82,12 @@ void raw_home(struct core *core, struct operation *operation)
 static void revived(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    bool conflict = result->status == TOYSTORE_CONFLICT && ++raw->tries < MAKE_TRIES_MAX;
-    bool climbs = result->status == TOYSTORE_OK && !raw->closing && raw->directory->parent &&
-                  slice_equal(raw->above, raw->directory->key); /* else it was renamed */
-    if (climbs) {
-        raw->directory = raw->directory->parent;
-        raw->above = raw->directory->key;
-        raw->tries = 0;
-    }
-    raw_move(core, raw, conflict || climbs ? RAW_BEHIND : RAW_DONE);
+    if (result->status == TOYSTORE_OK && !raw->closing)
+        raw->directory->is_new = true;
+    if (result->status == TOYSTORE_CONFLICT && ++raw->tries < MAKE_TRIES_MAX)
+        raw_move(core, raw, RAW_BEHIND);
+    else
+        check_next(core, raw);
 }
 
 /* The mark is taken away, or the directory made again, with the same entries. */

@@ -76,6 +76,7 @@ static void made(struct core *core, uint64_t handle, const struct toystore_resul
 {
     struct raw *raw = raw_find(core, handle);
     bool again = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT;
+    raw->made_above = raw->made_above || result->status == TOYSTORE_OK;
     if (again)
         raw_move(core, raw, RAW_WALK); /* its record says where its entries stand */
     else
@@ -117,7 +118,9 @@ static void take(struct core *core, struct raw *raw, unsigned kind,
                                             .key = raw->above,
                                             .prefix = raw->prefix,
                                             .attributes = *attributes,
-                                            .extra = arena_copy(&raw->arena, extra)};
+                                            .extra = arena_copy(&raw->arena, extra),
+                                            .is_new = raw->made_above};
+        raw->made_above = false;
         raw->directory = directory;
         go_on(core, raw);
     } else if (kind == TOYSTORE_TOMBSTONE && raw_inherits(raw)) {
