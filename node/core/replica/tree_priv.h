@@ -6,7 +6,7 @@
 
 struct tree_serving; /* a TREE or FETCH of somebody else (tree_serve.c) */
 
-enum { TREE_ROOT = UINT32_MAX }; /* tree_request.bucket: the root and all buckets */
+#define TREE_ROOT UINT32_MAX /* tree_request.bucket: the root and all buckets */
 enum tree_purpose { TREE_COMPARE, TREE_TAKE };
 
 extern const size_t tree_serving_size;

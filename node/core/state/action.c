@@ -123,7 +123,7 @@ void batch_free(struct batch *batch)
 
 /* ---- words for people ---- */
 
-static char *text_format(const char *format, va_list args)
+__attribute__((format(printf, 1, 0))) static char *text_format(const char *format, va_list args)
 {
     char text[512];
     vsnprintf(text, sizeof text, format, args);
