@@ -89,24 +89,24 @@ static const struct addrinfo *choose(const struct addrinfo *found)
     return found;
 }
 
-static int from_option(const char *host, struct host_found *ret, char *error, size_t error_size)
+/* Resolves the value of an option into ret->host. *ret_any: it is a wildcard address. */
+static int from_option(const char *option, const char *host, struct host_found *ret, bool *ret_any,
+                       char *error, size_t error_size)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     int wrong = getaddrinfo(host, NULL, &hints, &found);
     const struct addrinfo *chosen = wrong == 0 ? choose(found) : NULL;
-    bool any = chosen && is_any(chosen->ai_addr);
     bool placeholder = chosen && is_placeholder(chosen->ai_addr);
+    *ret_any = chosen && is_any(chosen->ai_addr);
     if (chosen)
         wrong = numeric(chosen->ai_addr, chosen->ai_addrlen, ret->host);
     if (found != NULL)
         freeaddrinfo(found);
     if (wrong == 0 && placeholder && strcmp(host, ret->host) != 0 && own_address(ret->host))
         snprintf(ret->here, sizeof ret->here, PLACEHOLDER);
-    if (wrong == 0 && !any)
-        return 0;
-    snprintf(error, error_size, "--host %.100s: %s", host,
-             any ? "give the address at which others find this node" : gai_strerror(wrong));
-    return -EADDRNOTAVAIL;
+    if (wrong != 0)
+        snprintf(error, error_size, "--%s %.100s: %s", option, host, gai_strerror(wrong));
+    return wrong == 0 ? 0 : -EADDRNOTAVAIL;
 }
 
 /* ---- by the seeds ---- */
@@ -155,10 +155,11 @@ static bool from_seed(const char *seed, struct host_found *ret)
     return known;
 }
 
-int host_find(const struct toystore_config *config, struct host_found *ret, char *error,
-              size_t error_size)
+/* Without --advertise: one address serves for everything. */
+static int find_single(const struct toystore_config *config, struct host_found *ret, char *error,
+                       size_t error_size)
 {
-    *ret = (struct host_found){.here = ""};
+    bool any;
     if (!option_given(config, OPTION_host)) {
         for (unsigned i = 0; i < config->seed_count; i++) {
             if (from_seed(config->seeds[i], ret))
@@ -168,5 +169,46 @@ int host_find(const struct toystore_config *config, struct host_found *ret, char
             return 0;
         ret->here[0] = 0;
     }
-    return from_option(config->host, ret, error, error_size);
+    int status = from_option("host", config->host, ret, &any, error, error_size);
+    if (status < 0 || !any)
+        return status;
+    snprintf(error, error_size,
+             "--host %.100s: give the address at which others find this node, here or with "
+             "--advertise",
+             config->host);
+    return -EADDRNOTAVAIL;
+}
+
+static int find_apart(const struct toystore_config *config, const char *advertise,
+                      struct host_found *ret, char *error, size_t error_size)
+{
+    struct host_found outside = {.here = ""};
+    bool any;
+    int status = from_option("advertise", advertise, &outside, &any, error, error_size);
+    if (status == 0 && any) {
+        snprintf(error, error_size,
+                 "--advertise %.100s: give the address at which others find this node", advertise);
+        return -EADDRNOTAVAIL;
+    }
+    const char *wildcard = strchr(outside.host, ':') != NULL ? "::" : "0.0.0.0";
+    if (status == 0)
+        status = from_option("host", option_given(config, OPTION_host) ? config->host : wildcard,
+                             ret, &any, error, error_size);
+    memcpy(ret->advertised, outside.host, sizeof ret->advertised);
+    memcpy(ret->listen, ret->host, sizeof ret->listen);
+    if (any)
+        snprintf(ret->host, sizeof ret->host, strchr(ret->listen, ':') ? "::1" : "127.0.0.1");
+    return status;
+}
+
+int host_find(const struct toystore_config *config, const struct options_more *more,
+              struct host_found *ret, char *error, size_t error_size)
+{
+    *ret = (struct host_found){.here = ""};
+    if (more->advertise != NULL)
+        return find_apart(config, more->advertise, ret, error, error_size);
+    int status = find_single(config, ret, error, error_size);
+    memcpy(ret->listen, ret->host, sizeof ret->listen);
+    memcpy(ret->advertised, ret->host, sizeof ret->advertised);
+    return status;
 }

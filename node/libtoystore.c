@@ -95,6 +95,12 @@ static void on_file_request(void *arg, const struct toystore_request *request,
 int toystore_new(const struct toystore_config *config, struct toystore **ret_node, char *error,
                  size_t error_size)
 {
+    return node_new(config, &(struct options_more){0}, ret_node, error, error_size);
+}
+
+int node_new(const struct toystore_config *config, const struct options_more *more,
+             struct toystore **ret_node, char *error, size_t error_size)
+{
     struct toystore *node = base_alloc(sizeof *node);
     node->self = node;
     node->log_config.log = config->log;
@@ -113,7 +119,7 @@ int toystore_new(const struct toystore_config *config, struct toystore **ret_nod
                                        .file_request = on_file_request,
                                        .changed = on_changed,
                                        .arg = node};
-    int status = node_open(config, &callbacks, &node->driver, error, error_size);
+    int status = node_open(config, more, &callbacks, &node->driver, error, error_size);
     if (status != 0) {
         pthread_cond_destroy(&node->changed);
         pthread_mutex_destroy(&node->mutex);

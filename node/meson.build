@@ -188,6 +188,7 @@ core_names = [
   'core/repair/lead_seek.c',
   'core/repair/stored_serve.c',
   'core/repair/sum_serve.c',
+  'core/move/expect.c',
   'core/move/founding.c',
   'core/move/move.c',
   'core/move/move_change.c',

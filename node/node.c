@@ -92,8 +92,9 @@ static int fill_core(const struct toystore_config *config, struct driver_options
     return -EIO;
 }
 
-int node_open(const struct toystore_config *config, const struct driver_options *callbacks,
-              struct driver **ret_driver, char *error, size_t error_size)
+int node_open(const struct toystore_config *config, const struct options_more *more,
+              const struct driver_options *callbacks, struct driver **ret_driver, char *error,
+              size_t error_size)
 {
     struct driver_options options = *callbacks;
     struct opened_store opened;
@@ -102,12 +103,21 @@ int node_open(const struct toystore_config *config, const struct driver_options 
     options.host_given = config->host;
     options.rpc_port = (uint16_t)config->rpc_port;
     options.gossip_port = (uint16_t)config->gossip_port;
-    options.pick_rpc_port = config->pick_ports && !option_given(config, OPTION_rpc_port);
-    options.pick_gossip_port = config->pick_ports && !option_given(config, OPTION_gossip_port);
+    options.advertise_given = more->advertise;
+    options.advertised_rpc_port = (uint16_t)more->advertise_rpc_port;
+    options.advertised_gossip_port = (uint16_t)more->advertise_gossip_port;
+    /* Ports that are forwarded to this node cannot be exchanged for free ones. */
+    bool picks = config->pick_ports && more->advertise == NULL;
+    options.pick_rpc_port =
+        picks && !option_given(config, OPTION_rpc_port) && more->advertise_rpc_port == 0;
+    options.pick_gossip_port =
+        picks && !option_given(config, OPTION_gossip_port) && more->advertise_gossip_port == 0;
+    options.core.expect = more->expect;
     int status = toystore_config_check(config, error, error_size);
     if (status == 0)
-        status = host_find(config, &found, error, error_size);
-    memcpy(options.host, found.host, sizeof options.host);
+        status = host_find(config, more, &found, error, error_size);
+    memcpy(options.host, found.listen, sizeof options.host);
+    memcpy(options.advertised, found.advertised, sizeof options.advertised);
     memcpy(options.host_here, found.here, sizeof options.host_here);
     if (status == 0)
         status = fill_core(config, &options, error, error_size);
@@ -115,6 +125,10 @@ int node_open(const struct toystore_config *config, const struct driver_options 
         status = directory_open(config, callbacks, &opened, error, error_size);
     if (status != 0)
         return status;
+    if (opened.store == NULL && more->expect != 0) {
+        snprintf(error, error_size, "--expect: only a storage node can create a cluster; add --data");
+        return -EINVAL;
+    }
     options.store = opened.store;
     options.core.storing = opened.store != NULL;
     options.core.on_disk = opened.store != NULL && config->data != NULL;

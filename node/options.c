@@ -111,17 +111,17 @@ static int set_choice(struct toystore_config *config, const struct option_line *
                   line->argument);
 }
 
-static int set_number(struct toystore_config *config, const struct option_line *line,
-                      const char *value, char *error, size_t error_size)
+static int parse_number(const char *name, const char *value, unsigned low, unsigned high,
+                        unsigned *ret, char *error, size_t error_size)
 {
     char *end;
     errno = 0;
     unsigned long number = strtoul(value, &end, 10);
-    if (!isdigit((unsigned char)value[0]) || *end != '\0' || errno != 0 || number < line->low ||
-        number > line->high)
-        return refuse(error, error_size, "--%s %.60s: must be a number from %u to %u", line->name,
-                      value, line->low, line->high);
-    *number_field(config, line) = (unsigned)number;
+    if (!isdigit((unsigned char)value[0]) || *end != '\0' || errno != 0 || number < low ||
+        number > high)
+        return refuse(error, error_size, "--%s %.60s: must be a number from %u to %u", name, value,
+                      low, high);
+    *ret = (unsigned)number;
     return 0;
 }
 
@@ -171,7 +171,8 @@ static int set_line(struct toystore_config *config, const struct option_line *li
         status = set_text(config, line, value, error, error_size);
         break;
     case TYPE_NUMBER:
-        status = set_number(config, line, value, error, error_size);
+        status = parse_number(line->name, value, line->low, line->high, number_field(config, line),
+                              error, error_size);
         break;
     case TYPE_FLAG:
         status = set_flag(config, line, value, error, error_size);
@@ -208,28 +209,41 @@ int toystore_config_set(struct toystore_config *config, const char *option, cons
 
 /* ---- what has no place in the config ---- */
 
+enum more_type { MORE_TEXT, MORE_FILE /* made absolute */, MORE_NUMBER /* 1 to `high` */ };
+
 static const struct more_line {
     const char *name, *argument, *help;
+    enum more_type type;
+    unsigned high;
     size_t offset;
-    bool file; /* whose path must not hang on the directory that the process was started in */
 } more_lines[] = {
-    {"secret-file", "FILE", "who has it is let in (/etc/toystore/secret, if it is there)",
-     offsetof(struct options_more, secret_file), true},
-    {"http", "[ADDR:]PORT", "serve files, metrics and a status page by HTTP (ADDR: 127.0.0.1)",
-     offsetof(struct options_more, http), false},
-    {"http-cert", "FILE", "certificate and key for it, as PEM", offsetof(struct options_more, http_cert),
-     true},
+#define MORE(field, name, type, high, argument, help)                                              \
+    {name, argument, help, MORE_##type, high, offsetof(struct options_more, field)},
+#include "options_more.def"
+#undef MORE
 };
 
-static char **more_field(struct options_more *more, const struct more_line *line)
+static char **more_text(struct options_more *more, const struct more_line *line)
 {
     return (char **)(void *)((char *)more + line->offset);
+}
+
+static unsigned *more_number(struct options_more *more, const struct more_line *line)
+{
+    return (unsigned *)(void *)((char *)more + line->offset);
+}
+
+static bool more_given(struct options_more *more, const struct more_line *line)
+{
+    return line->type == MORE_NUMBER ? *more_number(more, line) != 0
+                                     : *more_text(more, line) != NULL;
 }
 
 void options_more_free(struct options_more *more)
 {
     for (size_t i = 0; i < ARRAY_COUNT(more_lines); i++)
-        free(*more_field(more, &more_lines[i]));
+        if (more_lines[i].type != MORE_NUMBER)
+            free(*more_text(more, &more_lines[i]));
     *more = (struct options_more){0};
 }
 
@@ -244,14 +258,17 @@ static const struct more_line *more_find(struct slice name)
 static int set_more(struct options_more *more, const struct more_line *line, const char *value,
                     char *error, size_t error_size)
 {
-    char *here = line->file && value[0] != '/' ? getcwd(NULL, 0) : NULL, *text = NULL;
+    if (line->type == MORE_NUMBER)
+        return parse_number(line->name, value, 1, line->high, more_number(more, line), error,
+                            error_size);
     if (*value == '\0')
         return refuse(error, error_size, "--%s: must not be empty", line->name);
+    char *here = line->type == MORE_FILE && value[0] != '/' ? getcwd(NULL, 0) : NULL, *text = NULL;
     if (asprintf(&text, "%s%s%s", here ? here : "", here ? "/" : "", value) < 0)
         text = NULL;
     free(here);
-    free(*more_field(more, line));
-    *more_field(more, line) = text;
+    free(*more_text(more, line));
+    *more_text(more, line) = text;
     return 0;
 }
 
@@ -305,7 +322,7 @@ static int take_line(struct toystore_config *config, struct options_more *more, 
     const struct option_line *line = line_find(slice_str(name));
     const struct more_line *other = more_find(slice_str(name));
     if (other && more) /* the command line wins, here and below */
-        return *more_field(more, other) ? 0 : set_more(more, other, value, error, error_size);
+        return more_given(more, other) ? 0 : set_more(more, other, value, error, error_size);
     if (line == NULL)
         return refuse(error, error_size, "%.60s: no such option%s", name,
                       other ? " of toystore_config_file(): it is for the programs" : "");

@@ -23,6 +23,8 @@ struct options_more {
     const char *file; /* --config, of the command line */
     char *secret_file, *http_cert;
     char *http; /* [ADDR:]PORT */
+    char *advertise;
+    unsigned advertise_rpc_port, advertise_gossip_port, expect; /* 0: not given */
 };
 
 void options_more_free(struct options_more *more);
@@ -35,6 +37,9 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
 /* Reads the file, if there is one, below what the command line gave, then checks the whole. */
 int options_finish(struct toystore_config *config, struct options_more *more, char *error,
                    size_t error_size);
+/* Like toystore_new(), and also applies --expect and the --advertise options (libtoystore.c). */
+int node_new(const struct toystore_config *config, const struct options_more *more,
+             struct toystore **ret_node, char *error, size_t error_size);
 /* The table as lines of --help. */
 void options_help(void (*line)(const char *text));
 

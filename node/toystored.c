@@ -142,7 +142,7 @@ static int run(const struct toystore_config *config, const struct options_more *
 {
     struct http *http = NULL;
     char error[1000] = "";
-    if (toystore_new(config, &running, error, sizeof error) != 0)
+    if (node_new(config, more, &running, error, sizeof error) != 0)
         return fail(error, 1);
     int status = more->secret_file
                      ? toystore_secret_file(running, more->secret_file, error, sizeof error)

@@ -22,7 +22,7 @@ static bool find_service(char *ret_node, size_t size)
         return false;
     toystore_config_init(&config);
     bool found = options_finish(&config, &more, error, sizeof error) == 0 &&
-                 host_find(&config, &address, error, sizeof error) == 0;
+                 host_find(&config, &more, &address, error, sizeof error) == 0;
     if (found)
         snprintf(ret_node, size, strchr(address.host, ':') ? "[%s]:%u" : "%s:%u", address.host,
                  config.rpc_port);

@@ -188,7 +188,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     config->pick_ports = true;
     config->log = log_line;
     config->log_arg = mount;
-    int result = toystore_new(config, &mount->node, error, error_size);
+    int result = node_new(config, &mount->options.more, &mount->node, error, error_size);
     if (result < 0)
         return result;
     const char *secret = mount->options.more.secret_file;

@@ -362,6 +362,7 @@ static bool needs_store(enum wire_method method)
 typedef void handler(struct core *core, const struct rpc_request *request);
 static handler *const handlers[METHOD_COUNT] = {
     [METHOD_EXCHANGE] = swim_handle_exchange,
+    [METHOD_EMPTY] = move_handle_empty,
     [METHOD_GET] = replica_handle,
     [METHOD_PART] = replica_handle,
     [METHOD_LEASE] = replica_handle,

@@ -326,15 +326,23 @@ static void end_loop(struct driver *driver)
     tcp_free(&driver->tcp);
 }
 
+static bool names_host(const char *host, const char *numeric, const char *given)
+{
+    return strcmp(host, numeric) == 0 || (given != NULL && strcmp(host, given) == 0);
+}
+
 /* Compared as text: a name that leads home is merely asked once. */
 static bool seed_is_self(const struct driver *driver, const char *seed)
 {
+    const struct driver_options *options = &driver->options;
+    const struct address *advertised = &options->core.gossip;
     char host[300];
     uint16_t port;
-    const char *given = driver->options.host_given;
-    return address_split(seed, DEFAULT_GOSSIP_PORT, host, sizeof host, &port) == 0 &&
-           port == driver->gossip_port &&
-           (strcmp(host, driver->options.host) == 0 || (given && strcmp(host, given) == 0));
+    if (address_split(seed, DEFAULT_GOSSIP_PORT, host, sizeof host, &port) != 0)
+        return false;
+    return (port == driver->gossip_port && names_host(host, options->host, options->host_given)) ||
+           (port == advertised->port &&
+            names_host(host, advertised->host, options->advertise_given));
 }
 
 /* All machines may have the same list of seeds: the node itself is none of its own. */
@@ -350,15 +358,18 @@ static void drop_own_seeds(struct driver *driver)
 
 static void set_addresses(struct driver *driver)
 {
+    const struct driver_options *options = &driver->options;
     struct core_config *core = &driver->options.core;
-    memcpy(core->rpc.host, driver->options.host, sizeof core->rpc.host);
-    memcpy(core->gossip.host, driver->options.host, sizeof core->gossip.host);
-    core->rpc.port = driver->rpc_port;
-    core->gossip.port = driver->gossip_port;
+    memcpy(core->rpc.host, options->advertised[0] ? options->advertised : options->host,
+           sizeof core->rpc.host);
+    core->gossip = core->rpc;
+    core->rpc.port = options->advertised_rpc_port ? options->advertised_rpc_port : driver->rpc_port;
+    core->gossip.port =
+        options->advertised_gossip_port ? options->advertised_gossip_port : driver->gossip_port;
     drop_own_seeds(driver);
     if (core->name[0] == '\0')
-        snprintf(core->name, sizeof core->name, "%.50s:%u", driver->options.host,
-                 (unsigned)driver->rpc_port);
+        snprintf(core->name, sizeof core->name, "%.50s:%u", core->rpc.host,
+                 (unsigned)core->rpc.port);
 }
 
 int driver_new(const struct driver_options *options, struct driver **ret_driver, char *error,
@@ -426,7 +437,7 @@ void driver_guard(struct driver *driver, struct guard *guard)
 
 const char *driver_host(const struct driver *driver)
 {
-    return driver->options.host;
+    return driver->options.core.rpc.host;
 }
 
 /* Who can do what, in plain words, once. */

@@ -16,10 +16,14 @@ struct driver_options {
     struct core_config core;      /* rpc and gossip are filled in from what was bound */
     struct toystore_store *store; /* NULL: a client; closed by driver_free */
     const char *data;             /* the data directory for the full-disk check; NULL: none */
-    char host[HOST_SIZE_MAX];     /* numeric address to bind, and to be found at */
+    char host[HOST_SIZE_MAX];     /* numeric address to bind; may be a wildcard */
     char host_here[HOST_SIZE_MAX]; /* to listen on as well, where that can be done; "": none */
     const char *host_given;       /* as in the seeds, perhaps: a name; may be NULL */
     uint16_t rpc_port, gossip_port;
+    /* Where others connect. "" and 0: where the node listens. */
+    char advertised[HOST_SIZE_MAX];
+    uint16_t advertised_rpc_port, advertised_gossip_port;
+    const char *advertise_given; /* like host_given */
     bool pick_rpc_port, pick_gossip_port; /* when taken, take a free one instead */
     /* On the loop's thread. */
     void (*log)(void *arg, int level, const char *line);
@@ -53,7 +57,7 @@ void driver_free(struct driver *driver); /* not while it runs */
 struct core *driver_core(struct driver *driver); /* for reports, on the loop's thread */
 /* The core hears what its disk is like now; on the loop's thread. */
 void driver_measure(struct driver *driver);
-const char *driver_host(const struct driver *driver);
+const char *driver_host(const struct driver *driver); /* the advertised address */
 uint16_t driver_rpc_port(const struct driver *driver);
 uint16_t driver_gossip_port(const struct driver *driver);
 

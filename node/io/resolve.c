@@ -78,9 +78,10 @@ struct resolving {
 };
 
 static void tell(struct driver *driver, struct resume resume, int status,
-                 const struct address *address)
+                 const struct address *address, bool more)
 {
-    struct core_event event = {.type = EVENT_RESOLVED, .resume = resume, .status = status};
+    struct core_event event = {
+        .type = EVENT_RESOLVED, .resume = resume, .status = status, .more = more};
     if (address != NULL)
         event.from = *address;
     driver_event(driver, &event);
@@ -95,10 +96,11 @@ static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *
         address_from_socket(one->ai_addr, &address);
         address.port = resolving->port;
         if (!resolving->driver->closing && told++ < ADDRESSES_MAX)
-            tell(resolving->driver, resolving->resume, 0, &address);
+            tell(resolving->driver, resolving->resume, 0, &address,
+                 one->ai_next != NULL && told < ADDRESSES_MAX);
     }
     if (!resolving->driver->closing && told == 0)
-        tell(resolving->driver, resolving->resume, -EHOSTUNREACH, NULL);
+        tell(resolving->driver, resolving->resume, -EHOSTUNREACH, NULL, false);
     uv_freeaddrinfo(found);
     free(resolving);
 }
@@ -110,12 +112,12 @@ void resolve_action(struct driver *driver, const struct action *action)
     struct sockaddr_storage socket;
     int status = address_split(action->text, DEFAULT_GOSSIP_PORT, host, sizeof host, &address.port);
     if (status < 0) {
-        tell(driver, action->resume, status, NULL);
+        tell(driver, action->resume, status, NULL, false);
         return;
     }
     snprintf(address.host, sizeof address.host, "%.63s", host);
     if (address_to_socket(&address, &socket) == 0) {
-        tell(driver, action->resume, 0, &address);
+        tell(driver, action->resume, 0, &address, false);
         return;
     }
     struct resolving *resolving = base_alloc(sizeof *resolving);
@@ -125,6 +127,6 @@ void resolve_action(struct driver *driver, const struct action *action)
     status = uv_getaddrinfo(&driver->loop, &resolving->request, on_resolved, host, NULL, &hints);
     if (status < 0) {
         free(resolving);
-        tell(driver, action->resume, -EHOSTUNREACH, NULL);
+        tell(driver, action->resume, -EHOSTUNREACH, NULL, false);
     }
 }

@@ -509,7 +509,7 @@ static void act(unsigned node, struct action *action)
     case ACTION_RESOLVE: {
         struct core_event *event = deliver(node, EVENT_RESOLVED, cluster.delay_us);
         event->resume = action->resume;
-        event->from = address_of(0);
+        event->from = address_of((unsigned)strtoul(action->text, NULL, 10));
         break;
     }
     case ACTION_LOAD:
@@ -583,6 +583,13 @@ static void step(unsigned node, struct core_event *event)
     act_all(node);
 }
 
+static cluster_configure_fn *configure;
+
+void cluster_configure(cluster_configure_fn *change)
+{
+    configure = change;
+}
+
 static void boot(unsigned node)
 {
     struct test_node *own = &cluster.nodes[node];
@@ -603,7 +610,9 @@ static void boot(unsigned node)
     snprintf(config.name, sizeof config.name, "n%u", node);
     snprintf(config.cluster_name, sizeof config.cluster_name, "scenario");
     snprintf(config.boot_id, sizeof config.boot_id, "boot %u", own->boots);
-    snprintf(config.seeds[0], sizeof config.seeds[0], "first:%d", PORT);
+    snprintf(config.seeds[0], sizeof config.seeds[0], "0:%d", PORT);
+    if (configure != NULL)
+        configure(node, &config);
     own->up = true;
     own->paused = own->ready = false;
     own->core = core_new(&config);
@@ -932,6 +941,12 @@ static void open_store(unsigned node)
 {
     char error[200];
     assert_int_equal(store_memory.open(NULL, error, sizeof error, &cluster.nodes[node].store), 0);
+}
+
+void cluster_wipe(unsigned node)
+{
+    cluster.nodes[node].store->ops->close(cluster.nodes[node].store);
+    open_store(node);
 }
 
 void cluster_start(unsigned count)

@@ -29,6 +29,12 @@ void cluster_busy(unsigned step_us);
 void cluster_partitions(unsigned count);
 /* Clusters that are founded from now on do, as those of people. */
 void cluster_keeps_past(bool keeps);
+/* Changes the configuration of nodes that start from now on; NULL: nothing does. A seed is a node's
+ * number. */
+typedef void cluster_configure_fn(unsigned node, struct core_config *config);
+void cluster_configure(cluster_configure_fn *change);
+/* Empties the store of a node that was killed. */
+void cluster_wipe(unsigned node);
 /* One more storing node; runs until its layout alone is live. Returns its number. */
 unsigned cluster_join(void);
 /* One that is only started: it joins as time goes on. */

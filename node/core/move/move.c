@@ -25,6 +25,7 @@ void move_free(struct move *move)
     if (!move)
         return;
     blob_unref(&move->proposal);
+    free(move->expect);
     move_holds_free(move);
     move_raises_free(move);
     pool_free(&move->changes);
@@ -51,10 +52,11 @@ static void found_cluster(struct core *core)
     view_found(core, layout);
 }
 
-static bool in_cluster(const struct core *core)
+bool move_in_cluster(const struct core *core)
 {
     static const uint8_t none[CLUSTER_ID_SIZE];
-    return view_newest(core) || memcmp(core->self.cluster, none, CLUSTER_ID_SIZE) != 0;
+    return core->move->founding || view_newest(core) ||
+           memcmp(core->self.cluster, none, CLUSTER_ID_SIZE) != 0;
 }
 
 static void check_ready(struct core *core)
@@ -95,12 +97,16 @@ static void say_waiting(struct core *core)
     rpc_refusal(core, refusal, sizeof refusal);
     if (refusal[0])
         core_log(core, LOG_WARNING, "waiting to be let in by %s", refusal);
-    else if (!in_cluster(core) && newcomers(core) > 1)
+    else if (!move_in_cluster(core) && expect_reason(core) != NULL)
+        core_log(core, LOG_WARNING, "waiting for a cluster (--expect %u): %s", core->config.expect,
+                 expect_reason(core));
+    else if (!move_in_cluster(core) && newcomers(core) > 1)
         core_log(core, LOG_WARNING,
                  "waiting for a cluster: the %u nodes that have found each other are in none. If "
-                 "this is to be a new one, start one of them without a seed",
+                 "this is to be a new one, start one of them without a seed, or all with "
+                 "--expect N",
                  newcomers(core));
-    else if (!in_cluster(core))
+    else if (!move_in_cluster(core))
         core_log(core, LOG_WARNING, "waiting for a seed to answer (%s%s)",
                  core->config.seed_count ? core->config.seeds[0] : "none given",
                  core->config.seed_count > 1 ? " and others" : "");
@@ -125,6 +131,8 @@ static bool sized(struct core *core)
 static void step(struct core *core, struct timer *timer)
 {
     timer_set_after_ms(core, timer, MOVE_STEP_MS, step);
+    if (expect_step(core))
+        found_cluster(core);
     say_waiting(core);
     move_choose(core);
     if (!core->config.storing || !sized(core))
@@ -147,7 +155,8 @@ void move_start(struct core *core)
     struct move *move = core->move;
     move->say_at_us = core->now_us + MOVE_SAY_MS * 1000 / 5;
     timer_set_after_ms(core, &move->step, MOVE_STEP_MS, step);
-    if (core->config.storing && core->config.seed_count == 0 && !in_cluster(core))
+    if (core->config.storing && core->config.seed_count == 0 && core->config.expect == 0 &&
+        !move_in_cluster(core))
         found_cluster(core);
     move_place_changed(core);
     check_ready(core);

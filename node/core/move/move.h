@@ -51,6 +51,7 @@ bool move_shrunk(const struct core *core);
 /* Is this member on its way out of the layout, as far as this node has heard? */
 bool move_unwanted(const struct core *core, node_id id);
 void move_on_member(struct core *core, const struct member *member);
+void move_handle_empty(struct core *core, const struct rpc_request *request);
 void move_handle_holding(struct core *core, const struct rpc_request *request);
 void move_handle_raise(struct core *core, const struct rpc_request *request);
 /* A stored record of this key was found damaged: the key (n = 1) or the partition recovers. */

@@ -59,6 +59,7 @@ struct move {
     struct timer step;
     uint64_t say_at_us; /* the next "waiting" */
     bool founding;
+    struct expect *expect; /* expect.c; NULL until its first round */
     /* move_choose.c */
     bool proposing;
     struct blob *proposal;
@@ -105,7 +106,12 @@ struct move {
     struct pool give_keys;
 };
 
+/* expect.c */
+/* Polls the seeds, with --expect. Returns true when this node must create the cluster now. */
+bool expect_step(struct core *core);
+const char *expect_reason(const struct core *core); /* why it waits; NULL without --expect */
 /* move.c */
+bool move_in_cluster(const struct core *core); /* or it is creating one */
 void move_wake(struct core *core); /* looks at what is due, soon */
 /* move_choose.c */
 void move_choose(struct core *core);

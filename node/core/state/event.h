@@ -45,7 +45,7 @@ enum event_type {
                         closed instead of showing one; else 0 */
     EVENT_FRAME,     /* conn, bytes */
     EVENT_DATAGRAM,  /* from, bytes */
-    EVENT_RESOLVED,  /* resume, status (0 or negative errno), from */
+    EVENT_RESOLVED,  /* resume, status (0 or negative errno), from, more: another address follows */
     EVENT_LOADED,    /* resume, status (0, -ENOENT, -EUCLEAN, -EIO), bytes */
     EVENT_COMMITTED, /* resume, status (0, -ENOSPC, -EIO, -ESHUTDOWN: this node stops) */
     EVENT_SCANNED,   /* resume, status, pairs, more */
@@ -217,6 +217,7 @@ struct core_config {
     uint32_t collect_min; /* tombstones of a partition that are collected unasked; 0: as usual */
     char seeds[TOYSTORE_SEEDS_MAX][300]; /* "HOST[:PORT]", without this node itself */
     unsigned seed_count;
+    uint32_t expect;  /* create a cluster once so many empty nodes answer; 0: only without seeds */
     char boot_id[40]; /* the kernel's, or whatever changes when unsynced writes may be gone */
     bool keeps_past;  /* a cluster that it founds does */
     bool on_disk;  /* the store has a disk of its own, that may run full */
