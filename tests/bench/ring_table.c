@@ -42,8 +42,8 @@ static void measure_balance(const struct layout *layout, struct row *row)
         least = percent < least ? percent : least;
         most = percent > most ? percent : most;
     }
-    row->least += least / RINGS;
-    row->most += most / RINGS;
+    row->least += least / (double)RINGS;
+    row->most += most / (double)RINGS;
     row->worst = most > row->worst ? most : row->worst;
 }
 
@@ -52,7 +52,7 @@ static void measure_join(const struct layout *from, const struct layout *to, str
     double copies = (double)PARTITIONS * (double)layout_owner_count(to), moved = 0;
     for (size_t i = 0; i < to->member_count; i++)
         moved += (double)layout_gains(from, to, to->members[i].id, NULL);
-    row->moves += 100 * moved / copies / RINGS;
+    row->moves += 100 * moved / copies / (double)RINGS;
     row->ideal = 100 / (double)to->member_count;
 }
 

@@ -21,9 +21,9 @@ static void any_node_sees_what_was_put(void **state)
     (void)state;
     cluster_start(4);
     for (unsigned i = 0; i < 4; i++) {
-        assert_int_equal(cluster_put(i, "k", "abcd" + i), TOYSTORE_OK);
+        assert_int_equal(cluster_put(i, "k", &"abcd"[i]), TOYSTORE_OK);
         for (unsigned j = 0; j < 4; j++)
-            assert_true(shows(cluster_get(j, "k"), "abcd" + i));
+            assert_true(shows(cluster_get(j, "k"), &"abcd"[i]));
     }
     cluster_stop();
 }

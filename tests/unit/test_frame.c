@@ -13,7 +13,8 @@ static struct buf request_frame(uint32_t id)
 {
     struct buf out = {0};
     frame_request_head(&out, id, METHOD_GET);
-    get_request_encode(&out, &(struct get_request){.view = {1, 2, 3}, .key = slice_str("a/b")});
+    get_request_encode(&out, &(struct get_request){.view = {.oldest = 1, .newest = 2, .epoch = 3},
+                                                   .key = slice_str("a/b")});
     return out;
 }
 
