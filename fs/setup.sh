@@ -81,7 +81,7 @@ lock_build() {
     mkdir -p "$1"
     exec {lock_fd}>"$1/.lock"
     flock -n "$lock_fd" || {
-        echo "Another run is at work in $1: waiting for it."
+        echo "Waiting for another run that uses $1."
         flock "$lock_fd"
     }
 }

@@ -98,7 +98,8 @@ static int check_label(const struct toystore_config *config, const char *store,
     else if (label->format > DIRECTORY_FORMAT)
         snprintf(
             error, error_size,
-            "--data %s: made by a newer toystore, in format %u; this one reads up to format %d",
+            "--data %s: made by a newer toystore, in format %u; this one reads up to format %d."
+            " Keep the directory, and install the newer version again",
             config->data, label->format, DIRECTORY_FORMAT);
     else if (strcmp(label->cluster, config->cluster) != 0)
         snprintf(
@@ -228,7 +229,7 @@ static int open_store(const struct toystore_store_ops *ops, const char *data,
             status = ops->open(data, reason, sizeof reason, &ret->store);
         ret->repaired = status == 0;
         if (status == 0 && aside_find(data, aside, sizeof aside))
-            say(callbacks, "what was there before is kept in %s", aside);
+            say(callbacks, "the old database is kept in %s", aside);
         if (status == 0)
             status = reindex(ret->store);
         if (status < 0 && ret->repaired)
@@ -250,10 +251,10 @@ static void add_way_out(const char *data, char *error, size_t error_size)
     if (strstr(error, strerror(EISDIR)) != NULL)
         snprintf(end, error_size - used, ": move it away, and start again");
     else if (strstr(error, strerror(ENOSPC)) != NULL)
-        snprintf(end, error_size - used, ": make room on this disk, and start again");
+        snprintf(end, error_size - used, ": free some space on this disk, and start again");
     else if (strstr(error, strerror(EACCES)) != NULL)
         snprintf(end, error_size - used,
-                 ": everything there must belong to the user who starts this: chown -R %u '%s'",
+                 ": the directory must belong to the user who runs the node: chown -R %u '%s'",
                  geteuid(), data);
 }
 
@@ -276,8 +277,8 @@ int directory_open(const struct toystore_config *config, const struct driver_opt
         if (config->seed_count > 0)
             return 0;
         snprintf(error, error_size,
-                 "neither --seed nor --data: give a data directory to found a cluster with, or a "
-                 "member to join");
+                 "neither --seed nor --data: give a data directory to create a cluster, or a "
+                 "seed to join one");
         return -EINVAL;
     }
     int status = 0;

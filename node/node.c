@@ -88,7 +88,7 @@ static int fill_core(const struct toystore_config *config, struct driver_options
     read_boot_id(core->boot_id, sizeof core->boot_id);
     if (getrandom(&core->random_seed, sizeof core->random_seed, 0) == sizeof core->random_seed)
         return 0;
-    snprintf(error, error_size, "the kernel gives no random numbers");
+    snprintf(error, error_size, "getrandom(2) failed; check that no sandbox forbids it");
     return -EIO;
 }
 

@@ -412,5 +412,5 @@ void options_help(void (*line)(const char *text))
         snprintf(text, sizeof text, "  %-34s %s", left, more_lines[i].help);
         line(text);
     }
-    line("  --config FILE                      `option = value` lines; the command line wins");
+    line("  --config FILE                      read `option = value` lines; the command line wins");
 }

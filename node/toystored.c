@@ -213,7 +213,8 @@ int main(int argc, char **argv)
         status = fail(error, 2);
     if (status < 0 && config.data == NULL && strcmp(config.store, "memory") != 0)
         status =
-            fail("--data DIR is needed: where this node keeps its data (or --store memory)", 2);
+            fail("--data DIR is needed: give the directory for this node's data, or --store "
+                 "memory", 2);
     if (status < 0 && check_usual_secret(error, sizeof error) != 0)
         status = fail(error, 2);
     if (status < 0)

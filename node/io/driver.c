@@ -379,7 +379,7 @@ int driver_new(const struct driver_options *options, struct driver **ret_driver,
     driver->options = *options;
     int status = uv_loop_init(&driver->loop);
     if (status < 0) {
-        snprintf(error, error_size, "no event loop: %s", uv_strerror(status));
+        snprintf(error, error_size, "the event loop could not be created: %s", uv_strerror(status));
         goto close_store;
     }
     init_handles(driver);
@@ -447,17 +447,19 @@ static void tell_who_gets_in(struct driver *driver)
     bool alone = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
     if (driver->guard == NULL && access(SECRET_FILE, F_OK) == 0 && access(SECRET_FILE, R_OK) != 0)
         driver_log(driver, 1,
-                   SECRET_FILE " is not used, since this user may not read it: who can reach %s:%u "
-                               "reads and changes everything that is stored",
+                   SECRET_FILE " is not used, since this user may not read it: anyone who can "
+                               "reach %s:%u reads and changes everything that is stored",
                    host, driver->rpc_port);
     else if (driver->guard == NULL)
         driver_log(driver, alone ? 2 : 1,
-                   "there is no secret: who can reach %s:%u reads and changes everything that is "
-                   "stored (`toystore secret` makes one, --secret-file FILE takes it)",
+                   "there is no secret: anyone who can reach %s:%u reads and changes everything"
+                   " that is stored. Create one with `toystore secret`, and pass it with "
+                   "--secret-file",
                    host, driver->rpc_port);
     else if (guard_is_open(driver->guard))
         driver_log(driver, 1,
-                   "the secret file says `open`: who has no secret gets in, too, until that line goes");
+                   "the secret file says `open`: connections without the secret are accepted "
+                   "until you remove that line");
 }
 
 int driver_run(struct driver *driver)

@@ -24,7 +24,7 @@ static void make_some(uv_timer_t *timer)
         buf_free(&names->walk.from);
         rocksdb_names_made(ledger->store);
         ledger_soil(ledger);
-        driver_log(ledger->driver, 2, "the index of names is whole again");
+        driver_log(ledger->driver, 2, "the index of names has been rebuilt");
     } else if (status == -EUCLEAN) {
         names->state = NAMES_GIVEN_UP; /* the next start repairs it */
     } else {
@@ -45,8 +45,8 @@ void ledger_names_unread(struct ledger *ledger)
         names->state == NAMES_GIVEN_UP || rocksdb_names_drop(ledger->store) < 0)
         return;
     driver_log(ledger->driver, 1,
-               "a part of the index of names cannot be read: it is made anew from the records, and "
-               "until then directories cannot be listed by this node");
+               "a part of the index of names cannot be read: it is made anew from the records; "
+               "until then this node cannot list directories");
     names->state = NAMES_MADE;
     names->walk = (struct reindex_names){.by_tokens = false};
     uv_timer_start(&names->timer, make_some, 0, 0);

@@ -121,7 +121,8 @@ void ledger_close(struct ledger *ledger)
     ledger_flush_all(ledger);
     bool soiled = ledger->store != NULL && (ledger->dirty || ledger->values_dirty);
     if (soiled && ledger->store->ops->sync(ledger->store) < 0)
-        driver_log(ledger->driver, 0, "the store could not be synced at the end");
+        driver_log(ledger->driver, 0, "the store could not be synced at shutdown: a power loss "
+                                      "could lose its last writes; check the disk");
     else if (soiled)
         ledger_names_synced(ledger);
     ledger->dirty = ledger->values_dirty = false;

@@ -34,11 +34,13 @@ static int check_format(const char *directory, bool *ret_known, char *error, siz
     fclose(file);
     if (format > STORE_FORMAT)
         snprintf(error, error_size,
-                 "%s was made by a newer toystore, in format %u; this one reads up to format %d",
+                 "%s was made by a newer toystore, in format %u; this one reads up to format "
+                 "%d. Keep the directory, and install the newer version again",
                  directory, format, STORE_FORMAT);
     else if (format == 0)
         snprintf(error, error_size,
-                 "%s is damaged; unless a newer toystore has been here: echo 1 >'%s'", path, path);
+                 "%s is damaged; if no newer toystore has used this directory, create the file "
+                 "anew: echo 1 >'%s'", path, path);
     return format == 0 ? -EBADMSG : format > STORE_FORMAT ? -EPROTO : 0;
 }
 
@@ -55,7 +57,8 @@ static int write_format(const char *directory, char *error, size_t error_size)
     }
     if (failed) {
         unlink(path);
-        snprintf(error, error_size, "%s could not be written", path);
+        snprintf(error, error_size, "%s could not be written; check the disk and its free space",
+                 path);
     }
     return failed ? -EIO : 0;
 }

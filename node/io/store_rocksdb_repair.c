@@ -113,8 +113,9 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
     int status = put_mark(mark, &used);
     if (status == 0)
         status = aside_make(directory,
-                            "the database before a repair, and the values that nothing has named "
-                            "since; remove it when no data are missing",
+                            "The database as it was before a repair, and value files that no "
+                            "record refers to. Remove this directory once you have checked that"
+                            " no data is missing.",
                             aside);
     if (status == 0) {
         snprintf(old, sizeof old, "%s/db", aside);

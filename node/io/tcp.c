@@ -206,7 +206,8 @@ static void on_inbound(uv_stream_t *listener, int status)
     int size = sizeof peer;
     status = uv_accept(listener, (uv_stream_t *)&conn->handle);
     if (status == 0 && tcp->inbound_count > CONNECTIONS_MAX) {
-        driver_log(tcp->driver, 1, "a connection is refused: there are %d already",
+        driver_log(tcp->driver, 1, "refused a connection: the limit of %d inbound connections "
+                                   "is reached",
                    CONNECTIONS_MAX);
         status = UV_EMFILE;
     }
@@ -376,7 +377,8 @@ void tcp_send(struct tcp *tcp, uint64_t id, struct blob **head, struct blob **bo
     if (!list_linked(&conn->dirty))
         list_push_back(&tcp->dirty, &conn->dirty);
     if (tcp_conn_unsent(conn) > OUT_BYTES_MAX) {
-        driver_log(tcp->driver, 1, "a connection is closed: its peer does not read");
+        driver_log(tcp->driver, 1, "closed the connection to %s: its peer does not read",
+                   conn->peer.host);
         tcp_conn_close(conn, true);
     }
 }

@@ -67,7 +67,7 @@ static void refuse(struct tcp_conn *conn, struct slice first)
     }
     if (tcp->refused_ms == 0 || now_ms - tcp->refused_ms >= REFUSED_EVERY_MS) {
         tcp->refused_ms = now_ms;
-        driver_log(tcp->driver, 1, "%s has not the cluster's secret, and is refused",
+        driver_log(tcp->driver, 1, "%s is refused: it does not have the cluster's secret",
                    conn->peer.host);
     }
     tcp_conn_close(conn, false);

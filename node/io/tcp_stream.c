@@ -113,8 +113,8 @@ static void after_frames(struct tcp_conn *conn, struct slice bytes, ssize_t rest
     if (rest < 0) {
         driver_log(conn->tcp->driver, 2, "a connection of %s is closed: %s", conn->peer.host,
                    rest == -EMSGSIZE    ? "a frame is too large"
-                   : tls_begins(bytes) ? "it begins with TLS, as where there is a secret, and here "
-                                         "is none (--secret-file)"
+                   : tls_begins(bytes) ? "it begins with TLS, so the peer uses a secret, but "
+                                         "this node has none (--secret-file)"
                                        : "not MessagePack-RPC");
         tcp_conn_close(conn, true);
         return;

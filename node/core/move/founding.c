@@ -31,8 +31,8 @@ void founding_compare(struct core *core)
     stays(core, config->write_quorum_given && w < layout->w, "write-quorum", w, layout->w);
     if (config->write_quorum_given && w > layout->w)
         core_log(core, LOG_INFO,
-                 "--write-quorum %u: what is put through this node waits for %u copies, not for "
-                 "the cluster's %u",
+                 "--write-quorum %u: puts through this node wait for %u copies, not for the "
+                 "cluster's %u",
                  w, w, layout->w);
     if (config->read_quorum_given && r != layout->r)
         core_log(core, r < layout->r ? LOG_WARNING : LOG_INFO,

@@ -188,7 +188,7 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
     if (!datagram_decode(bytes, &datagram) || !same_cluster(core, &datagram)) {
         if (swim->datagrams_bad++ == 0)
             core_log(core, LOG_WARNING,
-                     "%s:%u sends datagrams that are garbage or of another cluster; ignored",
+                     "ignoring datagrams from %s:%u: they are malformed, or of another cluster",
                      from->host, from->port);
         return;
     }

@@ -167,7 +167,8 @@ static void on_resolved(struct core *core, const struct core_event *event, struc
     struct seed *seed = &core->swim->seeds[resume.index];
     if (event->status < 0) {
         if (!seed->resolved && !seed->unknown)
-            core_log(core, LOG_WARNING, "seed %s: no such host is known yet",
+            core_log(core, LOG_WARNING, "seed %s: no such host is known yet; check the name. "
+                                        "Trying again",
                      core->config.seeds[resume.index]);
         seed->unknown = true;
         return;
@@ -263,7 +264,8 @@ static void notice_waiting(struct core *core)
         (swim->noticed_us != 0 && core->now_us - swim->noticed_us < NOTICE_EVERY_MS * 1000ull))
         return;
     swim->noticed_us = core->now_us;
-    core_log(core, LOG_WARNING, "none of the %zu members remembered answers yet: trying again",
+    core_log(core, LOG_WARNING, "none of the %zu members known from the last run answers yet: "
+                                "trying again",
              core->members->count - 1);
 }
 

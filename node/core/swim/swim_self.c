@@ -37,7 +37,8 @@ static void on_rival(struct core *core, const struct member *rival)
     if (is_own_start(core, rival->nonces[0]) ||
         (!is_own_start(core, rival->nonces[1]) &&
          session_compare(&core->session, &rival->session) > 0))
-        core_stop(core, -EEXIST, "this member runs already, at %s:%u", rival->rpc.host,
+        core_stop(core, -EEXIST, "this member runs already, at %s:%u; stop that process, or use"
+                                 " another --data", rival->rpc.host,
                   rival->rpc.port);
 }
 
@@ -51,8 +52,8 @@ static bool is_unknown_start(const struct core *core, const struct member *membe
 static void on_later_start(struct core *core, const struct member *member)
 {
     core_log(core, LOG_WARNING,
-             "the other members know a later start of this node: its data directory is an older "
-             "one, and what is missing in it is taken from the other replicas");
+             "the other members know a later start of this node: its data directory is an older"
+             " copy, and the missing data is fetched from the other replicas");
     core->hooks->outdated(core, member->nonces[0]);
 }
 
