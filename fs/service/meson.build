@@ -5,3 +5,4 @@ foreach program : ['toystore', 'toystored', 'mount.toystore']
   install_data('completion.bash', rename: program,
     install_dir: get_option('datadir') / 'bash-completion/completions')
 endforeach
+meson.add_install_script('refresh-linker-cache')
