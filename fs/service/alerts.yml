@@ -1,12 +1,12 @@
-# Rules of Prometheus for a toystore cluster: name this file below `rule_files` in prometheus.yml. The job is
-# the one of toystore-http(7), PROMETHEUS. What to do when one fires: toystore-trouble(7).
+# Prometheus alerting rules for a toystore cluster. List this file under `rule_files` in prometheus.yml.
+# toystore-http(7) has the scrape job, and operations.md says what to do when an alert fires.
 groups:
   - name: toystore
     rules:
       - alert: ToystoreNodeDown
         expr: up{job="toystore"} == 0
         for: 1m
-        annotations: {summary: "{{ $labels.instance }} gives no metrics"}
+        annotations: {summary: "{{ $labels.instance }} cannot be scraped"}
       - alert: ToystoreMemberAbsent
         expr: max by (member) (toystore_member_absent) > 0
         for: 5m
@@ -24,17 +24,23 @@ groups:
         annotations: {summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"}
       - alert: ToystoreWritesMissed
         expr: toystore_hints_oldest_seconds > 900
-        annotations: {summary: "{{ $labels.instance }} cannot give another node what it has missed"}
+        annotations: {summary: "{{ $labels.instance }} has had undelivered hints for 15 minutes"}
       - alert: ToystorePartitionsNotHeld
         expr: toystore_partitions_unheld > 0 and toystore_moving == 0
         for: 15m
-        annotations: {summary: "{{ $labels.instance }} lacks a part of what it owns"}
+        annotations: {summary: "{{ $labels.instance }} has not caught up on some of its partitions"}
       - alert: ToystoreCopiesDamaged
         expr: increase(toystore_copies_damaged_total[1h]) > 0
-        annotations: {summary: "the disk of {{ $labels.instance }} gives other bytes than were written"}
+        annotations: {summary: "the disk of {{ $labels.instance }} returns corrupt data"}
       - alert: ToystoreBackupOld
         expr: time() - max(toystore_last_backup_timestamp_seconds) > 2 * 86400
         annotations: {summary: "the last backup is {{ $value | humanizeDuration }} old"}
+      # The metric appears with the first successful backup.
+      - alert: ToystoreBackupOld
+        expr: absent(toystore_last_backup_timestamp_seconds)
+        for: 2d
+        labels: {backup: none}
+        annotations: {summary: "no node has reported a successful backup for 2 days"}
       - alert: ToystoreRequestsSlow
         expr: >
           histogram_quantile(0.99, sum by (le, instance)
