@@ -1,3 +1,6 @@
+# The driver that all scenarios share, compiled once.
+scenario_lib = static_library('scenario', 'cluster.c', 'mounted.c', include_directories: include,
+                              link_with: [fs_lib, core_lib, store_lib], dependencies: cmocka)
 # Stories of a few whole nodes on virtual time: one line each.
 foreach name : [
   'busy',
@@ -28,15 +31,15 @@ foreach name : [
   'told',
   'unheld',
   ]
-  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c', 'cluster.c',
-                                      include_directories: include, link_with: [core_lib, store_lib],
+  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
+                                      include_directories: include, link_with: scenario_lib,
                                       dependencies: [cmocka, rocksdb, threads]),
        suite: 'scenario', timeout: 120)
 endforeach
 # With the file layer on top.
 foreach name : ['bury', 'renamed', 'round_trips', 'sum', 'quota']
-  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c', 'mounted.c', 'cluster.c',
-                                      include_directories: include, link_with: [fs_lib, core_lib, store_lib],
+  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
+                                      include_directories: include, link_with: scenario_lib,
                                       dependencies: [cmocka, rocksdb, threads]),
        suite: 'scenario', timeout: 120)
 endforeach
