@@ -11,7 +11,6 @@ for directory in usr etc; do
         "/$directory" || die "no overlay over /$directory"
 done
 meson install -C "$BUILD" --no-rebuild >"$work/install.log" 2>&1 || die "meson install: $(tail -n 3 "$work/install.log")"
-ldconfig
 mkdir "$work/mnt"
 
 mount -t toystore none "$work/mnt" -o "data=$work/data" || die "mount -t toystore: status $?"
