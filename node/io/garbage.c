@@ -43,6 +43,9 @@ static void halve_sample(struct garbage *garbage)
 
 void garbage_note_write(struct garbage *garbage, struct slice key, size_t old_size, size_t new_size)
 {
+    /* Records that shrink and grow by turns free nothing. */
+    if (old_size > 0 && new_size > old_size)
+        garbage->freed_bytes -= min_u64(garbage->freed_bytes, new_size - old_size);
     if (old_size < VALUE_SIZE_MIN)
         return;
     garbage->replaced_bytes += old_size;

@@ -124,6 +124,16 @@ static void compact(struct rocks *rocks, size_t family, struct key_range range)
     rocksdb_compactoptions_destroy(options);
 }
 
+/* Lets a thread through that waits to open the database again, which may be the event loop. */
+static int yield_lock(struct rocks *rocks)
+{
+    pthread_rwlock_unlock(&rocks->lock);
+    pthread_rwlock_rdlock(&rocks->lock);
+    if (atomic_load(&rocks->purge_cancelled))
+        return -ESHUTDOWN;
+    return rocks->db == NULL || atomic_load(&rocks->failed) ? -EBUSY : 0;
+}
+
 /* The size of the output is not known in advance, and is tiny after a mass deletion. So this just
  * tries; a step normally fits into the workspace (rocks_options.c). */
 static int compact_and_verify(struct rocks *rocks, size_t family, struct key_range range)
@@ -134,8 +144,9 @@ static int compact_and_verify(struct rocks *rocks, size_t family, struct key_ran
         return 0;
     for (int attempt = 0; attempt < COMPACT_ATTEMPTS; attempt++) {
         compact(rocks, family, range);
-        if (atomic_load(&rocks->purge_cancelled))
-            return -ESHUTDOWN;
+        int status = yield_lock(rocks);
+        if (status < 0)
+            return status;
         struct overlap after = find_overlap(rocks, family, range);
         /* An automatic compaction may have moved an old value below the last level of ours. */
         if (after.count <= 1 ||
