@@ -144,6 +144,7 @@ mount_sources = files(
   'mount/replay.c',
   'mount/request.c',
   'mount/session.c',
+  'mount/past_view.c',
   'mount/pasts.c',
   'mount/untrue.c',
   'mount/view.c',

@@ -87,6 +87,7 @@ struct inode {
     int64_t times_set_ns; /* a directory's: what happened in it before does not count */
     enum control control;
     uint64_t moment_us;    /* CONTROL_MOMENT: which one */
+    bool moment_entered;   /* CONTROL_MOMENT: see fs_moment_enter() */
     struct locked *locked; /* locks/locks.h; NULL: nobody has locked it lately */
     bool has_mutexes;      /* it is a lock file of LMDB: processes share its memory */
     bool lock_foreseen;    /* its record of locks was as known here, when it was read last */

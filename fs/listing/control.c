@@ -2,19 +2,17 @@
  * Answered from local memory, so that it works when the cluster does not; never listed.
  *
  *     members  ring  status  metrics  locate/KEY (with %2F for each / of the key)
- *     at/TIME (what is below is a file system of its own: mount/pasts.c)
  *
- * conflicts/ beside them asks the cluster: listing/conflicts.c. */
+ * at/ and conflicts/ beside them ask the cluster: listing/moments.c, listing/conflicts.c. */
 #include "listing/control.h"
 #include "inodes/inode.h"
-#include "listing/moments.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 static const char *const reports[] = {"members", "ring", "status", "metrics"};
 
-static struct inode *make_at(struct fs *fs, struct slice key, enum control control, mode_t mode)
+struct inode *control_make(struct fs *fs, struct slice key, enum control control, mode_t mode)
 {
     struct inode *inode = inode_at(fs, key);
     if (inode) {
@@ -41,7 +39,7 @@ static struct inode *make(struct fs *fs, struct inode *parent, const char *name,
     struct slice key;
     if (name_join(inode_key(parent), slice_str(name), &key) < 0)
         return NULL;
-    struct inode *inode = make_at(fs, key, control, mode);
+    struct inode *inode = control_make(fs, key, control, mode);
     slice_free(key);
     return inode;
 }
@@ -52,62 +50,9 @@ struct inode *control_conflicts(struct fs *fs, struct slice path)
     buf_append(&key, CONFLICTS_DIR, strlen(CONFLICTS_DIR));
     buf_append(&key, "/", path.size > 0);
     buf_append(&key, path.data, path.size);
-    struct inode *inode = make_at(fs, buf_slice(&key), CONTROL_CONFLICTS, S_IFDIR | 0755);
+    struct inode *inode = control_make(fs, buf_slice(&key), CONTROL_CONFLICTS, S_IFDIR | 0755);
     buf_free(&key);
     return inode;
-}
-
-/* ---- the past ---- */
-
-struct finding {
-    const char *name;
-    uint64_t us;
-};
-
-static bool is_found(void *arg, const char *name, uint64_t us)
-{
-    struct finding *finding = arg;
-    if (strcmp(name, finding->name) == 0)
-        finding->us = us;
-    return finding->us == 0;
-}
-
-static struct inode *find_moment(struct fs *fs, struct inode *parent, const char *name)
-{
-    struct finding finding = {.name = name};
-    moments_each(fs, is_found, &finding);
-    struct inode *inode =
-        finding.us ? make(fs, parent, name, CONTROL_MOMENT, S_IFDIR | 0555) : NULL;
-    if (inode)
-        inode->moment_us = finding.us;
-    return inode;
-}
-
-uint64_t fs_moment(struct fs *fs, uint64_t node)
-{
-    const struct inode *inode = inode_get(fs, node);
-    return inode && inode->control == CONTROL_MOMENT ? inode->moment_us : 0;
-}
-
-struct naming {
-    const struct inode *inode;
-    uint64_t offset, at;
-    fs_entry_fn *entry;
-    void *arg;
-};
-
-static bool name_moment(void *arg, const char *name, uint64_t us)
-{
-    struct naming *naming = arg;
-    (void)us;
-    if (naming->at++ < naming->offset)
-        return true;
-    struct slice key;
-    if (name_join(inode_key(naming->inode), slice_str(name), &key) < 0)
-        return false;
-    struct fs_entry named = {.attr = {.st_ino = ino_of_key(key), .st_mode = S_IFDIR}};
-    slice_free(key);
-    return naming->entry(naming->arg, name, &named, naming->at + 2);
 }
 
 struct inode *control_lookup(struct fs *fs, struct inode *parent, const char *name)
@@ -118,8 +63,6 @@ struct inode *control_lookup(struct fs *fs, struct inode *parent, const char *na
         return make(fs, parent, name, CONTROL_ROOT, S_IFDIR | 0555);
     if (parent->control == CONTROL_LOCATE)
         return make(fs, parent, name, CONTROL_REPORT, S_IFREG | 0444);
-    if (parent->control == CONTROL_AT)
-        return find_moment(fs, parent, name);
     if (parent->control != CONTROL_ROOT)
         return NULL;
     if (strcmp(name, "at") == 0)
@@ -190,11 +133,6 @@ void control_list(struct inode *inode, uint64_t offset, fs_entry_fn *entry, void
 {
     static const char *const names[] = {"members", "ring",      "status", "metrics",
                                         "locate",  "conflicts", "at"};
-    if (inode->control == CONTROL_AT)
-        moments_each(
-            inode->fs, name_moment,
-            &(struct naming){
-                .inode = inode, .offset = offset > 2 ? offset - 2 : 0, .entry = entry, .arg = arg});
     if (inode->control != CONTROL_ROOT)
         return;
     for (uint64_t i = offset > 2 ? offset - 2 : 0; i < ARRAY_COUNT(names); i++) {

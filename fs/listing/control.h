@@ -4,6 +4,8 @@
 
 #include "listing/readdir.h"
 
+/* The control inode at `key`, held; it is created if there is none. */
+struct inode *control_make(struct fs *fs, struct slice key, enum control control, mode_t mode);
 struct inode *control_lookup(struct fs *fs, struct inode *parent, const char *name);
 /* A directory below .toystore/conflicts, held, for the names below `path`, or the siblings of the
  * name that is there. */

@@ -20,5 +20,12 @@ void fs_releasedir(struct fs *fs, uint64_t handle);
 /* The moment whose directory in .toystore/at the node is, in microseconds since the epoch; 0:
  * none's. What is below is another file system's. */
 uint64_t fs_moment(struct fs *fs, uint64_t node);
+/* Keeps such a node until fs_moment_leave(), and returns its name, which is valid as long. */
+struct slice fs_moment_enter(struct fs *fs, uint64_t node);
+void fs_moment_leave(struct fs *fs, uint64_t node);
+/* For a node that was entered: its snapshot is gone, so no lookup returns this node again. */
+void fs_moment_expired(struct fs *fs, uint64_t node);
+/* For a node that was entered: asks the kernel to forget it and all that is unused below it. */
+void fs_moment_evict(struct fs *fs, uint64_t node);
 
 #endif

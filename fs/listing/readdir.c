@@ -5,6 +5,7 @@
 #include "entries/marks.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
+#include "listing/moments.h"
 
 #include <stdlib.h>
 
@@ -317,6 +318,10 @@ void fs_readdir(struct fs *fs, uint64_t id, uint64_t offset, unsigned plus, fs_e
     bool from_begin = offset == 0;
     if (!dots(handle, &offset, entry, arg)) {
         answer_ok(done, arg);
+        return;
+    }
+    if (handle->inode->control == CONTROL_AT) {
+        moments_readdir(handle, offset, from_begin, entry, done, arg);
         return;
     }
     if (handle->inode->control && handle->inode->control != CONTROL_CONFLICTS) {

@@ -67,6 +67,9 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
     struct fuse_in_header *header = bytes;
     if (size < sizeof *header)
         return extra;
+    extra.opens = header->opcode == FUSE_OPEN || header->opcode == FUSE_OPENDIR;
+    extra.closes = header->opcode == FUSE_FLUSH || header->opcode == FUSE_RELEASE ||
+                   header->opcode == FUSE_RELEASEDIR;
     switch (header->opcode) {
     case FUSE_INIT:
         protocol->long_setxattr = (init_flags(bytes, size) & FUSE_SETXATTR_EXT) != 0;

@@ -14,6 +14,7 @@ struct protocol_extra {
     bool tmpfile;       /* an O_TMPFILE, which libfuse is given as a CREATE */
     bool kills_set_id;  /* WRITE, SETATTR, OPEN, CREATE: as in struct fs_caller */
     bool kills_set_gid; /* SETXATTR of an ACL: S_ISGID goes, the caller is not in that group */
+    bool opens, closes; /* OPEN or OPENDIR; FLUSH, RELEASE or RELEASEDIR */
     bool repeatable;    /* it changes nothing, so it may fail with EINTR and be sent again */
 };
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define READ_AGAIN_NS (1000 * 1000000ull)
 
@@ -146,24 +147,27 @@ static void take_names(void *arg, struct mount_line *mount)
         map_put(&names->names, slice_str(name), names);
 }
 
-/* Containers and services have namespaces of their own. */
-static void read_names(struct mounts_names *names)
+/* Reads the mounts of every mount namespace: containers and services have their own. Also calls
+ * `each_process`, if it is not NULL, with the name of each process's directory in /proc. */
+static void read_all_mounts(void (*each)(void *arg, struct mount_line *mount),
+                            void (*each_process)(void *arg, const char *process), void *arg)
 {
     struct map namespaces = {0};
     DIR *processes = opendir("/proc");
     const struct dirent *process;
-    map_free(&names->names);
     while (processes && (process = readdir(processes)) != NULL) {
         char path[300];
         struct stat found;
         snprintf(path, sizeof path, "/proc/%s/ns/mnt", process->d_name);
         if (process->d_name[0] < '0' || process->d_name[0] > '9' || stat(path, &found) != 0)
             continue;
+        if (each_process)
+            each_process(arg, process->d_name);
         struct slice namespace = slice_of(&found.st_ino, sizeof found.st_ino);
         if (map_get(&namespaces, namespace))
             continue;
-        map_put(&namespaces, namespace, names);
-        read_mounts(process->d_name, take_names, names);
+        map_put(&namespaces, namespace, arg);
+        read_mounts(process->d_name, each, arg);
     }
     if (processes)
         closedir(processes);
@@ -174,7 +178,8 @@ bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns)
 {
     if (names->read_ns == 0 || now_ns - names->read_ns > READ_AGAIN_NS) {
         names->read_ns = now_ns;
-        read_names(names);
+        map_free(&names->names);
+        read_all_mounts(take_names, NULL, names);
     }
     return map_get(&names->names, name) != NULL;
 }
@@ -182,4 +187,52 @@ bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns)
 void mounts_free(struct mounts_names *names)
 {
     map_free(&names->names);
+}
+
+/* ---- snapshots in use ---- */
+
+struct snapshot_search {
+    unsigned device;
+    void (*found)(void *arg, struct slice name);
+    void *arg;
+};
+
+static void search_path(const struct snapshot_search *search, const char *path)
+{
+    static const char at[] = "/.toystore/at/";
+    for (const char *name = path; (name = strstr(name, at)) != NULL;) {
+        name += sizeof at - 1;
+        search->found(search->arg, slice_of(name, strcspn(name, "/")));
+    }
+}
+
+static void search_mount(void *arg, struct mount_line *mount)
+{
+    const struct snapshot_search *search = arg;
+    if (mount->minor == search->device && strncmp(mount->type, "fuse.toystore ", 14) == 0)
+        search_path(search, mount->root);
+    search_path(search, mount->where);
+}
+
+/* Reading the link sends no request to any file system, so it cannot hang, as stat(2) could. */
+static void search_process(void *arg, const char *process)
+{
+    static const char *const links[] = {"cwd", "root"};
+    static const char unhashed[] = " (deleted)";
+    for (size_t i = 0; i < ARRAY_COUNT(links); i++) {
+        char path[300], target[PATH_MAX + 1];
+        snprintf(path, sizeof path, "/proc/%s/%s", process, links[i]);
+        ssize_t size = readlink(path, target, PATH_MAX), suffix = sizeof unhashed - 1;
+        if (size > suffix && memcmp(target + size - suffix, unhashed, (size_t)suffix) == 0)
+            size -= suffix;
+        target[size > 0 ? size : 0] = 0;
+        search_path(arg, target);
+    }
+}
+
+void mounts_snapshots_in_use(unsigned device, void (*found)(void *arg, struct slice name),
+                             void *arg)
+{
+    struct snapshot_search search = {device, found, arg};
+    read_all_mounts(search_mount, search_process, &search);
 }

@@ -26,4 +26,10 @@ struct mounts_names {
 bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns);
 void mounts_free(struct mounts_names *names);
 
+/* Calls `found`, perhaps repeatedly, with each name in .toystore/at below which a process has its
+ * working or root directory, or from which or on which something is mounted. A working directory in
+ * another toystore mount counts too: its path does not tell them apart. */
+void mounts_snapshots_in_use(unsigned device, void (*found)(void *arg, struct slice name),
+                             void *arg);
+
 #endif

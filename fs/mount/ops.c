@@ -71,7 +71,7 @@ static void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 static void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 {
     struct ops *ops = fuse_req_userdata(req);
-    pasts_forget(ops->pasts, ops, ino, count);
+    pasts_forget(ops->pasts, ino, count);
     fuse_reply_none(req);
 }
 
@@ -79,7 +79,7 @@ static void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_dat
 {
     struct ops *ops = fuse_req_userdata(req);
     for (size_t i = 0; i < count; i++)
-        pasts_forget(ops->pasts, ops, forgets[i].ino, forgets[i].nlookup);
+        pasts_forget(ops->pasts, forgets[i].ino, forgets[i].nlookup);
     fuse_reply_none(req);
 }
 
@@ -289,12 +289,11 @@ static size_t add_plus(struct request *request, char *at, size_t room, const cha
                        const struct fs_entry *entry, uint64_t next)
 {
     double valid = (double)entry->valid_us / 1e6;
-    struct fuse_entry_param param = {
-        .ino = request_node(request, entry->node),
-        .generation = ops_generation(request->ops, request_node(request, entry->node)),
-        .attr = request_attr(request, &entry->attr),
-        .attr_timeout = valid,
-        .entry_timeout = valid};
+    struct fuse_entry_param param = {.ino = request_node(request, entry->node),
+                                     .generation = request_generation(request, entry->node),
+                                     .attr = request_attr(request, &entry->attr),
+                                     .attr_timeout = valid,
+                                     .entry_timeout = valid};
     return fuse_add_direntry_plus(request->req, at, room, name, &param, (off_t)next);
 }
 

@@ -13,10 +13,11 @@
 
 /* What the handlers find behind fuse_req_userdata. */
 struct pasts;
+struct past_view;
 struct notify;
 struct ops {
     struct fs *fs;
-    uint64_t view; /* in the numbers of its nodes (mount/pasts.h); 0: the present */
+    struct past_view *view; /* the snapshot that `fs` shows; NULL: the present */
     struct pasts *pasts;
     struct notify *notify; /* NULL: with notify=off */
     struct store_face face;

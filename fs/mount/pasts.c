@@ -1,145 +1,227 @@
-/* pasts: see pasts.h.
+/* Routing to snapshots, and their lifetime in a mount; see pasts.h.
  *
- * Enters from mount/session.c; leaves to requests/fs.h. */
+ * A view is in use while it has open files or requests, or /proc shows a working directory or a
+ * mount in it. Its snapshot is held from the first open until LINGER_NS after the last use, which
+ * bridges the pauses of a program that opens one file after the other.
+ *
+ * The kernel keeps inodes until memory is short. So it is asked to forget a view that has been idle
+ * for a while, and the view is freed once it has. A view that the kernel still refers to is never
+ * freed: a working directory that we cannot see keeps working, and a node is never misread. */
 #include "mount/pasts.h"
+#include "mount/mounted.h"
+#include "mount/past_view.h"
 #include "store/fs_priv.h"
-#include "store/past_face.h"
 
 #include <stdlib.h>
 
-/* A node's number has room for so many between the slot and the generation (base/pool.h). */
-enum { VIEW_SHIFT = 24, PASTS_MAX = 255, IDLE_S = 60 };
-static_assert(INODES_MAX <= 1 << VIEW_SHIFT, "a node's slot ends where its view begins");
+enum { VIEWS_MANY = 64, VIEWS_CROWDED = 192 };
 
-struct sight {
-    struct past_face past;
-    struct fs *fs;
+#define SECOND    1000000000ull
+#define LINGER_NS (10 * SECOND)
+#define IDLE_NS   (60 * SECOND)
+#define SCAN_NS   (2 * SECOND) /* between two scans of /proc, at least */
+enum { SCAN_COST = 200 };      /* and so many times what a scan takes */
+
+struct entry {
+    struct past_view *view; /* NULL: the slot is free */
+    uint64_t top;           /* the node in .toystore/at */
+    struct slice name;      /* of that node, borrowed */
     uint64_t used_ns;
+    bool pinned;  /* the last scan has found a working directory or a mount in it */
+    bool scanned; /* and no request has come since, so there can be no new one */
+    bool evicted; /* the kernel was asked to forget it, and no request has come since */
 };
 
 struct pasts {
-    struct fs_config config;
-    struct sight *views[PASTS_MAX + 1]; /* from 1 on */
     struct fs *present;
+    struct fs_config config;
+    struct fs_memory memory; /* one cache of chunks for all views */
+    bool is_part, ending;
+    struct entry entries[PAST_VIEWS_MAX + 1]; /* by the number of the view, from 1 on */
+    size_t count;
+    uint32_t serial;
+    unsigned device;
+    uint64_t next_scan_ns;
 };
 
-struct pasts *pasts_new(const struct fs_config *config)
+struct pasts *pasts_new(struct fs *present, const struct fs_config *config, bool is_part)
 {
     struct pasts *pasts = base_alloc(sizeof *pasts);
-    pasts->config = *config;
-    /* What is past changes no more: there is nothing that the kernel must be told. */
-    pasts->config.report = NULL;
-    pasts->config.invalidate = NULL;
-    pasts->config.drop_pages = NULL;
-    pasts->config.write_back = NULL;
-    pasts->config.forget = NULL;
-    pasts->config.mounted = NULL;
-    pasts->config.exports = false;
-    pasts->config.quotas = pasts->config.locks = pasts->config.ends_session =
-        pasts->config.show_conflicts = false;
+    *pasts = (struct pasts){.present = present, .config = *config, .is_part = is_part};
+    fs_memory_init(&pasts->memory);
     return pasts;
 }
 
-static void view_free(struct pasts *pasts, unsigned number)
+static uint64_t now_ns_of(const struct pasts *pasts)
 {
-    fs_free(pasts->views[number]->fs);
-    free(pasts->views[number]);
-    pasts->views[number] = NULL;
+    return pasts->config.face.now_ns(pasts->config.face.arg);
+}
+
+static void entry_free(struct pasts *pasts, struct entry *entry)
+{
+    past_view_free(entry->view);
+    fs_moment_leave(pasts->present, entry->top);
+    *entry = (struct entry){0};
+    pasts->count--;
 }
 
 void pasts_free(struct pasts *pasts)
 {
-    for (unsigned i = 1; i <= PASTS_MAX; i++)
-        if (pasts->views[i] && fs_idle(pasts->views[i]->fs))
-            view_free(pasts, i);
-    free(pasts);
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
+            entry_free(pasts, &pasts->entries[i]);
+    if (pasts->count == 0) /* else the node has ended first, and the process is about to */
+        free(pasts);
 }
 
-/* Nobody has looked at it for a while, and the kernel has forgotten it. */
-static bool is_over(const struct sight *view, uint64_t now_ns)
+/* ---- which views are in use ---- */
+
+static void pin(void *arg, struct slice name)
 {
-    return now_ns - view->used_ns > IDLE_S * 1000000000ull && fs_idle(view->fs) &&
-           fs_forgotten(view->fs);
+    struct pasts *pasts = arg;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view && slice_equal(pasts->entries[i].name, name))
+            pasts->entries[i].pinned = true;
 }
 
-/* 0: there is no room for one more. */
-static unsigned view_of(struct pasts *pasts, uint64_t at_us)
+static bool is_open(const struct pasts *pasts, const struct entry *entry)
 {
-    const struct store_face *now = &pasts->config.face;
-    uint64_t now_ns = now->now_ns(now->arg);
+    return pasts->is_part || fs_has_open(past_view_fs(entry->view)) || !past_view_idle(entry->view);
+}
+
+static void scan(struct pasts *pasts)
+{
+    bool needed = false;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
+        const struct entry *entry = &pasts->entries[i];
+        needed =
+            needed || (entry->view && !is_open(pasts, entry) && (entry->pinned || !entry->scanned));
+    }
+    if (!needed)
+        return;
+    uint64_t begun_ns = now_ns_of(pasts);
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
+        struct entry *entry = &pasts->entries[i];
+        entry->pinned = false;
+        /* A chdir(2) may still be on its way from our last answer. */
+        entry->scanned = begun_ns - entry->used_ns > SECOND / 2;
+    }
+    mounts_snapshots_in_use(pasts->device, pin, pasts);
+    uint64_t now_ns = now_ns_of(pasts);
+    pasts->next_scan_ns =
+        now_ns + min_u64(max_u64(SCAN_NS, (now_ns - begun_ns) * SCAN_COST), LINGER_NS / 2);
+}
+
+static void sweep_entry(struct pasts *pasts, struct entry *entry, uint64_t now_ns, uint64_t idle_ns)
+{
+    if (entry->pinned || pasts->is_part || fs_has_open(past_view_fs(entry->view))) {
+        entry->used_ns = now_ns;
+        past_view_hold(entry->view);
+        return;
+    }
+    if (!entry->scanned || !past_view_idle(entry->view))
+        return;
+    if (now_ns - entry->used_ns >= min_u64(LINGER_NS, idle_ns))
+        past_view_unhold(entry->view);
+    if (now_ns - entry->used_ns < idle_ns)
+        return;
+    if (!entry->evicted)
+        fs_moment_evict(pasts->present, entry->top);
+    entry->evicted = true;
+    if (fs_forgotten(past_view_fs(entry->view)))
+        entry_free(pasts, entry);
+}
+
+void pasts_sweep(struct pasts *pasts, unsigned device)
+{
+    pasts->device = device;
+    if (pasts->count == 0 || pasts->ending)
+        return;
+    bool crowded = pasts->count >= VIEWS_CROWDED;
+    if (crowded || now_ns_of(pasts) >= pasts->next_scan_ns)
+        scan(pasts);
+    uint64_t idle_ns = crowded ? 0 : pasts->count >= VIEWS_MANY ? LINGER_NS : IDLE_NS;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view)
+            sweep_entry(pasts, &pasts->entries[i], now_ns_of(pasts), idle_ns);
+}
+
+void pasts_end(struct pasts *pasts)
+{
+    pasts->ending = true;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view)
+            past_view_unhold(pasts->entries[i].view);
+}
+
+/* ---- requests ---- */
+
+/* The view behind a node of .toystore/at. NULL: too many are in use. */
+static struct entry *entry_at(struct pasts *pasts, uint64_t top)
+{
     unsigned number = 0;
-    for (unsigned i = 1; i <= PASTS_MAX; i++) {
-        struct sight *view = pasts->views[i];
-        if (view && view->past.at_us == at_us)
-            return i;
-        if (view && is_over(view, now_ns))
-            view_free(pasts, i);
-        if (number == 0 && pasts->views[i] == NULL)
+    for (unsigned i = PAST_VIEWS_MAX; i >= 1; i--) {
+        if (pasts->entries[i].view == NULL)
             number = i;
+        else if (pasts->entries[i].top == top)
+            return &pasts->entries[i];
     }
     if (number == 0)
-        return 0;
-    struct sight *view = pasts->views[number] = base_alloc(sizeof *view);
-    view->past = (struct past_face){.now = *now, .at_us = at_us};
-    struct fs_config config = pasts->config;
-    config.face = past_face(&view->past);
-    config.past = true;
-    view->fs = fs_new(&config);
-    return number;
-}
-
-static unsigned number_of(uint64_t node)
-{
-    return node >> VIEW_SHIFT & PASTS_MAX;
-}
-
-static uint64_t bits_of(unsigned number)
-{
-    return (uint64_t)number << VIEW_SHIFT;
+        return NULL;
+    struct entry *entry = &pasts->entries[number];
+    *entry = (struct entry){.top = top, .name = fs_moment_enter(pasts->present, top)};
+    entry->view = past_view_new(&(struct past_view_config){.present = pasts->present,
+                                                           .config = &pasts->config,
+                                                           .memory = &pasts->memory,
+                                                           .top = top,
+                                                           .name = entry->name,
+                                                           .number = number,
+                                                           .serial = ++pasts->serial});
+    pasts->count++;
+    return entry;
 }
 
 bool pasts_has(struct fs *present, uint64_t node)
 {
-    return number_of(node) != 0 || fs_moment(present, node) != 0;
+    return past_view_number(node) != 0 || fs_moment(present, node) != 0;
 }
 
 size_t pasts_enter(struct pasts *pasts, struct ops *ops, void *bytes, size_t size,
                    uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
 {
     uint64_t *node = protocol_node(bytes, size);
-    pasts->present = ops->fs;
-    if (node == NULL)
+    if (node == NULL || !pasts_has(pasts->present, *node))
         return 0;
-    unsigned number = number_of(*node);
-    uint64_t at_us = number == 0 ? fs_moment(ops->fs, *node) : 0;
-    if (at_us != 0 && (number = view_of(pasts, at_us)) == 0)
-        return protocol_refuse(bytes, size, ENFILE, ret_answer);
-    if (number == 0)
-        return 0;
-    struct sight *view = pasts->views[number];
-    if (view == NULL)
-        return protocol_refuse(bytes, size, ESTALE, ret_answer);
-    *node = at_us != 0 ? FS_ROOT : *node & ~bits_of(PASTS_MAX);
-    view->used_ns = pasts->config.face.now_ns(pasts->config.face.arg);
-    ops->fs = view->fs;
-    ops->view = bits_of(number);
+    unsigned number = past_view_number(*node);
+    struct entry *entry = number ? &pasts->entries[number] : entry_at(pasts, *node);
+    if (entry == NULL || entry->view == NULL)
+        return protocol_refuse(bytes, size, entry ? ESTALE : ENFILE, ret_answer);
+    *node = number ? past_view_inner_node(*node) : FS_ROOT;
+    entry->used_ns = now_ns_of(pasts);
+    entry->scanned = entry->evicted = false;
+    ops->fs = past_view_fs(entry->view);
+    ops->view = entry->view;
     enum protocol_does does = protocol_does(bytes, size);
-    if (does == PROTOCOL_READS)
-        return 0;
-    return protocol_refuse(bytes, size, does == PROTOCOL_LOCKS ? 0 : EROFS, ret_answer);
+    if (does != PROTOCOL_READS)
+        return protocol_refuse(bytes, size, does == PROTOCOL_LOCKS ? 0 : EROFS, ret_answer);
+    if (past_view_gone(entry->view) && !ops->extra.closes)
+        return protocol_refuse(bytes, size, ESTALE, ret_answer);
+    if ((ops->extra.opens || pasts->is_part) && !pasts->ending)
+        past_view_hold(entry->view);
+    return 0;
 }
 
 void pasts_leave(struct pasts *pasts, struct ops *ops)
 {
     ops->fs = pasts->present;
-    ops->view = 0;
+    ops->view = NULL;
 }
 
-void pasts_forget(struct pasts *pasts, struct ops *ops, uint64_t node, uint64_t count)
+void pasts_forget(struct pasts *pasts, uint64_t node, uint64_t count)
 {
-    const struct sight *view = pasts->views[number_of(node)];
-    if (number_of(node) == 0)
-        fs_forget(ops->fs, node, count);
+    const struct past_view *view = pasts->entries[past_view_number(node)].view;
+    if (past_view_number(node) == 0)
+        fs_forget(pasts->present, node, count);
     else if (view)
-        fs_forget(view->fs, node & ~bits_of(PASTS_MAX), count);
+        fs_forget(past_view_fs(view), past_view_inner_node(node), count);
 }

@@ -5,9 +5,9 @@
  * Enters from mount/ops.c and its like; leaves to libfuse. */
 #include "mount/request.h"
 #include "mount/caller.h"
+#include "mount/past_view.h"
 
 #include "base/buf.h"
-#include "base/hash.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -79,6 +79,8 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
         (struct request){.ops = ops, .fs = ops->fs, .view = ops->view, .req = req, .reply = reply};
     if (file)
         request->file = *file;
+    if (request->view)
+        past_view_request_begin(request->view);
     request->repeatable = ops->extra.repeatable;
     request->begun_ns = ops->face.now_ns(ops->face.arg);
     list_push_back(&ops->requests, &request->link);
@@ -132,12 +134,19 @@ struct fs_caller caller_of(fuse_req_t req)
 
 uint64_t request_node(const struct request *request, uint64_t node)
 {
-    return node ? node | request->view : 0;
+    return node && request->view ? past_view_kernel_node(request->view, node) : node;
+}
+
+uint32_t request_generation(const struct request *request, uint64_t node)
+{
+    if (request->view)
+        return past_view_generation(request->view, node, request->ops->generation);
+    return ops_generation(request->ops, node);
 }
 
 uint64_t request_ino(const struct request *request, uint64_t ino)
 {
-    return request->view ? ino ^ (hash64(slice_of(&request->view, sizeof request->view)) | 2) : ino;
+    return request->view ? past_view_ino(request->view, ino) : ino;
 }
 
 struct stat request_attr(const struct request *request, const struct stat *attr)
@@ -150,11 +159,10 @@ struct stat request_attr(const struct request *request, const struct stat *attr)
 static struct fuse_entry_param entry_of(const struct request *request,
                                         const struct fs_answer *answer)
 {
-    return (struct fuse_entry_param){
-        .ino = request_node(request, answer->node),
-        .generation = ops_generation(request->ops, request_node(request, answer->node)),
-        .attr = request_attr(request, &answer->attr),
-        .attr_timeout = answer->unsure ? 0 : ATTR_SECONDS};
+    return (struct fuse_entry_param){.ino = request_node(request, answer->node),
+                                     .generation = request_generation(request, answer->node),
+                                     .attr = request_attr(request, &answer->attr),
+                                     .attr_timeout = answer->unsure ? 0 : ATTR_SECONDS};
 }
 
 /* GETATTR of a file comes from a program that has it open, and may wait for it to grow. */
@@ -301,6 +309,11 @@ static int reply(struct request *request, const struct fs_answer *answer)
 
 static void request_end(struct request *request, const struct fs_answer *answer)
 {
+    if (request->req && request->view && request->reply != REPLY_ERROR &&
+        past_view_gone(request->view)) {
+        fuse_reply_err(request->req, ESTALE);
+        answered(request);
+    }
     if (request->req == NULL) {
         give_back(request, answer);
     } else {
@@ -308,13 +321,15 @@ static void request_end(struct request *request, const struct fs_answer *answer)
             give_back(request, answer);
         answered(request);
     }
+    if (request->view)
+        past_view_request_end(request->view);
     free(request->entries);
     free(request->nodes);
     free(request->kept);
     free(request);
 }
 
-static void noted(void *arg)
+static void send_kept(void *arg)
 {
     struct request *request = arg;
     request_end(request, request->kept);
@@ -325,11 +340,19 @@ void request_done(void *arg, const struct fs_answer *answer)
 {
     struct request *request = arg;
     bool names = request->reply == REPLY_ENTRY || request->reply == REPLY_CREATE;
+    /* When an open returns, its snapshot is held; so is that of --root when its directory is found.
+     */
+    bool enters = request->reply == REPLY_OPEN || request->reply == REPLY_ATTR;
+    if (request->view && enters && answer->error == 0 &&
+        past_view_wait_hold(request->view, send_kept, request)) {
+        request->kept = base_copy(answer, sizeof *answer);
+        return;
+    }
     if (!request->ops->exports || !names || answer->error < 0) {
         request_end(request, answer);
         return;
     }
     request->kept = base_alloc(sizeof *answer);
     *request->kept = *answer;
-    fs_note_node(request->fs, answer->node, noted, request);
+    fs_note_node(request->fs, answer->node, send_kept, request);
 }

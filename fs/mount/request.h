@@ -28,8 +28,8 @@ struct request {
     struct list link;
     struct ops *ops;
     struct fs *fs;
-    uint64_t view;  /* in the numbers of its nodes */
-    fuse_req_t req; /* NULL once answered */
+    struct past_view *view; /* NULL: the present */
+    fuse_req_t req;         /* NULL once answered */
     enum reply reply;
     struct fuse_file_info file;
     uint64_t begun_ns, timer;
@@ -44,7 +44,7 @@ struct request {
     size_t entries_used;
     uint64_t *nodes; /* readdirplus: looked up by the entries */
     size_t node_count;
-    struct fs_answer *kept; /* while the node is being noted */
+    struct fs_answer *kept; /* while the node is being noted, or the snapshot held */
 };
 
 /* `file`: what the answer to an open begins with; else NULL. */
@@ -54,6 +54,7 @@ void request_done(void *arg, const struct fs_answer *answer);
 
 /* How the kernel knows them: a file of the past is another one than that of today. */
 uint64_t request_node(const struct request *request, uint64_t node);
+uint32_t request_generation(const struct request *request, uint64_t node);
 uint64_t request_ino(const struct request *request, uint64_t ino); /* before -o inode32 */
 struct stat request_attr(const struct request *request, const struct stat *attr);
 

@@ -230,7 +230,7 @@ static void make_fs(struct session *session)
                                 .generation = generation_now()};
     ops_init(&session->ops);
     session->ops.fs = fs_new(&config);
-    session->ops.pasts = pasts_new(&config);
+    session->ops.pasts = pasts_new(session->ops.fs, &config, session->config.is_part);
 }
 
 /* ---- beginning ---- */
@@ -358,6 +358,7 @@ static void sweep(void *arg)
 {
     struct session *session = arg;
     ops_sweep(&session->ops);
+    pasts_sweep(session->ops.pasts, session->device);
     fs_spare(session->ops.fs, spare_memory(""));
     if (session->init_answered && !session->read_ahead_set) {
         session->read_ahead_set = true;
@@ -411,6 +412,7 @@ static void tell_ended(void *arg)
 static void begin_to_end(struct session *session)
 {
     session->ending = true;
+    pasts_end(session->ops.pasts);
     if (session->ops.notify)
         notify_end(session->ops.notify);
 }
@@ -511,9 +513,9 @@ void session_free(struct session *session)
     }
     if (session->ops.notify)
         notify_free(session->ops.notify);
+    pasts_free(session->ops.pasts);
     if (fs_idle(session->ops.fs)) /* else the node has ended before it, and the process does now */
         fs_free(session->ops.fs);
-    pasts_free(session->ops.pasts);
     mounts_free(&session->mounts);
     ino32_free(&session->ops.inodes);
     ino32_free(&session->ops.offsets);

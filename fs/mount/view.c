@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct taking {
@@ -34,7 +35,12 @@ static void take(void *arg)
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
     int whole = open(taking->view->mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int directory = sys_openat2(whole, taking->view->directory, how);
-    taking->tree = directory < 0 ? -1 : sys_clone_mount(directory, "", AT_EMPTY_PATH);
+    /* O_PATH asks the directory itself nothing. If it is a snapshot, this makes the mount hold it.
+     */
+    struct stat attr;
+    taking->tree = directory < 0 || fstat(directory, &attr) != 0
+                       ? -1
+                       : sys_clone_mount(directory, "", AT_EMPTY_PATH);
     if (taking->tree < 0)
         taking->tree = -errno;
     if (directory >= 0)

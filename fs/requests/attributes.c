@@ -38,6 +38,14 @@ static void get_seen(void *arg, int error, const struct seen *seen)
 {
     struct getting *getting = arg;
     struct inode *inode = getting->inode;
+    if (inode == getting->fs->root && getting->fs->config.past) {
+        if (error == 0)
+            inode_heard(inode, seen);
+        else if (error == -ENOENT) /* nobody had changed the root: the defaults hold */
+            inode->seen.at_ns = getting->asked_ns;
+        get_end(getting, error == -ENOENT ? 0 : error);
+        return;
+    }
     if (inode == getting->fs->root) {
         /* Every path begins here. Where its own owners cannot be asked soon, what was known of it
          * holds, or nothing below could be reached, whoever owns that. */
@@ -78,10 +86,11 @@ void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done
     inode_hold(inode);
     way_ahead(inode);
     bool nowhere = inode_nowhere(inode) && !inode_is_sought(inode);
-    if (inode->control || nowhere || inode_ahead(inode) || inode_fresh(inode))
+    bool root = inode == fs->root, final = root && fs->config.past && inode->seen.at_ns != 0;
+    if (inode->control || final || nowhere || inode_ahead(inode) || inode_fresh(inode))
         get_end(getting, 0);
     else
-        inode_glance(inode, inode == fs->root ? ROOT_PATIENCE_MS : 0, get_seen, getting);
+        inode_glance(inode, root && !fs->config.past ? ROOT_PATIENCE_MS : 0, get_seen, getting);
 }
 
 /* ---- setattr ---- */

@@ -180,6 +180,11 @@ void fs_drain(struct fs *fs, void (*done)(void *arg), void *arg)
     drained_one(drain, 0);
 }
 
+bool fs_has_open(const struct fs *fs)
+{
+    return fs->inodes->handles.count > 0;
+}
+
 bool fs_forgotten(const struct fs *fs)
 {
     return fs->inodes->all.count == 0 && fs->inodes->handles.count == 0;

@@ -19,6 +19,7 @@ void fs_drain(struct fs *fs, void (*done)(void *arg), void *arg);
 void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name);
 bool fs_idle(const struct fs *fs);      /* nothing is under way at the store */
 void fs_free(struct fs *fs);            /* nothing is under way any more */
+bool fs_has_open(const struct fs *fs);  /* a file or directory is open */
 bool fs_forgotten(const struct fs *fs); /* the kernel knows none of its files, and has none open */
 
 /* What all files together may take, and what is free. */

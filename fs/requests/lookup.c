@@ -5,6 +5,7 @@
 #include "entries/look.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
+#include "listing/moments.h"
 #include "quotas/quotas.h"
 #include "requests/requests.h"
 
@@ -338,6 +339,10 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     if (control) {
         answer_entry(control, done, arg);
         inode_release(control);
+        return;
+    }
+    if (parent->control == CONTROL_AT) {
+        moments_lookup(parent, name, done, arg);
         return;
     }
     if (parent->control == CONTROL_CONFLICTS) {

@@ -1,0 +1,255 @@
+/* One snapshot in a mount; see past_view.h. */
+#include "mount/past_view.h"
+#include "store/fs_priv.h"
+#include "store/past_face.h"
+#include "store/snapshot.h"
+
+#include "base/hash.h"
+
+#include <stdlib.h>
+
+/* The number of the view stands between the slot and the generation of a node (base/pool.h). */
+enum { VIEW_SHIFT = 24 };
+static_assert(INODES_MAX <= 1 << VIEW_SHIFT, "a node's slot ends where its view begins");
+
+#define HOLD_RETRY_NS (5 * 1000000000ull)
+
+enum hold_state {
+    HOLD_NONE,
+    HOLD_TAKING,
+    HOLD_UNWANTED, /* being taken, and to be released at once */
+    HOLD_TAKEN
+};
+
+struct hold_waiter {
+    struct list link;
+    void (*done)(void *arg);
+    void *arg;
+};
+
+struct past_view {
+    struct past_view_config config;
+    struct past_face past;
+    struct store_face face; /* of `past` */
+    struct fs *fs;
+    size_t requests;
+    bool gone;
+    enum hold_state hold;
+    uint64_t hold_failed_ns; /* 0: it never has */
+    struct list hold_waiters;
+};
+
+/* ---- the end of the snapshot ---- */
+
+static void mark_gone(struct past_view *view)
+{
+    if (view->gone)
+        return;
+    view->gone = true;
+    fs_moment_expired(view->config.present, view->config.top);
+}
+
+struct read {
+    struct past_view *view;
+    toystore_done_fn *done;
+    void *arg;
+};
+
+static void read_on_result(void *arg, const struct toystore_result *result)
+{
+    struct read read = *(struct read *)arg;
+    free(arg);
+    if (result->status == TOYSTORE_EXPIRED)
+        mark_gone(read.view);
+    read.done(read.arg, result);
+}
+
+static int view_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
+                       void *done_arg)
+{
+    struct past_view *view = container_of(arg, struct past_view, past);
+    struct read *read = base_alloc(sizeof *read);
+    *read = (struct read){view, done, done_arg};
+    int error = view->face.submit(arg, request, read_on_result, read);
+    if (error < 0)
+        free(read);
+    return error;
+}
+
+/* ---- the file system ---- */
+
+static void view_forget(void *arg, uint64_t parent, const char *name)
+{
+    const struct past_view *view = arg;
+    const struct fs_config *config = view->config.config;
+    config->forget(config->arg, past_view_kernel_node(view, parent), name);
+}
+
+static bool view_mounted(void *arg, struct slice name)
+{
+    const struct fs_config *config = ((const struct past_view *)arg)->config.config;
+    return config->mounted(config->arg, name);
+}
+
+static void view_log(void *arg, int level, const char *line)
+{
+    const struct fs_config *config = ((const struct past_view *)arg)->config.config;
+    config->log(config->arg, level, line);
+}
+
+struct past_view *past_view_new(const struct past_view_config *config)
+{
+    const struct fs_config *present = config->config;
+    struct past_view *view = base_alloc(sizeof *view);
+    view->config = *config;
+    view->past =
+        (struct past_face){.now = present->face, .at_us = fs_moment(config->present, config->top)};
+    view->face = past_face(&view->past);
+    list_init(&view->hold_waiters);
+    /* Nothing in a snapshot changes, so the kernel's caches are never invalidated. */
+    struct fs_config own = {.face = view->face,
+                            .root_uid = present->root_uid,
+                            .root_gid = present->root_gid,
+                            .root_mode = present->root_mode,
+                            .timeout_ms = present->timeout_ms,
+                            .asks_always = present->asks_always,
+                            .past = true,
+                            .forget = view_forget,
+                            .mounted = view_mounted,
+                            .log = view_log,
+                            .arg = view};
+    own.face.submit = view_submit;
+    own.face.memory = config->memory;
+    view->fs = fs_new(&own);
+    return view;
+}
+
+void past_view_free(struct past_view *view)
+{
+    assert(past_view_idle(view));
+    fs_free(view->fs);
+    free(view);
+}
+
+struct fs *past_view_fs(const struct past_view *view)
+{
+    return view->fs;
+}
+
+bool past_view_gone(const struct past_view *view)
+{
+    return view->gone;
+}
+
+static bool is_taking(const struct past_view *view)
+{
+    return view->hold == HOLD_TAKING || view->hold == HOLD_UNWANTED;
+}
+
+bool past_view_idle(const struct past_view *view)
+{
+    return view->requests == 0 && !is_taking(view) && fs_idle(view->fs);
+}
+
+void past_view_request_begin(struct past_view *view)
+{
+    view->requests++;
+}
+
+void past_view_request_end(struct past_view *view)
+{
+    assert(view->requests > 0);
+    view->requests--;
+}
+
+/* ---- the hold ---- */
+
+static void hold_end(struct past_view *view, enum toystore_status status)
+{
+    bool wanted = view->hold == HOLD_TAKING;
+    view->hold = status == TOYSTORE_OK ? HOLD_TAKEN : HOLD_NONE;
+    if (!wanted)
+        past_view_unhold(view);
+    if (status == TOYSTORE_EXPIRED) {
+        mark_gone(view);
+    } else if (status != TOYSTORE_OK) {
+        if (view->hold_failed_ns == 0)
+            fs_log(view->fs, 1,
+                   "cannot hold the snapshot %.*s, so it may expire while it is read: %s",
+                   (int)view->config.name.size, (const char *)view->config.name.data,
+                   status == TOYSTORE_CONFLICT
+                       ? "too many snapshots are held; close some, see toystore history"
+                       : "too few replicas answered; see toystore status");
+        view->hold_failed_ns = fs_now_ns(view->fs);
+    }
+    for (struct list *link; (link = list_pop_front(&view->hold_waiters)) != NULL;) {
+        struct hold_waiter *waiter = container_of(link, struct hold_waiter, link);
+        waiter->done(waiter->arg);
+        free(waiter);
+    }
+}
+
+static void hold_on_result(void *arg, const struct toystore_result *result)
+{
+    hold_end(arg, result->status);
+}
+
+void past_view_hold(struct past_view *view)
+{
+    bool rests =
+        view->hold_failed_ns != 0 && fs_now_ns(view->fs) - view->hold_failed_ns < HOLD_RETRY_NS;
+    if (view->gone) {
+        past_view_unhold(view);
+    } else if (view->hold == HOLD_UNWANTED) {
+        view->hold = HOLD_TAKING;
+    } else if (view->hold == HOLD_NONE && !rests) {
+        view->hold = HOLD_TAKING;
+        if (snapshot_hold(&view->past.now, view->past.at_us, hold_on_result, view) < 0)
+            hold_end(view, TOYSTORE_BUSY);
+    }
+}
+
+void past_view_unhold(struct past_view *view)
+{
+    if (view->hold == HOLD_TAKEN)
+        snapshot_unhold(&view->past.now, view->past.at_us);
+    view->hold = is_taking(view) ? HOLD_UNWANTED : HOLD_NONE;
+}
+
+/* After a failure nobody waits again, or each open would take as long as the failure did. */
+bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg), void *arg)
+{
+    if (view->hold != HOLD_TAKING || view->hold_failed_ns != 0)
+        return false;
+    struct hold_waiter *waiter = base_alloc(sizeof *waiter);
+    *waiter = (struct hold_waiter){.done = done, .arg = arg};
+    list_push_back(&view->hold_waiters, &waiter->link);
+    return true;
+}
+
+/* ---- numbers ---- */
+
+unsigned past_view_number(uint64_t kernel_node)
+{
+    return kernel_node >> VIEW_SHIFT & PAST_VIEWS_MAX;
+}
+
+uint64_t past_view_inner_node(uint64_t kernel_node)
+{
+    return kernel_node & ~((uint64_t)PAST_VIEWS_MAX << VIEW_SHIFT);
+}
+
+uint64_t past_view_kernel_node(const struct past_view *view, uint64_t node)
+{
+    return node == FS_ROOT ? view->config.top : node | (uint64_t)view->config.number << VIEW_SHIFT;
+}
+
+uint64_t past_view_ino(const struct past_view *view, uint64_t ino)
+{
+    return ino ^ (hash64(slice_of(&view->past.at_us, sizeof view->past.at_us)) | 2);
+}
+
+uint32_t past_view_generation(const struct past_view *view, uint64_t node, uint32_t generation)
+{
+    return node == FS_ROOT ? generation : (generation + 2 * view->config.serial) & INT32_MAX;
+}

@@ -1,0 +1,55 @@
+/* A view is one snapshot in a mount: a read-only file system on the store as it was then, and the
+ * hold that keeps the snapshot from expiring.
+ *
+ * Once any read has found that the snapshot is gone, the view is gone for good, and all its answers
+ * must become ESTALE. The file layer cannot ensure this itself: it takes a stale read for a file
+ * that was replaced, and goes on. */
+#ifndef TOYSTORE_FS_MOUNT_PAST_VIEW_H
+#define TOYSTORE_FS_MOUNT_PAST_VIEW_H
+
+#include "requests/fs.h"
+
+enum { PAST_VIEWS_MAX = 255 }; /* a node has eight bits for the number of its view */
+
+struct past_view;
+
+/* All that is pointed to must outlive the view. */
+struct past_view_config {
+    struct fs *present;
+    const struct fs_config *config; /* of `present` */
+    struct fs_memory *memory;
+    uint64_t top;      /* the node in .toystore/at, which has been entered */
+    struct slice name; /* of that node */
+    unsigned number;   /* from 1 to PAST_VIEWS_MAX; reused when the view is freed */
+    uint32_t serial;   /* not reused */
+};
+
+struct past_view *past_view_new(const struct past_view_config *config);
+void past_view_free(struct past_view *view); /* it must be idle; a hold is not released */
+struct fs *past_view_fs(const struct past_view *view);
+bool past_view_gone(const struct past_view *view);
+bool past_view_idle(const struct past_view *view); /* no request and no hold is under way */
+
+/* Brackets each FUSE request in the view. */
+void past_view_request_begin(struct past_view *view);
+void past_view_request_end(struct past_view *view);
+
+/* Takes the hold, unless the view has it. If that fails, reads go on without it, and a later call
+ * tries again. */
+void past_view_hold(struct past_view *view);
+void past_view_unhold(struct past_view *view);
+/* Returns true if the hold is being taken, and then calls `done` when that has succeeded or failed.
+ */
+bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg), void *arg);
+
+/* ---- numbers, as the kernel and as the view's file system have them ---- */
+unsigned past_view_number(uint64_t kernel_node); /* 0: the node is in no view */
+uint64_t past_view_inner_node(uint64_t kernel_node);
+uint64_t past_view_kernel_node(const struct past_view *view, uint64_t node);
+/* A file has another inode number in each snapshot, or cp and diff would take two versions for one.
+ */
+uint64_t past_view_ino(const struct past_view *view, uint64_t ino);
+/* Distinguishes a file handle from one of an earlier view with the same number. */
+uint32_t past_view_generation(const struct past_view *view, uint64_t node, uint32_t generation);
+
+#endif
