@@ -34,6 +34,10 @@ start_server() {
     path = $share
     guest ok = yes
     read only = no
+[photos]
+    path = $share/photos
+    guest ok = yes
+$(sed -n '/vfs objects = shadow_copy2/,/^.Ed/{/^.Ed/d; s|/mnt/toy|'"$share"'|; p}' "$(dirname "$0")/../../man/toystore-exports.7")
 END
     smbd --foreground --configfile "$server/smb.conf" >>"$work/smbd.log" 2>&1 </dev/null &
     pid_of[smbd]=$!
@@ -71,6 +75,19 @@ client "get dir/large $work/large.back; get dir/renamed $work/small.back; del di
 cmp "$work/large" "$work/large.back" || fail "a large file is another one behind the new mount"
 cmp "$work/small" "$work/small.back" || fail "a small file is another one behind the new mount"
 [ "$(ls "$share/dir")" = $'large\nnews' ] || fail "there is: $(ls "$share/dir")"
+
+# "Previous Versions", with the settings of the manual. A named snapshot has a time that is no full minute.
+wait_for 20 ts 1 config retention none || die "config retention" # or one could have the same minute
+mkdir "$share/photos"
+echo old >"$share/photos/file"
+ts 1 snapshot before >/dev/null || die "no snapshot"
+echo new >"$share/photos/file"
+to_server[-1]=//127.0.0.1/photos
+version=$(client "allinfo file" | grep '^@GMT-' | sort | tail -n 1)
+[ -n "$version" ] || fail "no previous version is listed: $(client "allinfo file")"
+client "get $version/file $work/previous" >"$work/said" || fail "a previous version cannot be read: $(cat "$work/said")"
+[ "$(cat "$work/previous")" = old ] || fail "the previous version has: $(cat "$work/previous")"
+
 kill -TERM "${pid_of[smbd]}"
 wait "${pid_of[smbd]}"
 unset "pid_of[smbd]"
