@@ -1,7 +1,7 @@
 /* fs: the file system on a store_face, without FUSE: one function for each request of the kernel,
  * each answered exactly once. Node ids come from a table with generations; 1 is the root.
  *
- * Enters from mount/ops.c (the mount) and transfer/transfer.c (the command line); leaves to the
+ * Enters from mount/ops.c (the mount) and transfer/vfs.c (the path-based API); leaves to the
  * store_face. Everything runs on one thread; an answer may come from inside the call that asked. */
 #ifndef TOYSTORE_FS_REQUESTS_FS_H
 #define TOYSTORE_FS_REQUESTS_FS_H
