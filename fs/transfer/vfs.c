@@ -56,7 +56,8 @@ void vfs_free(struct vfs *vfs, void (*done)(void *arg), void *arg)
 {
     vfs->freed = done;
     vfs->freed_arg = arg;
-    if (vfs->timeout_ms != 0 && (vfs->marks.sloppy > 0 || vfs->marks.failures > 0))
+    if (vfs->timeout_ms != 0 &&
+        vfs->marks.sloppy_reads + vfs->marks.sloppy_puts + vfs->marks.failures > 0)
         vfs->timeout_ms = DEGRADED_DRAIN_MS;
     fs_drain(vfs->fs, free_on_drained, vfs);
 }
@@ -237,9 +238,10 @@ struct vfs_call *vfs_call_new(struct vfs *vfs, struct vfs_path path, vfs_done_fn
 
 void vfs_call_start(struct vfs_call *call, vfs_step_fn *first)
 {
-    call->starting = true;
+    struct vfs *vfs = call->vfs;
+    vfs->starting++;
     first(call);
-    call->starting = false;
+    vfs->starting--;
 }
 
 static void refuse_write(struct vfs_call *call)
@@ -250,6 +252,7 @@ static void refuse_write(struct vfs_call *call)
 void vfs_call_start_restartable(struct vfs_call *call, vfs_step_fn *first, bool writes)
 {
     call->restart = first;
+    call->writes = writes;
     vfs_call_start(call, writes && call->vfs->config.snapshot ? refuse_write : first);
 }
 
@@ -302,10 +305,11 @@ void vfs_finish(struct vfs_call *call, int error)
     if (call->closes_file)
         vfs_close(call->file);
     call->result.error = error;
-    call->result.sloppy = call->vfs->marks.sloppy != call->marks.sloppy;
+    call->result.sloppy = call->writes ? call->vfs->marks.sloppy_puts != call->marks.sloppy_puts
+                                       : call->vfs->marks.sloppy_reads != call->marks.sloppy_reads;
     if (error < 0 && call->result.why == NULL)
         explain(call);
-    if (call->starting)
+    if (call->vfs->starting > 0)
         face->after(face->arg, 0, deliver, call);
     else
         deliver(call);

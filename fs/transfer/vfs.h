@@ -61,7 +61,7 @@ struct vfs_result {
     int error;
     const char *why;             /* with an error: the cause in words, never NULL or empty */
     enum toystore_status status; /* the store's failure behind the error; OK if there was none */
-    bool sloppy;                 /* the call was served without a quorum */
+    bool sloppy;                 /* read, or stored, without a quorum */
 
     /* The file that was found, opened, created or changed. */
     struct vfs_node *node;

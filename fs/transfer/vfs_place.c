@@ -246,6 +246,7 @@ void vfs_link(struct vfs *vfs, struct vfs_path from, struct vfs_path to, enum vf
     assert(existing != VFS_OVERWRITE);
     struct vfs_call *call = vfs_call_new(vfs, to, done, arg);
     call->existing = existing;
+    call->writes = true;
     from.flags &= ~(unsigned)VFS_MAKE_PARENTS;
     vfs_stat(vfs, from, link_on_source, call);
 }

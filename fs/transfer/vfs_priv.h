@@ -26,7 +26,7 @@ struct vfs_node {
 
 /* Counts of noteworthy answers from the store. A call compares them with those at its start. */
 struct vfs_marks {
-    uint64_t failures, sloppy;
+    uint64_t failures, sloppy_reads, sloppy_puts;
 };
 
 struct vfs {
@@ -38,6 +38,7 @@ struct vfs {
     size_t changed_next;
     uint32_t listings;       /* gives each listing a caller id of its own */
     bool root_has_no_record; /* when it was last read */
+    unsigned starting;       /* API functions on the stack; no callback runs inside one */
     unsigned large_files;
     unsigned timeout_ms; /* in force now */
 
@@ -85,7 +86,7 @@ struct vfs_call {
     struct arena arena; /* copies of arguments, and the result's data */
     struct vfs_result result;
     struct vfs_marks marks;
-    bool starting;        /* the caller is still inside the API function */
+    bool writes;
     vfs_step_fn *restart; /* after a race with another client; NULL: the race is an error */
     unsigned tries;
     unsigned rounds; /* see vfs_trampoline() */

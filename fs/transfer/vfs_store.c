@@ -10,6 +10,7 @@ struct forwarded {
     struct vfs *vfs;
     toystore_done_fn *done;
     void *arg;
+    bool is_put;
 };
 
 /* The file layer expects these, and reacts to them by itself. */
@@ -37,8 +38,10 @@ static void on_result(void *arg, const struct toystore_result *result)
     free(arg);
     if (is_failure(result->status))
         note_failure(forwarded.vfs, result);
+    else if (result->sloppy && forwarded.is_put)
+        forwarded.vfs->marks.sloppy_puts += result->status == TOYSTORE_OK;
     else if (result->sloppy)
-        forwarded.vfs->marks.sloppy++;
+        forwarded.vfs->marks.sloppy_reads++;
     forwarded.done(forwarded.arg, result);
 }
 
@@ -63,7 +66,7 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
     if (request->strict == 0)
         limited.strict = vfs->config.strict;
     struct forwarded *forwarded = base_alloc(sizeof *forwarded);
-    *forwarded = (struct forwarded){vfs, done, done_arg};
+    *forwarded = (struct forwarded){vfs, done, done_arg, request->type == TOYSTORE_PUT};
     int error = inner(vfs)->submit(inner(vfs)->arg, &limited, on_result, forwarded);
     if (error < 0)
         free(forwarded);

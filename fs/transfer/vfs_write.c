@@ -163,6 +163,7 @@ static struct vfs_call *file_call_new(struct vfs_file *file, vfs_done_fn *done, 
     struct vfs_call *call =
         vfs_call_new(file->vfs, (struct vfs_path){file->at, file->text, file->flags}, done, arg);
     call->file = file;
+    call->writes = true;
     call->marks = file->marks; /* chunks fail in the background, and are reported later */
     return call;
 }
@@ -240,7 +241,7 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
         error = vfs_is_conditional(&file->condition) ? -ECANCELED : -EAGAIN;
     /* A file that another client created at the same time keeps that client's FILEID. */
     call->result.created = error == 0 && op_equal(&file->id, &content->file) &&
-                           call->vfs->marks.sloppy == call->marks.sloppy;
+                           call->vfs->marks.sloppy_puts == call->marks.sloppy_puts;
     commit_sync(call, error);
 }
 
