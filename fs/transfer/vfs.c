@@ -134,7 +134,8 @@ void vfs_describe(struct vfs_call *call, struct vfs_node *node)
     call->result.siblings = vfs_inode(node)->seen.conflict;
 }
 
-/* The file layer stores a directory's times half a second later, and needs its inode then. */
+/* The file layer stores a directory's times twice a second, or when its inode is forgotten. Keeping
+ * the directory referenced saves a put for each change. */
 void vfs_directory_changes(struct vfs_node *dir)
 {
     struct vfs *vfs = dir->vfs;
@@ -142,8 +143,6 @@ void vfs_directory_changes(struct vfs_node *dir)
         if (vfs->changed[i] && vfs->changed[i]->id == dir->id)
             return;
     struct vfs_node **slot = &vfs->changed[vfs->changed_next++ % VFS_CHANGED_MAX];
-    if (*slot)
-        touch_now(vfs->fs, vfs_node_prefix(*slot));
     vfs_node_set(slot, vfs_node_ref(dir));
 }
 
