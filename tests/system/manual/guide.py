@@ -39,6 +39,7 @@ def steps(guide, wanted, directory):
 
 
 def normalize(line):
+    line = re.sub(r"\d{4}-\d\d-\d\dT[\d.]+", "TIME", line)
     return re.sub(r"\d+ % full", "N % full", " ".join(line.split()))
 
 
