@@ -1,7 +1,5 @@
-/* The connection of the command line to a node.
- *
- * Enters from fs/cli/toystore.c and, by the store face, from fs/transfer/transfer.c; leaves to the
- * node's Call. */
+/* The command line's connection to a node. It sends requests, including the file layer's through
+ * the store face, matches the replies, and runs timers. */
 #include "cli/remote_priv.h"
 
 #include "cli/dial.h"

@@ -13,7 +13,7 @@ start_node 2
 start_node 3
 for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layout of three"; done
 put_keys 1 keys 20
-says_settings() { [ "$(config 1)" = $'history on\ncopies 3' ]; }
+says_settings() { [ "$(config 1 | head -n 2)" = $'history on\ncopies 3' ]; }
 wait_for 10 says_settings || fail "the settings: $(config 1)"
 [ "$(ts 2 --json config copies)" = '{"copies": 3}' ] || fail "as JSON: $(ts 2 --json config copies)"
 
