@@ -6,6 +6,7 @@
 #include "cli/backup/index_file.h"
 #include "cli/backup/passes.h"
 #include "cli/moment.h"
+#include "cli/snapshot_settings.h"
 
 #include "rules/key.h"
 
@@ -25,6 +26,27 @@ static int open_top(struct store_io *io, const char *directory, struct reply *to
         report_path(*directory ? directory : "/",
                     error == -ENOENT || top->why == NULL ? strerror(-error) : top->why);
     return cli_exit_of_errno(error);
+}
+
+/* Older nodes cannot hold a snapshot, and answer with other data once it has expired. A listed file
+ * that was missing is suspect with any node. A snapshot that is still listed was intact throughout.
+ */
+static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
+{
+    struct store_io *io = copier->io;
+    if (!remote_is_past(cli->remote) ||
+        (cluster_allows(cli, PROTOCOL_SEALS) && copier->vanished == 0))
+        return true;
+    json_t *report = moments_ask(cli);
+    const json_t *snapshots = json_object_get(report, "moments");
+    bool listed = false;
+    for (size_t i = 0; i < json_array_size(snapshots); i++)
+        listed |= (uint64_t)json_integer_value(json_object_get(json_array_get(snapshots, i),
+                                                               "us")) == remote_at_us(cli->remote);
+    json_decref(report);
+    if (!listed)
+        io->state = *remote_error(cli->remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
+    return listed;
 }
 
 /* An incomplete archive never replaces one that may be complete. */
@@ -62,7 +84,7 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
         passes_run(&copier, top.node, request->only);
     if (output.error < 0)
         status = cli_complain_of_file(request->file, output.error);
-    else if (status == EXIT_DONE && store_io_failed(&io))
+    else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
         status = store_io_explain(&io, request->command);
     else if (status == EXIT_DONE)
         status = publish(&copier, request, ret_written);
@@ -103,7 +125,10 @@ static void choose_source(struct cli *cli)
     /* Directory times must include the changes that ended before this command began. */
     struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
     nanosleep(&lag, NULL);
-    (void)cli;
+    char why[400];
+    if (!cli->live && !moment_take(cli, why, sizeof why) && why[0] != '\0')
+        fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
+                why);
 }
 
 static void on_time_recorded(void *arg, const struct toystore_result *result)

@@ -347,6 +347,7 @@ void copy_changed(struct copier *copier, struct scan *scan)
             break;
         if (scan->entries[i].mark == SCAN_CHANGED)
             copy_entry(&pass, &scan->entries[i]);
+        copier->vanished += scan->entries[i].mark == SCAN_VANISHED;
     }
     for (; pass.taken < pass.started; pass.taken++) {
         store_io_wait(pass.io, &pass.prefetched[pass.taken % PREFETCH]);

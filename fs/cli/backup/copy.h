@@ -17,6 +17,7 @@ struct copier {
     struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
     struct progress progress;
     unsigned failures; /* entries that could not be copied; each was printed */
+    uint64_t vanished; /* entries that were listed, but gone when they were to be read */
 };
 
 /* Copies the entries marked SCAN_CHANGED, and marks those that no longer exist SCAN_VANISHED. Stops

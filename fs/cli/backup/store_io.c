@@ -108,6 +108,8 @@ int store_io_wait(struct store_io *io, struct reply *reply)
     }
     bool slow = store_io_now_ms(io) - began_ms > SLOW_MS;
     io->timeouts += slow && (reply->error == -EIO || reply->error == -ETIMEDOUT);
+    if (reply->status == TOYSTORE_EXPIRED && !store_io_failed(io))
+        io->state = STORE_IO_EXPIRED;
     if (io->timeouts >= TIMEOUTS_MAX)
         store_io_give_up(io);
     return reply->error;

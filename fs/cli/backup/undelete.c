@@ -112,8 +112,9 @@ static int go_to_last_complete(struct cli *cli, const char *path)
     if (status == EXIT_DONE && snapshot == NULL) {
         report_path(path, "not found in any snapshot; for backups, see toystore-backup(7)");
         status = EXIT_NO;
+    } else if (status == EXIT_DONE && !moment_hold(cli, us_of(snapshot))) {
+        status = cli->exit_status;
     } else if (status == EXIT_DONE) {
-        remote_be_at(cli->remote, us_of(snapshot));
         fprintf(stderr, "toystore: %s comes back as of %s\n", path,
                 json_string_value(json_object_get(snapshot, "time")));
     }
@@ -182,10 +183,11 @@ int run_undelete(struct cli *cli)
         return EXIT_USAGE;
     }
     remote_be_strict(cli->remote);
+    uint64_t chosen_us = remote_at_us(cli->remote); /* by --at, and held already */
     remote_be_at(cli->remote, 0);
     int status = require_absent(cli, path);
-    if (status == EXIT_DONE && cli->at)
-        status = moment_go_to(cli, cli->at) ? EXIT_DONE : cli->exit_status;
+    if (status == EXIT_DONE && chosen_us != 0)
+        remote_be_at(cli->remote, chosen_us);
     else if (status == EXIT_DONE)
         status = go_to_last_complete(cli, path);
     if (status == EXIT_DONE)
