@@ -70,27 +70,64 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     return EXIT_NO;
 }
 
-int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
+static int write_archive(struct cli *cli, const struct backup_request *request,
+                         struct tar_output *output, bool *ret_written)
 {
     struct store_io io;
-    struct tar_output output = {.fd = -1};
     struct reply top = {0};
     struct copier copier = {
-        .io = &io, .output = &output, .index = request->index, .progress.verb = "written"};
-    *ret_written = false;
+        .io = &io, .output = output, .index = request->index, .progress.verb = "written"};
     store_io_open(&io, cli->remote);
     int status = open_top(&io, request->directory, &top);
-    if (status == EXIT_DONE && tar_output_open(&output, request->file) == 0)
+    if (status == EXIT_DONE)
         passes_run(&copier, top.node, request->only);
-    if (output.error < 0)
-        status = cli_complain_of_file(request->file, output.error);
+    if (output->error < 0)
+        status = cli_complain_of_file(request->file, output->error);
     else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
         status = store_io_explain(&io, request->command);
     else if (status == EXIT_DONE)
         status = publish(&copier, request, ret_written);
-    tar_output_close(&output);
     reply_clear(&top);
     store_io_close(&io);
+    return status;
+}
+
+static int require_directory(struct cli *cli, const char *directory)
+{
+    struct store_io io;
+    struct reply top = {0};
+    store_io_open(&io, cli->remote);
+    int status = open_top(&io, directory, &top);
+    reply_clear(&top);
+    store_io_close(&io);
+    return status;
+}
+
+/* Switches the remote to a new snapshot if it should and can. */
+static void choose_source(struct cli *cli)
+{
+    /* Directory times must include the changes that ended before this command began. */
+    struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
+    char why[400];
+    nanosleep(&lag, NULL);
+    if (!cli->live && !moment_take(cli, why, sizeof why) && why[0] != '\0')
+        fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
+                why);
+}
+
+/* The arguments are checked first, because taking a snapshot can be slow. */
+int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
+{
+    struct tar_output output = {.fd = -1};
+    *ret_written = false;
+    int status = require_directory(cli, request->directory);
+    if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
+        status = cli_complain_of_file(request->file, output.error);
+    if (status == EXIT_DONE && !remote_is_past(cli->remote))
+        choose_source(cli);
+    if (status == EXIT_DONE)
+        status = write_archive(cli, request, &output, ret_written);
+    tar_output_close(&output);
     return status;
 }
 
@@ -117,18 +154,6 @@ static bool open_index(struct command *command, const char *directory)
         return true;
     report_path(cli->index, "the archive and its index must be different files");
     return false;
-}
-
-/* Switches the remote to a new snapshot if it can. */
-static void choose_source(struct cli *cli)
-{
-    /* Directory times must include the changes that ended before this command began. */
-    struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
-    nanosleep(&lag, NULL);
-    char why[400];
-    if (!cli->live && !moment_take(cli, why, sizeof why) && why[0] != '\0')
-        fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
-                why);
 }
 
 static void on_time_recorded(void *arg, const struct toystore_result *result)
@@ -168,8 +193,6 @@ static int back_up(struct command *command, const char *directory)
     bool written;
     /* A fallback node that has never seen a file would report it as deleted. */
     remote_be_strict(cli->remote);
-    if (cli->at == NULL)
-        choose_source(cli);
     int status = backup_write(cli, &request, &written);
     if (status == EXIT_DONE && cli->index && !index_file_commit(&command->index_file))
         status = EXIT_NO;

@@ -18,8 +18,9 @@ struct backup_request {
     void *arg;
 };
 
-/* Archives the snapshot that the remote shows, or else the current files. Returns an exit status,
- * and sets *ret_written if an archive was published, complete or not. */
+/* Archives the snapshot that the remote shows. If it shows none, takes one if possible, and
+ * otherwise archives the current files. Returns an exit status, and sets *ret_written if an archive
+ * was published, complete or not. */
 int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written);
 
 #endif

@@ -13,29 +13,34 @@ cp set/index index.before
 # The quorum is lost once the walk has begun.
 toystore --node "$(host 1)" backup --live set/2.tar t --index set/index 2>said &
 backup=$!
-until compgen -G 'set/unfinished-*' >/dev/null || [ -e set/2.tar ]; do sleep 0.001; done
-kill -STOP "$backup"
+python3 - "$backup" <<'END' || die "the backup has ended too soon"
+import os, re, signal, sys, time
+round_trips = lambda: int(re.search(r"\nvoluntary\S*\s+(\d+)", open(f"/proc/{sys.argv[1]}/status").read())[1])
+while round_trips() < 40:
+    time.sleep(0.0005)
+os.kill(int(sys.argv[1]), signal.SIGSTOP)
+END
 kill_node 2
 kill_node 3
 kill -CONT "$backup"
 unreadable() { ! timeout 1 toystore --node "$(host 1)" get t/d1/f; }
 wait_for 20 unreadable || die "the file is still served from a cache"
-ts 1 undelete t/d1/f 2>undelete.said &
-undelete=$!
-wait "$backup" && fail "the backup succeeds without a quorum"
+ts 1 undelete t/d1/f 2>undelete.said
+status=$?
+[ "$status" = 3 ] || fail "undelete without a quorum: status $status: $(cat undelete.said)"
+
+# The quorum returns after the walk has had an error, and the walk goes on.
+wait_for 100 test -s said || fail "the backup reports nothing"
+start_node 2
+start_node 3
+wait_for 30 settled 1 3 || die "the nodes do not come back"
+wait "$backup" && fail "the backup succeeds after an error"
 grep -q "too few" said || fail "the backup does not name the cause: $(cat said)"
 cmp -s set/index index.before || fail "the index has advanced"
 [ ! -e set/2.tar ] || fail "an incomplete archive has the name of a complete one"
 if [ -e set/2.tar.incomplete ] && tar -tf set/2.tar.incomplete | grep -q toystore; then
     fail "files that could not be read are listed as deleted"
 fi
-wait "$undelete"
-status=$?
-[ "$status" = 3 ] || fail "undelete without a quorum: status $status: $(cat undelete.said)"
-
-start_node 2
-start_node 3
-wait_for 30 settled 1 3 || die "the nodes do not come back"
 wait_for 30 ts 1 backup --live set/3.tar t --index set/index || fail "no backup after the outage"
 ts 1 restore set copy || fail "restore: status $?"
 [ "$(cat m/copy/d*/f | wc -l)" = 100 ] || fail "files are missing from the restored tree"
