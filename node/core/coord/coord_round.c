@@ -158,13 +158,26 @@ static void judge_round(struct core *core, struct coord_put *put, bool chosen)
     }
 }
 
+/* Returns true if this node had the base when it caught up in a later era. The catch-up has then
+ * seen it at a majority, or a round would have given it a ballot of that era (PROTOCOL 7). */
+static bool base_outlived_catch_up(struct core *core, const struct coord_put *put)
+{
+    const struct tally *tally = &put->call.tally;
+    const struct record *own = tally->votes[electorate_index(&tally->electorate, core->id)].record;
+    return own != NULL && own->has_register &&
+           ballot_compare(&own->reg.ballot, &tally->base.reg.ballot) == 0 &&
+           era_compare(own->reg.ballot.era, view_partition(core, put->call.partition)->held) < 0;
+}
+
 static void prepared(struct core *core, struct coord_put *put)
 {
     tally_merge(&put->call.tally);
     bool chosen = tally_chosen(&put->call.tally);
     put_follow_past(core, put);
-    if (put->past.monotonic && put->past.now_us != 0 &&
-        !late_put_check(&put->call.tally, put->call.view.marks.fence_us)) {
+    bool stamps = put->past.monotonic && put->past.now_us != 0;
+    if (stamps && base_outlived_catch_up(core, put)) {
+        put->call.tally.base.reg.vouched = put->call.tally.base.reg.since_us != 0;
+    } else if (stamps && !late_put_check(&put->call.tally, put->call.view.marks.fence_us)) {
         /* The other replicas can prove whether it was chosen. */
         quorum_ask(core, &put->call, electorate_all(&put->call.tally.electorate));
         if (quorum_open(&put->call) != 0)
