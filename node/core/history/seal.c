@@ -3,6 +3,7 @@
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/hint.h"
+#include "core/swim/swim.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -178,8 +179,18 @@ static bool blocks_every_quorum(const struct core *core, const node_id *fenced, 
     return true;
 }
 
+/* A node that has just started knows only its own clock, which must not name a snapshot alone. */
+static void learn_clocks(struct core *core, const struct rpc_answer *answers, size_t count)
+{
+    struct seal_reply in;
+    for (size_t i = 0; i < count; i++)
+        if (answers[i].status == TOYSTORE_OK && seal_reply_decode(answers[i].result, &in))
+            swim_clock_reported(core, answers[i].from, in.wall_us);
+}
+
 struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers, size_t count)
 {
+    learn_clocks(core, answers, count);
     struct seal_outcome outcome = {.asked = count};
     node_id *done = base_alloc(count * sizeof *done);
     bool undelivered = false;

@@ -235,7 +235,10 @@ static void take_on_confirmed(struct core *core, uint64_t handle, const struct r
                               size_t count)
 {
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
+    struct take *take = running(core);
     (void)handle;
+    /* The replies may have corrected the cluster's time. */
+    take->snapshot.time_us = core_cluster_us(core) + take->due_us - core->now_us;
     if (outcome.absent != 0)
         fall_back(core, "storage node ", outcome.absent, " does not answer");
     else if (outcome.clock_ahead != 0)
@@ -253,7 +256,6 @@ static void take_confirm(struct core *core, struct operation *operation)
     uint64_t now_us = max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us);
     take->snapshot = (struct snapshot){
         .at_us = max_u64(now_us, core->history->cache.settings.closed_us) + lead_us,
-        .time_us = core_cluster_us(core) + lead_us,
         .state = SNAPSHOT_CONFIRMED};
     take->due_us = core->now_us + lead_us;
     take->layout = view_newest(core)->number;

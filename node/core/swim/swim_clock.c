@@ -75,6 +75,13 @@ void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_u
     m->clock_told = !m->clock_told;
 }
 
+void swim_clock_reported(struct core *core, node_id id, uint64_t wall_us)
+{
+    struct member_entry *entry = id != core->id ? members_get(core, id) : NULL;
+    if (entry != NULL && !entry->clock_heard)
+        swim_clock_heard(core, entry, wall_us);
+}
+
 int64_t swim_clock_ahead_us(const struct core *core, size_t position)
 {
     return core->members->list[position]->clock_ahead_us;
