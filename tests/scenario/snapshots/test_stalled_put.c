@@ -4,6 +4,9 @@
 #include "../cluster.h"
 
 #include "core/view/view.h"
+#ifdef TOYSTORE_BREAKABLE
+#include "sim/broken.h"
+#endif
 
 enum { NODES = 3, DEADLINE_MS = 10000, CLUSTER_WAIT_MS = 20000 };
 
@@ -111,29 +114,40 @@ static void a_create_succeeds_when_its_coordinator_dies_during_a_join(void **sta
     cluster_stop();
 }
 
-/* The create is applied and its reply is lost. The key is deleted and its tombstone collected. */
+/* The create is applied and its reply is lost. The key is deleted and its tombstone collected.
+ * Returns true if the key exists again afterwards. */
+static bool a_collected_create_returns(bool exclusive)
+{
+    start_cluster();
+    enum toystore_status status = TOYSTORE_TIMEOUT;
+    struct toystore_request put = create_request(exclusive);
+    cluster_far(client, 50000);
+    cluster_submit(client, &put, on_result, &status);
+    cluster_run_ms(75); /* the request has arrived, and its reply has not */
+    for (unsigned i = 0; i < NODES; i++)
+        cluster_cut(client, i);
+    cluster_far(client, 0);
+    assert_true(shows(cluster_get(owners[1], "k"), "new"));
+    delete_and_collect("k");
+    assert_int_equal(status, TOYSTORE_TIMEOUT);
+    cluster_heal();
+    cluster_run_ms(DEADLINE_MS);
+    bool returns = cluster_get(owners[2], "k")->status != TOYSTORE_NOT_FOUND;
+    assert_int_equal(status, returns ? TOYSTORE_OK : TOYSTORE_INDETERMINATE);
+    cluster_stop();
+    return returns;
+}
+
 static void a_create_that_was_applied_and_collected_is_not_repeated(void **state)
 {
     (void)state;
-    for (unsigned exclusive = 0; exclusive < 2; exclusive++) {
-        start_cluster();
-        enum toystore_status status = TOYSTORE_TIMEOUT;
-        struct toystore_request put = create_request(exclusive);
-        cluster_far(client, 50000);
-        cluster_submit(client, &put, on_result, &status);
-        cluster_run_ms(75); /* the request has arrived, and its reply has not */
-        for (unsigned i = 0; i < NODES; i++)
-            cluster_cut(client, i);
-        cluster_far(client, 0);
-        assert_true(shows(cluster_get(owners[1], "k"), "new"));
-        delete_and_collect("k");
-        assert_int_equal(status, TOYSTORE_TIMEOUT);
-        cluster_heal();
-        cluster_run_ms(DEADLINE_MS);
-        assert_int_equal(status, TOYSTORE_INDETERMINATE);
-        assert_int_equal(cluster_get(owners[2], "k")->status, TOYSTORE_NOT_FOUND);
-        cluster_stop();
-    }
+    assert_false(a_collected_create_returns(false));
+    assert_false(a_collected_create_returns(true));
+#ifdef TOYSTORE_BREAKABLE
+    broken_rule = 1 + BROKEN_era_advanced;
+    assert_true(a_collected_create_returns(true));
+    broken_rule = 0;
+#endif
 }
 
 int main(void)
