@@ -4,8 +4,9 @@
  *     sim --seed S --trace one, with what happens sim --list FILE                 seeds of a file
  *     --sloppy             no plan is strict: sloppy puts, hints and siblings in every seed
  *     --flavour NAME       every plan is about this (sim.h)
- *     --break NAME         a broken core (broken.def); with --caught a failure is success, and none
- * in the time is a test left out, unless TOYSTORE_LONG is set: then there is more
+ *     --seconds S          like --minutes
+ *     --break NAME         a broken core (broken.def). With --caught a failure is success, and no
+ *                          failure in time skips the test; TOYSTORE_LONG allows it an hour
  *     --jobs J             processes
  *     --hash               the hash of each trace: a change that must change nothing leaves them
  *     --long               if TOYSTORE_SIM_MINUTES is set: for so long, whatever else was said */
@@ -27,6 +28,7 @@ enum {
     REPEAT_EVERY = 20,
     FAILURES_MAX = 20,
     STUCK_S = 120,
+    LONG_S = 3600,
     SKIPPED = 77
 };
 
@@ -48,7 +50,7 @@ struct options {
     enum flavour list_flavours[LIST_MAX]; /* what each of them was found with */
     enum flavour flavour;
     size_t list_count;
-    unsigned jobs, minutes;
+    unsigned jobs, seconds;
     unsigned broken;
     bool trace, hash, caught, sloppy;
 };
@@ -185,10 +187,10 @@ static void supervise(const struct options *options, struct board *board)
 {
     pid_t pids[JOBS_MAX] = {0};
     unsigned left = options->jobs;
-    unsigned minutes = options->minutes;
-    if (options->caught && getenv("TOYSTORE_LONG") != NULL)
-        minutes *= 60;
-    uint64_t end = minutes ? now_s() + 60ull * minutes : UINT64_MAX;
+    unsigned seconds = options->seconds;
+    if (seconds != 0 && options->caught && getenv("TOYSTORE_LONG") != NULL)
+        seconds = LONG_S;
+    uint64_t end = seconds ? now_s() + seconds : UINT64_MAX;
     for (unsigned i = 0; i < options->jobs; i++)
         pids[i] = hire(options, board, i);
     while (left > 0) {
@@ -235,7 +237,7 @@ static int run_all(const struct options *options)
     printf("%llu reads of snapshots were checked\n", (unsigned long long)snapshot_reads);
     bool failed = board->failures > 0;
     munmap(board, sizeof *board);
-    if (options->caught && !failed && options->minutes && getenv("TOYSTORE_LONG") == NULL) {
+    if (options->caught && !failed && options->seconds && getenv("TOYSTORE_LONG") == NULL) {
         printf("not caught in the time: tests/sim/seek says where to begin\n");
         return SKIPPED;
     }
@@ -322,7 +324,10 @@ static bool read_option(struct options *options, int option, const char *value)
     case 'b':
         return read_broken(options, value);
     case 'm':
-        options->minutes = (unsigned)atoi(value);
+        options->seconds = 60 * (unsigned)atoi(value);
+        return true;
+    case 'e':
+        options->seconds = (unsigned)atoi(value);
         return true;
     case 'j':
         options->jobs = (unsigned)atoi(value);
@@ -339,7 +344,7 @@ static bool read_option(struct options *options, int option, const char *value)
         return true;
     case 'L':
         if (getenv("TOYSTORE_SIM_MINUTES") != NULL) {
-            options->minutes = (unsigned)atoi(getenv("TOYSTORE_SIM_MINUTES"));
+            options->seconds = 60 * (unsigned)atoi(getenv("TOYSTORE_SIM_MINUTES"));
             options->last = UINT32_MAX;
         }
         return true;
@@ -356,6 +361,7 @@ int main(int argc, char **argv)
                                           {"hash", no_argument, NULL, 'H'},
                                           {"break", required_argument, NULL, 'b'},
                                           {"minutes", required_argument, NULL, 'm'},
+                                          {"seconds", required_argument, NULL, 'e'},
                                           {"jobs", required_argument, NULL, 'j'},
                                           {"list", required_argument, NULL, 'l'},
                                           {"caught", no_argument, NULL, 'c'},
@@ -369,8 +375,8 @@ int main(int argc, char **argv)
     while ((option = getopt_long(argc, argv, "", names, NULL)) != -1)
         if (!read_option(&options, option, optarg)) {
             fprintf(stderr, "usage: sim --seeds A-B | --seed S [--trace] | --list FILE "
-                            "[--flavour NAME] [--minutes M] [--jobs J] [--sloppy] [--long] "
-                            "[--hash] [--break NAME [--caught]]\n");
+                            "[--flavour NAME] [--minutes M | --seconds S] [--jobs J] [--sloppy] "
+                            "[--long] [--hash] [--break NAME [--caught]]\n");
             return 2;
         }
     return options.trace ? run_traced(&options) : run_all(&options);
