@@ -63,8 +63,10 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->log_level = sim->print ? 3 : 0;
     /* Older protocol versions run only in clusters that are upgraded (versions.c). */
     config->protocol = sim->versions != NULL ? versions_old(sim) : 0;
-    if (seed_of != index)
-        add_seed(config, seed_of);
+    config->expect = sim->plan.expects && storing ? sim->plan.storing : 0;
+    for (unsigned i = 0; i < sim->plan.storing; i++)
+        if (i != index && (i == seed_of || config->expect != 0))
+            add_seed(config, i);
     if (storing)
         rot_init(node);
 }

@@ -152,10 +152,11 @@ void plan_print(const struct sim *sim)
     const struct plan *plan = &sim->plan;
     printf(
         "seed %llu, %s: N=%u W=%u R=%u Q=%u, %u storing + %u joining + %u gateways, %u clients on "
-        "%u keys, %u calls, %s%s%s%s\n  delay to %llu us, spikes %u, faults every %llu ms:",
+        "%u keys, %u calls, %s%s%s%s%s\n  delay to %llu us, spikes %u, faults every %llu ms:",
         (unsigned long long)sim->seed, flavour_names[plan->flavour], plan->replicas,
         plan->write_quorum, plan->read_quorum, plan->partitions, plan->storing, plan->joining,
         plan->gateways, plan->clients, plan->keys, plan->calls, plan->strict ? "strict" : "sloppy",
+        plan->expects ? ", --expect" : "",
         plan->calm_start ? ", calm start" : "", plan->total_loss ? ", total loss" : "",
         plan->collect_min ? ", collects" : "", (unsigned long long)plan->delay_high_us,
         plan->spike_chance, (unsigned long long)(plan->fault_every_us / MS));

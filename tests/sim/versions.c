@@ -55,11 +55,6 @@ uint32_t versions_old(const struct sim *sim)
     return sim->versions->old;
 }
 
-uint32_t versions_newest(const struct sim *sim)
-{
-    return sim->versions->new;
-}
-
 void versions_plan(struct sim *sim)
 {
     struct plan *plan = &sim->plan;

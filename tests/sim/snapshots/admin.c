@@ -340,8 +340,6 @@ void snapshots_configure(struct sim *sim)
 
 void admin_take_last(struct sim *sim)
 {
-    if (sim->versions != NULL && versions_newest(sim) < PROTOCOL_SEALS)
-        return;
     run_change(sim, turn_on);
     /* A disk that needs seconds for a sync can make a request time out. */
     sim->snapshots->admin->taken = false;

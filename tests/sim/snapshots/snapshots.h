@@ -19,7 +19,7 @@ enum {
     SNAPSHOT_ADMIN = SNAPSHOT_WRITERS + SNAPSHOT_READERS, /* its index */
     SNAPSHOT_ACTORS
 };
-#define SNAPSHOT_DIRECTORY "s"
+#define SNAPSHOT_DIRECTORY "snap"
 #define NEVER              UINT64_MAX
 
 /* One put or delete. Its number is its index plus one; number 0 stands for an absent key. Times
