@@ -1,0 +1,132 @@
+"""The faults. Each function breaks something, waits, and repairs it before it returns."""
+import os
+import signal
+import time
+
+from cluster import say
+
+WRITING_MOUNTS = ("a", "b")
+FULL_DISKS_UNTIL = 0.4  # of the run; holds yield to a full disk, and are checked afterwards
+
+
+def linger(soak, rand, longest_s):
+    time.sleep(rand.uniform(0.05, 1) * (min(longest_s, 1) if soak.brief else longest_s))
+
+
+def kill_node(soak, rand):
+    node = rand.choice(soak.cluster.members)
+    soak.cluster.stop(node)
+    linger(soak, rand, 20)
+    soak.cluster.start_node(node)
+
+
+def pause_process(soak, rand):
+    process = soak.cluster.processes[rand.choice([*soak.cluster.members, *WRITING_MOUNTS])]
+    process.send_signal(signal.SIGSTOP)
+    linger(soak, rand, 25)
+    process.send_signal(signal.SIGCONT)
+
+
+def kill_mount(soak, rand):
+    name = rand.choice(WRITING_MOUNTS)
+    soak.cluster.stop(name)
+    soak.cluster.start_mount(name)
+
+
+def restart_all_nodes(soak, rand):
+    """The first node runs alone for a while, without a quorum for reading its settings."""
+    cluster = soak.cluster
+    how = rand.choice([signal.SIGKILL, signal.SIGTERM])
+    for node in cluster.members:
+        cluster.stop(node, how)
+    for node in rand.sample(cluster.members, len(cluster.members)):
+        cluster.start_node(node)
+        linger(soak, rand, 10)
+
+
+def collect_tombstones(soak, _rand):
+    soak.cluster.run("collect")
+
+
+def set_wrong_clock(soak, rand):
+    cluster, node = soak.cluster, rand.choice(soak.cluster.members)
+    offset = f"{soak.work}/clock-offset"
+    with open(offset, "w", encoding="ascii") as file:
+        file.write(str(rand.choice([-86400, -7200, -90, 90, 7200, 86400])))
+    cluster.stop(node, signal.SIGTERM)
+    cluster.start_node(node, {"FAULTS_CLOCK": offset, "LD_PRELOAD": f"{os.environ['BUILD']}/tests/system/libfaults.so"})
+    cluster.wait_until_settled()
+    linger(soak, rand, 80)
+    cluster.stop(node, signal.SIGTERM)
+    cluster.start_node(node)
+
+
+def fill_disk(soak, rand):
+    if soak.progress() > FULL_DISKS_UNTIL:
+        return
+    data = soak.cluster.data(rand.choice(soak.cluster.members))
+    disk = os.statvfs(data)
+    soak.last_full_disk = float("inf")
+    with open(f"{data}/.filler", "wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, disk.f_bavail * disk.f_frsize - (8 << 20))
+    linger(soak, rand, 30)
+    os.unlink(f"{data}/.filler")
+    soak.last_full_disk = time.time()
+
+
+def add_or_remove_node(soak, rand):
+    cluster = soak.cluster
+    if len(cluster.members) == 3:
+        cluster.add_node()
+        return
+    node = rand.choice(cluster.members)
+    cluster.must("leave", node=node)
+    cluster.members.remove(node)
+    cluster.stop(node, signal.SIGTERM)
+    cluster.discard_disk(node)
+
+
+def replace_node(soak, rand):
+    cluster, old = soak.cluster, rand.choice(soak.cluster.members)
+    cluster.members.remove(old)
+    cluster.stop(old)
+    cluster.discard_disk(old)
+    asked = cluster.members[0]
+    cluster.must("replace", old, cluster.add_node(), "--force", node=asked)
+
+
+def change_replication_factor(soak, rand):
+    soak.cluster.must("config", "copies", rand.choice([2, 4]))
+    linger(soak, rand, 10)
+    soak.cluster.must("config", "copies", 3)
+
+
+FAULTS = {  # function -> how often it occurs in one round
+    kill_node: 4,
+    pause_process: 4,
+    kill_mount: 2,
+    collect_tombstones: 2,
+    restart_all_nodes: 1,
+    set_wrong_clock: 1,
+    fill_disk: 1,
+    add_or_remove_node: 1,
+    replace_node: 1,
+    change_replication_factor: 1,
+}
+ALWAYS = [add_or_remove_node, restart_all_nodes]  # even the shortest run includes these
+
+
+def inject_faults(soak):
+    rand = soak.random("faults")
+    required, drawn = list(ALWAYS), []
+    while required or soak.progress() < 1:
+        time.sleep(2 if soak.brief else rand.uniform(5, 20))
+        if not drawn:
+            drawn = [fault for fault, count in FAULTS.items() for _ in range(count)]
+            rand.shuffle(drawn)
+        fault = (required or drawn).pop(0)
+        say(fault.__name__)
+        fault(soak, rand)
+        soak.cluster.wait_until_settled()
+        if soak.cluster.exited():
+            return
