@@ -179,7 +179,8 @@ static bool blocks_every_quorum(const struct core *core, const node_id *fenced, 
     return true;
 }
 
-/* A node that has just started knows only its own clock, which must not name a snapshot alone. */
+/* A node that has just started knows only its own clock. To one that was paused, the other clocks
+ * seem slow, because their gossip has waited. Neither may name a snapshot by that. */
 static void learn_clocks(struct core *core, const struct rpc_answer *answers, size_t count)
 {
     struct seal_reply in;

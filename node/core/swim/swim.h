@@ -32,7 +32,7 @@ void swim_on_gone(struct core *core, node_id id);
 /* This node's wall clock has moved by `step_us` more than the monotonic one. The other members' clocks
  * have not, so the cluster's time must not follow until they are heard. */
 void swim_clock_stepped(struct core *core, int64_t step_us);
-/* A member has reported its wall clock in a reply. That counts only if no datagram has yet. */
+/* A member has reported its wall clock in a reply that has just arrived. */
 void swim_clock_reported(struct core *core, node_id id, uint64_t wall_us);
 
 #endif

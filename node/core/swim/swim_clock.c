@@ -78,7 +78,7 @@ void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_u
 void swim_clock_reported(struct core *core, node_id id, uint64_t wall_us)
 {
     struct member_entry *entry = id != core->id ? members_get(core, id) : NULL;
-    if (entry != NULL && !entry->clock_heard)
+    if (entry != NULL)
         swim_clock_heard(core, entry, wall_us);
 }
 
