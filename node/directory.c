@@ -93,7 +93,7 @@ static int check_label(const struct toystore_config *config, const char *store,
 {
     if (label->format == 0)
         snprintf(error, error_size,
-                 "--data %s: the file CLUSTER in it is damaged; to make it anew: " LABEL_COMMAND,
+                 "--data %s: its file CLUSTER is corrupt; to recreate it, run: " LABEL_COMMAND,
                  config->data, DIRECTORY_FORMAT, config->cluster, store, config->data);
     else if (label->format > DIRECTORY_FORMAT)
         snprintf(
@@ -102,16 +102,16 @@ static int check_label(const struct toystore_config *config, const char *store,
             " Keep the directory, and install the newer version again",
             config->data, label->format, DIRECTORY_FORMAT);
     else if (strcmp(label->cluster, config->cluster) != 0)
-        snprintf(
-            error, error_size,
-            "--data %s belongs to the cluster \"%s\", not to \"%s\", says the file CLUSTER in it: "
-            "give --cluster \"%s\"; or if that file is damaged, make it anew: " LABEL_COMMAND,
-            config->data, label->cluster, config->cluster, label->cluster, DIRECTORY_FORMAT,
-            config->cluster, store, config->data);
+        snprintf(error, error_size,
+                 "--data %s belongs to the cluster \"%s\", not to \"%s\", according to its file "
+                 "CLUSTER; use --cluster \"%s\", or if that file is corrupt, recreate "
+                 "it: " LABEL_COMMAND,
+                 config->data, label->cluster, config->cluster, label->cluster, DIRECTORY_FORMAT,
+                 config->cluster, store, config->data);
     else if (strcmp(label->store, store) != 0)
         snprintf(error, error_size,
-                 "--data %s was made with --store \"%s\", not \"%s\", says the file CLUSTER in it; "
-                 "if that file is damaged, make it anew: " LABEL_COMMAND,
+                 "--data %s was created with --store \"%s\", not \"%s\", according to its file "
+                 "CLUSTER; if that file is corrupt, recreate it: " LABEL_COMMAND,
                  config->data, label->store, store, DIRECTORY_FORMAT, config->cluster, store,
                  config->data);
     else
@@ -163,15 +163,15 @@ static int claim(const struct toystore_config *config, const char *store, char *
     if (status == -ENOENT) {
         if (is_there(config->data, "FORMAT") || is_there(config->data, "db")) {
             snprintf(error, error_size,
-                     "--data %s: the file CLUSTER is missing; to make it anew: " LABEL_COMMAND,
+                     "--data %s: the file CLUSTER is missing; to recreate it, run: " LABEL_COMMAND,
                      config->data, DIRECTORY_FORMAT, config->cluster, store, config->data);
             return -EPROTO;
         }
         if (holds_files(config->data)) {
-            snprintf(error, error_size,
-                     "--data %s: the directory holds files that are not toystore's; give an empty "
-                     "one",
-                     config->data);
+            snprintf(
+                error, error_size,
+                "--data %s: the directory holds files that are not toystore's; use an empty one",
+                config->data);
             return -ENOTEMPTY;
         }
         status = write_label(config, store, path);
@@ -223,7 +223,7 @@ static int open_store(const struct toystore_store_ops *ops, const char *data,
     char reason[300] = "", aside[600];
     int status = open_when_free(ops, data, callbacks, reason, sizeof reason, &ret->store);
     if (status == -EUCLEAN && ops->repair != NULL) {
-        say(callbacks, "--data %s is damaged (%s): saving what can be saved", data, reason);
+        say(callbacks, "--data %s is corrupt (%s); salvaging the readable data", data, reason);
         status = ops->repair(data, reason, sizeof reason);
         if (status == 0)
             status = ops->open(data, reason, sizeof reason, &ret->store);

@@ -39,10 +39,10 @@ static void look(void *arg)
     node->keys_ms = 0;
     int status = take(node, &count, error, sizeof error);
     if (status < 0)
-        snprintf(line, sizeof line, "%s: what it said before counts on", error);
+        snprintf(line, sizeof line, "%s; the previous secrets stay in use", error);
     else
-        snprintf(line, sizeof line, "%s has changed: %u secret%s let%s others in",
-                 node->secret_file, count, count == 1 ? "" : "s", count == 1 ? "s" : "");
+        snprintf(line, sizeof line, "%s has changed: %u secret%s now accepted", node->secret_file,
+                 count, count == 1 ? " is" : "s are");
     if (changed)
         node_say(node, status < 0 ? 1 : 2, line);
 }

@@ -58,7 +58,8 @@ static int parse(struct toystore_config *config, struct options_more *more, int 
         if (taken < 0)
             return 2;
         if (taken == 0 && argv[at][0] != '-')
-            snprintf(error, error_size, "%.100s: to store there, type: toystored --data %.100s",
+            snprintf(error, error_size,
+                     "%.100s: to use this as the data directory, run toystored --data %.100s",
                      argv[at], argv[at]);
         else if (taken == 0)
             snprintf(error, error_size, "%.60s: no such option; see toystored --help", argv[at]);

@@ -87,7 +87,7 @@ static int check(struct slice text, char *error, size_t error_size)
     for (size_t at = 0; text.data != NULL && at < text.size;) {
         size_t size = utf8_size(slice_of(text.data + at, text.size - at));
         if (size == 0 || text.data[at] == 0) {
-            snprintf(error, error_size, "line %u is no text: save the file in UTF-8", line);
+            snprintf(error, error_size, "line %u is not valid text; save the file in UTF-8", line);
             return -EILSEQ;
         }
         line += text.data[at] == '\n';
@@ -131,7 +131,7 @@ int text_convert(struct slice bytes, char **ret_text, char *error, size_t error_
     all = slice_of(all.size ? all.data + mark : NULL, all.size - mark);
     int status = whole ? check(all, error, error_size) : -EILSEQ;
     if (!whole)
-        snprintf(error, error_size, "a character is cut in half: save the file in UTF-8");
+        snprintf(error, error_size, "the file ends in the middle of a character; save it in UTF-8");
     if (status == 0)
         *ret_text = base_string(all);
     buf_free(&text);

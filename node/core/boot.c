@@ -70,7 +70,7 @@ static void on_clean(struct core *core, const struct core_event *event, struct r
 {
     (void)resume;
     if (event->status < 0)
-        core_log(core, LOG_WARNING, "the data directory could not be marked clean: %s",
+        core_log(core, LOG_WARNING, "cannot record the clean shutdown in the data directory: %s",
                  strerror(-event->status));
     core_stop(core, 0, "stopped");
 }
@@ -131,9 +131,9 @@ static void on_noted(struct core *core, const struct core_event *event, struct r
     (void)resume;
     if (event->status == -EUCLEAN)
         core_stop(core, event->status,
-                  "the database is damaged: the next start saves what can be read of it");
+                  "the database is corrupt; restart the node to salvage the readable data");
     else if (event->status < 0)
-        core_stop(core, event->status, "the data directory cannot be written: %s",
+        core_stop(core, event->status, "cannot write to the data directory: %s",
                   strerror(-event->status));
     else
         start_modules(core);
@@ -143,10 +143,9 @@ static void on_refused(struct core *core, const struct core_event *event, struct
 {
     (void)event;
     (void)resume;
-    core_stop(
-        core, -EUCLEAN,
-        "the data directory has lost the identity of its node. Bring it back from a backup; or "
-        "keep it as it is, and start with another --data to begin as a new member");
+    core_stop(core, -EUCLEAN,
+              "the node's identity is missing from the data directory. Restore the directory from "
+              "a backup, or keep it and start with another --data to join as a new member");
 }
 
 /* A repair may leave a store that looks like a new one. With a mark the next start refuses it, too:
@@ -184,9 +183,9 @@ static void note_start(struct core *core)
     bool recovers = move_forgot(core, core->forgot, &batch);
     if (core->forgot)
         core_log(core, LOG_WARNING,
-                 "the last run did not end cleanly and the machine was restarted since, or the "
-                 "store was repaired: what was acknowledged last %s",
-                 recovers ? "is taken from the other replicas" : "may be missing");
+                 "the machine restarted after an unclean shutdown, or the database was repaired: "
+                 "the last acknowledged writes %s",
+                 recovers ? "will be recovered from the other replicas" : "may be missing");
     disk_commit(core, &batch, true, resume_to(on_noted, 0, 0));
 }
 
@@ -197,7 +196,7 @@ static void scan_tokens(struct core *core, struct slice after);
 static bool scan_failed(struct core *core, const struct core_event *event)
 {
     if (event->status < 0)
-        core_stop(core, event->status, "the data directory cannot be read: %s",
+        core_stop(core, event->status, "cannot read the data directory: %s",
                   strerror(-event->status));
     return event->status < 0;
 }
@@ -284,7 +283,7 @@ static void wipe(struct core *core)
     batch_free(&boot->restored);
     core->nonce_count = 0;
     core->self.incarnation = 0;
-    core_log(core, LOG_WARNING, "the data directory was emptied; this is a new member now");
+    core_log(core, LOG_WARNING, "the data directory was emptied; this node is now a new member");
     note_start(core);
 }
 
@@ -441,8 +440,9 @@ static void on_identity(struct core *core, const struct core_event *event, struc
     /* Of a store that lost something, anything may be of an earlier time. */
     core->boot->lost = later > 0 || (later != INT64_MIN && core->config.store_repaired);
     if (later > 0)
-        core_log(core, LOG_WARNING,
-                 "the store has lost the last start of this node, and what was written since");
+        core_log(
+            core, LOG_WARNING,
+            "the database has lost the record of this node's last start, and all later writes");
     if (core->boot->lost)
         restore_start(core);
     if (core->boot->lost && later < 0)

@@ -26,7 +26,7 @@ enum toystore_status key_check(struct slice key, char *error, size_t error_size)
         struct slice part = slice_of(key.data + start, at - start);
         if (part.size == 0)
             return refuse(error, error_size, TOYSTORE_INVALID,
-                          "a key has no empty component: no slash first, last or twice");
+                          "a key must not have a leading, trailing or doubled slash");
         if (part.size > TOYSTORE_COMPONENT_SIZE_MAX)
             return refuse(error, error_size, TOYSTORE_TOO_LARGE,
                           "a component of a key has at most 255 bytes");

@@ -72,7 +72,7 @@ struct guard *guard_new(const struct secrets *secrets, const char *host, char *e
         seal_init(guard))
         return guard;
     snprintf(error, error_size,
-             "no certificate can be made: OpenSSL lacks Ed25519, HKDF or AES-GCM");
+             "cannot create a certificate: OpenSSL lacks Ed25519, HKDF or AES-GCM");
     guard_free(guard);
     return NULL;
 }

@@ -21,8 +21,8 @@ static int take_line(struct secrets *secrets, const char *word, char *error, siz
     }
     if (size < SECRET_SIZE_MIN || size > SECRET_SIZE_MAX) {
         snprintf(error, error_size,
-                 "a secret has %d to %d characters: `toystore secret` prints one", SECRET_SIZE_MIN,
-                 SECRET_SIZE_MAX);
+                 "a secret must have %d to %d characters; `toystore secret` generates one",
+                 SECRET_SIZE_MIN, SECRET_SIZE_MAX);
         return -EINVAL;
     }
     if (secrets->count == SECRETS_MAX) {
@@ -51,7 +51,7 @@ int secrets_parse(char *text, struct secrets *ret, char *error, size_t error_siz
     }
     if (ret->count > 0)
         return 0;
-    snprintf(error, error_size, "there is no secret in it: `toystore secret` prints one");
+    snprintf(error, error_size, "the file contains no secret; `toystore secret` generates one");
     return -EINVAL;
 }
 
@@ -65,7 +65,7 @@ static int check_mode(const char *path, char *error, size_t error_size)
         return status;
     }
     if (S_ISREG(st.st_mode) && (st.st_mode & 0027) != 0) {
-        snprintf(error, error_size, "others can read or change it: chmod g-w,o= %s", path);
+        snprintf(error, error_size, "other users can read or change it; run chmod g-w,o= %s", path);
         return -EPERM;
     }
     return 0;

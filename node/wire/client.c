@@ -145,22 +145,22 @@ static const struct {
     option_fn *take;
     const char *wanted;
 } client_options[] = {
-    {"r", TAKES_GET, option_r, "wants a count"},
-    {"w", TAKES_PUT | TAKES_DELETE, option_w, "wants a count"},
-    {"durable", TAKES_PUT | TAKES_DELETE, option_durable, "wants true or false"},
-    {"strict", TAKES_ANY, option_strict, "wants true or false"},
-    {"if_absent", TAKES_PUT, option_if_absent, "wants true or false, and no if_match beside it"},
+    {"r", TAKES_GET, option_r, "must be an unsigned integer"},
+    {"w", TAKES_PUT | TAKES_DELETE, option_w, "must be an unsigned integer"},
+    {"durable", TAKES_PUT | TAKES_DELETE, option_durable, "must be true or false"},
+    {"strict", TAKES_ANY, option_strict, "must be true or false"},
+    {"if_absent", TAKES_PUT, option_if_absent, "must be true or false, and excludes if_match"},
     {"if_match", TAKES_PUT | TAKES_DELETE, option_if_match,
-     "wants a context, and no if_absent beside it"},
-    {"after", TAKES_LIST, option_after, "wants the `next` of an earlier answer"},
-    {"limit", TAKES_LIST, option_limit, "wants a count"},
+     "must be a context, and excludes if_absent"},
+    {"after", TAKES_LIST, option_after, "must be the `next` of an earlier reply"},
+    {"limit", TAKES_LIST, option_limit, "must be an unsigned integer"},
 };
 
 static enum toystore_status decode_option(struct client_decoder *decoder, unsigned method)
 {
     struct slice name;
     if (!cursor_bytes(&decoder->cursor, &name))
-        return refuse(decoder, TOYSTORE_INVALID, "the name of an option is no string");
+        return refuse(decoder, TOYSTORE_INVALID, "the name of an option must be a string");
     for (size_t i = 0; i < ARRAY_COUNT(client_options); i++) {
         if (!(client_options[i].methods & method) ||
             !slice_equal(name, slice_str(client_options[i].name)))
@@ -169,7 +169,7 @@ static enum toystore_status decode_option(struct client_decoder *decoder, unsign
             return invalid_option(decoder, name, client_options[i].wanted);
         return TOYSTORE_OK;
     }
-    return invalid_option(decoder, name, "is not known here");
+    return invalid_option(decoder, name, "is unknown for this method");
 }
 
 /* Nothing, nil, or a map. */
@@ -184,7 +184,7 @@ static enum toystore_status decode_options(struct client_decoder *decoder, unsig
     if (cursor_peek(&decoder->cursor) == CURSOR_NIL && cursor_nil(&decoder->cursor))
         return TOYSTORE_OK;
     if (!cursor_map(&decoder->cursor, &count))
-        return refuse(decoder, TOYSTORE_INVALID, "the last parameter is no map of options");
+        return refuse(decoder, TOYSTORE_INVALID, "the last parameter must be a map of options");
     enum toystore_status status = TOYSTORE_OK;
     for (uint32_t i = 0; i < count && status == TOYSTORE_OK; i++)
         status = decode_option(decoder, method);
@@ -212,8 +212,8 @@ static enum toystore_status decode_positions(struct client_decoder *decoder, uin
     for (uint32_t i = 0; i < count; i++) {
         if (!cursor_bytes(&decoder->cursor, &at[i]))
             return refuse(decoder, TOYSTORE_INVALID,
-                          i == 0 ? "the key is neither str nor bin"
-                                 : "the value is neither str nor bin");
+                          i == 0 ? "the key must be a str or bin"
+                                 : "the value must be a str or bin");
     }
     if (at[0].size > TOYSTORE_KEY_SIZE_MAX)
         return refuse(decoder, TOYSTORE_TOO_LARGE, "the key is longer than 4095 bytes");
@@ -232,11 +232,11 @@ enum toystore_status client_decode(enum wire_method method, struct slice params,
     while (shape < client_shapes + ARRAY_COUNT(client_shapes) && shape->method != method)
         shape++;
     if (shape == client_shapes + ARRAY_COUNT(client_shapes))
-        return refuse(&decoder, TOYSTORE_NO_METHOD, "no method for clients without a Hello");
+        return refuse(&decoder, TOYSTORE_NO_METHOD, "this method needs a Hello first");
     ret->request = (struct toystore_request){.type = shape->type, .change = shape->change};
     uint32_t count;
     if (!cursor_array(&decoder.cursor, &count))
-        return refuse(&decoder, TOYSTORE_INVALID, "the parameters are no array");
+        return refuse(&decoder, TOYSTORE_INVALID, "the parameters must be an array");
     if (count < shape->positions)
         return refuse(&decoder, TOYSTORE_INVALID,
                       count == 0 ? "the key is missing" : "the value is missing");
@@ -244,6 +244,6 @@ enum toystore_status client_decode(enum wire_method method, struct slice params,
     if (status == TOYSTORE_OK)
         status = decode_options(&decoder, shape->takes, count - shape->positions);
     if (status == TOYSTORE_OK && decoder.cursor.at != decoder.cursor.end)
-        return refuse(&decoder, TOYSTORE_INVALID, "bytes follow the parameters");
+        return refuse(&decoder, TOYSTORE_INVALID, "unexpected bytes follow the parameters");
     return status;
 }

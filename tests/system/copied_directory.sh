@@ -30,7 +30,7 @@ node_gone() { ! kill -0 "${pid_of[$1]}" 2>/dev/null; }
 
 start_node 4
 wait_for 20 node_gone 4 || die "the copy goes on"
-grep -q "is a copy" "$work/n4.log" || fail "the copy does not say why it stopped"
+grep -q "is an outdated copy" "$work/n4.log" || fail "the copy does not say why it stopped"
 [ "$(members)" = 3 ] || fail "the copy became a member"
 check_keys 3 k 20 || fail "the first lost something"
 

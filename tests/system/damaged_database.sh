@@ -38,7 +38,7 @@ start_node 2
 wait_for 60 settled 2 3 || die "node 2 does not come back with a damaged database"
 
 # What is written over and over makes RocksDB compact.
-begun_again() { grep -q 'saving what can be saved' "$work/n2.log"; }
+begun_again() { grep -q 'salvaging the readable data' "$work/n2.log"; }
 for ((round = 0; round < 30; round++)); do
     write_files "$work/m/d" 0 700 || fail "writing while node 2 is damaged"
     ! begun_again || break

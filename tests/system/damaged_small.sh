@@ -59,7 +59,7 @@ umount "$work/m"
 
 # Status says what helps: to start it again, then to remove what that has put aside.
 says() { ts 1 status 2>&1 >/dev/null | grep -q "$1"; }
-wait_for 20 says "database of n1 cannot be read.*start it again" || fail "status: $(ts 1 status 2>&1)"
+wait_for 20 says "database of n1 cannot be read.*restart the node" || fail "status: $(ts 1 status 2>&1)"
 stop_node 1
 start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come back"

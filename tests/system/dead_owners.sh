@@ -32,9 +32,9 @@ client() { toystore --node "$(host 50):3700" "$@"; }
 client remove nobody 2>/dev/null
 [ $? = 1 ] || fail "a mount's node removes nobody"
 client remove m 2>"$work/refusal" && fail "a mount is removed from the ring"
-grep -q 'stores nothing' "$work/refusal" || fail "$(cat "$work/refusal")"
+grep -q 'stores no data' "$work/refusal" || fail "$(cat "$work/refusal")"
 client remove n1 --force 2>"$work/refusal" && fail "one that answers is removed by force"
-grep -q 'answers' "$work/refusal" || fail "$(cat "$work/refusal")"
+grep -q 'is still running' "$work/refusal" || fail "$(cat "$work/refusal")"
 client remove "$(host 3)" >"$work/remove" || fail "remove at a mount's node: $? $(cat "$work/remove")"
 for i in 1 2 5; do settled "$i" 3 || fail "remove ends before node $i is settled: $(ts "$i" status --json)"; done
 [ "$(ts 3 status --json | json_number keys)" = 0 ] || fail "remove ends before node 3 has given up its keys"

@@ -118,13 +118,13 @@ rm -r "$work/d9/db/"*
 refused 9 "CURRENT is missing, and all of the database"
 refused 9 "CURRENT is missing, and all of the database"
 printf '\365' | dd of="$work/d9/CLUSTER" bs=1 seek=$(($(stat -c %s "$work/d9/CLUSTER") - 1)) conv=notrunc status=none
-refused 9 "CLUSTER in it is damaged; to make it anew: printf"
+refused 9 "CLUSTER is corrupt; to recreate it, run: printf"
 sed -i 's/^cluster .*/cluster toistore/; s/\xf5$//' "$work/d9/CLUSTER"
-refused 9 'give --cluster "toistore"; or if that file is damaged, make it anew: printf'
+refused 9 'use --cluster "toistore", or if that file is corrupt, recreate it: printf'
 sed -i 's/.*/what/' "$work/d9/CLUSTER"
-refused 9 "CLUSTER in it is damaged; to make it anew: printf"
+refused 9 "CLUSTER is corrupt; to recreate it, run: printf"
 rm "$work/d9/CLUSTER"
-refused 9 "CLUSTER is missing; to make it anew: printf"
-eval "$(toystored --data "$work/d9" --host "$(host 9)" 2>&1 | sed -n 's/.*anew: //p')"
+refused 9 "CLUSTER is missing; to recreate it, run: printf"
+eval "$(toystored --data "$work/d9" --host "$(host 9)" 2>&1 | sed -n 's/.*recreate it, run: //p')"
 refused 9 "CURRENT is missing, and all of the database"
 umount "$work/disk1"

@@ -84,7 +84,7 @@ row() { # AGE SORT HOW [LEAST]: so many keys must be right, or all
     fi
     count_right $((keys - 3))
     [ "$got" -ge "${4:-$keys}" ] || fail "$row: $got keys of $keys are right"
-    [ "$got" = "$keys" ] || grep -Eq 'aside-|is damaged' "$work/n1.log" || fail "$row: not a word of it"
+    [ "$got" = "$keys" ] || grep -Eq 'aside-|is damaged|is corrupt' "$work/n1.log" || fail "$row: not a word of it"
     stop_node 1
     [ "$(values "$work/d1")" = "$before" ] || fail "$row: values were deleted"
 }

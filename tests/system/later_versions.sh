@@ -45,12 +45,12 @@ ts 1 status | grep -q 'm .*speaks no newer version than 5' || fail "status does 
 
 # One that speaks neither.
 TOYSTORED=$after_next start_node 5 --seed "$(host 1)"
-wait_for 10 grep -q 'protocol versions 5 to 6 are spoken here, not 7 to 7' "$work/n5.log" ||
+wait_for 10 grep -q 'protocol versions 5 to 6, but the connecting toystore 7 to 7' "$work/n5.log" ||
     fail "the newcomer does not say what is wrong"
-wait_for 10 grep -q 'refused a Hello from .*: protocol versions 5 to 6' "$work/n1.log" ||
+wait_for 10 grep -q 'refused a Hello from .*: this node supports protocol versions 5 to 6' "$work/n1.log" ||
     fail "the member does not say what is wrong"
 ts 1 members --json | grep -q '"n5"' && fail "a node that nobody can talk to became a member"
 ts 5 members 2>"$work/refusal" && fail "the command line talks to what it cannot understand"
-grep -q 'protocol versions 7 to 7 are spoken here, not 1 to 5' "$work/refusal" ||
+grep -q 'protocol versions 7 to 7, but the connecting toystore 1 to 5' "$work/refusal" ||
     fail "the command line does not say what is wrong: $(cat "$work/refusal")"
 check_keys 1 before 10

@@ -62,7 +62,7 @@ call() { # DIR METHOD WORDS...
 }
 secret --client "$work/reads" --below photos --read-only >/dev/null || fail "no certificate for reading"
 secret --client "$work/writes" --below photos >/dev/null || fail "no certificate for writing"
-not_for_that="the certificate of this client is not for that"
+not_for_that="certificate does not permit this request"
 for client in reads writes; do
     [[ $(call "$work/$client" CoordinateGet photos/two) == *photos/two* ]] || fail "$client: get photos/two"
     [[ $(call "$work/$client" CoordinateList photos) == *2019* ]] || fail "$client: list photos"
@@ -71,7 +71,7 @@ for client in reads writes; do
         # shellcheck disable=SC2086
         [[ $(call "$work/$client" $words) == *"$not_for_that"* ]] || fail "$client: $words: $(call "$work/$client" $words)"
     done
-    [[ $(call "$work/$client" Report status) == *"for the Coordinate methods"* ]] || fail "$client: Report"
+    [[ $(call "$work/$client" Report status) == *"permits only the Coordinate methods"* ]] || fail "$client: Report"
 done
 [[ $(call "$work/reads" CoordinatePut photos/four x) == *"$not_for_that"* ]] || fail "who reads writes"
 call "$work/writes" CoordinatePut photos/four four >/dev/null

@@ -49,7 +49,7 @@ for file in "" "$work/other"; do
     why="${file:+need a line in common}" why="${why:-give its file with --secret-file}"
     start_node 4 ${file:+--secret-file "$file"}
     wait_for 10 grep -q "has not the cluster's secret\|is refused" "$work/n1.log" || fail "a strange node is not refused"
-    wait_for 10 grep -q "waiting to be let in by .*: .*$why" "$work/n4.log" || fail "a strange node does not say why it waits"
+    wait_for 10 grep -q "cannot join yet: refused by .*: .*$why" "$work/n4.log" || fail "a strange node does not say why it waits"
     kill_node 4
     mount.toystore "$work/stranger" -f --seed "$(host 1)" ${file:+--secret-file "$file"} >"$work/out" 2>&1 &&
         fail "a mount without the secret"
@@ -69,7 +69,7 @@ grep -q "PLAIN-WORDS\|CoordinatePut" "$work/seen" && fail "the relay can read wh
 toystore --secret-file "$work/closed" secret --client "$work/client" >/dev/null || fail "no client's certificate"
 [ "$(stat -c %a "$work/client/client.key")" = 600 ] || fail "others can read the client's key"
 client get "$(host 1)" "$work/client" known | grep -q PLAIN-WORDS || fail "a client cannot read"
-client hello "$(host 1)" "$work/client" | grep -q "Coordinate methods alone" || fail "a client says Hello"
+client hello "$(host 1)" "$work/client" | grep -q "permits only Report and the Coordinate methods" || fail "a client says Hello"
 
 # A thousand who say nothing. While they still come, they push out who is slow to greet.
 client silent "$(host 1)" 1000 >"$work/silent" &

@@ -58,7 +58,7 @@ curl -sf -u "toystore:$(password "$work/former")" http://127.0.0.1:8001/round2/1
 
 # A file that is no good changes nothing.
 write_secret "short"
-wait_for 20 grep -q "what it said before counts on" "$work/n1.log" || fail "a wrong file is not told of"
+wait_for 20 grep -q "the previous secrets stay in use" "$work/n1.log" || fail "a wrong file is not told of"
 write_secret "$two"
 ts 1 get round2/1 >/dev/null || fail "a wrong file has shut the door"
 exit 0

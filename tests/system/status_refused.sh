@@ -27,7 +27,7 @@ wait_for 20 test -e "$work/d5/FORMAT" || die "node 5 does not come up"
 refused "give its file with --secret-file" toystore --node "$(host 2)"
 refused "another secret" toystore --node "$(host 2)" --secret-file "$work/other"
 refused "another secret, or none" toystore --node "$(host 1)" --secret-file "$work/other"
-refused "protocol versions [0-9]* to [0-9]* are spoken here, not 1 to" toystore --node "$(host 5)"
+refused "protocol versions [0-9]* to [0-9]*, but the connecting toystore 1 to" toystore --node "$(host 5)"
 refused "refused by .*this is cluster \"toystore\", not \"other\"" toystore --node "$(host 3)"
 
 # Nobody is there yet: that may end.

@@ -21,14 +21,14 @@ start_node 6 --seed "$(host 6)"
 wait_for 10 settled 6 1 || die "a founder that names itself as its seed does not come up"
 stop_node 6
 start_node 6 --seed "$(host 1)"
-wait_for 10 grep -q 'another cluster of the name' "$work/n6.log" ||
+wait_for 10 grep -q 'different cluster that is also named' "$work/n6.log" ||
     fail "no word about another cluster of the same name"
 
 # Each waits for the other one to have a cluster.
 start_node 7 --seed "$(host 8)"
 start_node 8 --seed "$(host 7)"
 for i in 7 8; do
-    wait_for 10 grep -q "the 2 nodes .* are in none" "$work/n$i.log" || fail "node $i does not say that nobody founds"
+    wait_for 10 grep -q "the 2 nodes .* belong to none" "$work/n$i.log" || fail "node $i does not say that nobody founds"
 done
 ts 8 backup "$work/x.tar" 2>"$work/out" && fail "a backup of no cluster"
 grep -q "backup: this node is not in a cluster yet" "$work/out" || fail "no word why there is no backup: $(cat "$work/out")"

@@ -24,7 +24,7 @@ ts 1 status || fail "nobody has read the damaged copies yet"
 
 says() { # FILE WORDS...
     ts 1 "${@:2}" >"$work/out" 2>"$work/err"
-    [ $? = 1 ] && grep -q "^toystore: n1 has the only copy of .*$1.*damaged: .*toystore rm" "$work/err"
+    [ $? = 1 ] && grep -q "^toystore: n1 has the only copy of .*$1.*corrupt; .*toystore rm" "$work/err"
 }
 repairs_none() {
     says "dir/in parts" repair || fail "repair does not name the parted file: $(cat "$work/out" "$work/err")"
@@ -33,7 +33,7 @@ repairs_none() {
     says one status || fail "status does not say it: $(cat "$work/err")"
 }
 repairs_none
-curl -sf $url/health | grep -q "n1 has the only copy of .*damaged" || fail "health does not say it"
+curl -sf $url/health | grep -q "n1 has the only copy of .*corrupt" || fail "health does not say it"
 wait_for 10 grep -q "warning: n1 has the only copy of" "$work/n1.log" || fail "the log has no warning"
 stop_node 1
 start_node 1 --http 8001
@@ -62,9 +62,9 @@ damage "$(files 3 | head -n 1)"
 stop_node 1
 stop_node 2
 ts 3 repair >/dev/null 2>&1 && fail "repair of a damaged copy without the other owners ends well"
-mends() { ts 3 status 2>&1 >/dev/null | grep -q "^toystore: n3 has damaged copies of .*: they are taken from the other owners"; }
+mends() { ts 3 status 2>&1 >/dev/null | grep -q "^toystore: n3 has corrupt copies of .*; it repairs them from the other replicas"; }
 wait_for 20 mends || fail "status does not say that others will mend it: $(ts 3 status 2>&1 >/dev/null)"
-wait_for 10 grep -q "warning: n3 has damaged copies of" "$work/n3.log" || fail "no warning in the log"
+wait_for 10 grep -q "warning: n3 has corrupt copies of" "$work/n3.log" || fail "no warning in the log"
 start_node 1 --http 8001 --seed "$(host 3)"
 start_node 2 --seed "$(host 3)"
 ts 3 status --wait 60 >/dev/null || fail "they do not mend it: $(ts 3 status 2>&1 >/dev/null)"

@@ -14,7 +14,7 @@ wait_for 30 ts 1 status || die "not all is well"
 start_mount m --seed "$(host 1)"
 
 head -c 5000000 /dev/urandom >"$work/value"
-line="the disk of n2 is full, .*toystore rm KEY"
+line="the disk of n2 is full and .*toystore rm KEY"
 says() { ts "$1" status 2>&1 >/dev/null | grep -q "^toystore: $line"; }
 for ((puts = 0; puts < 40; puts++)); do
     ts 1 put "large/$puts" <"$work/value" || fail "put $puts: status $?"

@@ -60,13 +60,13 @@ ts 4 leave >"$work/leave" 2>"$work/err" </dev/null || fail "leave: status $? $(c
 grep -q "this leaves 2 storage nodes for 3 copies.*stop the node" "$work/err" || fail "no warning: $(cat "$work/err")"
 join="toystore --node $(host 4):3001 join"
 tail -n 1 "$work/leave" | grep -q "$join\$" || fail "leave does not end with the way back: $(cat "$work/leave")"
-few="only 2 storing members are left for 3 copies, .*: $join"
+few="only 2 storage nodes are left for 3 copies, .*: $join"
 for i in 1 2; do says $i "$few" || fail "status of node $i: $(cat "$work/err")"; done
 wait_for 10 grep -Eq "warning: $few" "$work/n1.log" || fail "no warning in the log"
 ts 1 put while/two members || fail "put with two members"
 stop_node 4
 start_node 4
-outside="n4 has left the ring, and stores nothing: .*$join"
+outside="n4 has left the ring and stores nothing; .*$join"
 wait_for 20 says 4 "$outside" || fail "status of the one that left: $(cat "$work/err")"
 wait_for 10 grep -Eq "warning: $outside" "$work/n4.log" || fail "its log does not say it"
 $join || fail "join: status $?"

@@ -86,7 +86,7 @@ mv -T "$work/second/album" "$work/second/pictures" || fail "a directory is not r
 for i in 1 2 3; do wait_for 20 speaks $i "$newest" || fail "node $i does not know that directories are renamed"; done
 
 # No way back, and nobody else of the old version.
-refusal="this cluster speaks protocol version $newest since all its members can"
+refusal="this cluster has moved to protocol version $newest, but the connecting toystore supports only"
 TOYSTORED=$old/toystored_old start_node 4
 wait_for 10 grep -q "$refusal" "$work/n4.log" || fail "an old node is not told why it may not join"
 wait_for 10 grep -q "refused a Hello from .*$refusal" "$work/n1.log" || fail "the member does not say it"
@@ -106,7 +106,7 @@ stop_node 3 || fail "node 3: status $?"
 "$old/toystored_old" --data "$work/d3" --host "$(host 3)" >"$work/back.out" 2>&1 &&
     fail "an old node runs on the data of the new version"
 grep -q "of a newer toystore" "$work/back.out" || fail "it does not say why: $(cat "$work/back.out")"
-grep -q "damaged" "$work/back.out" && fail "a downgrade is called damage: $(cat "$work/back.out")"
+grep -qE "damaged|corrupt" "$work/back.out" && fail "a downgrade is called damage: $(cat "$work/back.out")"
 grep -q "install the newer version" "$work/back.out" || fail "no remedy: $(cat "$work/back.out")"
 start_node 3
 wait_for 30 settled 3 3 || fail "node 3 is not back"

@@ -56,8 +56,8 @@ static void what_is_no_text_is_refused_with_its_line(void **state)
     REFUSES("ab\0cd", "line 1");
     REFUSES("\xff\xfe"
             "a\0b",
-            "cut in half");
-    REFUSES("\xff\xfe\x3d\xd8", "cut in half");
+            "middle of a character");
+    REFUSES("\xff\xfe\x3d\xd8", "middle of a character");
 }
 
 static void value_is(const char *word, const char *expected)

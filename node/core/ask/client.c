@@ -90,7 +90,8 @@ static void reply(struct core *core, const struct client *client,
     if (call && fits_frame(result)) {
         reply_call(core, client, result);
     } else if (call) {
-        rpc_fail(core, &client->origin, TOYSTORE_TOO_LARGE, "the siblings together");
+        rpc_fail(core, &client->origin, TOYSTORE_TOO_LARGE,
+                 "the key's siblings together exceed the size of a reply");
     } else if (is_result(client->method, result->status)) {
         struct buf out = {0};
         client_encode(&out, client->method, result);
@@ -229,7 +230,7 @@ void client_handle(struct core *core, const struct rpc_request *request)
     if (status == TOYSTORE_OK && (!is_allowed(request, slice_public(raw.request.key)) ||
                                   (snapshot && request->right != NULL))) {
         status = TOYSTORE_RESERVED;
-        snprintf(error, sizeof error, "the certificate of this client is not for that");
+        snprintf(error, sizeof error, "the client's certificate does not permit this request");
     }
     pool_handle handle;
     struct client *client = status == TOYSTORE_OK ? pool_new(&core->asks->clients, &handle) : NULL;
@@ -242,7 +243,8 @@ void client_handle(struct core *core, const struct rpc_request *request)
         else if (ask_check(core, &raw.request, done, handle)) /* its holds end with the connection */
             core->hooks->snapshot(core, &raw.request, request->origin.conn, done, handle);
     } else if (status == TOYSTORE_OK) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many requests are in progress; try again");
     } else {
         rpc_fail(core, &request->origin, status, error);
     }

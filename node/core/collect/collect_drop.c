@@ -110,7 +110,8 @@ static void next_page(struct core *core)
                    resume_to(page_scanned, 0, 0));
         return;
     }
-    core_log(core, LOG_DEBUG, "partition %u was collected in era %u.%u, %llu keys so far",
+    core_log(core, LOG_DEBUG,
+             "collected the tombstones of partition %u in era %u.%u; %llu keys in total",
              collect->drop_partition,
              view_partition(core, collect->drop_partition)->collected.layout,
              view_partition(core, collect->drop_partition)->collected.epoch,

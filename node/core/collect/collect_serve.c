@@ -209,7 +209,8 @@ void collect_handle(struct core *core, const struct rpc_request *request)
     const struct layout *newest = view_newest(core);
     if (!newest || newest->number < in.layout || !collect_sized(core)) {
         view_fetch(core, request->from);
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "not now");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "this node is not ready to collect tombstones in that layout; try again");
         return;
     }
     if (in.stage == COLLECT_ASKED)

@@ -90,7 +90,7 @@ static void log_gone(struct core *core, node_id id)
 {
     const struct member *member = members_find(core, id);
     core_log(core, member ? LOG_WARNING : LOG_DEBUG,
-             "%s (%016llx) was removed for good: should it come back, it stops",
+             "%s (%016llx) was permanently removed; it will stop if it is started again",
              member ? member->name : "a member", (unsigned long long)id);
 }
 
@@ -110,7 +110,7 @@ static void noted(struct core *core, const struct core_event *event, struct resu
         return;
     pool_delete(&core->members->notings, resume.handle);
     if (event->status != 0)
-        core_stop(core, event->status, "which members are gone could not be written");
+        core_stop(core, event->status, "cannot save the list of removed members");
     if (next.fn)
         next.fn(core, event, next);
 }

@@ -123,8 +123,8 @@ static void on_reset(struct core *core, const struct core_event *event, struct r
     (void)event;
     (void)resume;
     core_stop(core, -ESTALE,
-              "this data directory is a copy, or came out of a backup, and its node went on "
-              "elsewhere: start again, and it begins empty, as a new member");
+              "this data directory is an outdated copy or backup of a node that has run since; "
+              "start again to empty it and join as a new member");
 }
 
 void identity_reset(struct core *core, const char *why)

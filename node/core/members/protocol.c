@@ -39,8 +39,7 @@ static void noted(struct core *core, const struct core_event *event, struct resu
     protocol->lets_in_noted = (uint32_t)resume.handle;
     protocol->agreed = (uint32_t)resume.index;
     if (agreed)
-        core_log(core, LOG_INFO, "protocol version %u holds for the whole cluster",
-                 protocol->agreed);
+        core_log(core, LOG_INFO, "cluster protocol version is now %u", protocol->agreed);
     if (protocol->lets_in != protocol->lets_in_noted || protocol->agreed_coming != protocol->agreed)
         note(core);
 }

@@ -47,7 +47,7 @@ static void found_cluster(struct core *core)
                                        config->write_quorum, config->read_quorum, &self, 1);
     core->move->founding = true;
     protocol_agreed(core, core->protocol.speaks); /* on the disk before the layout is */
-    core_log(core, LOG_INFO, "founds a new cluster");
+    core_log(core, LOG_INFO, "creating a new cluster");
     history_found(core);
     view_found(core, layout);
 }
@@ -96,14 +96,14 @@ static void say_waiting(struct core *core)
     char refusal[400];
     rpc_refusal(core, refusal, sizeof refusal);
     if (refusal[0])
-        core_log(core, LOG_WARNING, "waiting to be let in by %s", refusal);
+        core_log(core, LOG_WARNING, "cannot join yet: refused by %s", refusal);
     else if (!move_in_cluster(core) && expect_reason(core) != NULL)
         core_log(core, LOG_WARNING, "waiting for a cluster (--expect %u): %s", core->config.expect,
                  expect_reason(core));
     else if (!move_in_cluster(core) && newcomers(core) > 1)
         core_log(core, LOG_WARNING,
-                 "waiting for a cluster: the %u nodes that have found each other are in none. If "
-                 "this is to be a new one, start one of them without a seed, or all with "
+                 "waiting for a cluster: the %u nodes that have found each other belong to none. "
+                 "To create a new cluster, start one of them without a seed, or all with "
                  "--expect N",
                  newcomers(core));
     else if (!move_in_cluster(core))
@@ -111,7 +111,7 @@ static void say_waiting(struct core *core)
                  core->config.seed_count ? core->config.seeds[0] : "none given",
                  core->config.seed_count > 1 ? " and others" : "");
     else
-        core_log(core, LOG_WARNING, "waiting to be taken into the cluster's layout");
+        core_log(core, LOG_WARNING, "waiting to be added to the cluster's layout");
 }
 
 /* Q is known from the first layout on. */

@@ -125,11 +125,11 @@ static bool find_member(const struct core *core, const char *word, node_id *ret,
         found = match(core, word, listens_at);
     if (found.count > 1)
         return refuse(refusal, TOYSTORE_INVALID,
-                      "%u members have this name or address: %s: give an id", found.count,
+                      "%u members have this name or address: %s; use an id", found.count,
                       found.names);
     if (found.count == 0 && (!id_of_word(word, &found.id) || !in_a_live_layout(core, found.id)))
         return refuse(refusal, TOYSTORE_NOT_FOUND,
-                      "there is no member \"%s\": give a name, id or address (toystore members)",
+                      "there is no member \"%s\"; use a name, id or address from toystore members",
                       word);
     *ret = found.id;
     return true;
@@ -139,7 +139,7 @@ bool move_member_named(const struct core *core, struct slice word, node_id *ret,
                        size_t error_size)
 {
     char text[HOST_SIZE_MAX + NAME_SIZE_MAX];
-    struct refusal refusal = {.message = "no member has so long a name"};
+    struct refusal refusal = {.message = "the member's name is too long"};
     snprintf(text, sizeof text, "%.*s", (int)min_size(word.size, sizeof text),
              (const char *)word.data);
     if (word.size < sizeof text && find_member(core, text, ret, &refusal))
@@ -198,14 +198,15 @@ static bool check_copies(const struct core *core, node_id id, const struct core_
         return true;
     if (in->force && lost != 0)
         return refuse(refusal, TOYSTORE_CONFLICT,
-                      "the last copies of acknowledged writes in %u of %u partitions may be on "
-                      "members that are gone then; if that cannot be helped: --accept-loss",
+                      "%u of %u partitions could lose the last copy of acknowledged writes; if the "
+                      "members cannot be brought back, add --accept-loss",
                       lost, view_partition_count(core));
     if (!in->force && waiting != 0)
-        return refuse(refusal, TOYSTORE_CONFLICT,
-                      "%u of %u partitions have too few owners that answer to be moved: bring "
-                      "members back first, or say of those that never will: remove --force",
-                      waiting, view_partition_count(core));
+        return refuse(
+            refusal, TOYSTORE_CONFLICT,
+            "cannot rebalance %u of %u partitions: too few replicas answer; start the members that "
+            "are down, or use remove --force on those that will never return",
+            waiting, view_partition_count(core));
     return true;
 }
 
@@ -213,16 +214,17 @@ static bool may_leave(struct core *core, struct refusal *refusal, char message[1
 {
     if (!core->config.storing)
         return refuse(refusal, TOYSTORE_INVALID,
-                      "this node stores nothing and owns nothing: it leaves when it ends");
+                      "this node stores no data and needs no decommission; just stop it");
     if (core->move->place != PLACE_IN) {
-        snprintf(message, 120, "it is on its way out already");
+        snprintf(message, 120, "the member is already being decommissioned or removed");
         return true;
     }
     if (!view_newest(core))
-        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is in no cluster yet");
+        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is not in a cluster yet");
     if (staying(core, core->id) == 0)
         return refuse(refusal, TOYSTORE_CONFLICT,
-                      "it is the last member: its data would have nowhere to go");
+                      "the last member cannot leave or be removed, because its data would have "
+                      "nowhere to go; add a node first");
     return true;
 }
 
@@ -230,13 +232,16 @@ static bool may_leave(struct core *core, struct refusal *refusal, char message[1
 static bool may_join(const struct core *core, struct refusal *refusal, char message[120])
 {
     if (!core->config.storing)
-        return refuse(refusal, TOYSTORE_INVALID, "this node stores nothing: it cannot own any");
+        return refuse(refusal, TOYSTORE_INVALID,
+                      "this node was started without storage, so it cannot join the ring");
     if (!view_newest(core))
-        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is in no cluster yet");
+        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is not in a cluster yet");
     if (core->move->place != PLACE_IN && layout_find(view_newest(core), core->id))
-        return refuse(refusal, TOYSTORE_CONFLICT, "it has not left yet: ask again when it has");
+        return refuse(
+            refusal, TOYSTORE_CONFLICT,
+            "the node is still being decommissioned; repeat the command when that is complete");
     if (core->move->place == PLACE_IN)
-        snprintf(message, 120, "it is a storing member already, or soon will be");
+        snprintf(message, 120, "the node is already a storage node, or about to become one");
     return true;
 }
 
@@ -246,24 +251,24 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
     const struct member *member = members_find(core, id);
     if (member && !member->storing)
         return refuse(refusal, TOYSTORE_INVALID,
-                      "that member stores nothing and owns nothing: it leaves when it ends");
+                      "that member stores no data and needs no removal; just stop it");
     if (in->force && rpc_reachable(core, id))
         return refuse(refusal, TOYSTORE_CONFLICT,
-                      "that member answers: stop it first, or remove it without --force");
+                      "that member is still running; stop it first, or remove it without --force");
     if (in->force && gone_is(core, id)) {
-        snprintf(message, 120, "it is gone already");
+        snprintf(message, 120, "the member is already permanently removed");
         return true;
     }
     if (!in->force && !in_a_live_layout(core, id))
-        return refuse(refusal, TOYSTORE_NOT_FOUND,
-                      "that member owns nothing: it is not in the ring");
+        return refuse(refusal, TOYSTORE_NOT_FOUND, "that member is not in the ring");
     if (!in->force && move_unwanted(core, id)) {
-        snprintf(message, 120, "it is on its way out already");
+        snprintf(message, 120, "the member is already being decommissioned or removed");
         return true;
     }
     if (layout_find(view_newest(core), id) && staying(core, id) == 0)
         return refuse(refusal, TOYSTORE_CONFLICT,
-                      "it is the last member: its data would have nowhere to go");
+                      "the last member cannot leave or be removed, because its data would have "
+                      "nowhere to go; add a node first");
     return check_copies(core, id, in, refusal);
 }
 
@@ -288,7 +293,7 @@ static void kept(struct core *core, const struct core_event *event, struct resum
     if (event->status == 0)
         answer(core, parked, TOYSTORE_OK, parked->message);
     else
-        answer(core, parked, TOYSTORE_IO, "the wish could not be written");
+        answer(core, parked, TOYSTORE_IO, "cannot save the requested change to this node's disk");
     pool_delete(&core->move->changes, resume.handle);
     core->move->version++; /* it is told */
     move_wake(core);
@@ -352,8 +357,9 @@ static bool may_forward(const struct core *core, const struct core_change *in,
         parked->through = id;
         return true;
     }
-    return refuse(refusal, TOYSTORE_UNAVAILABLE,
-                  "this node stores nothing, and no other storing member answers it");
+    return refuse(
+        refusal, TOYSTORE_UNAVAILABLE,
+        "this node stores no data, and cannot reach a storage node to pass the change on to");
 }
 
 static void forwarded(struct core *core, uint64_t handle, uint64_t index,
@@ -361,7 +367,8 @@ static void forwarded(struct core *core, uint64_t handle, uint64_t index,
 {
     struct change_parked *parked = pool_get(&core->move->changes, handle);
     struct change_reply reply;
-    char message[sizeof((struct refusal *)0)->message] = "the member that was asked did not answer";
+    char message[sizeof((struct refusal *)0)->message] =
+        "the storage node that was given the change did not answer";
     enum toystore_status status = answered->status;
     (void)index;
     if (status == TOYSTORE_OK && change_reply_decode(answered->result, &reply)) {
@@ -407,9 +414,9 @@ static bool judge(struct core *core, const struct core_change *in, struct change
                       parked->copies);
     }
     if (!leave && !slice_equal(in->what, slice_str("remove")))
-        return refuse(refusal, TOYSTORE_INVALID, "no such change");
+        return refuse(refusal, TOYSTORE_INVALID, "unknown membership change");
     if (in->member.size >= sizeof word)
-        return refuse(refusal, TOYSTORE_INVALID, "no member has so long a name");
+        return refuse(refusal, TOYSTORE_INVALID, "the member's name is too long");
     snprintf(word, sizeof word, "%.*s", (int)in->member.size, (const char *)in->member.data);
     parked->node = core->id;
     if (!leave && !find_member(core, word, &parked->node, refusal))
@@ -418,17 +425,19 @@ static bool judge(struct core *core, const struct core_change *in, struct change
         return may_forward(core, in, parked, refusal);
     if (parked->node == core->id)
         return in->force ? refuse(refusal, TOYSTORE_INVALID,
-                                  "it is this very node that answers: remove it without --force")
+                                  "that member is the node that you are connected to, so it is "
+                                  "running; remove it without --force")
                          : may_leave(core, refusal, parked->message);
     if (!view_newest(core))
-        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is in no cluster yet");
+        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is not in a cluster yet");
     parked->forced = in->force;
     return may_remove(core, in, parked->node, refusal, parked->message);
 }
 
 static void change(struct core *core, struct change_parked parked, const struct core_change *in)
 {
-    struct refusal refusal = {.status = TOYSTORE_BUSY, .message = "too many changes wait"};
+    struct refusal refusal = {.status = TOYSTORE_BUSY,
+                              .message = "too many membership changes are pending; try again"};
     pool_handle handle;
     struct change_parked *slot = NULL;
     if (judge(core, in, &parked, &refusal))

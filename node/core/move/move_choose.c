@@ -152,7 +152,7 @@ static void propose(struct core *core)
     move->proposal = buf_take(&bytes);
     move->proposing = true;
     name_layout(name, next->number);
-    core_log(core, LOG_INFO, "proposes layout %u with %zu storing members for %u copies",
+    core_log(core, LOG_INFO, "proposing layout %u with %zu storage nodes and %u copies",
              next->number, next->member_count, next->n);
     layout_free(next);
     struct toystore_request request = {

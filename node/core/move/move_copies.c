@@ -108,16 +108,16 @@ enum toystore_status move_copies_judge(const struct core *core, struct slice wor
     uint32_t copies;
     message[0] = 0;
     if (!read_copies(word, &copies)) {
-        snprintf(message, message_size, "the number of copies is one from 1 to %d", REPLICAS_MAX);
+        snprintf(message, message_size, "copies must be between 1 and %d", REPLICAS_MAX);
         return TOYSTORE_INVALID;
     }
     if (!newest) {
-        snprintf(message, message_size, "this node is in no cluster yet");
+        snprintf(message, message_size, "this node is not in a cluster yet");
         return TOYSTORE_UNAVAILABLE;
     }
     if (!protocol_allows(core, PROTOCOL_COPIES)) {
         snprintf(message, message_size,
-                 "an older toystore is still in the cluster: upgrade all nodes and mounts first");
+                 "an older toystore is still in the cluster; upgrade all nodes and mounts first");
         return TOYSTORE_CONFLICT;
     }
     if (newest->member_count < copies)

@@ -35,7 +35,7 @@ void move_check_finish(struct core *core)
     for (uint32_t i = 0; i < newest->partitions; i++)
         if (!enough_hold(core, newest, i))
             return;
-    core_log(core, LOG_INFO, "layout %u is finished", view_oldest(core)->number);
+    core_log(core, LOG_INFO, "rebalance from layout %u is complete", view_oldest(core)->number);
     core->move->finishing = true;
     view_finish(core, newest->number, resume_to(finished, 0, 0));
 }

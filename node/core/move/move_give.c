@@ -290,7 +290,7 @@ static void compare_next(struct core *core, struct give *give)
         return;
     }
     if (give->owner == give->owner_count) {
-        core_log(core, LOG_DEBUG, "gives up partition %u", give->partition);
+        core_log(core, LOG_DEBUG, "handing over partition %u", give->partition);
         drop_page(core, give);
         return;
     }

@@ -45,7 +45,8 @@ void move_handle_raise(struct core *core, const struct rpc_request *request)
     else
         view_fetch(core, request->from);
     if (!parked) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "not now");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "this node cannot start a new epoch now; try again");
         return;
     }
     parked->origin = request->origin;

@@ -349,7 +349,7 @@ void move_on_damage(struct core *core, struct slice key)
         map_put(&core->move->damaged, key, core);
     if (partition->mute || electorate.member_count < 2 || !view_owner(core, number, core->id))
         return; /* alone there is nobody to take it from: UNKNOWN until it is replaced */
-    core_log(core, LOG_WARNING, "partition %u recovers from the other owners", number);
+    core_log(core, LOG_WARNING, "recovering partition %u from the other replicas", number);
     struct batch batch = {0};
     partition->mute = true;
     view_save_partition(core, number, &batch);

@@ -41,7 +41,7 @@ void move_restore(struct core *core, struct slice value)
     if (!cursor_array(&cursor, &fields) || fields < CHANGES_LEAST || !cursor_u64(&cursor, &place) ||
         place > PLACE_REMOVED || !cursor_array(&cursor, &count) || count > CHANGES_MAX) {
         core_stop(core, -EUCLEAN,
-                  "the data directory is damaged: what was to change in the layout is unknown");
+                  "the data directory is corrupt: cannot decode the pending membership changes");
         return;
     }
     move->place = (enum place)place;
@@ -95,7 +95,8 @@ void move_place_changed(struct core *core)
         return;
     /* It does not come back by itself: whoever took it out meant it. */
     core_log(core, LOG_WARNING,
-             "this member was removed from the layout: it gives up its data, and stays outside");
+             "this member was removed from the layout; it will hand over its data and stay outside "
+             "the ring");
     move->place = PLACE_REMOVED;
     move_save_changes(core, (struct resume){0});
 }

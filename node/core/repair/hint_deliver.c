@@ -102,7 +102,7 @@ static void pass_scanned(struct core *core, const struct core_event *event, stru
     lane->more = event->more;
     if (event->status != 0) {
         lane->stop = true;
-        core_log(core, LOG_ERROR, "the hints could not be read: %s", strerror(-event->status));
+        core_log(core, LOG_ERROR, "cannot read the stored hints: %s", strerror(-event->status));
     }
     for (size_t i = 0; i < event->pair_count; i++)
         if (hint_pair_key(event->pairs[i].key, &id, &key))

@@ -100,7 +100,7 @@ static void refused_settled(struct core *core, uint64_t handle, uint64_t index,
 static void log_malformed(struct core *core, const struct hint_parcel *parcel,
                           const struct hint_send *send)
 {
-    core_log(core, LOG_WARNING, "%.*s: hinted to %016llx and refused as malformed",
+    core_log(core, LOG_WARNING, "%.*s: member %016llx rejected the hint as malformed",
              (int)min_size(blob_slice(send->key).size, 200),
              (const char *)blob_slice(send->key).data, (unsigned long long)parcel->lane->owner->id);
 }

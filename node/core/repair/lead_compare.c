@@ -47,7 +47,8 @@ static void leads(struct core *core, struct led *led)
     }
     led->state = LED_LEADS;
     led->since_us = core->now_us;
-    core_log(core, LOG_DEBUG, "leads partition %u, %zu keys open", partition, led->open.count);
+    core_log(core, LOG_DEBUG, "now leading partition %u; %zu keys are still undecided", partition,
+             led->open.count);
 }
 
 static void compare_next(struct core *core);

@@ -161,7 +161,8 @@ void stored_handle(struct core *core, const struct rpc_request *request)
     }
     struct stored_serve *serve = pool_new(&core->sum_serves->stored, &handle);
     if (serve == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many counts");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many usage counts are in progress; try again");
         return;
     }
     *serve = (struct stored_serve){.origin = request->origin,

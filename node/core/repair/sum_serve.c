@@ -258,7 +258,8 @@ void sum_handle(struct core *core, const struct rpc_request *request)
     }
     struct sum_serve *serve = pool_new(&core->sum_serves->sums, &handle);
     if (serve == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many counts");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many usage counts are in progress; try again");
         return;
     }
     *serve = (struct sum_serve){.origin = request->origin,

@@ -124,7 +124,8 @@ void report_sizes_handle(struct core *core, const struct rpc_request *request)
     }
     struct sample *sample = pool_new(&core->reports->samples, &handle);
     if (!sample) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many reports under way");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many reports are in progress; try again");
         return;
     }
     sample->origin = request->origin;

@@ -81,7 +81,7 @@ static bool read_weight(struct planning *planning, const char *word, uint32_t *r
     char *end;
     unsigned long value = strtoul(word, &end, 10);
     if (end == word || *end != 0 || value < 1 || value > WEIGHT_MAX)
-        return refuse(planning, "a weight is a number from 1 to 10000");
+        return refuse(planning, "the weight must be between 1 and 10000");
     *ret = (uint32_t)value;
     return true;
 }
@@ -89,7 +89,7 @@ static bool read_weight(struct planning *planning, const char *word, uint32_t *r
 static bool read_zone(struct planning *planning, const char *word, char zone[ZONE_SIZE_MAX + 1])
 {
     if (strlen(word) > ZONE_SIZE_MAX)
-        return refuse(planning, "no zone has so long a name");
+        return refuse(planning, "the zone's name is too long");
     snprintf(zone, ZONE_SIZE_MAX + 1, "%s", word);
     return true;
 }
@@ -99,7 +99,7 @@ static struct layout_member *find(struct planning *planning, node_id id)
     for (size_t i = 0; i < planning->count; i++)
         if (planning->members[i].id == id)
             return &planning->members[i];
-    refuse(planning, "that member owns nothing: it is not in the ring");
+    refuse(planning, "that member is not in the ring");
     return NULL;
 }
 
@@ -109,7 +109,8 @@ static bool without(struct planning *planning, node_id id)
     if (!member)
         return false;
     if (planning->count == 1)
-        return refuse(planning, "it is the last member: its data would have nowhere to go");
+        return refuse(planning, "the last member cannot leave or be removed, because its data "
+                                "would have nowhere to go; add a node first");
     *member = planning->members[--planning->count];
     return true;
 }
@@ -119,7 +120,7 @@ static bool with_one_more(struct planning *planning, const struct words *words)
     struct layout_member *member = &planning->members[planning->count];
     *member = (struct layout_member){.id = NEWCOMER_ID, .weight = WEIGHT_USUAL};
     if (planning->count == MEMBERS_MAX)
-        return refuse(planning, "there are as many members as there can be");
+        return refuse(planning, "the cluster already has the maximum number of members");
     planning->count++;
     return (words->count < 2 || read_weight(planning, words->words[1], &member->weight)) &&
            (words->count < 3 || read_zone(planning, words->words[2], member->zone));
@@ -132,7 +133,7 @@ static bool carry_out(struct planning *planning, const struct words *words)
     struct layout_member *member;
     node_id id;
     if (words->too_many)
-        return refuse(planning, "too many words for a plan");
+        return refuse(planning, "too many words in the change to plan");
     if (strcmp(what, "leave") == 0 && words->count == 1)
         return without(planning, planning->core->id);
     if (strcmp(what, "join") == 0)
@@ -147,8 +148,8 @@ static bool carry_out(struct planning *planning, const struct words *words)
     bool weight = strcmp(what, "weight") == 0 && words->count == 3;
     bool zone = strcmp(what, "zone") == 0 && words->count >= 2;
     if (!remove && !weight && !zone)
-        return refuse(planning, "a plan is: leave, remove NODE, join [WEIGHT [ZONE]], weight NODE "
-                                "WEIGHT, zone NODE [ZONE] or copies N");
+        return refuse(planning, "the change must be one of: leave, remove NODE, join [WEIGHT "
+                                "[ZONE]], weight NODE WEIGHT, zone NODE [ZONE] or copies N");
     if (!move_member_named(planning->core, slice_str(words->words[1]), &id, planning->error,
                            sizeof planning->error)) {
         planning->status = TOYSTORE_NOT_FOUND;
@@ -334,7 +335,8 @@ void report_plan(struct core *core, const struct rpc_request *request, struct sl
     if (!carry_out(&planning, &words)) {
         rpc_fail(core, &request->origin, planning.status, planning.error);
     } else if ((plan = pool_new(&core->reports->plans, &handle)) == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many reports under way");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many reports are in progress; try again");
     } else {
         plan->origin = request->origin;
         plan->change = blob_copy(change);

@@ -265,7 +265,8 @@ void report_stat(struct core *core, const struct rpc_request *request, struct sl
     }
     stat = pool_new(&core->reports->stats, &handle);
     if (stat == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many reports under way");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many reports are in progress; try again");
         return;
     }
     stat->origin = request->origin;

@@ -86,8 +86,8 @@ static void find_full_disks(const struct core *core, const struct teller *teller
                 member->name, names);
         else
             say(teller, "disk_full", member,
-                "the disk of %s is full, and it takes no more: delete files (toystore rm KEY), "
-                "make other room on it, or start one more node (toystored --data DIR --seed %s)",
+                "the disk of %s is full and accepts no more writes; delete files (toystore rm "
+                "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
                 member->name, member->gossip.host);
     }
 }
@@ -122,18 +122,18 @@ static void find_damage(const struct core *core, const struct teller *teller)
     name_files(files, names, sizeof names);
     if (layout_owner_count(newest) > 1)
         say(teller, "copies_mending", &core->self,
-            "%s has damaged copies of %s: they are taken from the other owners as soon as these "
-            "answer (toystore repair tells when that is done)",
+            "%s has corrupt copies of %s; it repairs them from the other replicas as soon as those "
+            "answer (toystore repair waits for that)",
             core->self.name, names);
     else if (strcmp(files->names[0], DAMAGED_UNNAMED) == 0)
         say(teller, "copies_damaged", &core->self,
-            "%s has the only copy of %s, and it is damaged: reading it says Input/output error in "
-            "a "
-            "mount; put it back from a backup there (toystore restore FILE), or delete it (rm)",
+            "%s has the only copy of %s, and it is corrupt: reading it in a mount fails with "
+            "Input/output error; restore it from a backup (toystore restore FILE), or delete it "
+            "there (rm)",
             core->self.name, names);
     else
         say(teller, "copies_damaged", &core->self,
-            "%s has the only copy of %s, and it is damaged: put it back from a backup (toystore "
+            "%s has the only copy of %s, and it is corrupt; restore it from a backup (toystore "
             "restore FILE), or delete it (toystore rm '%.100s')",
             core->self.name, names, files->names[0]);
 }
@@ -142,13 +142,13 @@ static void find_damaged_store(const struct core *core, const struct teller *tel
 {
     if (core->reports->troubles->damaged)
         say(teller, "store_damaged", &core->self,
-            "a part of the database of %s cannot be read: start it again (systemctl restart "
-            "toystored), and it saves what can be saved",
+            "part of the database of %s cannot be read; restart the node to salvage the rest "
+            "(systemctl restart toystored)",
             core->self.name);
     if (core->reports->troubles->names_missing)
         say(teller, "names_mending", &core->self,
-            "a part of the index of names of %s cannot be read: it is made anew from the files, "
-            "and until then directories may not be listed",
+            "part of the directory index of %s cannot be read; the node is rebuilding it from the "
+            "files, and listings may fail until then",
             core->self.name);
 }
 
@@ -156,8 +156,8 @@ static void find_slow_machine(const struct core *core, const struct teller *tell
 {
     if (core->reports->troubles->late >= LATE_LOOKS)
         say(teller, "machine_slow", &core->self,
-            "the machine of %s is too slow for all that runs on it, and requests wait: run less "
-            "there, or give it more processors",
+            "the machine of %s is too slow for its load, and requests are waiting; run less on it, "
+            "or give it more processors",
             core->self.name);
 }
 
@@ -166,8 +166,8 @@ static void find_aside(const struct core *core, const struct teller *teller)
     const char *path = core->reports->troubles->aside;
     if (path != NULL)
         say(teller, "kept_aside", &core->self,
-            "%s was damaged when it was started, and keeps what was there before in %.200s: when "
-            "no data are missing, remove it (rm -r %.200s)",
+            "%s repaired its database at startup, and the original is in %.200s; once you know "
+            "that no data is missing, delete it (rm -r %.200s)",
             core->self.name, path, path);
 }
 
@@ -184,9 +184,9 @@ static void find_waited_for(const struct core *core, const struct teller *teller
             layout_find(oldest, members[i]))
             continue;
         say(teller, "member_waited_for", member,
-            "%s is out of the ring and dead, and is waited for, since it may have what nobody else "
-            "has: start it once more, or if it will never come back, type: toystore --node %s:%u "
-            "remove %016llx --force",
+            "%s is out of the ring and dead, but may have the only copy of some writes, so garbage "
+            "collection and upgrades wait for it; start it once more, or if it will never return, "
+            "run: toystore --node %s:%u remove %016llx --force",
             member->name, core->self.rpc.host, core->self.rpc.port, (unsigned long long)member->id);
     }
     free(members);
@@ -198,7 +198,7 @@ static void find_outside(struct core *core, const struct teller *teller)
     const struct layout *newest = view_newest(core);
     if (core->config.storing && newest && move_came_outside(core))
         say(teller, "member_outside", self,
-            "%s has left the ring, and stores nothing: make it a storing member again (toystore "
+            "%s has left the ring and stores nothing; make it a storage node again (toystore "
             "--node %s:%u join), or stop it",
             self->name, self->rpc.host, self->rpc.port);
 }
@@ -223,16 +223,15 @@ static void find_few(const struct core *core, const struct teller *teller)
     const struct member *leaver = find_leaver(core);
     if (leaver != NULL)
         snprintf(cure, sizeof cure,
-                 "take %s in again, while its node runs: toystore --node %s:%u join", leaver->name,
+                 "rejoin %s while its node is running: toystore --node %s:%u join", leaver->name,
                  leaver->rpc.host, leaver->rpc.port);
     else
-        snprintf(
-            cure, sizeof cure,
-            "start one more node: toystored --data DIR --seed %s; or want fewer copies: toystore "
-            "config copies N",
-            core->self.gossip.host);
+        snprintf(cure, sizeof cure,
+                 "add a node (toystored --data DIR --seed %s), or keep fewer copies (toystore "
+                 "config copies N)",
+                 core->self.gossip.host);
     say(teller, "few_members", &(struct member){.id = 0},
-        "only %zu storing member%s left for %u copies, and writes stop when the next one dies: %s",
+        "only %zu storage node%s left for %u copies, so writes will stop if one more fails; %s",
         newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, cure);
 }
 

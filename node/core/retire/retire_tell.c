@@ -101,7 +101,7 @@ static void judge_in_force(struct core *core)
             high = middle;
     }
     if (low > retire->in_force)
-        core_log(core, LOG_DEBUG, "%zu sessions are retired, and that is in force", low);
+        core_log(core, LOG_DEBUG, "%zu expired sessions are now fenced", low);
     retire->in_force = low;
 }
 

@@ -49,7 +49,7 @@ void session_renew(struct core *core, const struct session *old)
     if (session_compare(&core->session, old) != 0)
         return;
     core_log(core, LOG_WARNING,
-             "goes on under a new session: the old one was retired, or has a sibling that stays");
+             "starting a new session: the old one expired or left an unresolved conflict");
     if (core->session_stored)
         add_past(core, &core->session);
     core->session_stored = false;

@@ -41,16 +41,15 @@ static bool judge_versions(const struct core *core, const struct hello_request *
         return true;
     if (hello->version_high >= PROTOCOL_VERSION_LOW && hello->version_high < protocol->lets_in)
         snprintf(error, error_size,
-                 "this cluster speaks protocol version %u since all its members can, and the "
-                 "toystore that calls no newer one than %u: put one of the members' version in its "
-                 "place",
+                 "this cluster has moved to protocol version %u, but the connecting toystore "
+                 "supports only up to %u; upgrade it to the cluster's version",
                  protocol->lets_in, hello->version_high);
     else
         snprintf(error, error_size,
-                 "protocol versions %u to %u are spoken here, not %u to %u: put a toystore that "
-                 "speaks both in the place of the %s first",
+                 "this node supports protocol versions %u to %u, but the connecting toystore %u to "
+                 "%u; first upgrade %s to a version that supports both",
                  protocol->lets_in, protocol->speaks, hello->version_low, hello->version_high,
-                 hello->version_low > protocol->speaks ? "one here" : "one that calls");
+                 hello->version_low > protocol->speaks ? "this node" : "the connecting toystore");
     return false;
 }
 
@@ -67,11 +66,10 @@ static enum toystore_status judge_request(const struct core *core,
                  core->config.cluster_name, (int)min_size(hello->cluster_name.size, NAME_SIZE_MAX),
                  (const char *)hello->cluster_name.data);
     else if (!same_cluster(core, hello->cluster_id))
-        snprintf(
-            error, error_size,
-            "this is another cluster of the name \"%s\": a node that is to join it starts with "
-            "an empty data directory",
-            core->config.cluster_name);
+        snprintf(error, error_size,
+                 "this is a different cluster that is also named \"%s\"; to join it, start the "
+                 "node with an empty data directory",
+                 core->config.cluster_name);
     if (*error)
         return TOYSTORE_MISMATCH;
     if (hello->node == 0 || !gone_is(core, hello->node))
@@ -129,7 +127,7 @@ enum toystore_status hello_check_reply(const struct core *core, node_id expected
                                        size_t error_size)
 {
     if (!hello_reply_decode(result, ret)) {
-        snprintf(error, error_size, "malformed answer to Hello");
+        snprintf(error, error_size, "malformed reply to Hello");
         return TOYSTORE_INVALID;
     }
     if (ret->status != TOYSTORE_OK) {
@@ -138,21 +136,23 @@ enum toystore_status hello_check_reply(const struct core *core, node_id expected
         return ret->status == TOYSTORE_REMOVED ? TOYSTORE_REMOVED : TOYSTORE_MISMATCH;
     }
     if (ret->version < PROTOCOL_VERSION_LOW || ret->version > core->protocol.speaks) {
-        snprintf(error, error_size, "answers in protocol version %u, not in one of %u to %u",
+        snprintf(error, error_size,
+                 "it uses protocol version %u, but this process supports only %u to %u",
                  ret->version, PROTOCOL_VERSION_LOW, core->protocol.speaks);
         return TOYSTORE_MISMATCH;
     }
     if (!same_cluster(core, ret->cluster_id)) {
-        snprintf(error, error_size, "belongs to another cluster of the name \"%s\"",
+        snprintf(error, error_size, "it belongs to a different cluster that is also named \"%s\"",
                  core->config.cluster_name);
         return TOYSTORE_MISMATCH;
     }
     if (expected != 0 && ret->node != expected) {
-        snprintf(error, error_size, "another node answers there");
+        snprintf(error, error_size, "a different node now has this address");
         return TOYSTORE_UNAVAILABLE;
     }
     if (core->partitions != 0 && ret->partitions != 0 && ret->partitions != core->partitions) {
-        snprintf(error, error_size, "has %u partitions, not %u", ret->partitions, core->partitions);
+        snprintf(error, error_size, "it has %u partitions, not %u", ret->partitions,
+                 core->partitions);
         return TOYSTORE_MISMATCH;
     }
     return TOYSTORE_OK;

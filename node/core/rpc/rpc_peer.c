@@ -274,11 +274,13 @@ void rpc_refusal(const struct core *core, char *ret, size_t size)
 void peer_closed(struct core *core, struct peer *peer, int status)
 {
     if (status == -EACCES && peer->state != PEER_READY)
-        note_refusal(core, peer, "its secret is another one than that of this process: their "
-                                 "secret files need a line in common");
+        note_refusal(core, peer,
+                     "it has a different secret than this process; their secret files need a line "
+                     "in common");
     else if (status == -EPROTO && ++peer->unshown >= UNSHOWN_MIN) /* else it is just ending */
-        note_refusal(core, peer, "it closes the connection when it is to show the secret: it may "
-                                 "have been started without --secret-file");
+        note_refusal(core, peer,
+                     "it closes the connection during authentication; it may have been started "
+                     "without --secret-file");
     else
         refuses_no_more(core, peer);
     core_log(core, LOG_DEBUG, "the connection to %s:%u ended", peer->address.host,
@@ -478,7 +480,7 @@ void peer_frame(struct core *core, struct peer *peer, struct blob *bytes)
 {
     struct frame frame;
     if (!frame_decode(blob_slice(bytes), &frame) || frame.type != FRAME_ANSWER) {
-        core_log(core, LOG_WARNING, "%s:%u sent what is no answer; connection closed",
+        core_log(core, LOG_WARNING, "%s:%u sent a malformed reply; connection closed",
                  peer->address.host, peer->address.port);
         drop_connection(core, peer, BACKOFF_MS_MAX);
         return;

@@ -75,7 +75,7 @@ bool inbound_closed(struct core *core, uint64_t conn)
 
 static void close_garbage(struct core *core, struct inbound *inbound)
 {
-    core_log(core, LOG_WARNING, "%s:%u sent what is no request; connection closed",
+    core_log(core, LOG_WARNING, "%s:%u sent a malformed request; connection closed",
              inbound->from.host, inbound->from.port);
     core_act(core, ACTION_CLOSE)->conn = inbound->conn;
     inbound_closed(core, inbound->conn);
@@ -101,23 +101,24 @@ static enum toystore_status admit(const struct core *core, const struct inbound 
         return TOYSTORE_STOPPING;
     }
     if (inbound->client_only && method != METHOD_REPORT && method < METHOD_COORDINATE_GET) {
-        *ret_why = "a client's certificate is for Report and the Coordinate methods alone";
+        *ret_why = "a client certificate permits only Report and the Coordinate methods";
         return TOYSTORE_INVALID;
     }
     if (inbound->right && method == METHOD_REPORT) {
-        *ret_why = "a certificate for some files alone is for the Coordinate methods";
+        *ret_why = "a limited certificate permits only the Coordinate methods";
         return TOYSTORE_INVALID;
     }
     if (gate != GATE_ANY && (!inbound->greeted || (gate == GATE_MEMBER && inbound->member == 0))) {
-        *ret_why = gate == GATE_MEMBER ? "only members may ask this" : "say Hello first";
+        *ret_why = gate == GATE_MEMBER ? "only members may call this method"
+                                       : "this method needs a Hello first";
         return TOYSTORE_INVALID;
     }
     if (hello_outdated(core, inbound) && method != METHOD_HELLO) {
-        *ret_why = "this cluster speaks a newer protocol version by now";
+        *ret_why = "this cluster has moved to a newer protocol version; upgrade this program";
         return TOYSTORE_MISMATCH;
     }
     if (rpc->inbound_open > RPC_INBOUND_MAX || inbound->open_count > INBOUND_PER_CONN_MAX) {
-        *ret_why = "too many requests under way";
+        *ret_why = "too many requests are in progress; try again";
         return TOYSTORE_BUSY;
     }
     return TOYSTORE_OK;

@@ -107,7 +107,7 @@ static void put_done(struct core *core, uint64_t handle, const struct toystore_r
     retiring->at_us = core->now_us + probes_us(core, RETIRE_RETRY_PROBES);
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_CONFLICT)
         return;
-    core_log(core, LOG_INFO, "the session of %s is retired", retiring->name);
+    core_log(core, LOG_INFO, "the session of %s has expired and is fenced", retiring->name);
     retire_record(core, &retiring->session);
     forget(core, retiring);
 }

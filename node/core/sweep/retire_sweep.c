@@ -122,8 +122,8 @@ static void pass_end(struct core *core)
     if (!sweep->left)
         note_layout(core, &batch);
     wait_for_next(core);
-    core_log(core, LOG_DEBUG, "has swept %zu sessions in layout %u%s", sweep->sessions.count,
-             sweep->layout, sweep->left ? ", not all of it" : "");
+    core_log(core, LOG_DEBUG, "collected the orphaned chunks of %zu sessions in layout %u%s",
+             sweep->sessions.count, sweep->layout, sweep->left ? "; some remain" : "");
     if (batch.count > 0)
         disk_commit(core, &batch, false, (struct resume){0});
     batch_free(&batch);

@@ -114,7 +114,8 @@ static void restore_layouts(struct core *core, struct slice value)
     uint32_t oldest, newest;
     if (!wire_get_U32(&cursor, &oldest) || !wire_get_U32(&cursor, &newest) ||
         !view_layout(core, oldest) || !view_layout(core, newest)) {
-        core_stop(core, -EUCLEAN, "the data directory is damaged: its layouts cannot be read");
+        core_stop(core, -EUCLEAN,
+                  "the data directory is corrupt: cannot decode its list of layouts");
         return;
     }
     core->views->oldest = core->views->oldest_coming = oldest;
@@ -127,7 +128,7 @@ static void restore_layout(struct core *core, struct slice value)
 {
     struct layout *layout = layout_decode(value);
     if (!layout || (core->views->slots && layout->partitions != core->views->partition_count)) {
-        core_log(core, LOG_ERROR, "a layout in the data directory cannot be read");
+        core_log(core, LOG_ERROR, "cannot decode a layout in the data directory");
         layout_free(layout);
         return;
     }
@@ -147,7 +148,8 @@ static void restore_partition(struct core *core, struct slice name, struct slice
     if (ok && cursor.at != cursor.end) /* an older toystore never collected */
         ok = wire_get_ERA(&cursor, &read.collected);
     if (number >= core->views->partition_count || !ok) {
-        core_log(core, LOG_ERROR, "partition %u in the data directory cannot be read", number);
+        core_log(core, LOG_ERROR, "cannot decode the state of partition %u in the data directory",
+                 number);
         return;
     }
     core->views->slots[number].now = read;

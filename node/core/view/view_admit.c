@@ -56,7 +56,8 @@ static void wait_finish(struct core *core, struct view_wait *wait, bool reached)
     if (reached)
         core->hooks->request(core, &request);
     else
-        rpc_fail(core, &request.origin, TOYSTORE_BUSY, "the newer view could not be learned");
+        rpc_fail(core, &request.origin, TOYSTORE_BUSY,
+                 "cannot fetch the sender's newer layout or epoch");
     blob_unref(&request.frame);
 }
 
@@ -143,7 +144,8 @@ enum admit view_admit(struct core *core, uint32_t partition, const struct view *
     if (core->views->parked < VIEW_PARKED_MAX)
         wait = wait_new(core, partition, theirs, request->from, VIEW_PARK_MS);
     if (!wait) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests wait for a newer view");
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "too many requests are waiting for a newer layout or epoch");
         return ADMIT_PARKED;
     }
     wait->parked = true;

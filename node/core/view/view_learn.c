@@ -25,7 +25,7 @@ static void installed(struct core *core, const struct core_event *event, struct 
         return;
     pool_delete(&views->installs, resume.handle);
     if (event->status != 0) {
-        core_stop(core, event->status, "a layout could not be written");
+        core_stop(core, event->status, "cannot save a layout to the data directory");
         return;
     }
     bool newer = install.newest > views->newest, older_ended = install.oldest > views->oldest;
@@ -39,8 +39,8 @@ static void installed(struct core *core, const struct core_event *event, struct 
         core->hooks->self_changed(core);
     }
     if (newer || older_ended) {
-        core_log(core, LOG_INFO, "layouts %u to %u are live, %zu storing members", views->oldest,
-                 views->newest, view_newest(core)->member_count);
+        core_log(core, LOG_INFO, "active layouts: %u to %u; the newest has %zu storage nodes",
+                 views->oldest, views->newest, view_newest(core)->member_count);
         view_changed(core);
         view_wake(core);
     }
@@ -189,7 +189,7 @@ static void fetch_answer(struct core *core, uint64_t handle, uint64_t number,
     struct layout *layout = layout_decode(reply.layout);
     if (!layout || !layout_fits(core, layout) || (number != 0 && layout->number != number) ||
         (number == 0 && layout->number != reply.newest)) {
-        core_log(core, LOG_WARNING, "a member sent a layout that is not one of this cluster");
+        core_log(core, LOG_WARNING, "a member sent a layout that does not belong to this cluster");
         layout_free(layout);
         fetch_end(core);
         return;

@@ -21,7 +21,7 @@ static void noted(struct core *core, const struct core_event *event, struct resu
     pool_delete(&views->raises, resume.handle);
     if (event->status != 0) {
         free(raise.epochs);
-        core_stop(core, event->status, "an epoch could not be written");
+        core_stop(core, event->status, "cannot save an epoch to the data directory");
         return;
     }
     bool changed = false;
@@ -93,7 +93,8 @@ static void held(struct core *core, const struct core_event *event, struct resum
         return;
     pool_delete(&views->notings, resume.handle);
     if (event->status != 0)
-        core_stop(core, event->status, "what is held could not be written");
+        core_stop(core, event->status,
+                  "cannot save partition catch-up state to the data directory");
     for (size_t i = 0; i < noting.count && event->status == 0; i++) {
         struct slot *slot = &views->slots[noting.held[i].partition];
         if (era_compare(slot->now.held, noting.held[i].era) < 0)

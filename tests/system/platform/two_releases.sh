@@ -27,7 +27,7 @@ write_keys toystored here
 write_keys "$other" other
 read_keys toystored
 read_keys "$other"
-! grep -q "damaged" "$work/n1.log" || fail "a healthy directory was repaired"
+! grep -qE "damaged|corrupt" "$work/n1.log" || fail "a healthy directory was repaired"
 for program in toystored "$other" toystored; do
     rm "$work/d1/db/CURRENT"
     read_keys "$program"
