@@ -8,6 +8,7 @@
  *               of it that was: what a power loss would leave (power_loss.py)
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead */
 #undef _FILE_OFFSET_BITS /* pwrite and pwrite64 are two names here, as they are in the library */
+#undef _FORTIFY_SOURCE   /* it would define read and pread itself */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
