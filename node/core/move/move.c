@@ -103,7 +103,7 @@ static void say_waiting(struct core *core)
     else if (!move_in_cluster(core) && newcomers(core) > 1)
         core_log(core, LOG_WARNING,
                  "waiting for a cluster: the %u nodes that have found each other belong to none. "
-                 "To create a new cluster, start one of them without a seed, or all with "
+                 "To create the cluster, start one of them without a seed, or all with "
                  "--expect N",
                  newcomers(core));
     else if (!move_in_cluster(core))
