@@ -103,6 +103,51 @@ static void judge_absent(struct health *health, const json_t *absent)
                  names);
 }
 
+static bool is_up(const json_t *member)
+{
+    return strcmp(text(member, "state"), "alive") == 0 ||
+           strcmp(text(member, "state"), "suspect") == 0;
+}
+
+/* A node that restarts with an empty data directory is a new member with the old name or address.
+ */
+static const json_t *find_successor(const json_t *members, const json_t *old)
+{
+    size_t index;
+    const json_t *member;
+    json_array_foreach(members, index, member)
+    {
+        bool same_address = strcmp(text(member, "host"), text(old, "host")) == 0 &&
+                            number(member, "rpc_port") == number(old, "rpc_port");
+        if (is_up(member) && json_is_true(json_object_get(member, "storing")) &&
+            (same_address || strcmp(text(member, "name"), text(old, "name")) == 0))
+            return member;
+    }
+    return NULL;
+}
+
+/* If the one absent member has a successor, only their ids tell the two apart. */
+static void judge_successor(struct health *health, const json_t *own, const json_t *members)
+{
+    const json_t *absent = json_object_get(own, "absent"), *old;
+    size_t index;
+    if (json_array_size(absent) != 1)
+        return;
+    json_array_foreach(members, index, old)
+    {
+        bool is_absent = !is_up(old) && json_is_true(json_object_get(old, "in_ring")) &&
+                         named(absent, text(old, "name"));
+        const json_t *successor = is_absent ? find_successor(members, old) : NULL;
+        if (successor != NULL)
+            not_well(health,
+                     "%s (%s) does not answer, and a new member (%s) has its name or address; if "
+                     "the old data directory is lost for good, run: toystore --node %s replace %s "
+                     "%s --force",
+                     text(old, "name"), text(old, "id"), text(successor, "id"),
+                     text(own, "rpc_address"), text(old, "id"), text(successor, "id"));
+    }
+}
+
 /* Another secret, cluster or version: nobody but a person changes that. */
 static void judge_refusal(struct health *health, const json_t *report)
 {
@@ -194,14 +239,13 @@ void health_ask(struct remote *remote, struct health *ret)
     }
     snprintf(ret->place, sizeof ret->place, "%s", text(own, "place"));
     snprintf(ret->id, sizeof ret->id, "%s", text(own, "id"));
-    judge(ret, own);
     json_t *members = report_of(remote, "members", &ret->alive, NULL);
+    judge_successor(ret, own, members);
+    judge(ret, own);
     size_t index;
     json_array_foreach(members, index, member)
     {
-        const char *state = text(member, "state");
-        bool up = strcmp(state, "alive") == 0 || strcmp(state, "suspect") == 0;
-        if (up && json_is_true(json_object_get(member, "storing")) &&
+        if (is_up(member) && json_is_true(json_object_get(member, "storing")) &&
             strcmp(text(member, "id"), ret->id) != 0 && (ret->why[0] == 0 || !ret->moves))
             ask_member(ret, member);
     }
@@ -254,7 +298,7 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
     {
         const char *name = text(item, "name"); /* none of one that was removed for good */
         snprintf(line, sizeof line,
-                 terminal ? "%s (%s) is handing over its data" : "%s (%s) is leaving",
+                 terminal ? "copying the data of %s (%s) to other nodes" : "%s (%s) is leaving",
                  name[0] ? name : "a removed member", text(item, "id"));
         add(out, line);
     }

@@ -86,15 +86,15 @@ static unsigned rank_of(const struct core *core, const struct member *member)
 struct matches {
     unsigned count, rank; /* members of the highest rank that match */
     node_id id;
-    char names[300]; /* "n1 (ID), n2 (ID)", as far as there is room */
+    char names[300]; /* "n1 (ID, down), n2 (ID, running)", as far as there is room */
 };
 
-static void add_match(struct matches *matches, const struct member *member)
+static void add_match(struct matches *matches, const struct member *member, bool alive)
 {
-    char one[NAME_SIZE_MAX + 24];
+    char one[NAME_SIZE_MAX + 32];
     size_t used = strlen(matches->names), room = sizeof matches->names - used;
-    int size = snprintf(one, sizeof one, "%s%s (%016llx)", used ? ", " : "", member->name,
-                        (unsigned long long)member->id);
+    int size = snprintf(one, sizeof one, "%s%s (%016llx, %s)", used ? ", " : "", member->name,
+                        (unsigned long long)member->id, alive ? "running" : "down");
     if ((size_t)size < room)
         memcpy(matches->names + used, one, (size_t)size + 1);
     matches->id = member->id;
@@ -112,7 +112,7 @@ static struct matches match(const struct core *core, const char *word,
             continue;
         if (rank > matches.rank)
             matches = (struct matches){.rank = rank};
-        add_match(&matches, member);
+        add_match(&matches, member, members_alive(core, member->id));
     }
     return matches;
 }
