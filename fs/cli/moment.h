@@ -19,9 +19,9 @@ void moment_say_none(void);
 /* Holds the snapshot with this "us" until the command ends, and switches the remote to it. Returns
  * false after printing the cause and setting cli->exit_status. moment_go_to() holds too. */
 bool moment_hold(struct cli *cli, uint64_t time_us);
-/* Takes an unnamed snapshot of now, holds it until the command ends, and switches the remote to it. If
- * a storage node does not answer, prints that and waits for the next full minute. Returns false with
- * the reason in `why`, which is empty if history is off. */
+/* Takes an unnamed snapshot of now, holds it until the command ends, and switches the remote to it.
+ * If a storage node does not answer, prints that and waits for the next full minute. Returns false
+ * with the reason in `why`, which is empty if history is off. */
 bool moment_take(struct cli *cli, char *why, size_t why_size);
 
 /* The commands; they return the exit status. */

@@ -51,7 +51,7 @@ static int command_end(struct command *command, bool writes)
     if (command->disconnected) /* calls are in progress, so the vfs cannot be freed */
         return writes ? cli_finish_put(cli, false) : cli_finish(cli, false);
     if (command->result.error < 0)
-        cli_complain(cli->argv[1], command->outcome.why);
+        lookup_fail(cli, cli->argv[1], &command->outcome);
     else if (writes && command->result.sloppy)
         cli_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
                                    "replicas can be reached");

@@ -23,7 +23,10 @@ static int require_absent(struct cli *cli, const char *path)
     store_io_open(&io, cli->remote);
     vfs_stat(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     int error = store_io_wait(&io, &reply);
-    if (error == 0)
+    if (error == 0 && S_ISDIR(reply.attr.st_mode))
+        report_path(path, "it is there: rename this directory first, or undelete single files in "
+                          "it; ls --at lists the old ones");
+    else if (error == 0)
         report_path(path, "it is there: rename it first, or read the old version with get --at");
     else if (error != -ENOENT)
         report_path(path, reply.why);
