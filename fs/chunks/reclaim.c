@@ -398,7 +398,7 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
     if (remains == NULL)
         remains = remains_new(fs, file);
     remains->since_ns = reclaim_now_of(fs);
-    remains->due_ns = remains->since_ns + (fs->chunks->at_once ? 0 : RECLAIM_DELAY_MS * 1000000ull);
+    remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
     remains->record = remains->durable_record = replaced->now;
     for (size_t i = 0; i < replaced->gone->count; i++)
         reclaim_add(remains, replaced->gone->items[i]);

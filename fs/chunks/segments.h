@@ -22,7 +22,6 @@ struct chunks {
     unsigned names_in_record;     /* NAMES_IN_RECORD, but for tests */
     unsigned burials, reclaiming; /* reclaiming: its requests under way */
     uint64_t timer;
-    bool at_once;                /* readers are given no time: the command line */
     void (*finished)(void *arg); /* see reclaim_finish */
     void *arg;
 };
