@@ -1,22 +1,41 @@
 /* file_version: see file_version.h. */
 #include "cli/file_version.h"
 
+#include "chunks/file_record.h"
 #include "cli/lookup.h"
 #include "rules/key.h"
 
 struct answer {
+    struct toystore_op file; /* whose record was asked for; zero: the key is no record */
     enum toystore_status status;
     struct toystore_version version; /* without its value */
     struct toystore_op op;
     bool has_tombstone_note;
+    struct op_id piece;
+    bool piece_is_page;
 };
+
+static void find_last_piece(struct answer *answer, struct slice value)
+{
+    struct file_record record;
+    if (file_record_decode(value, &answer->file, &record) != 0)
+        return;
+    answer->piece_is_page = record.page_count > 0;
+    if (answer->piece_is_page)
+        answer->piece = op_from_public(record.pages[record.page_count - 1].page);
+    for (size_t i = record.extents.count; answer->piece.sequence == 0 && i-- > 0;)
+        answer->piece = op_from_public(record.extents.items[i].segment->chunk);
+    file_record_free(&record);
+}
 
 static void on_answer(void *arg, const struct toystore_result *result)
 {
     struct answer *answer = arg;
-    *answer = (struct answer){.status = result->status, .op = result->op};
+    *answer = (struct answer){.file = answer->file, .status = result->status, .op = result->op};
     if (result->status == TOYSTORE_OK && result->version_count > 0)
         answer->version = result->versions[0];
+    if (answer->file.sequence != 0 && result->status == TOYSTORE_OK)
+        find_last_piece(answer, slice_public(answer->version.value));
     answer->has_tombstone_note = result->status == TOYSTORE_NOT_FOUND && result->version_count > 0;
 }
 
@@ -54,14 +73,29 @@ bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret)
 {
     char key[PART_KEY_SIZE_MAX];
-    struct answer answer;
+    struct answer answer = {.file = op_to_public(*file)};
     if (!get(cli, key_part(key, KEY_FILES, file, NULL), time_us, &answer, ret))
         return false;
     ret->record_op = op_from_public(answer.version.op);
     ret->changed_us = answer.version.time_us;
     ret->attributes = answer.version.attributes;
     ret->attributes.file = op_to_public(*file);
+    ret->piece = answer.piece;
+    ret->piece_is_page = answer.piece_is_page;
     return true;
+}
+
+bool file_piece_exists(struct cli *cli, const struct file_version *version, bool *ret_exists)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct op_id file = op_from_public(version->attributes.file);
+    const char *prefix = version->piece_is_page ? KEY_PAGES : KEY_CHUNKS;
+    struct file_version piece = {.state = VERSION_ABSENT};
+    struct answer answer = {0};
+    bool known = version->piece.sequence == 0 ||
+                 get(cli, key_part(key, prefix, &file, &version->piece), 0, &answer, &piece);
+    *ret_exists = piece.state != VERSION_ABSENT;
+    return known;
 }
 
 bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct file_version *ret)

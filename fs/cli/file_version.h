@@ -18,6 +18,8 @@ struct file_version {
     struct op_id record_op; /* the version of the file record; zero: the file has none */
     uint64_t changed_us;    /* when that record was written */
     bool renamed;           /* absent now, and its tombstone says that the file has moved */
+    struct op_id piece;     /* the last page of that record, or else its last chunk; zero: none */
+    bool piece_is_page;
 };
 
 /* `time_us` 0 means the present. Each returns false if the answer is unknown, after printing the
@@ -25,6 +27,9 @@ struct file_version {
 bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct file_version *ret);
 bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret);
+
+/* Sets *ret_exists to whether the store still has version->piece in the present. */
+bool file_piece_exists(struct cli *cli, const struct file_version *version, bool *ret_exists);
 
 /* `history --forget PATH`; returns the exit status. */
 int run_forget(struct cli *cli);

@@ -16,6 +16,8 @@ enum {
     OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
     ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
     POLL_US = 300000,
+    BURIAL_POLLS = 10, /* a file's record is deleted shortly after its last name */
+    PURGES_MAX = 2,
     POLLS_MAX = 2000
 };
 
@@ -26,6 +28,9 @@ struct forget {
     bool too_many, was_directory, has_old_version;
     bool stays;      /* one of the files has contents now, at this path or another */
     uint64_t serial; /* of the settings, once it is entered */
+    struct file_version
+        deleted[SNAPSHOTS_MAX + 1]; /* a version of each deleted file with a record */
+    size_t deleted_count;
 };
 
 static struct forgotten *find(struct forget *forget, const struct op_id *id)
@@ -48,14 +53,24 @@ static void add(struct forget *forget, struct forgotten item)
 /* A file with a record may live on under any name. It stays in the snapshots that show it as it is
  * now. UINT64_MAX stands for the time of entry. */
 static bool add_file_with_record(struct cli *cli, struct forget *forget,
-                                 const struct stored_settings *stored, const struct op_id *file)
+                                 const struct stored_settings *stored,
+                                 const struct file_version *old)
 {
     const struct history_settings *settings = &stored->settings;
+    const struct op_id id = op_from_public(old->attributes.file), *file = &id;
     struct file_version now, then;
-    struct forgotten item = {*file, OPEN_S * SECOND_US, UINT64_MAX};
-    if (!file_record_at(cli, file, 0, &now))
-        return false;
-    if (now.state != VERSION_ABSENT) {
+    struct forgotten item = {id, OPEN_S * SECOND_US, UINT64_MAX};
+    bool unlinked = forget->now.state == VERSION_ABSENT && !forget->now.renamed;
+    for (unsigned polls = 0;; polls++) {
+        if (!file_record_at(cli, file, 0, &now))
+            return false;
+        if (now.state == VERSION_ABSENT || !unlinked || polls == BURIAL_POLLS)
+            break;
+        usleep(POLL_US);
+    }
+    if (now.state == VERSION_ABSENT) {
+        forget->deleted[forget->deleted_count++] = *old;
+    } else {
         uint64_t age_us = stored->wall_us - min_u64(stored->wall_us, now.changed_us);
         if (age_us < RECLAIM_S * SECOND_US)
             usleep((useconds_t)(RECLAIM_S * SECOND_US - age_us));
@@ -96,7 +111,7 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
     forget->has_old_version = true;
     const struct forgotten *known = find(forget, &file);
     if (then.record_op.sequence != 0 && (known == NULL || known->visible_from_us == 1) &&
-        !add_file_with_record(cli, forget, stored, &file))
+        !add_file_with_record(cli, forget, stored, &then))
         return false;
     add(forget, (struct forgotten){.id = file, .visible_from_us = 1});
     /* Protocol version 4 matches versions, not files. So do the copies that it has made. */
@@ -211,6 +226,48 @@ static bool wait_for_disks(struct cli *cli, uint64_t serial)
     }
 }
 
+/* Sets *ret_remain to whether a deleted file still has chunks, which no snapshot keeps any more. */
+static bool chunks_remain(struct cli *cli, const struct forget *forget, bool *ret_remain)
+{
+    *ret_remain = false;
+    for (size_t i = 0; i < forget->deleted_count && !*ret_remain; i++)
+        if (!file_piece_exists(cli, &forget->deleted[i], ret_remain))
+            return false;
+    return true;
+}
+
+static bool ask_purge_again(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    struct forget *forget = arg;
+    (void)cli;
+    forget->serial = ++stored->settings.forget_serial;
+    return true;
+}
+
+/* Whoever deletes a file deletes its chunks later, so a purge may come too early for them. */
+static int erase(struct cli *cli, struct forget *forget)
+{
+    bool remain = false;
+    for (unsigned purges = 1; wait_for_disks(cli, forget->serial); purges++) {
+        if (!chunks_remain(cli, forget, &remain))
+            return cli->exit_status;
+        if (!remain)
+            return EXIT_DONE;
+        if (purges == PURGES_MAX) {
+            fputs(
+                "toystore: the deleted file's data remains on the disks, because a mount still "
+                "has it open or has not finished deleting it; close it, and repeat this command\n",
+                stderr);
+            break;
+        }
+        sleep(RECLAIM_S);
+        int status = settings_change(cli, ask_purge_again, forget);
+        if (status != EXIT_DONE)
+            return status;
+    }
+    return EXIT_NO;
+}
+
 static int forget_collected(struct cli *cli, struct forget *forget)
 {
     bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
@@ -226,6 +283,8 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     /* A version that no snapshot has shown may still be in the logs of the databases. */
     if (!forget->has_old_version && (!sealed || forget->now.name_op.sequence == 0))
         return EXIT_NO;
+    if (sealed && forget->deleted_count > 0)
+        sleep(RECLAIM_S);
     int status = settings_change(cli, enter, forget);
     if (status != EXIT_DONE)
         return status;
@@ -237,8 +296,9 @@ static int forget_collected(struct cli *cli, struct forget *forget)
             stderr);
         return EXIT_DONE;
     }
-    if (!wait_for_disks(cli, forget->serial))
-        return EXIT_NO;
+    status = erase(cli, forget);
+    if (status != EXIT_DONE)
+        return status;
     fprintf(stderr, "toystore: the old versions are erased from all snapshots and disks%s\n",
             forget->stays ? "; the current contents stay, under this or another name" : "");
     return forget->has_old_version ? EXIT_DONE : EXIT_NO;
