@@ -206,7 +206,7 @@ int run_snapshot(struct cli *cli)
     if (cli->release)
         return settings_change(cli, release_name, NULL);
     if (!history_name_is_valid(slice_str(cli->argv[1]))) {
-        cli_complain(cli->argv[1], HISTORY_NAME_RULE);
+        fputs("toystore: invalid name: " HISTORY_NAME_RULE "\n", stderr);
         return EXIT_USAGE;
     }
     int status = request_snapshot(cli, &taken);

@@ -197,10 +197,10 @@ static bool turn_off(struct cli *cli, struct stored_settings *stored, void *arg)
         return false;
     }
     if (settings->name_count > 0) {
-        fprintf(stderr,
-                "toystore: cannot turn history off: snapshot %s would be lost; release it first "
-                "with toystore snapshot --release %s\n",
-                settings->names[0].text, settings->names[0].text);
+        fputs("toystore: cannot turn history off, because named snapshots would be lost:", stderr);
+        for (size_t i = 0; i < settings->name_count; i++)
+            fprintf(stderr, "%s %s", i > 0 ? "," : "", settings->names[i].text);
+        fputs("; release each first with toystore snapshot --release NAME\n", stderr);
         cli->exit_status = EXIT_NO;
         return false;
     }
@@ -245,7 +245,7 @@ static bool set_schedule(struct cli *cli, struct stored_settings *stored, void *
         return true;
     fprintf(stderr,
             "toystore: this schedule keeps up to %llu snapshots, beside %zu named ones and %zu "
-            "holds, but a file can keep only %d versions; use longer intervals or shorter ages\n",
+            "holds, but the limit is %d snapshots; use longer intervals or shorter ages\n",
             (unsigned long long)schedule_capacity(schedule), settings->name_count,
             settings->hold_count, SNAPSHOTS_MAX);
     cli->exit_status = EXIT_NO;

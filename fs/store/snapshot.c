@@ -20,11 +20,6 @@ static int submit(const struct store_face *face, enum snapshot_action action, ui
     return error;
 }
 
-int snapshot_list(const struct store_face *face, toystore_done_fn *done, void *arg)
-{
-    return submit(face, SNAPSHOT_LIST, 0, done, arg);
-}
-
 int snapshot_hold(const struct store_face *face, uint64_t time_us, toystore_done_fn *done,
                   void *arg)
 {

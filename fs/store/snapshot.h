@@ -1,6 +1,6 @@
-/* snapshot: lists and holds snapshots through a store face (PROTOCOL 12).
+/* snapshot: holds snapshots through a store face (PROTOCOL 12).
  *
- * Each function returns 0 and later calls `done` exactly once, or returns a negative errno and
+ * snapshot_hold() returns 0 and later calls `done` exactly once, or returns a negative errno and
  * never calls it. A read of a snapshot that is not kept fails with TOYSTORE_EXPIRED, which is
  * -ESTALE. */
 #ifndef TOYSTORE_FS_STORE_SNAPSHOT_H
@@ -12,10 +12,6 @@
 /* The TOYSTORE_SNAPSHOT request for a message. It borrows `value`, which the caller frees. */
 struct toystore_request snapshot_request_of(const struct snapshot_request *message,
                                             struct buf *value);
-
-/* With TOYSTORE_OK, result->versions[0].value is the JSON of the report "moments", from settings
- * that a quorum has shown after this call. The text has no closing NUL. */
-int snapshot_list(const struct store_face *face, toystore_done_fn *done, void *arg);
 
 /* Keeps the snapshot with this "us" from expiring, until a matching snapshot_unhold() or the end of
  * the process or connection. The node renews the hold. It yields to a full disk, to --release and

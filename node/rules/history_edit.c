@@ -28,9 +28,8 @@ const char *history_refusal_text(enum history_refusal refusal)
         [HISTORY_NAME_TAKEN] = "there is a snapshot of that name; release it, or use another name",
         [HISTORY_TOO_MANY_NAMES] =
             "there are 40 snapshots with a name already; see `toystore snapshot --release`",
-        [HISTORY_TOO_MANY_VERSIONS] = "the schedule, names and holds would exceed the 124 versions "
-                                      "that a file can keep; release a snapshot or shorten the "
-                                      "schedule",
+        [HISTORY_TOO_MANY_VERSIONS] = "the schedule, names and holds would exceed the limit of "
+                                      "124 snapshots; release a snapshot or shorten the schedule",
         [HISTORY_TOO_MANY_HOLDS] = "256 readers hold snapshots already; try again later",
         [HISTORY_CLOSED] = "the clocks of the nodes are changing; try again",
         [HISTORY_NO_SUCH_SNAPSHOT] = "no such snapshot is kept; `toystore history` lists them"};
@@ -366,9 +365,11 @@ uint32_t history_hold_minutes(const struct history_settings *settings)
 
 bool history_name_is_valid(struct slice name)
 {
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] == '/' || name.data[i] < ' ' || name.data[i] == 0x7f)
+            return false;
     return name.size > 0 && name.size <= SNAPSHOT_NAME_SIZE_MAX && name.data[0] != '.' &&
-           (name.data[0] < '0' || name.data[0] > '9') && !memchr(name.data, '/', name.size) &&
-           !memchr(name.data, '\0', name.size);
+           (name.data[0] < '0' || name.data[0] > '9');
 }
 
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us)

@@ -67,7 +67,8 @@ struct snapshot_owner {
 };
 
 #define HISTORY_NAME_RULE                                                                          \
-    "a snapshot name has at most 64 bytes, no slash, and does not begin with a digit or a dot"
+    "a snapshot name has 1 to 64 bytes, no slash or control character, and does not begin with "   \
+    "a digit or a dot"
 bool history_name_is_valid(struct slice name);
 /* The first full minute after the logical time `after_us` that every node keeps versions for. */
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us);

@@ -51,12 +51,13 @@ const char *schedule_parse(const char *text, struct schedule *ret)
         return NULL;
     for (;;) {
         if (ret->count == SCHEDULE_TIERS_MAX)
-            return "a schedule has at most 8 tiers";
+            return "a schedule has at most 8 pairs";
         struct schedule_tier *tier = &ret->tiers[ret->count++];
         text = parse_duration(text, &tier->step_minutes);
         text = text != NULL && *text == ':' ? parse_duration(text + 1, &tier->age_minutes) : NULL;
         if (text == NULL || (*text != ',' && *text != '\0'))
-            return "expected INTERVAL:AGE pairs with the units m, h, d or w, such as 1h:2d,1d:8w";
+            return "expected default, none, or INTERVAL:AGE pairs with the units m, h, d or w, "
+                   "such as 1h:2d,1d:8w";
         if (*text++ == '\0')
             return schedule_check(ret);
         while (*text == ' ')

@@ -51,7 +51,8 @@ static void pass_minutes(uint64_t count)
 static enum history_refusal take(const char *name)
 {
     static uint64_t taken;
-    struct snapshot snapshot = {logical_us() + ++taken, wall_us + taken, 0, SNAPSHOT_CONFIRMED};
+    taken++;
+    struct snapshot snapshot = {logical_us() + taken, wall_us + taken, 0, SNAPSHOT_CONFIRMED};
     enum history_refusal refusal =
         history_add(&settings, &(struct snapshot_owner){name, reader}, snapshot);
     return refusal == HISTORY_DONE ? history_seal(&settings, snapshot.at_us) : refusal;
