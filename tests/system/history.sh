@@ -13,6 +13,7 @@ has_moments() { ts "$1" history | grep -q '\..*\.'; } # with seconds
 for i in 1 2 3; do # each keeps from now on what it is to keep
     wait_for 60 has_moments "$i" || die "node $i has no moment that can be read"
 done
+ts 1 config retention 1m:110m || die "no schedule" # by default, a minute of 2 s is kept for 20 s
 newest() { ts 1 history | awk 'END { print $1 }'; }
 passed() { [[ "$(newest)" > "$1" ]]; }
 now() { date -u +%Y-%m-%dT%H.%M.%S; }
@@ -80,6 +81,8 @@ ts 1 undelete docs || fail "docs does not come back"
 wait_for 10 test -e "$top/docs/new/deep" || fail "not with all that was in it"
 [ "$(cat "$top/docs/small")" = two ] || fail "docs/small came back as $(cat "$top/docs/small")"
 ts 1 undelete docs && fail "what is there is made again"
+
+ts 1 config retention 1m:30m || die "no schedule" # each snapshot is read below
 
 # A moment in the middle of a deletion has a part of it.
 half_deleted() {
