@@ -27,10 +27,11 @@ ts 1 put t/a changed && ts 1 rm t/b && mv m/t/d m/t/e && echo new >m/t/new
 end || fail "backup: status $?: $(cat said)"
 [ ! -s said ] || fail "backup says: $(cat said)"
 tar -xf x.tar -C out && diff -r before out || fail "the backup is not the tree as it was when it began"
-[ "$(ts 1 --json history | grep -c '"names": *\[ *"')" = 0 ] || fail "backup has left a named snapshot"
 
 # A snapshot that is released under its reader gives its own data or an error.
 ts 1 snapshot released >/dev/null || die "no snapshot"
+names=$(ts 1 --json history | python3 -c 'import json, sys; print(*(n for s in json.load(sys.stdin) for n in s["names"]))')
+[ "$names" = released ] || fail "backup has left a named snapshot: $names"
 rm -r before out && cp -a m/t before && mkdir out
 begin - t --at released
 rm -r m/t && ts 1 snapshot --release released >/dev/null
