@@ -1,6 +1,6 @@
-/* pax: the headers of a tar archive, as POSIX.1-2001 has them ("pax Interchange Format"), with the
- * keywords of GNU tar for what POSIX lacks: attributes, access lists, holes. Names are bytes: no
- * keyword names a character set, since GNU tar knows none. */
+/* Writes the headers of a tar archive in the pax interchange format of POSIX.1-2001. Extended
+ * attributes, ACLs and holes, which POSIX lacks, use the keywords of GNU tar. Names are bytes: no
+ * record declares a character set, because GNU tar does not know that keyword. */
 #ifndef TOYSTORE_FS_TRANSFER_PAX_H
 #define TOYSTORE_FS_TRANSFER_PAX_H
 
@@ -12,29 +12,29 @@ enum { PAX_BLOCK = 512 };
 /* The name of every extended header. Other writers put the name of the member there. */
 #define PAX_HEADER_NAME "PaxHeaders/entry"
 
-/* Bytes of a file that are stored; holes are between them. */
+/* A range of data in a sparse file. */
 struct pax_piece {
     uint64_t offset, size;
 };
 
-/* All is borrowed. */
+/* All pointers are borrowed. */
 struct pax_entry {
     const char *path;
-    const char *target; /* of a symlink; or the first name of this file, and `linked` */
+    const char *target; /* of a symbolic link, or with `linked` of a hard link */
     bool linked;
     struct stat attr;
-    const struct pax_piece *pieces; /* of a file with holes; NULL: it has none */
+    const struct pax_piece *pieces; /* NULL unless the file has holes */
     size_t piece_count;
-    struct buf records; /* by pax_xattr */
+    struct buf records; /* from pax_xattr() and pax_acl() */
 };
 
-/* An extended attribute, by the name that it has in the file system. */
+/* Appends the record of an extended attribute; `name` is not escaped yet. */
 void pax_xattr(struct buf *records, const char *name, struct slice value);
-/* An access list as the text that GNU tar wants, beside the attribute. */
+/* Appends an ACL as text, which GNU tar needs in addition to its extended attribute. */
 void pax_acl(struct buf *records, bool is_default, struct slice text);
 
-/* Appends all that stands before the content: this is the bytes of all pieces, or of the file, and
- * zeros up to a whole block. */
+/* Appends the headers of a member. The caller then writes the data of the file, or of all pieces,
+ * and pads it with zeros to a multiple of PAX_BLOCK. */
 void pax_begin(struct buf *out, const struct pax_entry *entry);
 
 #endif
