@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # guides.sh SOURCE: the guides are installed, a test runs each of their procedures, toystore-trouble(7)
-# uses only those tested commands, and the operations guide explains every alert.
+# uses only those tested commands and quotes only real messages, and the operations guide explains every alert.
 set -u
 cd "$1" || exit 1
 failures=0
@@ -25,6 +25,12 @@ commands=$(sed -e 's/^ *//' -e 's/  *# .*//' man/operations.md)
 while read -r command; do
     grep -qFx -- "$command" <<<"$commands" || fail "toystore-trouble(7) has a command that man/operations.md lacks: $command"
 done < <(sed -n '/^\.Bd -literal/,/^\.Ed/{/^\./!p}' man/toystore-trouble.7)
+
+# The sources, with adjacent string literals joined.
+literals=$(find fs node -name '*.c' -exec cat {} + | tr '\n' ' ' | sed 's/"  *"//g')
+while read -r message; do
+    grep -qF -- "$message" <<<"$literals" || fail "toystore-trouble(7) quotes a message that no program prints: $message"
+done < <(sed -n 's/^\.Dq \(.*\) [.,]$/\1/p' man/toystore-trouble.7)
 
 while read -r alert; do
     grep -qF "\`$alert\`" man/operations.md || fail "man/operations.md does not explain the alert $alert"

@@ -21,6 +21,7 @@ follow operations.md "Free space on a full disk"
 
 follow operations.md "Backup and disaster recovery"
 on 10.0.0.1 tar -xOf /var/backups/everything.tar report.txt | cmp - "$work/files/report.txt" || fail "the backup lacks a file"
+on 10.0.0.1 diff -r /mnt/toy/copy /run/work/files || fail "the restored copy differs"
 follow operations.md "Schedule nightly backups"
 placeholders=([2026-W52]=$(on 10.0.0.1 ls /var/backups/toystore))
 
