@@ -29,7 +29,7 @@ done
 # Each write that is refused was refused with reason: what is deleted meanwhile is told within two seconds.
 fill() { # MOUNT PREFIX: until the quota is full
     local i=0
-    while head -c $MIB /dev/zero 2>/dev/null | tr '\0' "$2" >"$1/photos/$2$i" 2>>"$work/$2.errors"; do
+    while head -c $MIB /dev/zero 2>/dev/null | tr '\0' "$2" 2>>"$work/$2.errors" >"$1/photos/$2$i"; do
         [ $((i % 5)) != 3 ] || mv "$1/photos/$2$i" "$1/photos/deep/$2$i"
         [ $((i % 7)) != 6 ] || rm "$1/photos/$2$((i - 1))"
         i=$((i + 1))
@@ -87,8 +87,10 @@ made=$(ls "$a/few" | wc -l)
 [ "$made" -ge 10 ] && [ "$made" -lt 50 ] || fail "$made files, where 10 may be"
 ts 1 quota few none || fail "the quota of files does not end"
 
-status=$(curl -s -o "$work/said" -w '%{http_code}' -T "$work/a.count" http://127.0.0.1:8080/photos/by-http)
-[ "$status" = 507 ] || fail "HTTP says $status: $(cat "$work/said")"
+# The quota may have refused the last write just below its limit. `put` is counted, but never refused.
+ts 1 put photos/beyond <"$work/four" || fail "put is refused"
+http_refuses() { [ "$(curl -s -o "$work/said" -w '%{http_code}' -T "$work/a.count" "http://127.0.0.1:8080/photos/$RANDOM")" = 507 ]; }
+wait_for 20 http_refuses || fail "HTTP does not refuse with 507: $(cat "$work/said")"
 
 # Who deletes may write at once; a mount and the node that counts die in the middle.
 rm -r "$a/photos"/*
