@@ -25,7 +25,7 @@ struct forget {
     struct file_version now;
     struct forgotten list[SNAPSHOT_FORGOTTEN_MAX]; /* until_us is relative to the time of entry */
     size_t count;
-    bool too_many, was_directory, has_old_version;
+    bool too_many, was_directory, has_old_version, history_is_off;
     bool stays;      /* one of the files has contents now, at this path or another */
     uint64_t serial; /* of the settings, once it is entered */
     struct file_version
@@ -130,6 +130,7 @@ static bool collect(struct cli *cli, struct forget *forget)
             known = collect_at(cli, forget, stored, stored->settings.snapshots[i].time_us);
     /* The last minute may not be listed yet; a read of it waits for that. */
     uint64_t minute_us = known ? stored->settings.minute_us : 0;
+    forget->history_is_off = minute_us == 0;
     if (minute_us != 0)
         known = collect_at(cli, forget, stored, stored->wall_us / minute_us * minute_us);
     forget->stays = forget->stays || forget->now.state == VERSION_PRESENT || forget->now.renamed;
@@ -268,6 +269,20 @@ static int erase(struct cli *cli, struct forget *forget)
     return EXIT_NO;
 }
 
+static int say_no_old_version(struct cli *cli, const struct forget *forget, bool compacted)
+{
+    char why[300];
+    snprintf(
+        why, sizeof why, "%s%s",
+        forget->now.state == VERSION_PRESENT
+            ? "no snapshot has an old version, and the current contents are not erased; delete "
+              "or replace the file first"
+            : "no snapshot has a file at this path",
+        compacted ? " (the databases were compacted, so they hold no earlier contents)" : "");
+    cli_complain(cli->argv[1], why);
+    return EXIT_NO;
+}
+
 static int forget_collected(struct cli *cli, struct forget *forget)
 {
     bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
@@ -275,14 +290,11 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         cli_complain(cli->argv[1], "this was a directory; forget its files one by one");
         return EXIT_NO;
     }
-    if (!forget->has_old_version)
-        cli_complain(cli->argv[1],
-                     forget->now.state == VERSION_PRESENT
-                         ? "snapshots show only the current contents; delete or replace them first"
-                         : "no snapshot has a file at this path");
-    /* A version that no snapshot has shown may still be in the logs of the databases. */
-    if (!forget->has_old_version && (!sealed || forget->now.name_op.sequence == 0))
-        return EXIT_NO;
+    /* A version that no snapshot has shown may still be in the logs of the databases. A path that
+     * nothing is known of is more likely mistyped, and not worth a compaction. */
+    bool known = forget->now.name_op.sequence != 0 || forget->history_is_off;
+    if (!forget->has_old_version && (!sealed || !known))
+        return say_no_old_version(cli, forget, false);
     if (sealed && forget->deleted_count > 0)
         sleep(RECLAIM_S);
     int status = settings_change(cli, enter, forget);
@@ -299,9 +311,12 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     status = erase(cli, forget);
     if (status != EXIT_DONE)
         return status;
+    if (!forget->has_old_version)
+        return say_no_old_version(cli, forget, true);
     fprintf(stderr, "toystore: the old versions are erased from all snapshots and disks%s\n",
-            forget->stays ? "; the current contents stay, under this or another name" : "");
-    return forget->has_old_version ? EXIT_DONE : EXIT_NO;
+            forget->stays ? "; if the file still exists under any name, its current contents stay"
+                          : "");
+    return EXIT_DONE;
 }
 
 int run_forget(struct cli *cli)

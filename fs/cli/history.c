@@ -1,5 +1,6 @@
-/* history: `toystore history` lists the snapshots, or the versions that they have of one path. Piped
- * output and JSON are released formats; a terminal also gets the time zone and the space in use. */
+/* history: `toystore history` lists the snapshots, or the versions that they have of one path.
+ * Piped output and JSON are released formats; a terminal also gets the time zone and the space in
+ * use. */
 #include "cli/file_version.h"
 #include "cli/moment.h"
 #include "cli/snapshot_settings.h"
@@ -159,6 +160,8 @@ int run_history(struct cli *cli)
     }
     if (cli->acknowledge)
         return settings_change(cli, acknowledge, NULL);
+    if (cli->forget && cluster_allows(cli, PROTOCOL_SEALS)) /* also with history off */
+        return run_forget(cli);
     json_t *report = moments_ask(cli);
     if (report == NULL)
         return cli->exit_status;

@@ -7,6 +7,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+int moments_say_unreadable(enum toystore_status status, const char *text)
+{
+    fprintf(stderr, "toystore: cannot list the snapshots: %s; see toystore status\n",
+            status == TOYSTORE_OK ? "the node's reply is malformed"
+            : text && text[0]     ? text
+                                  : toystore_status_meaning(status));
+    return EXIT_NO_QUORUM;
+}
+
 json_t *moments_ask(struct cli *cli)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
@@ -20,11 +29,7 @@ json_t *moments_ask(struct cli *cli)
         cli->exit_status =
             cli_complain(cli->node, "this node does not support snapshots; it may need an upgrade");
     } else if (report == NULL) {
-        fprintf(stderr, "toystore: cannot list the snapshots: %s; see toystore status\n",
-                status == TOYSTORE_OK ? "the node's reply is malformed"
-                : text && text[0]     ? text
-                                      : toystore_status_meaning(status));
-        cli->exit_status = EXIT_NO_QUORUM;
+        cli->exit_status = moments_say_unreadable(status, text);
     } else if (!json_is_true(json_object_get(report, "history"))) {
         fputs("toystore: snapshots are off; turn them on with toystore config history on\n",
               stderr);
@@ -38,7 +43,8 @@ json_t *moments_ask(struct cli *cli)
 
 void moment_say_none(void)
 {
-    fputs("toystore: there are no snapshots yet; toystore snapshot NAME creates one\n", stderr);
+    fputs("toystore: there are no snapshots at present; toystore snapshot NAME creates one\n",
+          stderr);
 }
 
 static int64_t us_of(const json_t *snapshot)

@@ -9,6 +9,8 @@
 /* The node's report: {"history", "now_us", "moments": [{"time", "us", "names"}]}, oldest snapshot
  * first. Returns NULL after printing the cause and setting cli->exit_status. */
 json_t *moments_ask(struct cli *cli);
+/* Prints why the report "moments" has failed, and returns the exit status. */
+int moments_say_unreadable(enum toystore_status status, const char *text);
 /* Switches the remote to the snapshot that `word` selects: a name, or a time or age as in
  * parse/when.h. Unless the word is that snapshot's name or exact time, standard error names the
  * choice. Returns false after printing the cause and setting cli->exit_status. */

@@ -73,8 +73,11 @@ static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *re
         if (found != NULL && polls == 0 && taken->why[0] != '\0')
             fprintf(stderr,
                     "toystore: %s, so the snapshot is taken at the next full minute; waiting for "
-                    "%s UTC\n",
-                    taken->why, ret_text);
+                    "%s UTC%s\n",
+                    taken->why, ret_text,
+                    history_is_named(&stored->settings, taken->at_us)
+                        ? " (an interrupt does not cancel it; --release does)"
+                        : "");
         snprintf(taken->why, sizeof taken->why, "%s",
                  stored == NULL  ? "the history settings cannot be read"
                  : found == NULL ? "the snapshot was released before it was complete"

@@ -2,6 +2,7 @@
  * so that this also works through a node of protocol version 4. */
 #include "cli/snapshot_settings.h"
 
+#include "cli/moment.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
 #include "store/snapshot.h"
@@ -60,8 +61,7 @@ static bool fetch_clocks(struct cli *cli, struct stored_settings *stored)
     if (!alive)
         cli->exit_status = cli_finish(cli, false);
     else if (report == NULL && !too_old)
-        cli->exit_status =
-            cli_complain(cli->node, text && text[0] ? text : toystore_status_meaning(status));
+        cli->exit_status = moments_say_unreadable(status, text);
     free(text);
     json_decref(report);
     return report != NULL || too_old;

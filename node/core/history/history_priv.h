@@ -118,7 +118,7 @@ void history_call_answer(struct core *core, struct history_call *call,
 void history_call_fail(struct core *core, struct history_call *call, enum toystore_status status,
                        const char *message);
 void history_call_value(struct core *core, struct history_call *call, struct slice value);
-#define SETTINGS_UNREAD "the list of snapshots cannot be read: too few replicas answered"
+#define SETTINGS_UNREAD "too few replicas of the snapshot settings answered"
 
 void snapshot_read(struct core *core, struct history_call *call,
                    const struct toystore_request *request);

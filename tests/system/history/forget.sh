@@ -44,3 +44,8 @@ says 1 "remain on the disk of n3" history --forget absent
 start_node 3
 is_erased() { ! on_disks absent; }
 wait_for 90 is_erased || fail "a node that was down does not erase the file"
+
+for name in first second third; do says 0 "" snapshot --release $name; done
+says 0 "" config history off
+says 1 "the databases were compacted" history --forget other
+! on_disks other || fail "with history off, a deleted file stays on a disk"
