@@ -230,7 +230,7 @@ static void looked(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
     struct news *news = event->news;
-    struct came came;
+    struct came came = {0};
     struct slice to;
     bool asked = error == 0 || error == -ENOENT;
     if (event->outdated) {
@@ -266,7 +266,10 @@ static void looked(void *arg, int error, const struct seen *seen)
         event->went = slice_of(base_string(to), to.size);
     if (event->arrived && event->is.kind != TOYSTORE_DIRECTORY)
         event->came = moves_came(blob_slice(seen->extra), &came);
-    event->linked = seen->links > 1;
+    /* In the middle of a rename the file has two names too, but a link marks its name differently.
+     */
+    bool renamed = event->came && (came.replaces || !op_none(&came.copy_of));
+    event->linked = seen->links > 1 && !renamed;
     if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
         home_of(news->fs, &event->was.file, went_known, event);
     else if (event->left && watched && !event->went.data && !circles)
@@ -314,6 +317,11 @@ void event_heard(struct news *news, struct slice key, uint64_t time_us,
         return;
     if (known && (known->state != EVENT_KNOWN || is_op(&known->is, op))) {
         bool another = !op_equal(&known->op, op);
+        /* A file record may list a name before the file is there; the name's own report knows
+         * better. */
+        if (known->state != EVENT_KNOWN && known->was.kind == TOYSTORE_INTERNAL &&
+            was->kind != TOYSTORE_INTERNAL && !op_equal(&known->was.file, &was->file))
+            known->was = *was;
         known->several = known->several || another;
         known->outdated = known->outdated || (another && known->state == EVENT_LOOKS);
         return; /* the look shows it, or the next one */

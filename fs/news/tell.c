@@ -292,7 +292,8 @@ static void keep_to_file(struct news_step *step)
 /* False: it must wait. */
 static bool take(struct event *event, struct news_step *step)
 {
-    bool replaced = event->left && event->arrived && event->came && !event->went.data;
+    bool replaced =
+        event->left && event->arrived && event->came && !event->linked && !event->went.data;
     if (event->left && !replaced)
         return take_left(event, step);
     if (event->arrived)

@@ -11,6 +11,7 @@
 
 static struct fs *here, *there;
 static struct news *news;
+static bool refuses_tombstones;
 static char steps[1000]; /* those that were taken */
 
 /* As the owners tell it, several of them. */
@@ -30,6 +31,8 @@ static void tell(struct slice key, const struct double_version *was)
 static int submit_and_tell(void *arg, const struct toystore_request *request,
                            toystore_done_fn *done, void *done_arg)
 {
+    if (refuses_tombstones && request->type == TOYSTORE_PUT && request->kind == TOYSTORE_TOMBSTONE)
+        return -EINVAL;
     const struct double_version *was =
         request->type == TOYSTORE_PUT ? map_get(&store.versions, slice_from(request->key)) : NULL;
     struct double_version *copy = was ? double_copy(was) : NULL;
@@ -192,6 +195,20 @@ static void what_comes_from_where_nobody_looks_has_moved(void **state)
     assert_string_equal(heard(), "moved - back");
 }
 
+/* In the middle of a rename, the file is at both names. */
+static void a_replacement_is_no_removal_while_the_old_name_remains(void **state)
+{
+    static uint8_t bytes[40000];
+    (void)state;
+    write_large(there, "new", bytes, sizeof bytes);
+    put("f", "1");
+    heard();
+    refuses_tombstones = true;
+    fs_rename(there, FS_ROOT, "new", FS_ROOT, "f", 0, keep, NULL);
+    assert_string_equal(heard(), "moved - f");
+    refuses_tombstones = false;
+}
+
 /* Between two looks. */
 static void several_changes_are_one(void **state)
 {
@@ -230,6 +247,7 @@ int main(void)
         TEST(directories_move),
         TEST(directories_move_one_after_the_other),
         TEST(what_comes_from_where_nobody_looks_has_moved),
+        TEST(a_replacement_is_no_removal_while_the_old_name_remains),
         TEST(several_changes_are_one),
         TEST(what_was_changed_since_is_told),
     };

@@ -58,6 +58,7 @@ CASES = [
     ["mv f h; rm h"],
     ["rm f"],
     ["rm f; echo new >f"],
+    ["rm f; ln g f"],
     ["ln -sf g f"],
 ]
 # Here f has a second name, ../away/link.
