@@ -1,6 +1,5 @@
-/* handle: an open file as one program has it: what it has done, and what it was told.
- *
- * Enters from the requests on open files; leaves to inodes/inode.c and content/content.c. */
+/* handle: the state of one open of a file: its operations so far, and the failures reported to
+ * it. */
 #include "inodes/inode.h"
 
 #include <stdlib.h>
@@ -36,22 +35,22 @@ void handle_free(struct fs *fs, struct handle *handle)
     inode_release(inode);
 }
 
-/* Who has changed nothing does not publish what somebody else is in the middle of replacing. */
+/* A handle that changed nothing must not publish content that another handle is still replacing. */
 bool handle_closes(const struct handle *handle)
 {
     return handle->written || handle->truncates || handle->made ||
            (handle_writable(handle) && !handle->content->replacing);
 }
 
-/* ---- failures behind a program's back ---- */
+/* ---- background failures ---- */
 
 int handle_ends(const struct handle *handle, int error, bool whole)
 {
     if (handle == NULL || error < 0)
         return error;
     const struct content *content = handle->content;
-    bool untold = handle->failures_told != content->failures;
-    return untold && (whole || handle->written) ? content->failure : 0;
+    bool unreported = handle->failures_told != content->failures;
+    return unreported && (whole || handle->written) ? content->failure : 0;
 }
 
 int handle_told(struct handle *handle, int error)

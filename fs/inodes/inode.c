@@ -1,6 +1,5 @@
-/* inode: what the kernel knows by number: the names that lead there, and what was seen of it.
- *
- * Enters from every request; leaves to content/content.c. */
+/* inode: the lifetime of inodes, their names, their cached versions, and the indexes that find them
+ * by node id, key, prefix and FILEID. */
 #include "inodes/inode.h"
 #include "entries/place.h"
 
@@ -23,7 +22,8 @@ struct inode *inode_at(struct fs *fs, struct slice key)
     return key.size ? map_get(&fs->inodes->by_key, key) : fs->root;
 }
 
-/* If its file turns up again, that is another inode. */
+/* Returns true for an open file that was not found, but may only have been renamed. If the file
+ * turns up again, it gets a new inode. */
 static bool is_astray(const struct inode *inode)
 {
     return inode->content && inode->content->astray;
@@ -81,7 +81,7 @@ static struct name *name_of(const struct inode *inode, struct slice key)
     return NULL;
 }
 
-/* The last one stays, to be looked up by: it may lead here again. */
+/* The last name stays in the list for revalidation, because it may lead to this inode again. */
 void inode_unname(struct inode *inode, struct slice key)
 {
     struct name *name = name_of(inode, key);
@@ -97,7 +97,7 @@ void inode_unname(struct inode *inode, struct slice key)
     inode->seen.links = 0;
 }
 
-/* Both go on then, and look at this name (inodes/told.c). */
+/* Returns true for two inodes of one directory. Both may keep the same name (inodes/told.c). */
 static bool same_directory(const struct inode *inode, const struct inode *other)
 {
     return inode->seen.kind == TOYSTORE_DIRECTORY && inode_is(other, &inode->seen);
@@ -140,7 +140,7 @@ struct inode *directory_at(struct fs *fs, struct slice prefix)
     return prefix.size ? map_get(&fs->inodes->by_prefix, prefix) : fs->root;
 }
 
-static void forget_prefix(struct inode *inode)
+static void unindex_prefix(struct inode *inode)
 {
     if (inode->prefix.data && map_get(&inode->fs->inodes->by_prefix, inode->prefix) == inode)
         map_remove(&inode->fs->inodes->by_prefix, inode->prefix);
@@ -148,18 +148,18 @@ static void forget_prefix(struct inode *inode)
     inode->prefix = slice_of(NULL, 0);
 }
 
-static void find_by_prefix(struct inode *inode)
+static void index_by_prefix(struct inode *inode)
 {
-    struct file_key room;
+    struct file_key buffer;
     const struct seen *seen = &inode->seen;
     if (seen->kind != TOYSTORE_DIRECTORY || inode == inode->fs->root || inode->control)
         return;
     if (seen->value == NULL && !place_is_plain(seen->attributes.flags))
-        return; /* it was listed, and says it when it is looked at */
-    struct slice prefix = place_prefix(seen, inode_key(inode), &room);
+        return; /* a listing lacks the prefix; the next lookup supplies it */
+    struct slice prefix = place_prefix(seen, inode_key(inode), &buffer);
     if (inode->prefix.data && slice_equal(inode->prefix, prefix))
         return;
-    forget_prefix(inode);
+    unindex_prefix(inode);
     inode->prefix = slice_of(base_string(prefix), prefix.size);
     map_put(&inode->fs->inodes->by_prefix, inode->prefix, inode);
 }
@@ -177,44 +177,46 @@ static struct slice file_of(const struct inode *inode)
     return slice_of(&inode->seen.file, sizeof inode->seen.file);
 }
 
-static void forget_file(struct inode *inode)
+static void unindex_file(struct inode *inode)
 {
     if (map_get(&inode->fs->inodes->by_file, file_of(inode)) == inode)
         map_remove(&inode->fs->inodes->by_file, file_of(inode));
 }
 
-/* A second name may lead to it, or another mount rename it. A rename that was cut short leaves two
- * small files with one FILEID: the one that is open here or has a record is found. */
-static bool found_before(const struct inode *inode, const struct inode *other)
+/* Returns true if `inode` should replace `other` in the FILEID index, which serves hard links and
+ * remote renames. An interrupted rename leaves two inline files with one FILEID; the index prefers
+ * the one that is open here or has a file record. */
+static bool is_preferred(const struct inode *inode, const struct inode *other)
 {
     return other == NULL || (other->content == NULL && other->seen.kind != TOYSTORE_REFERENCE &&
                              (inode->content || inode->seen.kind == TOYSTORE_REFERENCE));
 }
 
-static void find_by_file(struct inode *inode)
+static void index_by_file(struct inode *inode)
 {
     if ((kind_is_file(inode->seen.kind) || inode->content) && !inode->seen.sibling &&
-        !is_astray(inode) && found_before(inode, inode_of_file(inode->fs, &inode->seen.file)))
+        !is_astray(inode) && is_preferred(inode, inode_of_file(inode->fs, &inode->seen.file)))
         map_put(&inode->fs->inodes->by_file, file_of(inode), inode);
 }
 
-/* It becomes another file, since somebody else was faster to make it, and stays open. */
-static void becomes_another(struct inode *inode)
+/* Prepares for a new FILEID, as when another mount won the race to create the file. An open file
+ * keeps its inode number. */
+static void prepare_file_id_change(struct inode *inode)
 {
     if (inode->number == 0 && inode->content && !op_none(&inode->seen.file))
         inode->number = ino_of(&inode->seen.file);
-    forget_file(inode);
+    unindex_file(inode);
 }
 
 void inode_is_file(struct inode *inode, const struct toystore_op *file)
 {
     if (!op_equal(&inode->seen.file, file))
-        becomes_another(inode);
+        prepare_file_id_change(inode);
     inode->seen.file = *file;
-    find_by_file(inode);
+    index_by_file(inode);
 }
 
-/* ---- what was seen ---- */
+/* ---- the cached version ---- */
 
 static void drop_value(struct inode *inode)
 {
@@ -239,10 +241,10 @@ void inode_saw(struct inode *inode, const struct seen *seen)
     }
     drop_value(inode);
     if (!op_equal(&inode->seen.file, &seen->file))
-        becomes_another(inode);
+        prepare_file_id_change(inode);
     seen_take(&inode->seen, seen);
-    find_by_file(inode);
-    find_by_prefix(inode);
+    index_by_file(inode);
+    index_by_prefix(inode);
     if (inode->seen.value == NULL)
         return;
     fs->inodes->valued_bytes += inode->seen.value->size;
@@ -251,8 +253,8 @@ void inode_saw(struct inode *inode, const struct seen *seen)
         drop_value(container_of(fs->inodes->valued.next, struct inode, valued));
 }
 
-/* An answer that was asked for earlier may arrive later; and one that was asked for while this
- * mount put a version may show the one before. */
+/* Replies can arrive out of order, and a read that started during this mount's put may return the
+ * previous version. */
 void inode_heard(struct inode *inode, const struct seen *seen)
 {
     if (seen->at_ns < inode->seen.at_ns)
@@ -260,7 +262,7 @@ void inode_heard(struct inode *inode, const struct seen *seen)
     if (seen->at_ns >= inode->put_ns)
         inode_saw(inode, seen);
     else if (seen->links > 0)
-        inode->seen.links = seen->links; /* names that others give and take */
+        inode->seen.links = seen->links; /* other mounts may link and unlink */
 }
 
 void inode_put(struct inode *inode, const struct seen *seen)
@@ -301,29 +303,31 @@ struct inode *inode_named(struct fs *fs, struct slice key, const struct seen *se
     return open && inode_is(inode, seen) ? inode : NULL;
 }
 
-/* A listing that shows the version that is known brings nothing new, and has less of it. */
-static bool brings_nothing(const struct inode *inode, const struct seen *seen)
+/* Returns true if `seen` comes from a listing and repeats the cached version, with less detail. */
+static bool is_redundant_listing(const struct inode *inode, const struct seen *seen)
 {
     const struct seen *known = &inode->seen;
     return seen->listed && !known->listed && same_version(known, seen);
 }
 
-/* The node that the kernel has there, or else one that it has nowhere, or knows by its handle only.
- */
+/* Returns the directory inode that the kernel has at this dentry, or else the inode at `key` if the
+ * kernel has no dentry for it (it may know the inode by NFS handle). NULL: a new inode is
+ * needed. */
 static struct inode *directory_for(struct fs *fs, uint64_t parent, struct slice key,
                                    const struct seen *seen)
 {
-    struct inode *told = directory_told_at(fs, parent, key), *inode = inode_at(fs, key);
-    if (told && inode_is(told, seen))
-        return told;
+    struct inode *at_dentry = directory_told_at(fs, parent, key), *inode = inode_at(fs, key);
+    if (at_dentry && inode_is(at_dentry, seen))
+        return at_dentry;
     bool elsewhere = inode && inode->lookups > 0 && inode->told_at.parent != 0;
     /* A watch keeps the kernel's inode of a directory when its dentry and its parent are gone. */
     elsewhere = elsewhere && inode_get(fs, inode->told_at.parent) != NULL;
     return elsewhere && parent != 0 ? NULL : inode;
 }
 
-/* A watch hangs on the kernel's inode, so a watched file must keep its node when another mount has
- * renamed it, even if it was missed at its old name, or got a file record on the way. */
+/* Returns the watched inode of a file that another mount has renamed, or NULL. A watch is attached
+ * to the kernel's inode, so the file must keep its node, even if a lookup missed it at its old name
+ * or the rename gave it a file record. */
 static struct inode *watched_inode_for(struct fs *fs, const struct seen *seen)
 {
     struct inode *inode =
@@ -337,11 +341,12 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     bool directory = seen->kind == TOYSTORE_DIRECTORY;
     struct inode *inode =
         directory ? directory_for(fs, parent, key, seen) : inode_named(fs, key, seen);
-    bool one = seen->kind == TOYSTORE_REFERENCE && !seen->sibling;
+    bool shareable = seen->kind == TOYSTORE_REFERENCE && !seen->sibling;
     if (inode && inode != fs->root && !inode_is(inode, seen))
         inode = NULL;
-    /* It may have been seen there before it had another name, which leads to another inode then. */
-    struct inode *known = one ? inode_of_file(fs, &seen->file) : NULL;
+    /* The inode at `key` may date from before the file got a hard link, whose lookup created
+     * another inode. Prefer the one in the FILEID index. */
+    struct inode *known = shareable ? inode_of_file(fs, &seen->file) : NULL;
     if (known && (known->seen.kind == TOYSTORE_REFERENCE || (inode == NULL && known->content)))
         inode = known;
     if (inode == NULL)
@@ -356,7 +361,7 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     inode_name(inode, key);
     if (directory && parent != 0)
         directory_tell_at(inode, parent, key);
-    if (!brings_nothing(inode, seen))
+    if (!is_redundant_listing(inode, seen))
         inode_heard(inode, seen);
     return inode;
 }
@@ -368,20 +373,21 @@ struct content *inode_content(struct inode *inode)
     inode_hold(inode); /* until it is closed */
     inode->content = content_new(inode->fs, inode, inode_key(inode), &inode->seen.file);
     inode->content->moving = inode->moving > 0;
-    find_by_file(inode);
+    index_by_file(inode);
     return inode->content;
 }
 
-/* ---- its node, and its end ---- */
+/* ---- persistent node ids, and deletion ---- */
 
-/* One of two nodes of a directory, or of two files with one number, has a handle that lasts. */
+/* If a directory has two inodes, or two files map to one id, only the first gets the persistent
+ * id. */
 void inode_take_node(struct inode *inode)
 {
     const struct toystore_op *file = &inode->seen.file;
     uint64_t node = lasting_node(file);
-    bool one =
+    bool eligible =
         !inode->control && !inode->seen.sibling && !op_none(file) && inode != inode->fs->root;
-    if (!one || node_lasts(inode->id) || inode_get(inode->fs, node))
+    if (!eligible || node_lasts(inode->id) || inode_get(inode->fs, node))
         return;
     inode->id = node;
     inode->generation = lasting_generation(file);
@@ -395,7 +401,7 @@ static void delete_if_unused(struct inode *inode)
         return;
     if (inode->prefix.data && directory_at(fs, inode->prefix) == inode)
         touch_now(fs, inode->prefix); /* only the inode knows the key of the directory's record */
-    forget_file(inode);
+    unindex_file(inode);
     inode_forgotten(inode);
     LIST_EACH(link, &inode->names)
     {
@@ -404,7 +410,7 @@ static void delete_if_unused(struct inode *inode)
             map_remove(&fs->inodes->by_key, name->key);
         name_free(name);
     }
-    forget_prefix(inode);
+    unindex_prefix(inode);
     directory_untell(inode);
     drop_value(inode);
     seen_free(&inode->seen);

@@ -1,19 +1,17 @@
-/* known: the kernel remembers each name that somebody looked up until its memory is short, and this
- * mount has an inode for each. Where they are too many it is told to forget those that it asked for
- * longest ago.
+/* known: LRU eviction of inodes. The kernel caches every dentry until memory runs short, and this
+ * mount keeps an inode for each. Above a limit, we ask the kernel to drop the least recently looked
+ * up.
  *
- * Not directories, since who works in one would lose its path; nor what is open; nor a name on
- * which something is mounted, since that would be unmounted.
- *
- * Enters from whatever answers with an inode. */
+ * Never evicted: directories, because a process working in one would lose its path; open files; and
+ * mount points, which would be unmounted. */
 #include "inodes/inode.h"
 
 #include <malloc.h>
 #include <stdlib.h>
 
-enum { LOOKED_AT = 4, FORGOTTEN = 2 }; /* at each answer, where there are too many */
-/* Inodes whose memory is worth giving back, and when: the node under the mount has some of them in
- * its own memory for as long. */
+enum { EVICT_SCAN_MAX = 4, EVICT_MAX = 2 }; /* per lookup, while above the limit */
+/* After TRIM_COUNT inodes were freed, memory is returned to the system. The delay lets the embedded
+ * node's cache entries for them expire first. */
 enum { TRIM_COUNT = 10000, TRIM_MS = 5000 };
 
 bool name_mounted(const struct fs *fs, struct slice name)
@@ -24,9 +22,10 @@ bool name_mounted(const struct fs *fs, struct slice name)
 void inode_forget_name(const struct inode *inode, struct slice key)
 {
     struct fs *fs = inode->fs;
-    const struct inode *parent = directory_at(fs, key_parent_of(key)), *there = inode_at(fs, key);
-    bool others = there && there != inode; /* by now */
-    if (fs->config.forget == NULL || parent == NULL || others || name_mounted(fs, key_last_of(key)))
+    const struct inode *parent = directory_at(fs, key_parent_of(key)), *current = inode_at(fs, key);
+    bool replaced = current && current != inode; /* the name now leads to another inode */
+    if (fs->config.forget == NULL || parent == NULL || replaced ||
+        name_mounted(fs, key_last_of(key)))
         return;
     char *name = base_string(key_last_of(key));
     fs->config.forget(fs->config.arg, parent->id, name);
@@ -39,10 +38,10 @@ void inode_forget_names(const struct inode *inode)
     inode_forget_name(inode, container_of(link, struct name, link)->key);
 }
 
-static void forget_some(struct fs *fs)
+static void evict_oldest(struct fs *fs)
 {
-    unsigned forgotten = 0;
-    for (unsigned i = 0; i < LOOKED_AT && forgotten < FORGOTTEN; i++) {
+    unsigned evicted = 0;
+    for (unsigned i = 0; i < EVICT_SCAN_MAX && evicted < EVICT_MAX; i++) {
         struct list *link = fs->inodes->known.next;
         const struct inode *inode = container_of(link, struct inode, known);
         list_remove(link);
@@ -50,14 +49,14 @@ static void forget_some(struct fs *fs)
         if (inode->busy > 0)
             continue;
         inode_forget_names(inode);
-        forgotten++;
+        evicted++;
     }
 }
 
 void inode_told(struct inode *inode)
 {
     struct fs *fs = inode->fs;
-    size_t most = fs->config.known_max ? fs->config.known_max : FS_KNOWN_MAX;
+    size_t limit = fs->config.known_max ? fs->config.known_max : FS_KNOWN_MAX;
     if (fs->config.exports && inode->lookups == 0)
         inode_take_node(inode);
     inode->lookups++;
@@ -68,12 +67,12 @@ void inode_told(struct inode *inode)
     else
         fs->inodes->known_count++;
     list_push_back(&fs->inodes->known, &inode->known);
-    if (fs->inodes->known_count > most)
-        forget_some(fs);
+    if (fs->inodes->known_count > limit)
+        evict_oldest(fs);
 }
 
-/* malloc by itself gives back only what is above all that is still used. */
-static void trim(void *arg)
+/* Returns free memory to the system. By itself, malloc releases only the top of the heap. */
+static void trim_on_timer(void *arg)
 {
     struct inodes *inodes = arg;
     inodes->trim_timer = 0;
@@ -87,7 +86,7 @@ void inode_forgotten(struct inode *inode)
 {
     struct fs *fs = inode->fs;
     if (++fs->inodes->freed >= TRIM_COUNT && fs->inodes->trim_timer == 0)
-        fs->inodes->trim_timer = fs->face.after(fs->face.arg, TRIM_MS, trim, fs->inodes);
+        fs->inodes->trim_timer = fs->face.after(fs->face.arg, TRIM_MS, trim_on_timer, fs->inodes);
     if (!list_linked(&inode->known))
         return;
     list_remove(&inode->known);

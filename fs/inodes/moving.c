@@ -1,14 +1,12 @@
-/* moving: files that this mount is renaming just now. Between the rename's puts the store shows
- * such a file at its old name, at its new one or at both, and what is known here follows only at
- * the end. So nobody else draws conclusions meanwhile: who looks at its names asks again behind the
- * rename, and a small file is published when it has its new name, also if it is opened in between.
- *
- * Enters from rename/, requests/lookup.c and inodes/refresh.c. */
+/* moving: pins files while this mount renames them. Between the rename's puts, the store has the
+ * file at its old name, its new name or both, and the inode is updated only at the end. So a read
+ * of those names is repeated after the rename, and an inline file is published only once it has its
+ * new name, even if it is opened in between. */
 #include "inodes/inode.h"
 
-enum { PAUSE_MS = 1 };
+enum { RETRY_MS = 1 };
 
-static void tell_content(const struct inode *inode)
+static void update_content_flag(const struct inode *inode)
 {
     if (inode->content)
         inode->content->moving = inode->moving > 0;
@@ -21,7 +19,7 @@ void inode_hold_name(struct inode **ret, struct inode *inode)
     *ret = inode;
     inode_hold(inode);
     inode->moving++;
-    tell_content(inode);
+    update_content_flag(inode);
 }
 
 void inode_let_name(struct inode **held)
@@ -31,7 +29,7 @@ void inode_let_name(struct inode **held)
         return;
     *held = NULL;
     inode->moving--;
-    tell_content(inode);
+    update_content_flag(inode);
     inode_release(inode);
 }
 
@@ -39,6 +37,6 @@ bool inode_wait_moved(const struct inode *inode, void (*again)(void *arg), void 
 {
     if (inode == NULL || inode->moving == 0)
         return false;
-    inode->fs->face.after(inode->fs->face.arg, PAUSE_MS, again, arg);
+    inode->fs->face.after(inode->fs->face.arg, RETRY_MS, again, arg);
     return true;
 }

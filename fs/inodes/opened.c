@@ -1,7 +1,5 @@
-/* opened: an inode whose file is open: its content follows what was seen in the store, and what was
- * seen follows what the content publishes.
- *
- * Enters from lookups, renames and publications; leaves to content/load.c. */
+/* opened: keeps an open file and its inode in step. The content switches to new versions read from
+ * the store, and the inode caches the versions that the content publishes. */
 #include "inodes/inode.h"
 
 #include "base/hash.h"
@@ -16,29 +14,29 @@ bool inode_ahead(const struct inode *inode)
             content->key.size == 0 || content_doomed(content));
 }
 
-struct following {
+struct follow_op {
     struct inode *inode; /* held */
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-static void seen_whole(void *arg, int error, const struct seen *seen)
+static void follow_on_read(void *arg, int error, const struct seen *seen)
 {
-    struct following *following = arg;
+    struct follow_op *op = arg;
     if (error == 0)
-        inode_follow(following->inode, seen, following->done, following->arg);
+        inode_follow(op->inode, seen, op->done, op->arg);
     else
-        following->done(following->arg, error);
-    inode_release(following->inode);
-    free(following);
+        op->done(op->arg, error);
+    inode_release(op->inode);
+    free(op);
 }
 
-static void follow_whole(struct inode *inode, void (*done)(void *arg, int error), void *arg)
+static void follow_read_value(struct inode *inode, void (*done)(void *arg, int error), void *arg)
 {
-    struct following *following = base_alloc(sizeof *following);
-    *following = (struct following){inode, done, arg};
+    struct follow_op *op = base_alloc(sizeof *op);
+    *op = (struct follow_op){inode, done, arg};
     inode_hold(inode);
-    inode_look(inode, seen_whole, following);
+    inode_look(inode, follow_on_read, op);
 }
 
 void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(void *arg, int error),
@@ -51,16 +49,17 @@ void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(voi
         return;
     }
     if (seen->brief) {
-        follow_whole(inode, done, arg);
+        follow_read_value(inode, done, arg);
         return;
     }
     uint64_t idle_ns = fs_now_ns(inode->fs) - content->read_ns;
-    bool read = content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull;
-    content_renew(content, seen, read, done, arg);
+    bool being_read = content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull;
+    content_renew(content, seen, being_read, done, arg);
 }
 
-/* Whoever looks it up next, and finds this version of a small file, need not read it. */
-static void keep_published(struct inode *inode)
+/* Caches the published version in the inode, so that the next lookup of an inline file need not
+ * read its data. */
+static void cache_published(struct inode *inode)
 {
     const struct published *base = &inode->content->base;
     const struct toystore_attributes *attributes = &base->image.attributes;
@@ -88,7 +87,7 @@ void inode_published(struct inode *inode)
 {
     if (inode->pages)
         inode->pages = content_version(inode->content);
-    keep_published(inode);
+    cache_published(inode);
     inode_expire(inode);
 }
 
@@ -97,7 +96,7 @@ void inode_changed(struct inode *inode, int64_t ctime_ns)
     struct content *content = inode->content;
     inode->seen.attributes.ctime_ns = ctime_ns;
     if (content &&
-        content->log.count > 0) /* or the changes before it would bring their time back */
+        content->log.count > 0) /* otherwise the earlier logged changes would restore their ctime */
         content_change(content, (struct change){.type = CHANGE_SET});
     else if (content)
         content->view.attributes.ctime_ns = content->base.image.attributes.ctime_ns = ctime_ns;

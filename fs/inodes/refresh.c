@@ -1,9 +1,7 @@
-/* refresh: what the store shows of an inode, whichever of its names leads to it still. Of a
- * directory that another mount has renamed, its home says where it is (entries/marks.h); a file
- * that is open here is sought (entries/seek.h), since its readers must go on with what others
- * write.
- *
- * Enters from all that is asked of a node, not of a name; leaves to entries/look.c. */
+/* refresh: revalidates an inode against the store, under any name that still leads to it. A
+ * directory that another mount has renamed is found through its location record (entries/marks.h).
+ * An open file is searched for by FILEID (entries/seek.h), because its readers must keep seeing
+ * what other mounts write. */
 #include "entries/marks.h"
 #include "entries/seek.h"
 #include "inodes/inode.h"
@@ -12,45 +10,47 @@
 
 #include <stdlib.h>
 
-struct looking {
+struct revalidation {
     struct inode *inode; /* held */
     bool brief;
-    unsigned deadline_ms, homes;
-    struct toystore_op home; /* where it was looked for last was said by this version */
-    uint64_t key, named_ns;  /* a hash of the name that was asked for, and inode->named_ns then */
+    unsigned deadline_ms, location_reads;
+    struct toystore_op location_version; /* version of the location record that was last followed */
+    uint64_t key, named_ns; /* hash of the key being read, and inode->named_ns at that time */
     int error;
     look_done_fn *done;
     void *arg;
 };
 
-static void refresh_look_at(void *arg);
+static void revalidate_read(void *arg);
 
-static void refresh_end(struct looking *looking, int error, const struct seen *seen)
+static void revalidate_finish(struct revalidation *op, int error, const struct seen *seen)
 {
-    looking->done(looking->arg, error, seen);
-    inode_release(looking->inode);
-    free(looking);
+    op->done(op->arg, error, seen);
+    inode_release(op->inode);
+    free(op);
 }
 
-enum { HOMES_MAX = 20 }; /* while others go on renaming it */
+enum {
+    LOCATION_READS_MAX = 20
+}; /* location reads, while other mounts keep renaming the directory */
 
-static void refresh_home_read(void *arg, int error, struct slice key,
-                              const struct toystore_op *said)
+static void revalidate_on_location(void *arg, int error, struct slice key,
+                                   const struct toystore_op *version)
 {
-    struct looking *looking = arg;
-    bool looked = op_equal(said, &looking->home);
+    struct revalidation *op = arg;
+    bool already_tried = op_equal(version, &op->location_version);
     if (error < 0) {
-        refresh_end(looking, error, &(struct seen){0});
+        revalidate_finish(op, error, &(struct seen){0});
         return;
     }
-    if (key.size == 0 || looked) {
-        looking->inode->removed = looking->inode->gone;
-        refresh_end(looking, looking->error, &(struct seen){0});
+    if (key.size == 0 || already_tried) {
+        op->inode->removed = op->inode->gone;
+        revalidate_finish(op, op->error, &(struct seen){0});
         return;
     }
-    looking->home = *said;
-    inode_name(looking->inode, key);
-    refresh_look_at(looking);
+    op->location_version = *version;
+    inode_name(op->inode, key);
+    revalidate_read(op);
 }
 
 bool inode_is_sought(const struct inode *inode)
@@ -60,8 +60,9 @@ bool inode_is_sought(const struct inode *inode)
            content->base.born && !content_nameless(content);
 }
 
-/* Changes that wait here find their way when they are published. */
-static void take_name_found(struct inode *inode, struct slice key)
+/* Gives an open file the name at which it was found. Content with pending changes keeps its key;
+ * its publication finds the file by itself. */
+static void adopt_found_name(struct inode *inode, struct slice key)
 {
     const struct inode *other = inode_at(inode->fs, key);
     if (key.size == 0 || !inode_is_sought(inode) || (other && other->content))
@@ -71,101 +72,102 @@ static void take_name_found(struct inode *inode, struct slice key)
         content_rename(inode->content, inode_key(inode)); /* `key` may have been its old one */
 }
 
-static void refresh_sought(void *arg, int error, struct slice key, const struct seen *seen)
+static void revalidate_on_search(void *arg, int error, struct slice key, const struct seen *seen)
 {
-    struct looking *looking = arg;
+    struct revalidation *op = arg;
     if (error == 0)
-        take_name_found(looking->inode, key);
+        adopt_found_name(op->inode, key);
     if (error == -ENOENT)
-        looking->inode->removed = looking->inode->gone;
-    refresh_end(looking, error == -ENOENT ? looking->error : error, seen);
+        op->inode->removed = op->inode->gone;
+    revalidate_finish(op, error == -ENOENT ? op->error : error, seen);
 }
 
-static void refresh_seek(struct looking *looking, int error)
+static void revalidate_search(struct revalidation *op, int error)
 {
-    const struct inode *inode = looking->inode;
-    unsigned how = looking->brief ? SEEK_BRIEF : 0;
+    const struct inode *inode = op->inode;
+    unsigned how = op->brief ? SEEK_BRIEF : 0;
     if (!inode->content->base.reference)
         how |= SEEK_BESIDE;
-    looking->error = error;
-    seek(inode->fs, &inode->seen.file, inode_key(inode), how, refresh_sought, looking);
+    op->error = error;
+    seek(inode->fs, &inode->seen.file, inode_key(inode), how, revalidate_on_search, op);
 }
 
-/* That the file is missing says nothing while its names change here. */
-static bool refresh_again(struct looking *looking)
+/* Repeats the read and returns true if a local rename is in progress or the inode's name has
+ * changed, because a miss then proves nothing. */
+static bool revalidate_retry_if_renamed(struct revalidation *op)
 {
-    const struct inode *inode = looking->inode;
-    if (inode_wait_moved(inode, refresh_look_at, looking))
+    const struct inode *inode = op->inode;
+    if (inode_wait_moved(inode, revalidate_read, op))
         return true;
-    if (looking->key == hash64(inode_key(inode)) && looking->named_ns == inode->named_ns)
+    if (op->key == hash64(inode_key(inode)) && op->named_ns == inode->named_ns)
         return false;
-    refresh_look_at(looking);
+    revalidate_read(op);
     return true;
 }
 
-static void refresh_name_seen(void *arg, int error, const struct seen *seen)
+static void revalidate_on_entry(void *arg, int error, const struct seen *seen)
 {
-    struct looking *looking = arg;
-    struct inode *inode = looking->inode;
+    struct revalidation *op = arg;
+    struct inode *inode = op->inode;
     bool root = inode == inode->fs->root;
     if (error == 0 && !root && !inode_is(inode, seen))
         error = -ESTALE;
     if (!root && (error == -ENOENT || error == -ESTALE)) {
-        if (refresh_again(looking))
+        if (revalidate_retry_if_renamed(op))
             return;
         inode_unname(inode, inode_key(inode));
         if (!inode->gone) { /* it has another name */
-            refresh_look_at(looking);
+            revalidate_read(op);
             return;
         }
         if (inode_is_sought(inode)) {
-            refresh_seek(looking, error);
+            revalidate_search(op, error);
             return;
         }
-        if (inode->seen.kind == TOYSTORE_DIRECTORY && ++looking->homes < HOMES_MAX) {
-            looking->error = error;
-            home_of(inode->fs, &inode->seen.file, refresh_home_read, looking);
+        if (inode->seen.kind == TOYSTORE_DIRECTORY && ++op->location_reads < LOCATION_READS_MAX) {
+            op->error = error;
+            home_of(inode->fs, &inode->seen.file, revalidate_on_location, op);
             return;
         }
         if (inode->seen.kind == TOYSTORE_DIRECTORY)
             error = -EBUSY;
     } else if (error == 0 && inode->gone && inode->seen.kind != TOYSTORE_DIRECTORY) {
-        take_name_found(inode, inode_key(inode));
+        adopt_found_name(inode, inode_key(inode));
     } else if (error == 0 && inode->gone) {
-        inode_name(inode, inode_key(inode)); /* somebody has put it there again */
+        inode_name(inode, inode_key(inode)); /* the directory is back at its old name */
     }
-    refresh_end(looking, error, seen);
+    revalidate_finish(op, error, seen);
 }
 
-static void refresh_look_at(void *arg)
+static void revalidate_read(void *arg)
 {
-    struct looking *looking = arg;
-    struct inode *inode = looking->inode;
-    looking->key = hash64(inode_key(inode));
-    looking->named_ns = inode->named_ns;
-    if (looking->brief)
-        glance(inode->fs, inode_key(inode), looking->deadline_ms, refresh_name_seen, looking);
+    struct revalidation *op = arg;
+    struct inode *inode = op->inode;
+    op->key = hash64(inode_key(inode));
+    op->named_ns = inode->named_ns;
+    if (op->brief)
+        glance(inode->fs, inode_key(inode), op->deadline_ms, revalidate_on_entry, op);
     else
-        look(inode->fs, inode_key(inode), refresh_name_seen, looking);
+        look(inode->fs, inode_key(inode), revalidate_on_entry, op);
 }
 
-static struct looking *refresh_looking_new(struct inode *inode, look_done_fn *done, void *arg)
+static struct revalidation *revalidation_new(struct inode *inode, look_done_fn *done, void *arg)
 {
-    struct looking *looking = base_alloc(sizeof *looking);
-    *looking = (struct looking){.inode = inode, .done = done, .arg = arg};
+    struct revalidation *op = base_alloc(sizeof *op);
+    *op = (struct revalidation){.inode = inode, .done = done, .arg = arg};
     inode_hold(inode);
-    return looking;
+    return op;
 }
 
 void inode_look(struct inode *inode, look_done_fn *done, void *arg)
 {
-    refresh_look_at(refresh_looking_new(inode, done, arg));
+    revalidate_read(revalidation_new(inode, done, arg));
 }
 
 void inode_glance(struct inode *inode, unsigned deadline_ms, look_done_fn *done, void *arg)
 {
-    struct looking *looking = refresh_looking_new(inode, done, arg);
-    looking->brief = true;
-    looking->deadline_ms = deadline_ms;
-    refresh_look_at(looking);
+    struct revalidation *op = revalidation_new(inode, done, arg);
+    op->brief = true;
+    op->deadline_ms = deadline_ms;
+    revalidate_read(op);
 }

@@ -1,17 +1,15 @@
-/* revive: a directory in which somebody has made a name must be there. Who has put one looks at the
- * directory before he says so: one that rmdir is burying, or has buried, is revived, so that no
- * file stands below a directory that is gone.
+/* revive: recreates a directory that was removed while an entry was created in it. After putting an
+ * entry, a mount checks the parent before it replies, so that no file is left in a removed
+ * directory.
  *
- *   1. it is looked for by its entries: one that was renamed is there, under another name. One that
- *      is merely marked as closing loses the mark;
- *   2. one that is gone gets a name: the one that it had last, or, where something else stands
- *      there, another beside it;
- *   3. entries/home.c says so, and who is second there begins anew: two mounts must not revive it
- *      under two names;
- *   4. it is put there, and looked for at home once more: if another name counts by now, it goes;
- *   5. its own parent is checked in the same way.
- *
- * Enters from whoever makes names; leaves to entries/look.c and entries/home.c. */
+ *   1. Find the directory by its entries' prefix. A renamed directory still exists. If rmdir has
+ *      only sealed it (FLAG_CLOSING), remove the seal.
+ *   2. If it is gone, choose a name: its last one, or a new one beside it if that is taken.
+ *   3. Put the name in the location record (entries/home.c). A mount that loses this race starts
+ *      again, so that two mounts cannot recreate the directory under two names.
+ *   4. Put the directory, and read the location record again. If that has another name by now,
+ *      delete the new entry.
+ *   5. Check the directory's own parent in the same way. */
 #include "entries/marks.h"
 #include "inodes/inode.h"
 
@@ -20,22 +18,22 @@
 
 enum { CHECK_TRIES = 20 };
 
-/* Who has made a name, and waits. */
-struct looker {
+/* A caller of parent_check(). */
+struct check_waiter {
     struct list link;
-    void (*done)(void *arg); /* NULL: nobody does */
+    void (*done)(void *arg); /* may be NULL */
     void *arg;
 };
 
 struct revival {
     struct fs *fs;
-    struct blob *prefix;          /* below which its entries stand */
-    struct inode *inode;          /* held; NULL: not known here */
-    struct slice name;            /* owned: under which it is revived */
-    struct toystore_op said, put; /* the version that says where it is; its own at `name` */
+    struct blob *prefix;                      /* key prefix of the directory's entries */
+    struct inode *inode;                      /* held; NULL: not known here */
+    struct slice name;                        /* owned: the key at which it is recreated */
+    struct toystore_op location_op, entry_op; /* versions of the location record and our entry */
     unsigned tries;
-    struct list waiters; /* for the end of the check under way */
-    struct list later;   /* for one that begins after it: it may have begun before their puts */
+    struct list waiters;      /* wait for the check in progress */
+    struct list next_waiters; /* wait for the next check: this one may predate their puts */
 };
 
 static void revival_free(struct revival *revival)
@@ -53,112 +51,114 @@ void parents_free(struct fs *fs)
     {
         struct revival *revival = entry->value;
         LIST_EACH(link, &revival->waiters)
-        free(container_of(link, struct looker, link));
-        LIST_EACH(link, &revival->later)
-        free(container_of(link, struct looker, link));
+        free(container_of(link, struct check_waiter, link));
+        LIST_EACH(link, &revival->next_waiters)
+        free(container_of(link, struct check_waiter, link));
         revival_free(revival);
     }
     map_free(&fs->inodes->parents);
 }
 
-static void revive_check(struct revival *revival);
+static void check_start(struct revival *revival);
 
-static void wait(struct list *waiters, void (*done)(void *arg), void *arg)
+static void add_waiter(struct list *waiters, void (*done)(void *arg), void *arg)
 {
-    struct looker *looker = base_alloc(sizeof *looker);
-    *looker = (struct looker){.done = done, .arg = arg};
-    list_push_back(waiters, &looker->link);
+    struct check_waiter *waiter = base_alloc(sizeof *waiter);
+    *waiter = (struct check_waiter){.done = done, .arg = arg};
+    list_push_back(waiters, &waiter->link);
 }
 
-static void revive_end(struct revival *revival)
+static void check_finish(struct revival *revival)
 {
     struct list ended, *link;
     list_init(&ended);
     while ((link = list_pop_front(&revival->waiters)) != NULL)
         list_push_back(&ended, link);
-    while ((link = list_pop_front(&revival->later)) != NULL)
+    while ((link = list_pop_front(&revival->next_waiters)) != NULL)
         list_push_back(&revival->waiters, link);
     if (!list_empty(&revival->waiters)) {
         revival->tries = 0;
-        revive_check(revival);
+        check_start(revival);
     } else {
         map_remove(&revival->fs->inodes->parents, blob_slice(revival->prefix));
         revival_free(revival);
     }
     while ((link = list_pop_front(&ended)) != NULL) {
-        struct looker *looker = container_of(link, struct looker, link);
-        if (looker->done)
-            looker->done(looker->arg);
-        free(looker);
+        struct check_waiter *waiter = container_of(link, struct check_waiter, link);
+        if (waiter->done)
+            waiter->done(waiter->arg);
+        free(waiter);
     }
 }
 
-static void check_once_more(struct revival *revival)
+static void check_retry(struct revival *revival)
 {
     if (revival->tries < CHECK_TRIES)
-        revive_check(revival);
+        check_start(revival);
     else
-        revive_end(revival);
+        check_finish(revival);
 }
 
-static void call_it(struct revival *revival, struct slice name)
+static void set_name(struct revival *revival, struct slice name)
 {
     struct slice before = revival->name;
     revival->name = slice_of(base_string(name), name.size);
     slice_free(before);
 }
 
-/* ---- putting it there again ---- */
+/* ---- recreating the directory ---- */
 
-static void end_above(void *arg)
+static void recreate_on_parent_checked(void *arg)
 {
-    revive_end(arg);
+    check_finish(arg);
 }
 
-/* Its own parent may be gone, too. */
-static void revive_stands(struct revival *revival)
+/* Names the inode, then checks the directory's own parent, which may be gone too. */
+static void recreate_finish(struct revival *revival)
 {
     if (revival->inode)
         inode_name(revival->inode, revival->name);
-    parent_check(revival->fs, revival->name, end_above, revival);
+    parent_check(revival->fs, revival->name, recreate_on_parent_checked, revival);
 }
 
-static void taken_back(void *arg, const struct toystore_result *result)
+static void check_on_undo_put(void *arg, const struct toystore_result *result)
 {
-    (void)result; /* CONFLICT: somebody has renamed it since */
-    check_once_more(arg);
+    (void)result; /* CONFLICT: it has been renamed since */
+    check_retry(arg);
 }
 
-/* Somebody else, who found the name taken meanwhile, has it somewhere else? */
-static void still_said(void *arg, int error, struct slice key, const struct toystore_op *said)
+/* Deletes our entry if the location record now has another name: another mount found this name
+ * taken, and recreated the directory elsewhere. */
+static void recreate_on_location_reread(void *arg, int error, struct slice key,
+                                        const struct toystore_op *location_op)
 {
     struct revival *revival = arg;
-    (void)said;
+    (void)location_op;
     if (error < 0 || slice_equal(key, revival->name)) {
-        revive_stands(revival);
+        recreate_finish(revival);
         return;
     }
     struct match match;
-    match_of(&match, &revival->put, NULL);
+    match_of(&match, &revival->entry_op, NULL);
     struct toystore_request request = put_over(revival->name, TOYSTORE_TOMBSTONE, &match);
-    fs_submit(revival->fs, &request, taken_back, revival);
+    fs_submit(revival->fs, &request, check_on_undo_put, revival);
 }
 
-static void revived(void *arg, const struct toystore_result *result)
+static void recreate_on_put(void *arg, const struct toystore_result *result)
 {
     struct revival *revival = arg;
-    revival->put = result->op;
+    revival->entry_op = result->op;
     if (result->status == TOYSTORE_CONFLICT)
-        check_once_more(revival);
+        check_retry(revival);
     else if (result->status != TOYSTORE_OK)
-        revive_end(revival);
+        check_finish(revival);
     else if (places_move(revival->fs))
-        home_of(revival->fs, &revival->inode->seen.file, still_said, revival);
+        home_of(revival->fs, &revival->inode->seen.file, recreate_on_location_reread, revival);
     else
-        revive_stands(revival);
+        recreate_finish(revival);
 }
 
-static struct toystore_attributes attributes_of_gone(const struct revival *revival)
+static struct toystore_attributes recreated_attributes(const struct revival *revival)
 {
     struct fs *fs = revival->fs;
     const struct inode *inode = revival->inode;
@@ -166,27 +166,27 @@ static struct toystore_attributes attributes_of_gone(const struct revival *reviv
         .mode = S_IFDIR | 0755, .uid = fs->config.root_uid, .gid = fs->config.root_gid};
     if (inode && inode->seen.kind == TOYSTORE_DIRECTORY)
         attributes = inode->seen.attributes;
-    /* Else it is the same one: whoever looks for it later finds it by its home. */
+    /* A known directory keeps its FILEID, so that its location record still leads to it. */
     if (inode == NULL)
         attributes.file = fs->face.op_new(fs->face.arg);
     attributes.mtime_ns = attributes.ctime_ns = attributes.atime_ns = fs_wall_ns(fs);
     return attributes;
 }
 
-/* Where its entries are, it says itself from now on, as soon as directories move: that may be
- * agreed on just now (ask_put.c). */
-static void revive(struct revival *revival)
+/* Puts the directory, always with an explicit prefix: the protocol version that allows directory
+ * renames may be becoming active just now (ask_put.c). */
+static void recreate_put(struct revival *revival)
 {
     struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, NULL);
-    request.attributes = attributes_of_gone(revival);
+    request.attributes = recreated_attributes(revival);
     struct blob *value = place_value(blob_slice(revival->prefix));
     request.attributes.flags = TOYSTORE_FLAG_PREFIX;
     request.value = bytes_of(blob_slice(value));
-    fs_submit(revival->fs, &request, revived, revival);
+    fs_submit(revival->fs, &request, recreate_on_put, revival);
     blob_unref(&value);
 }
 
-static void take_mark_away(struct revival *revival, const struct seen *seen)
+static void remove_seal(struct revival *revival, const struct seen *seen)
 {
     struct match match;
     match_of(&match, &seen->op, seen->equal);
@@ -194,96 +194,101 @@ static void take_mark_away(struct revival *revival, const struct seen *seen)
     request.attributes = seen->attributes;
     request.extra = bytes_of(blob_slice(seen->extra));
     request.attributes.flags = place_left(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
-    fs_submit(revival->fs, &request, taken_back, revival);
+    fs_submit(revival->fs, &request, check_on_undo_put, revival);
 }
 
-/* ---- under which name? ---- */
+/* ---- choosing the name ---- */
 
-static void said_so(void *arg, int error)
+static void recreate_on_location_put(void *arg, int error)
 {
     struct revival *revival = arg;
     if (error == -EEXIST)
-        check_once_more(revival);
+        check_retry(revival);
     else if (error < 0)
-        revive_end(revival);
+        check_finish(revival);
     else
-        revive(revival);
+        recreate_put(revival);
 }
 
-/* Its name is taken: by another file, or by a directory that was renamed over it. */
-static void take_other_name(struct revival *revival)
+/* Appends ".restored-N" to a name that is taken by another file, or by a directory that was renamed
+ * over it. */
+static void use_restored_name(struct revival *revival)
 {
     struct buf name = {0};
-    char behind[32];
-    snprintf(behind, sizeof behind, ".restored-%llx",
+    char suffix[32];
+    snprintf(suffix, sizeof suffix, ".restored-%llx",
              (unsigned long long)revival->inode->seen.file.sequence + revival->tries);
     buf_append(&name, revival->name.data, revival->name.size);
-    buf_append(&name, behind, strlen(behind));
-    call_it(revival, buf_slice(&name));
+    buf_append(&name, suffix, strlen(suffix));
+    set_name(revival, buf_slice(&name));
     buf_free(&name);
 }
 
-static void revive_name_seen(void *arg, int error, const struct seen *seen)
+static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
 {
     struct revival *revival = arg;
     struct inode *inode = revival->inode;
-    if (error == 0 && op_equal(&seen->file, &inode->seen.file)) { /* somebody was faster */
+    if (error == 0 && op_equal(&seen->file, &inode->seen.file)) { /* already recreated */
         inode_name(inode, revival->name);
-        check_once_more(revival);
+        check_retry(revival);
         return;
     }
     if (error < 0 && error != -ENOENT) {
-        revive_end(revival);
+        check_finish(revival);
         return;
     }
     if (error == 0)
-        take_other_name(revival);
-    home_say(revival->fs, &inode->seen.file, revival->name, &revival->said, said_so, revival);
+        use_restored_name(revival);
+    home_say(revival->fs, &inode->seen.file, revival->name, &revival->location_op,
+             recreate_on_location_put, revival);
 }
 
-/* It is nowhere; and not where it is said to be either, when this is the last word? */
-static void revive_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
+/* The directory was not found. Checks the name in the latest location record, or else its last
+ * known name. */
+static void recreate_on_location_read(void *arg, int error, struct slice key,
+                                      const struct toystore_op *location_op)
 {
     struct revival *revival = arg;
     if (error < 0) {
-        revive_end(revival);
+        check_finish(revival);
         return;
     }
-    revival->said = *said;
-    call_it(revival, key.size ? key : inode_key(revival->inode));
-    glance(revival->fs, revival->name, 0, revive_name_seen, revival);
+    revival->location_op = *location_op;
+    set_name(revival, key.size ? key : inode_key(revival->inode));
+    glance(revival->fs, revival->name, 0, recreate_on_name_read, revival);
 }
 
-/* ---- is it still there? ---- */
+/* ---- checking that the directory exists ---- */
 
-static void check_seen(void *arg, int error, const struct seen *seen)
+static void check_on_read(void *arg, int error, const struct seen *seen)
 {
     struct revival *revival = arg;
-    bool places = places_move(revival->fs);
+    bool renames_enabled = places_move(revival->fs);
     if (revival->inode)
-        call_it(revival, inode_key(revival->inode));
+        set_name(revival, inode_key(revival->inode));
     if (error == 0 && (seen->attributes.flags & FLAG_CLOSING))
-        take_mark_away(revival, seen);
-    else if (places && (error == -ENOENT || error == -ESTALE))
-        home_of(revival->fs, &revival->inode->seen.file, revive_home_read, revival);
+        remove_seal(revival, seen);
+    else if (renames_enabled && (error == -ENOENT || error == -ESTALE))
+        home_of(revival->fs, &revival->inode->seen.file, recreate_on_location_read, revival);
     else if (error == -ENOENT)
-        revive(revival);
+        recreate_put(revival);
     else
-        revive_end(revival);
+        check_finish(revival);
 }
 
-/* Of one that is not known here nobody can say what it is called, once directories are renamed. */
-static void revive_check(struct revival *revival)
+/* Starts a check. Once directories can be renamed, the prefix no longer gives the name, so a
+ * directory without an inode cannot be checked. */
+static void check_start(struct revival *revival)
 {
     struct fs *fs = revival->fs;
     bool by_name = !places_move(fs);
     revival->tries++;
     if (revival->inode)
-        inode_glance(revival->inode, 0, check_seen, revival);
+        inode_glance(revival->inode, 0, check_on_read, revival);
     else if (by_name)
-        glance(fs, blob_slice(revival->prefix), 0, check_seen, revival);
+        glance(fs, blob_slice(revival->prefix), 0, check_on_read, revival);
     else
-        revive_end(revival);
+        check_finish(revival);
 }
 
 void parent_check(struct fs *fs, struct slice key, void (*done)(void *arg), void *arg)
@@ -296,7 +301,7 @@ void parent_check(struct fs *fs, struct slice key, void (*done)(void *arg), void
     }
     struct revival *revival = map_get(&fs->inodes->parents, prefix);
     if (revival) {
-        wait(&revival->later, done, arg);
+        add_waiter(&revival->next_waiters, done, arg);
         return;
     }
     revival = base_alloc(sizeof *revival);
@@ -304,10 +309,10 @@ void parent_check(struct fs *fs, struct slice key, void (*done)(void *arg), void
         (struct revival){.fs = fs, .prefix = blob_copy(prefix), .inode = directory_at(fs, prefix)};
     revival->name = slice_of(base_string(prefix), prefix.size);
     list_init(&revival->waiters);
-    list_init(&revival->later);
-    wait(&revival->waiters, done, arg);
+    list_init(&revival->next_waiters);
+    add_waiter(&revival->waiters, done, arg);
     if (revival->inode)
         inode_hold(revival->inode);
     map_put(&fs->inodes->parents, prefix, revival);
-    revive_check(revival);
+    check_start(revival);
 }

@@ -1,6 +1,5 @@
-/* shown: what the kernel is told of an inode, and told to forget: attributes and pages.
- *
- * Enters from the requests that answer with attributes; leaves to the hooks in struct fs_config. */
+/* shown: the attributes that the kernel gets for an inode, and the invalidation of its cached
+ * attributes and pages. */
 #include "inodes/inode.h"
 
 #include "base/hash.h"
@@ -17,7 +16,7 @@ static struct timespec timespec_of(int64_t ns)
     return time;
 }
 
-/* A sibling has a number of its own, or cp would take it for the file that it is to replace. */
+/* Returns st_ino. A sibling has its own, or cp would take it for the file that it is to replace. */
 static uint64_t number_of(const struct inode *inode)
 {
     if (inode == inode->fs->root)
@@ -29,23 +28,23 @@ static uint64_t number_of(const struct inode *inode)
     return ino_of(inode->seen.sibling ? &inode->seen.op : &inode->seen.file);
 }
 
-static bool content_known(const struct inode *inode)
+static bool content_loaded(const struct inode *inode)
 {
     return inode->content && inode->content->loaded;
 }
 
 uint64_t inode_stored(const struct inode *inode)
 {
-    const struct content *content = content_known(inode) ? inode->content : NULL;
+    const struct content *content = content_loaded(inode) ? inode->content : NULL;
     bool large = content ? !content_small(content) : inode->seen.kind == TOYSTORE_REFERENCE;
-    if (!large) /* a small file has no holes in the store */
+    if (!large) /* an inline file has no holes in the store */
         return content ? content->view.attributes.size : inode->seen.attributes.size;
     return content ? content->view.extents.bytes : inode->seen.stored;
 }
 
 void inode_stat(const struct inode *inode, struct stat *attr)
 {
-    const struct content *content = content_known(inode) ? inode->content : NULL;
+    const struct content *content = content_loaded(inode) ? inode->content : NULL;
     const struct toystore_attributes *from =
         content ? &content->view.attributes : &inode->seen.attributes;
     int64_t mtime_ns = from->mtime_ns, ctime_ns = from->ctime_ns;
@@ -56,18 +55,19 @@ void inode_stat(const struct inode *inode, struct stat *attr)
     unsigned links = inode->seen.links;
     if (links == 0 && !inode_nowhere(inode))
         links = 1;
-    *attr = (struct stat){.st_ino = number_of(inode),
-                          .st_mode = from->mode,
-                          .st_nlink = links,
-                          .st_uid = from->uid,
-                          .st_gid = from->gid,
-                          .st_rdev = S_ISREG(from->mode) ? 0 : from->rdev, /* its holes */
-                          .st_size = (off_t)from->size,
-                          .st_blksize = 4096,
-                          .st_blocks = (blkcnt_t)((inode_stored(inode) + 511) / 512),
-                          .st_atim = timespec_of(from->atime_ns),
-                          .st_mtim = timespec_of(mtime_ns),
-                          .st_ctim = timespec_of(ctime_ns)};
+    *attr = (struct stat){
+        .st_ino = number_of(inode),
+        .st_mode = from->mode,
+        .st_nlink = links,
+        .st_uid = from->uid,
+        .st_gid = from->gid,
+        .st_rdev = S_ISREG(from->mode) ? 0 : from->rdev, /* a file's rdev describes holes */
+        .st_size = (off_t)from->size,
+        .st_blksize = 4096,
+        .st_blocks = (blkcnt_t)((inode_stored(inode) + 511) / 512),
+        .st_atim = timespec_of(from->atime_ns),
+        .st_mtim = timespec_of(mtime_ns),
+        .st_ctim = timespec_of(ctime_ns)};
     if (inode->seen.sibling)
         attr->st_mode &= ~(mode_t)0222;
 }
@@ -77,8 +77,8 @@ static uint64_t version_of(const struct inode *inode)
     const struct seen *seen = &inode->seen;
     struct toystore_op ops[2] = {seen->file,
                                  op_none(&seen->record_op) ? seen->op : seen->record_op};
-    return content_known(inode) ? content_version(inode->content)
-                                : hash64(slice_of(ops, sizeof ops)) | 1;
+    return content_loaded(inode) ? content_version(inode->content)
+                                 : hash64(slice_of(ops, sizeof ops)) | 1;
 }
 
 void inode_tell(struct inode *inode, struct stat *attr)
@@ -87,8 +87,9 @@ void inode_tell(struct inode *inode, struct stat *attr)
     inode->told = version_of(inode);
 }
 
-/* The kernel takes one name off when its caller has the answer to an unlink, and of none it refuses
- * to make a link. What was asked before and is answered later it ignores. */
+/* The kernel decrements its link count when the unlinking thread gets the reply, and refuses link()
+ * at zero. So a request from before the reply gets the old count; if its own reply comes after the
+ * decrement, the kernel ignores it. */
 void inode_tell_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
 {
     inode_tell(inode, attr);
@@ -96,7 +97,8 @@ void inode_tell_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
         attr->st_nlink = inode->links_before;
 }
 
-/* However long ago that was: the kernel counts from when its caller runs again. */
+/* The age of the reply does not matter: the kernel's timeout starts when the calling thread runs
+ * again. */
 void inode_untell(struct inode *inode)
 {
     struct fs *fs = inode->fs;
@@ -105,15 +107,15 @@ void inode_untell(struct inode *inode)
     inode->told = 0;
 }
 
-struct dropping {
+struct page_drop {
     struct inode *inode; /* held */
     void (*done)(void *arg);
     void *arg;
 };
 
-static void dropped(void *arg)
+static void drop_pages_on_done(void *arg)
 {
-    struct dropping ended = *(struct dropping *)arg;
+    struct page_drop ended = *(struct page_drop *)arg;
     free(arg);
     ended.inode->dropping--;
     if (ended.done)
@@ -121,7 +123,7 @@ static void dropped(void *arg)
     inode_release(ended.inode);
 }
 
-/* Who opens it next has them thrown away then. */
+/* Clearing `pages` makes the next open discard the page cache. */
 void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
                       void *arg)
 {
@@ -132,14 +134,14 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
             done(arg);
         return;
     }
-    struct dropping *dropping = base_alloc(sizeof *dropping);
-    *dropping = (struct dropping){inode, done, arg};
+    struct page_drop *drop = base_alloc(sizeof *drop);
+    *drop = (struct page_drop){inode, done, arg};
     inode_hold(inode);
     inode->dropping++;
-    fs->config.drop_pages(fs->config.arg, inode->id, offset, size, dropped, dropping);
+    fs->config.drop_pages(fs->config.arg, inode->id, offset, size, drop_pages_on_done, drop);
 }
 
-/* They are dropped one after the other: behind one more, the others are. */
+/* Invalidations run in order, so when one more completes, the earlier ones have too. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 {
     if (inode->dropping > 0)

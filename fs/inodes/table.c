@@ -1,6 +1,4 @@
-/* table: all that a file system knows by number, and its root: from the beginning to the end.
- *
- * Enters from requests/fs.c. */
+/* table: creates and frees the inode table and the root inode. */
 #include "inodes/inode.h"
 
 #include <stdlib.h>

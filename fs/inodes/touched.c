@@ -1,107 +1,107 @@
-/* touched: the times of directories, which follow what happens in them: one merged put a directory
- * and half a second. That put only raises times, whoever else does the same at this moment. A
- * directory from the future is put back to now, over the version that is there.
+/* touched: batched updates of a directory's mtime and ctime, at most one put per directory every
+ * 0.5 s. The put only raises the times, so concurrent updates merge. A time far in the future is
+ * set back to the present with a conditional put.
  *
- * Directories are known here by the key below which their entries stand, whatever they are called.
- *
- * Enters from inodes/parent.c; leaves to entries/look.c and store/submit.c. */
+ * Directories are identified by the key prefix of their entries, which a rename does not change. */
 #include "entries/place.h"
 #include "inodes/inode.h"
 
 #include <stdlib.h>
 
-/* More than clocks of different machines may differ by. */
+/* More than the clocks of two machines may differ. */
 #define FUTURE_NS (60 * 1000000000ll)
 
-struct touched {
+struct times_update {
     struct fs *fs;
     struct blob *key;
-    int64_t at_ns; /* 0: nothing is to be put */
-    bool lowers;   /* the directory says that it was changed long after that */
+    int64_t at_ns; /* 0: no update is pending */
+    bool lowers;   /* the stored time is far ahead of `at_ns` */
     uint64_t timer;
-    bool again;         /* where its record is may have changed */
+    bool may_search;    /* may search once for a renamed directory */
     bool durable;       /* an fsync waits for the put */
-    unsigned under_way; /* puts: one may take longer than the next is away */
+    unsigned in_flight; /* puts in flight; one can outlast the batching delay */
     struct list waiters;
 };
 
-static struct touched *touched_at(struct fs *fs, struct slice directory)
+static struct times_update *update_get_or_create(struct fs *fs, struct slice directory)
 {
-    struct touched *touched = map_get(&fs->inodes->touched, directory);
-    if (touched)
-        return touched;
-    touched = base_alloc(sizeof *touched);
-    *touched = (struct touched){.fs = fs, .key = blob_copy(directory)};
-    list_init(&touched->waiters);
-    map_put(&fs->inodes->touched, directory, touched);
-    return touched;
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update)
+        return update;
+    update = base_alloc(sizeof *update);
+    *update = (struct times_update){.fs = fs, .key = blob_copy(directory)};
+    list_init(&update->waiters);
+    map_put(&fs->inodes->touched, directory, update);
+    return update;
 }
 
-static void touched_free(struct touched *touched)
+static void update_free(struct times_update *update)
 {
-    blob_unref(&touched->key);
-    free(touched);
+    blob_unref(&update->key);
+    free(update);
 }
 
-/* The root may have no record whose times could be raised: what was seen here stays. */
-static void forget_if_idle(struct touched *touched)
+/* Frees an entry without a timer or put. The root's entry keeps its time, because the root may have
+ * no record to update. */
+static void free_if_idle(struct times_update *update)
 {
-    if (touched->timer || touched->under_way || (touched->key->size == 0 && touched->at_ns))
+    if (update->timer || update->in_flight || (update->key->size == 0 && update->at_ns))
         return;
-    map_remove(&touched->fs->inodes->touched, blob_slice(touched->key));
-    touched_free(touched);
+    map_remove(&update->fs->inodes->touched, blob_slice(update->key));
+    update_free(update);
 }
 
-static int64_t time_after(const struct touched *touched, int64_t known_ns)
+static int64_t updated_time(const struct times_update *update, int64_t known_ns)
 {
-    bool future = touched->lowers && known_ns - touched->at_ns > FUTURE_NS;
-    return touched->at_ns && (future || touched->at_ns > known_ns) ? touched->at_ns : known_ns;
+    bool future = update->lowers && known_ns - update->at_ns > FUTURE_NS;
+    return update->at_ns && (future || update->at_ns > known_ns) ? update->at_ns : known_ns;
 }
 
 int64_t directory_time(struct fs *fs, struct slice directory, int64_t known_ns)
 {
-    const struct touched *touched = map_get(&fs->inodes->touched, directory);
-    return touched ? time_after(touched, known_ns) : known_ns;
+    const struct times_update *update = map_get(&fs->inodes->touched, directory);
+    return update ? updated_time(update, known_ns) : known_ns;
 }
 
-static struct slice record_key(const struct touched *touched)
+static struct slice record_key(const struct times_update *update)
 {
-    const struct inode *inode = directory_at(touched->fs, blob_slice(touched->key));
-    return inode ? inode_key(inode) : blob_slice(touched->key);
+    const struct inode *inode = directory_at(update->fs, blob_slice(update->key));
+    return inode ? inode_key(inode) : blob_slice(update->key);
 }
 
-static void touch(struct touched *touched);
-static void touch_put(void *arg, const struct toystore_result *result);
+static void put_raised_times(struct times_update *update);
+static void update_on_put(void *arg, const struct toystore_result *result);
 
-static void touch_found(void *arg, int error, const struct seen *seen)
+static void update_on_revalidated(void *arg, int error, const struct seen *seen)
 {
-    struct touched *touched = arg;
+    struct times_update *update = arg;
     (void)seen;
-    touched->again = false;
+    update->may_search = false;
     if (error == 0)
-        touch(touched);
+        put_raised_times(update);
     else
-        touch_put(touched, NULL);
+        update_on_put(update, NULL);
 }
 
-/* A directory that is gone has no times; no quorum now, the next change tells. */
-static void touch_put(void *arg, const struct toystore_result *result)
+/* Ends a put and wakes the waiters. Errors are ignored: a removed directory needs no times, and
+ * after a lost quorum the next change updates them. */
+static void update_on_put(void *arg, const struct toystore_result *result)
 {
-    struct touched *touched = arg;
-    struct inode *inode = directory_at(touched->fs, blob_slice(touched->key));
-    bool elsewhere = result && result->status == TOYSTORE_NOT_FOUND && places_move(touched->fs);
-    if (elsewhere && touched->again && inode && inode != touched->fs->root) {
-        inode_glance(inode, 0, touch_found, touched); /* another mount has renamed it */
+    struct times_update *update = arg;
+    struct inode *inode = directory_at(update->fs, blob_slice(update->key));
+    bool elsewhere = result && result->status == TOYSTORE_NOT_FOUND && places_move(update->fs);
+    if (elsewhere && update->may_search && inode && inode != update->fs->root) {
+        inode_glance(inode, 0, update_on_revalidated, update); /* another mount has renamed it */
         return;
     }
-    if (--touched->under_way > 0)
+    if (--update->in_flight > 0)
         return;
-    touched->lowers = touched->durable = false;
+    update->lowers = update->durable = false;
     struct list waiting, *link;
     list_init(&waiting);
-    while ((link = list_pop_front(&touched->waiters)) != NULL)
+    while ((link = list_pop_front(&update->waiters)) != NULL)
         list_push_back(&waiting, link);
-    forget_if_idle(touched);
+    free_if_idle(update);
     while ((link = list_pop_front(&waiting)) != NULL) {
         struct waiter *waiter = container_of(link, struct waiter, link);
         waiter->done(waiter->arg, 0);
@@ -109,20 +109,20 @@ static void touch_put(void *arg, const struct toystore_result *result)
     }
 }
 
-static void touch_looked(void *arg, int error, const struct seen *seen)
+static void lower_times_on_read(void *arg, int error, const struct seen *seen)
 {
-    struct touched *touched = arg;
+    struct times_update *update = arg;
     if (error < 0) {
-        touch_put(touched, NULL);
+        update_on_put(update, NULL);
         return;
     }
     struct match match;
     match_of(&match, &seen->op, seen->equal);
     struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = bytes_of(record_key(touched)),
+                                       .key = bytes_of(record_key(update)),
                                        .condition = TOYSTORE_IF_MATCH,
-                                       .exclusive = places_move(touched->fs),
-                                       .durable = touched->durable,
+                                       .exclusive = places_move(update->fs),
+                                       .durable = update->durable,
                                        .match = match.ops,
                                        .match_count = match.count,
                                        .change = TOYSTORE_SET,
@@ -130,122 +130,125 @@ static void touch_looked(void *arg, int error, const struct seen *seen)
                                        .attributes = seen->attributes,
                                        .extra = bytes_of(blob_slice(seen->extra))};
     request.attributes.flags = place_left(seen->attributes.flags);
-    request.attributes.mtime_ns = time_after(touched, seen->attributes.mtime_ns);
-    request.attributes.ctime_ns = time_after(touched, seen->attributes.ctime_ns);
-    fs_submit(touched->fs, &request, touch_put, touched);
+    request.attributes.mtime_ns = updated_time(update, seen->attributes.mtime_ns);
+    request.attributes.ctime_ns = updated_time(update, seen->attributes.ctime_ns);
+    fs_submit(update->fs, &request, update_on_put, update);
 }
 
-/* Once directories are renamed, a sloppy put could bring an old name back. */
-static void touch(struct touched *touched)
+/* Puts the raised times. Once directories can be renamed the put is exclusive, because a sloppy put
+ * could bring an old name back. */
+static void put_raised_times(struct times_update *update)
 {
-    struct fs *fs = touched->fs;
-    const struct inode *inode = directory_at(fs, blob_slice(touched->key));
+    struct fs *fs = update->fs;
+    const struct inode *inode = directory_at(fs, blob_slice(update->key));
     struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = bytes_of(record_key(touched)),
+                                       .key = bytes_of(record_key(update)),
                                        .change = TOYSTORE_TOUCH,
                                        .exclusive = places_move(fs),
-                                       .durable = touched->durable,
+                                       .durable = update->durable,
                                        .kind = TOYSTORE_DIRECTORY};
     if (places_move(fs) && inode && inode != fs->root)
         request.attributes.file = inode->seen.file;
-    request.attributes.atime_ns = INT64_MIN; /* which raises none */
-    request.attributes.mtime_ns = request.attributes.ctime_ns = touched->at_ns;
-    fs_submit(fs, &request, touch_put, touched);
+    request.attributes.atime_ns = INT64_MIN; /* leaves atime unchanged */
+    request.attributes.mtime_ns = request.attributes.ctime_ns = update->at_ns;
+    fs_submit(fs, &request, update_on_put, update);
 }
 
-static void touch_due(void *arg)
+static void update_on_timer(void *arg)
 {
-    struct touched *touched = arg;
-    touched->timer = 0;
-    touched->under_way++;
-    touched->again = true;
-    if (touched->lowers)
-        look(touched->fs, record_key(touched), touch_looked, touched);
+    struct times_update *update = arg;
+    update->timer = 0;
+    update->in_flight++;
+    update->may_search = true;
+    if (update->lowers)
+        look(update->fs, record_key(update), lower_times_on_read, update);
     else
-        touch(touched);
+        put_raised_times(update);
 }
 
 void touch_directory(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns)
 {
-    struct touched *touched = touched_at(fs, directory);
-    touched->lowers = touched->lowers || known_ns - at_ns > FUTURE_NS;
-    if (at_ns > touched->at_ns)
-        touched->at_ns = at_ns;
-    if (touched->timer == 0)
-        touched->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, touch_due, touched);
+    struct times_update *update = update_get_or_create(fs, directory);
+    update->lowers = update->lowers || known_ns - at_ns > FUTURE_NS;
+    if (at_ns > update->at_ns)
+        update->at_ns = at_ns;
+    if (update->timer == 0)
+        update->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, update_on_timer, update);
 }
 
-/* `done` when no put of its times is under way any more, maybe from inside. */
-static void wait_for_puts(struct touched *touched, void (*done)(void *arg, int error), void *arg)
+/* Calls `done` when no put of the times is in flight, possibly synchronously. */
+static void wait_for_puts(struct times_update *update, void (*done)(void *arg, int error),
+                          void *arg)
 {
-    if (touched == NULL || touched->under_way == 0) {
-        if (touched)
-            forget_if_idle(touched);
+    if (update == NULL || update->in_flight == 0) {
+        if (update)
+            free_if_idle(update);
         done(arg, 0);
         return;
     }
     struct waiter *waiter = base_alloc(sizeof *waiter);
     *waiter = (struct waiter){.done = done, .arg = arg};
-    list_push_back(&touched->waiters, &waiter->link);
+    list_push_back(&update->waiters, &waiter->link);
 }
 
 void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg)
 {
-    struct touched *touched = map_get(&fs->inodes->touched, directory);
-    if (touched) {
-        touched->at_ns = 0;
-        touched->lowers = false;
-        if (touched->timer)
-            fs->face.cancel(fs->face.arg, touched->timer);
-        touched->timer = 0;
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update) {
+        update->at_ns = 0;
+        update->lowers = false;
+        if (update->timer)
+            fs->face.cancel(fs->face.arg, update->timer);
+        update->timer = 0;
     }
-    wait_for_puts(touched, done, arg);
+    wait_for_puts(update, done, arg);
 }
 
-/* The put is answered later: the map does not change here. */
-static void touch_early(struct touched *touched)
+/* Starts the delayed put now. The reply is asynchronous, so the caller may be iterating over the
+ * map. */
+static void update_start_now(struct times_update *update)
 {
-    touched->fs->face.cancel(touched->fs->face.arg, touched->timer);
-    touch_due(touched);
+    update->fs->face.cancel(update->fs->face.arg, update->timer);
+    update_on_timer(update);
 }
 
 void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                    void *arg)
 {
-    struct touched *touched = map_get(&fs->inodes->touched, directory);
-    if (touched && touched->timer) {
-        fs->face.cancel(fs->face.arg, touched->timer);
-        touched->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, touch_due, touched);
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update && update->timer) {
+        fs->face.cancel(fs->face.arg, update->timer);
+        update->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, update_on_timer, update);
     }
-    wait_for_puts(touched, done, arg);
+    wait_for_puts(update, done, arg);
 }
 
 void touch_now(struct fs *fs, struct slice directory)
 {
-    struct touched *touched = map_get(&fs->inodes->touched, directory);
-    if (touched && touched->timer)
-        touch_early(touched);
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update && update->timer)
+        update_start_now(update);
 }
 
 void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                 void *arg)
 {
-    struct touched *touched = map_get(&fs->inodes->touched, directory);
-    if (touched && touched->timer) {
-        touched->durable = true;
-        touch_early(touched);
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update && update->timer) {
+        update->durable = true;
+        update_start_now(update);
     }
-    wait_for_puts(touched, done, arg);
+    wait_for_puts(update, done, arg);
 }
 
 void touches_flush(struct fs *fs)
 {
     MAP_EACH(entry, &fs->inodes->touched)
     {
-        struct touched *touched = entry->value;
-        if (touched->timer)
-            touch_early(touched);
+        struct times_update *update = entry->value;
+        if (update->timer)
+            update_start_now(update);
     }
 }
 
@@ -253,10 +256,10 @@ void touches_free(struct fs *fs)
 {
     MAP_EACH(entry, &fs->inodes->touched)
     {
-        struct touched *touched = entry->value;
-        if (touched->timer)
-            fs->face.cancel(fs->face.arg, touched->timer);
-        touched_free(touched);
+        struct times_update *update = entry->value;
+        if (update->timer)
+            fs->face.cancel(fs->face.arg, update->timer);
+        update_free(update);
     }
     map_free(&fs->inodes->touched);
 }

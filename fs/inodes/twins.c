@@ -1,13 +1,11 @@
-/* twins: copies of the pages that the kernel has of a file, as it was given them.
+/* twins: copies ("twins") of a file's pages, as the kernel received them.
  *
- * Of a mapping the kernel writes back whole pages. Where processes of two mounts each lock a range
- * of one page and change it, each page has old bytes in the other's range. So once a range is
- * locked for writing while another mount locks the file, too, a page that is written back is
- * compared with its twin, and only what differs is written.
+ * The kernel writes back whole pages of a mapping. If processes on two mounts lock and change
+ * different ranges of one page, each page has old bytes in the other's range. So once a range is
+ * write-locked while another mount also locks the file, a written-back page is compared with its
+ * twin, and only the differences are written.
  *
- * When twins become too many, the kernel drops its pages, and their twins go behind that.
- *
- * Enters from locks/locks.c and the requests on open files; leaves to content/content.c. */
+ * At TWINS_MAX twins, the kernel's pages are invalidated, and their twins are freed afterwards. */
 #include "inodes/inode.h"
 
 #include <stdlib.h>
@@ -15,8 +13,8 @@
 enum { TWIN_SIZE = 4096, TWINS_MAX = 8192, RUNS_MAX = 64, GAP_MAX = 15 };
 
 struct twins {
-    struct map pages;   /* by their number */
-    struct map leaving; /* of pages that the kernel is dropping */
+    struct map pages;    /* twins, by page number */
+    struct map evicting; /* twins of pages that the kernel is dropping */
 };
 
 static void free_pages(struct map *pages)
@@ -41,7 +39,7 @@ void twins_end(struct inode *inode)
     if (inode->twins == NULL)
         return;
     free_pages(&inode->twins->pages);
-    free_pages(&inode->twins->leaving);
+    free_pages(&inode->twins->evicting);
     free(inode->twins);
     inode->twins = NULL;
 }
@@ -63,45 +61,46 @@ void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end)
     if (inode->twins == NULL)
         return;
     zero_pages(&inode->twins->pages, first, end);
-    zero_pages(&inode->twins->leaving, first, end);
+    zero_pages(&inode->twins->evicting, first, end);
 }
 
 static uint8_t *twin_of(const struct twins *twins, uint64_t page)
 {
     uint8_t *twin = map_get(&twins->pages, slice_of(&page, sizeof page));
-    return twin ? twin : map_get(&twins->leaving, slice_of(&page, sizeof page));
+    return twin ? twin : map_get(&twins->evicting, slice_of(&page, sizeof page));
 }
 
-/* Of a page that the kernel is given anew, and that may stay when the others are dropped. */
-static uint8_t *twin_kept(struct twins *twins, uint64_t page)
+/* Returns the twin of a page that the kernel receives anew, creating it if needed. The twin
+ * outlives an invalidation in progress, because the page may too. */
+static uint8_t *twin_get_or_create(struct twins *twins, uint64_t page)
 {
     struct slice key = slice_of(&page, sizeof page);
     uint8_t *twin = map_get(&twins->pages, key);
     if (twin)
         return twin;
-    const uint8_t *leaving = map_get(&twins->leaving, key);
+    const uint8_t *evicting = map_get(&twins->evicting, key);
     twin = base_alloc(TWIN_SIZE);
-    if (leaving)
-        memcpy(twin, leaving, TWIN_SIZE);
+    if (evicting)
+        memcpy(twin, evicting, TWIN_SIZE);
     map_put(&twins->pages, key, twin);
     return twin;
 }
 
-static void have_left(void *arg)
+static void evict_on_pages_dropped(void *arg)
 {
     struct inode *inode = arg;
     if (inode->twins)
-        free_pages(&inode->twins->leaving);
+        free_pages(&inode->twins->evicting);
 }
 
-static void make_room(struct inode *inode)
+static void evict_if_full(struct inode *inode)
 {
     struct twins *twins = inode->twins;
-    if (twins->pages.count < TWINS_MAX || twins->leaving.count > 0)
+    if (twins->pages.count < TWINS_MAX || twins->evicting.count > 0)
         return;
-    twins->leaving = twins->pages;
+    twins->evicting = twins->pages;
     twins->pages = (struct map){0};
-    inode_drop_pages(inode, 0, 0, have_left, inode);
+    inode_drop_pages(inode, 0, 0, evict_on_pages_dropped, inode);
 }
 
 /* The part of `bytes` that lies in the page of `offset`. */
@@ -110,23 +109,24 @@ static struct slice in_one_page(uint64_t offset, struct slice bytes)
     return slice_of(bytes.data, min_size(bytes.size, TWIN_SIZE - offset % TWIN_SIZE));
 }
 
-static struct slice behind(struct slice bytes, struct slice part)
+static struct slice slice_after(struct slice bytes, struct slice part)
 {
     return slice_of(bytes.data + part.size, bytes.size - part.size);
 }
 
-/* The kernel keeps each page that it reads, and of those that it writes the whole ones. */
-static void take(struct twins *twins, uint64_t offset, struct slice bytes, bool read)
+/* Copies `bytes` into the twins. The kernel caches every page that it reads but only whole pages
+ * that it writes, so a partial write updates existing twins only. */
+static void update_twins(struct twins *twins, uint64_t offset, struct slice bytes, bool read)
 {
     while (bytes.size > 0) {
         struct slice part = in_one_page(offset, bytes);
-        bool anew = read ? offset % TWIN_SIZE == 0 : part.size == TWIN_SIZE;
+        bool creates = read ? offset % TWIN_SIZE == 0 : part.size == TWIN_SIZE;
         uint64_t page = offset / TWIN_SIZE;
-        uint8_t *twin = anew ? twin_kept(twins, page) : twin_of(twins, page);
+        uint8_t *twin = creates ? twin_get_or_create(twins, page) : twin_of(twins, page);
         if (twin)
             memcpy(twin + offset % TWIN_SIZE, part.data, part.size);
         offset += part.size;
-        bytes = behind(bytes, part);
+        bytes = slice_after(bytes, part);
     }
 }
 
@@ -134,9 +134,9 @@ void twins_read(struct inode *inode, uint64_t offset, const struct iovec *iov, s
 {
     if (inode->twins == NULL)
         return;
-    make_room(inode);
+    evict_if_full(inode);
     for (size_t i = 0; i < count; offset += iov[i++].iov_len)
-        take(inode->twins, offset, slice_of(iov[i].iov_base, iov[i].iov_len), true);
+        update_twins(inode->twins, offset, slice_of(iov[i].iov_base, iov[i].iov_len), true);
     size_t used = offset % TWIN_SIZE;
     bool ends = used > 0 && offset == inode->content->view.attributes.size;
     uint8_t *last = ends ? twin_of(inode->twins, offset / TWIN_SIZE) : NULL;
@@ -148,8 +148,8 @@ void twins_written(struct inode *inode, uint64_t offset, struct slice bytes)
 {
     if (inode->twins == NULL)
         return;
-    make_room(inode);
-    take(inode->twins, offset, bytes, false);
+    evict_if_full(inode);
+    update_twins(inode->twins, offset, bytes, false);
 }
 
 static size_t count_runs(struct slice part, const uint8_t *before)
@@ -160,8 +160,9 @@ static size_t count_runs(struct slice part, const uint8_t *before)
     return runs;
 }
 
-/* Who has changed a page all over, as an array of counters, owns the few bytes between them, too.
- * Each run takes a hundred bytes in the log. */
+/* Writes the runs of `part` that differ from `before`. Each run costs about 100 bytes in the log.
+ * So a page with very many runs, such as an array of counters, is assumed to belong to the writer,
+ * and short gaps are written too. */
 static void write_differences(struct content *content, uint64_t offset, struct slice part,
                               const uint8_t *before)
 {
@@ -188,6 +189,6 @@ void twins_write_back(struct inode *inode, uint64_t offset, struct slice bytes)
         else
             content_write(inode->content, offset, part, false);
         offset += part.size;
-        bytes = behind(bytes, part);
+        bytes = slice_after(bytes, part);
     }
 }

@@ -1,8 +1,7 @@
-/* unsynced: names that were put here lately, for an fsync of their directory. The members sync
- * their logs, which hold all names, each second, so what is older needs no asking; a bounded number
- * is kept, and who has changed more than that in a moment has the rest synced by then.
- *
- * Enters from inodes/parent.c and fsyncdir; leaves to chunks/firm.c. */
+/* unsynced: the names that this mount put recently, which an fsync of their directory must sync.
+ * Storage nodes sync their write-ahead logs, which hold all names, every second, so older names are
+ * already durable. The list is bounded: by the time it overflows, its oldest names have been
+ * synced. */
 #include "chunks/firm.h"
 #include "inodes/inode.h"
 
