@@ -1,4 +1,4 @@
-/* listing: the requests that read directories, beside those of requests/fs.h. */
+/* listing: the requests that read directories. The other requests are in requests/fs.h. */
 #ifndef TOYSTORE_FS_LISTING_LISTING_H
 #define TOYSTORE_FS_LISTING_LISTING_H
 
@@ -6,19 +6,19 @@
 
 void fs_opendir(struct fs *fs, uint64_t node, struct fs_caller caller, fs_done_fn *done, void *arg);
 struct fs_entry {
-    struct stat attr;  /* st_ino and the type; all of them when there is a node */
-    uint64_t node;     /* one lookup counted, if it is taken; 0: to be looked up */
-    unsigned valid_us; /* so long name and attributes hold */
+    struct stat attr;  /* st_ino and the type; all attributes if `node` is set */
+    uint64_t node;     /* counts as a lookup if the entry is accepted; 0: needs a LOOKUP */
+    unsigned valid_us; /* how long the name and attributes may be cached */
 };
-/* Calls `entry` for each name after `offset` until it says that it has no room: true, taken.
- * `plus` is how many entries may come with a node at most; 0: a plain readdir. Only a caller that
- * was seen to look up what it reads gets nodes. */
+/* Calls `entry` for each name after `offset`, until it returns false because its buffer is full. At
+ * most `plus` entries come with a node; 0 is a plain readdir. Only a caller that has been looking
+ * up the names that it lists gets nodes. */
 typedef bool fs_entry_fn(void *arg, const char *name, const struct fs_entry *entry, uint64_t next);
 void fs_readdir(struct fs *fs, uint64_t handle, uint64_t offset, unsigned plus, fs_entry_fn *entry,
                 fs_done_fn *done, void *arg);
 void fs_releasedir(struct fs *fs, uint64_t handle);
-/* The moment whose directory in .toystore/at the node is, in microseconds since the epoch; 0:
- * none's. What is below is another file system's. */
+/* If the node is a snapshot's directory in .toystore/at, returns the snapshot's time in
+ * microseconds since the epoch; otherwise 0. A separate file system serves the tree below it. */
 uint64_t fs_moment(struct fs *fs, uint64_t node);
 /* Keeps such a node until fs_moment_leave(), and returns its name, which is valid as long. */
 struct slice fs_moment_enter(struct fs *fs, uint64_t node);

@@ -12,13 +12,14 @@
 
 enum { MOMENT_NAME_SIZE = 80, DOTS = 2 };
 
-static const char *behind(const char *text, const char *words)
+static const char *find_after(const char *text, const char *words)
 {
     const char *found = text ? strstr(text, words) : NULL;
     return found ? found + strlen(words) : NULL;
 }
 
-/* What is quoted here; returns where it goes on, or NULL. */
+/* Copies the text up to the closing quotation mark. Returns the position after that mark, or
+ * NULL. */
 static const char *read_quoted(const char *text, char ret[MOMENT_NAME_SIZE])
 {
     const char *end = text ? strchr(text, '"') : NULL;
@@ -32,11 +33,11 @@ static const char *read_quoted(const char *text, char ret[MOMENT_NAME_SIZE])
 static void each_name(const char *list, bool (*each)(void *arg, const char *name, uint64_t us),
                       void *arg)
 {
-    const char *at = behind(list, "\"moments\": [");
+    const char *at = find_after(list, "\"moments\": [");
     bool more = true;
     char name[MOMENT_NAME_SIZE];
-    while (more && (at = read_quoted(behind(at, "\"time\": \""), name)) != NULL) {
-        const char *number = behind(at, "\"us\": "), *names = behind(at, "\"names\": [");
+    while (more && (at = read_quoted(find_after(at, "\"time\": \""), name)) != NULL) {
+        const char *number = find_after(at, "\"us\": "), *names = find_after(at, "\"names\": [");
         uint64_t us = number ? strtoull(number, NULL, 10) : 0;
         more = us != 0 && names && each(arg, name, us);
         while (more && names && names[0] == '"' && (names = read_quoted(names + 1, name)) != NULL) {
