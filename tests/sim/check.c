@@ -338,6 +338,19 @@ static void print_owners(struct sim *sim, struct slice key)
             print_owner(&sim->nodes[i], key);
 }
 
+/* A node that has lost its own state has lost its index of tombstones, and never drops those that it
+ * had. Once the others have collected them they are in no hash tree, and do no harm. */
+static bool is_absent_or_unindexed(const struct sim *sim, struct slice bytes)
+{
+    struct arena arena = {0};
+    struct record record;
+    bool unindexed = sim->plan.weights[FAULT_LOSE_TABLE] != 0 && bytes.size != 0 &&
+                     record_decode(&arena, bytes, &record) == 0 && record.has_register &&
+                     record.reg.version.kind == TOYSTORE_TOMBSTONE;
+    arena_free(&arena);
+    return bytes.size == 0 || unindexed;
+}
+
 static const char *compare_key(struct sim *sim, struct slice key)
 {
     const struct sim_node *first = NULL;
@@ -351,6 +364,9 @@ static const char *compare_key(struct sim *sim, struct slice key)
         if (damaged_on(first, key) || damaged_on(node, key) ||
             slice_equal(record_on(first, key), record_on(node, key)))
             continue; /* damage shows when somebody reads it */
+        if (key_is_immutable(key) && is_absent_or_unindexed(sim, record_on(first, key)) &&
+            is_absent_or_unindexed(sim, record_on(node, key)))
+            continue;
         if (sim->print && sim->now_us > sim->quarrel_us) {
             print_owners(sim, key);
             sim->quarrel_us = sim->now_us + 5 * SECOND;
