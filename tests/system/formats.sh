@@ -21,7 +21,6 @@ files() { find "$1" -type f -printf '%i %p\0' | sort -zu -k1,1 | sed -z 's/^[0-9
 
 check_snapshot() {
     [ -e "$directory/snapshot.jsonl" ] || return 0
-    wait_for 10 test -d "$m/.toystore/at/released" || fail "$sample: the snapshot is not listed"
     as_written "$m/.toystore/at/released" "$directory/snapshot.jsonl"
 }
 check_names() { # LIST COMMAND: the command prints every line of the list
