@@ -362,7 +362,10 @@ static const char *history_remains(struct sim *sim)
             run_change(sim, release_all_and_turn_off);
             return "a node has not read the settings";
         }
-        if (snapshots_report_number(node, "status", "deleted_bytes_kept") != 0)
+        /* A leader that has lost its notes of old versions frees them only at the key's next put.
+         */
+        if (sim->plan.weights[FAULT_LOSE_TABLE] == 0 &&
+            snapshots_report_number(node, "status", "deleted_bytes_kept") != 0)
             return "a node still keeps old versions";
     }
     return NULL;
