@@ -302,7 +302,7 @@ static void an_address_names_its_only_member(void **state)
 static void who_was_found_does_not_say_that_nobody_answers(void **state)
 {
     (void)state;
-    static const char warning[] = "remembered answers";
+    static const char warning[] = "known from the last run answers";
     cluster_start(3);
     cluster_run_ms(5000);
     for (unsigned node = 0; node < 3; node++)
