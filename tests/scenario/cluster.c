@@ -88,7 +88,7 @@ void cluster_speak(unsigned version)
 }
 
 static unsigned copies, partitions = 16, busy_us;
-static bool keeps_past;
+static bool keeps_past = true;
 
 void cluster_busy(unsigned step_us)
 {
@@ -378,7 +378,8 @@ static void commit(unsigned node, const struct action *action)
     size_t count = action->batch.count;
     struct toystore_write *writes = base_alloc(count * sizeof *writes + 1);
     for (size_t i = 0; i < count; i++) {
-        const struct batch_write *write = &action->batch.writes[i];
+        struct batch_write *write = &action->batch.writes[i];
+        batch_join_parts(write);
         struct slice value = blob_slice(write->value);
         writes[i] = (struct toystore_write){.space = write->space,
                                             .remove = write->remove,
@@ -596,6 +597,7 @@ static void boot(unsigned node)
     struct core_config config = {.storing = !own->client,
                                  .weight = own->weight ? own->weight : 100,
                                  .keeps_past = keeps_past,
+                                 .takes_parts = true,
                                  .replicas = copies ? copies : 3,
                                  .write_quorum = copies ? copies : 2,
                                  .read_quorum = copies ? copies : 2,

@@ -27,7 +27,8 @@ void cluster_copies(unsigned n);
 void cluster_busy(unsigned step_us);
 /* From the next start on; else 16. */
 void cluster_partitions(unsigned count);
-/* Clusters that are founded from now on do, as those of people. */
+/* Whether clusters that are created from now on start with history on, as they do by default.
+ * Without it they are like clusters that an older release has created. */
 void cluster_keeps_past(bool keeps);
 /* Changes the configuration of nodes that start from now on; NULL: nothing does. A seed is a node's
  * number. */

@@ -277,6 +277,7 @@ static void one_of_three_takes_nothing(void **state)
 
 int main(void)
 {
+    cluster_keeps_past(false); /* snapshots would keep the chunks that these tests expect to go */
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_raw_delete_takes_the_file_with_it),
         cmocka_unit_test(a_raw_put_takes_what_it_replaces),

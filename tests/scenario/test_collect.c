@@ -259,7 +259,9 @@ static void who_stops_with_data_outside_of_the_layout_is_waited_for(void **state
 static void who_is_only_remembered_is_waited_for(void **state)
 {
     (void)state;
+    cluster_keeps_past(false); /* a snapshot would keep the deleted keys */
     start(4);
+    cluster_keeps_past(true);
     for (unsigned i = 0; i < KEYS; i++)
         assert_int_equal(cluster_put(0, key_of(i), "here"), TOYSTORE_OK);
     node_id dead = cluster_id(3);

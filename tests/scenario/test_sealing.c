@@ -14,7 +14,6 @@
 static int begin(void **state)
 {
     (void)state;
-    cluster_keeps_past(true);
     cluster_start(3);
     return 0;
 }
@@ -314,6 +313,7 @@ static void a_node_that_hears_nothing_stops_believing_that_history_is_off(void *
     (void)state;
     cluster_keeps_past(false);
     cluster_start(3);
+    cluster_keeps_past(true);
     cluster_run_ms(11000);
     assert_true(retention_is_off(&cluster_core(2)->retention));
     cluster_cut(2, 0);

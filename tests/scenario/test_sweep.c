@@ -342,6 +342,7 @@ static void a_storing_member_sweeps_what_it_left_itself(void **state)
 
 int main(void)
 {
+    cluster_keeps_past(false); /* snapshots would keep the chunks that these tests expect to go */
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_no_version_names_goes),
         cmocka_unit_test(a_silent_member_blocks_it),
