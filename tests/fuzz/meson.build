@@ -35,9 +35,7 @@ foreach name, libs : fuzz_targets
   test('fuzz ' + name, target, suite: 'fuzz', timeout: 60,
     args: libfuzzer ? ['-max_len=8192'] : [])
 endforeach
-foreach area : ['backup', 'cli', 'entry_points', 'manual', 'mount', 'platform', 'snapshots']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('backup')
+subdir('cli')
+subdir('platform')
 alias_target('fuzz_targets', fuzz_programs)

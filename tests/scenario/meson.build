@@ -43,8 +43,5 @@ foreach name : ['bury', 'renamed', 'round_trips', 'sum', 'quota']
                                       dependencies: [cmocka, rocksdb, threads]),
        suite: 'scenario', timeout: 120)
 endforeach
-foreach area : ['backup', 'cli', 'entry_points', 'manual', 'mount', 'platform', 'snapshots']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('platform')
+subdir('snapshots')

@@ -182,8 +182,11 @@ foreach name, timeout : {'history': 300, 'history_story': 900}
   test(name, find_program('bash'), suite: 'system', timeout: timeout, args: [files(name + '.sh')], priority: 1,
        env: {'KEEP_PAST': keep_past.full_path(), 'BUILD': meson.project_build_root()}, depends: keep_past)
 endforeach
-foreach area : ['backup', 'cli', 'entry_points', 'history', 'manual', 'mount', 'platform', 'snapshots']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('backup')
+subdir('cli')
+subdir('entry_points')
+subdir('history')
+subdir('manual')
+subdir('mount')
+subdir('platform')
+subdir('snapshots')

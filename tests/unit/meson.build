@@ -84,8 +84,7 @@ test('resolve', executable('test_resolve', 'test_resolve.c', include_directories
 test('output', executable('test_output', 'test_output.c', '../../fs/cli/output.c',
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
-foreach area : ['backup', 'cli', 'entry_points', 'manual', 'mount', 'platform', 'snapshots']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('cli')
+subdir('entry_points')
+subdir('mount')
+subdir('platform')
