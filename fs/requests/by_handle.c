@@ -1,13 +1,10 @@
-/* by_handle: from a handle of the kernel's to its file (-o export). An NFS server gives handles to
- * its clients, who come back with them when the kernel has long forgotten the file, or was started
- * anew. A handle is a node and its generation, which follow from the FILEID (store/keys.h), and
- * .toystore/handles/NODE says whose they are, and where that stood when it was last looked up.
+/* by_handle: resolves NFS file handles (-o export). An NFS client may present a handle long after
+ * the kernel has forgotten the file, or after a reboot. A handle is a node id and its generation,
+ * both derived from the FILEID (store/keys.h). The handle record .toystore/handles/NODE holds that
+ * FILEID and the key that the file had at its last lookup.
  *
- * The record is put before the kernel is told of the node, so none is given away that leads
- * nowhere.
- *
- * Enters from mount/request.c and mount/ops.c; leaves to store/submit.c and
- * entries/seek.c. */
+ * The record is put before the node is returned to the kernel, so that every handle can be
+ * resolved. */
 #include "entries/seek.h"
 #include "requests/own.h"
 #include "requests/requests.h"
@@ -16,7 +13,7 @@
 
 #include <stdlib.h>
 
-enum { NOTE_TRIES = 10 };
+enum { RECORD_TRIES = 10 };
 
 uint32_t fs_generation(struct fs *fs, uint64_t node)
 {
@@ -24,51 +21,51 @@ uint32_t fs_generation(struct fs *fs, uint64_t node)
     return inode ? inode->generation : 0;
 }
 
-/* ---- what is noted ---- */
+/* ---- writing handle records ---- */
 
-struct noting {
+struct record_op {
     struct inode *inode; /* held */
     unsigned tries;
     void (*done)(void *arg);
     void *arg;
 };
 
-/* Found from any name that it had. */
-static bool finds_itself(const struct inode *inode)
+/* Returns true if the inode can be found from any of its former names. */
+static bool is_found_by_id(const struct inode *inode)
 {
     return inode->seen.kind == TOYSTORE_REFERENCE || inode->seen.kind == TOYSTORE_DIRECTORY;
 }
 
-static bool is_noted(const struct inode *inode)
+static bool is_recorded(const struct inode *inode)
 {
     return inode->noted != 0 &&
-           (finds_itself(inode) || inode->noted == (hash64(inode_key(inode)) | 1));
+           (is_found_by_id(inode) || inode->noted == (hash64(inode_key(inode)) | 1));
 }
 
-static void note_end(struct noting *noting)
+static void record_end(struct record_op *recording)
 {
-    noting->done(noting->arg);
-    inode_release(noting->inode);
-    free(noting);
+    recording->done(recording->arg);
+    inode_release(recording->inode);
+    free(recording);
 }
 
-static void note_ask(struct noting *noting);
+static void record_get(struct record_op *recording);
 
-static void note_put_done(void *arg, const struct toystore_result *result)
+static void record_on_put(void *arg, const struct toystore_result *result)
 {
-    struct noting *noting = arg;
-    if (result->status == TOYSTORE_CONFLICT && ++noting->tries < NOTE_TRIES) {
-        note_ask(noting);
+    struct record_op *recording = arg;
+    if (result->status == TOYSTORE_CONFLICT && ++recording->tries < RECORD_TRIES) {
+        record_get(recording);
         return;
     }
     if (result->status != TOYSTORE_OK)
-        noting->inode->noted = 0; /* the next lookup tries again */
-    note_end(noting);
+        recording->inode->noted = 0; /* the next lookup tries again */
+    record_end(recording);
 }
 
-static void note_put(struct noting *noting, const struct toystore_op *over)
+static void record_put(struct record_op *recording, const struct toystore_op *over)
 {
-    struct inode *inode = noting->inode;
+    struct inode *inode = recording->inode;
     struct slice name = inode_key(inode);
     struct file_key key;
     struct match match;
@@ -81,50 +78,50 @@ static void note_put(struct noting *noting, const struct toystore_op *over)
     request.attributes.ctime_ns = fs_wall_ns(inode->fs);
     request.value = bytes_of(name);
     inode->noted = hash64(name) | 1;
-    fs_submit(inode->fs, &request, note_put_done, noting);
+    fs_submit(inode->fs, &request, record_on_put, recording);
 }
 
-static void note_read(void *arg, const struct toystore_result *result)
+static void record_on_get(void *arg, const struct toystore_result *result)
 {
-    struct noting *noting = arg;
-    struct inode *inode = noting->inode;
-    const struct toystore_version *shown =
+    struct record_op *recording = arg;
+    struct inode *inode = recording->inode;
+    const struct toystore_version *stored =
         result->status == TOYSTORE_OK && result->version_count > 0 ? &result->versions[0] : NULL;
-    bool its = shown && op_equal(&shown->attributes.file, &inode->seen.file);
-    if (its)
-        inode->noted = hash64(slice_from(shown->value)) | 1;
-    if (inode->gone || is_noted(inode) || (shown && !its) ||
-        (shown == NULL && result->status != TOYSTORE_NOT_FOUND))
-        note_end(noting);
+    bool same_file = stored && op_equal(&stored->attributes.file, &inode->seen.file);
+    if (same_file)
+        inode->noted = hash64(slice_from(stored->value)) | 1;
+    if (inode->gone || is_recorded(inode) || (stored && !same_file) ||
+        (stored == NULL && result->status != TOYSTORE_NOT_FOUND))
+        record_end(recording);
     else
-        note_put(noting, shown ? &shown->op : NULL);
+        record_put(recording, stored ? &stored->op : NULL);
 }
 
-static void note_ask(struct noting *noting)
+static void record_get(struct record_op *recording)
 {
     struct file_key key;
-    handle_key(&key, noting->inode->id);
+    handle_key(&key, recording->inode->id);
     struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(noting->inode->fs, &request, note_read, noting);
+    fs_submit(recording->inode->fs, &request, record_on_get, recording);
 }
 
 void fs_note_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg)
 {
     struct inode *inode = inode_get(fs, node);
-    if (inode == NULL || !node_lasts(node) || inode->gone || is_noted(inode)) {
+    if (inode == NULL || !node_lasts(node) || inode->gone || is_recorded(inode)) {
         done(arg);
         return;
     }
-    struct noting *noting = base_alloc(sizeof *noting);
-    *noting = (struct noting){.inode = inode, .done = done, .arg = arg};
+    struct record_op *recording = base_alloc(sizeof *recording);
+    *recording = (struct record_op){.inode = inode, .done = done, .arg = arg};
     inode_hold(inode);
     if (inode->noted == 0 && own_made(fs, &inode->seen.file))
-        note_put(noting, NULL); /* nobody has noted it before */
+        record_put(recording, NULL); /* no record can exist yet */
     else
-        note_ask(noting);
+        record_get(recording);
 }
 
-static void nobody_waits(void *arg)
+static void record_on_done(void *arg)
 {
     (void)arg;
 }
@@ -132,10 +129,10 @@ static void nobody_waits(void *arg)
 void handle_follows(struct inode *inode)
 {
     if (inode->noted != 0)
-        fs_note_node(inode->fs, inode->id, nobody_waits, NULL);
+        fs_note_node(inode->fs, inode->id, record_on_done, NULL);
 }
 
-static void forgotten(void *arg, const struct toystore_result *result)
+static void delete_on_put(void *arg, const struct toystore_result *result)
 {
     (void)arg;
     (void)result;
@@ -152,146 +149,148 @@ void handle_forget(struct inode *inode)
                                        .key = bytes_of(file_key_slice(&key)),
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true};
-    fs_submit(inode->fs, &request, forgotten, NULL);
+    fs_submit(inode->fs, &request, delete_on_put, NULL);
 }
 
-/* ---- what is found ---- */
+/* ---- resolving a handle record ---- */
 
-struct finding {
+struct resolve_op {
     struct fs *fs;
-    uint64_t node;           /* that it must have; 0: any */
-    struct toystore_op file; /* none: not known yet */
+    uint64_t node;           /* the required node id; 0: any */
+    struct toystore_op file; /* unset until known */
     fs_done_fn *done;
     void *arg;
 };
 
-static void find_end(struct finding *finding, int error)
+static void resolve_end(struct resolve_op *resolve, int error)
 {
     if (error < 0)
-        answer_error(error == -ENOENT || error == -EBUSY ? -ESTALE : error, finding->done,
-                     finding->arg);
-    free(finding);
+        answer_error(error == -ENOENT || error == -EBUSY ? -ESTALE : error, resolve->done,
+                     resolve->arg);
+    free(resolve);
 }
 
-static void found(void *arg, int error, struct slice key, const struct seen *seen)
+static void resolve_on_found(void *arg, int error, struct slice key, const struct seen *seen)
 {
-    struct finding *finding = arg;
+    struct resolve_op *resolve = arg;
     if (error < 0 || key.size == 0) {
-        find_end(finding, error < 0 ? error : -ESTALE);
+        resolve_end(resolve, error < 0 ? error : -ESTALE);
         return;
     }
-    struct inode *inode = inode_for(finding->fs, 0, key, seen);
-    bool other = finding->node != 0 && inode->lookups > 0 && inode->id != finding->node;
+    struct inode *inode = inode_for(resolve->fs, 0, key, seen);
+    bool other = resolve->node != 0 && inode->lookups > 0 && inode->id != resolve->node;
     if (!other)
-        answer_entry(inode, finding->done, finding->arg);
-    find_end(finding, other ? -ESTALE : 0);
+        answer_entry(inode, resolve->done, resolve->arg);
+    resolve_end(resolve, other ? -ESTALE : 0);
     inode_release(inode);
 }
 
-static void find_noted(void *arg, const struct toystore_result *result)
+static void resolve_on_record(void *arg, const struct toystore_result *result)
 {
-    struct finding *finding = arg;
-    bool noted = result->status == TOYSTORE_OK && result->version_count > 0;
-    bool asked = noted || result->status == TOYSTORE_NOT_FOUND;
-    if (noted && op_none(&finding->file))
-        finding->file = result->versions[0].attributes.file;
-    if (!asked)
-        find_end(finding, error_of(result));
-    else if (op_none(&finding->file))
-        find_end(finding, -ESTALE);
-    else if (noted && op_equal(&finding->file, &result->versions[0].attributes.file))
-        seek(finding->fs, &finding->file, slice_from(result->versions[0].value), SEEK_BRIEF, found,
-             finding);
+    struct resolve_op *resolve = arg;
+    bool recorded = result->status == TOYSTORE_OK && result->version_count > 0;
+    bool answered = recorded || result->status == TOYSTORE_NOT_FOUND;
+    if (recorded && op_none(&resolve->file))
+        resolve->file = result->versions[0].attributes.file;
+    if (!answered)
+        resolve_end(resolve, error_of(result));
+    else if (op_none(&resolve->file))
+        resolve_end(resolve, -ESTALE);
+    else if (recorded && op_equal(&resolve->file, &result->versions[0].attributes.file))
+        seek(resolve->fs, &resolve->file, slice_from(result->versions[0].value), SEEK_BRIEF,
+             resolve_on_found, resolve);
     else
-        seek(finding->fs, &finding->file, slice_of(NULL, 0), SEEK_BRIEF, found, finding);
+        seek(resolve->fs, &resolve->file, slice_of(NULL, 0), SEEK_BRIEF, resolve_on_found, resolve);
 }
 
-/* `file`: whose node it is, if that is known. */
-static void find(struct fs *fs, uint64_t node, const struct toystore_op *file, fs_done_fn *done,
-                 void *arg)
+/* Finds the file of `node` through its handle record. `file` is its FILEID, or NULL if unknown. */
+static void resolve_node(struct fs *fs, uint64_t node, const struct toystore_op *file,
+                         fs_done_fn *done, void *arg)
 {
-    struct finding *finding = base_alloc(sizeof *finding);
-    *finding = (struct finding){.fs = fs, .node = file ? 0 : node, .done = done, .arg = arg};
+    struct resolve_op *resolve = base_alloc(sizeof *resolve);
+    *resolve = (struct resolve_op){.fs = fs, .node = file ? 0 : node, .done = done, .arg = arg};
     if (file)
-        finding->file = *file;
+        resolve->file = *file;
     struct file_key key;
     handle_key(&key, node);
     struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(fs, &request, find_noted, finding);
+    fs_submit(fs, &request, resolve_on_record, resolve);
 }
 
-/* ---- what the kernel asks ---- */
+/* ---- lookups of "." and ".." ---- */
 
-struct going {
+struct node_lookup {
     struct fs *fs;
     uint64_t node;
-    bool up;
-    struct slice prefix; /* owned: below which its parent's entries stand */
+    bool wants_parent;
+    struct slice prefix; /* owned: the key prefix of the parent's entries */
     fs_done_fn *done;
     void *arg;
 };
 
-static void go_end(struct going *going, struct inode *inode, int error)
+static void node_lookup_end(struct node_lookup *lookup, struct inode *inode, int error)
 {
     if (inode)
-        answer_entry(inode, going->done, going->arg);
+        answer_entry(inode, lookup->done, lookup->arg);
     else
-        answer_error(error == -ENOENT ? -ESTALE : error, going->done, going->arg);
-    slice_free(going->prefix);
-    free(going);
+        answer_error(error == -ENOENT ? -ESTALE : error, lookup->done, lookup->arg);
+    slice_free(lookup->prefix);
+    free(lookup);
 }
 
-static void parent_seen(void *arg, int error, const struct seen *seen)
+static void node_lookup_on_parent(void *arg, int error, const struct seen *seen)
 {
-    struct going *going = arg;
+    struct node_lookup *lookup = arg;
     if (error == 0 && seen->kind != TOYSTORE_DIRECTORY)
         error = -ESTALE;
-    struct inode *inode = error == 0 ? inode_for(going->fs, 0, going->prefix, seen) : NULL;
-    go_end(going, inode, error);
+    struct inode *inode = error == 0 ? inode_for(lookup->fs, 0, lookup->prefix, seen) : NULL;
+    node_lookup_end(lookup, inode, error);
     if (inode)
         inode_release(inode);
 }
 
-/* What this mount knows of the node is true now. */
-static void node_seen(void *arg, const struct fs_answer *answer)
+/* The inode has been revalidated. Replies with the inode, or goes on to find its parent. */
+static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
 {
-    struct going *going = arg;
-    struct fs *fs = going->fs;
-    struct inode *inode = answer->error == 0 ? inode_get(fs, going->node) : NULL;
-    if (inode == NULL || !going->up || inode == fs->root) {
-        go_end(going, inode, answer->error);
+    struct node_lookup *lookup = arg;
+    struct fs *fs = lookup->fs;
+    struct inode *inode = answer->error == 0 ? inode_get(fs, lookup->node) : NULL;
+    if (inode == NULL || !lookup->wants_parent || inode == fs->root) {
+        node_lookup_end(lookup, inode, answer->error);
         return;
     }
     struct slice prefix = key_parent_of(inode_key(inode));
     struct inode *parent = inode->control ? NULL : directory_at(fs, prefix);
     struct toystore_op file;
     if (parent || inode->control || inode->gone) {
-        go_end(going, parent, -ESTALE);
+        node_lookup_end(lookup, parent, -ESTALE);
     } else if (dirs_file(prefix, &file)) {
-        find(fs, lasting_node(&file), &file, going->done, going->arg);
-        free(going);
-    } else { /* its entries stand below its own key */
-        going->prefix = slice_of(base_string(prefix), prefix.size);
-        glance(fs, going->prefix, 0, parent_seen, going);
+        resolve_node(fs, lasting_node(&file), &file, lookup->done, lookup->arg);
+        free(lookup);
+    } else { /* the parent's prefix is also its key */
+        lookup->prefix = slice_of(base_string(prefix), prefix.size);
+        glance(fs, lookup->prefix, 0, node_lookup_on_parent, lookup);
     }
 }
 
-static void go(struct fs *fs, uint64_t node, bool up, fs_done_fn *done, void *arg)
+static void node_lookup_start(struct fs *fs, uint64_t node, bool wants_parent, fs_done_fn *done,
+                              void *arg)
 {
-    struct going *going = base_alloc(sizeof *going);
-    *going = (struct going){.fs = fs, .node = node, .up = up, .done = done, .arg = arg};
-    fs_getattr(fs, node, 0, node_seen, going);
+    struct node_lookup *lookup = base_alloc(sizeof *lookup);
+    *lookup = (struct node_lookup){
+        .fs = fs, .node = node, .wants_parent = wants_parent, .done = done, .arg = arg};
+    fs_getattr(fs, node, 0, node_lookup_on_getattr, lookup);
 }
 
 void fs_lookup_node(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg)
 {
     if (inode_get(fs, node) == NULL && node_lasts(node))
-        find(fs, node, NULL, done, arg);
+        resolve_node(fs, node, NULL, done, arg);
     else
-        go(fs, node, false, done, arg);
+        node_lookup_start(fs, node, false, done, arg);
 }
 
 void fs_lookup_parent(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg)
 {
-    go(fs, node, true, done, arg);
+    node_lookup_start(fs, node, true, done, arg);
 }

@@ -1,9 +1,5 @@
-/* change: attributes, sizes and extended attributes of whatever an inode is. A regular file's go
- * into its log of changes; those of directories, links and the like are one put of their own
- * record.
- *
- * Enters from requests/attributes.c and requests/xattr.c; leaves to entries/look.c,
- * content/content.c and content/publish.c. */
+/* change: changes the attributes, size or extended attributes of an inode. For a regular file the
+ * change goes into its log. For a directory, symlink or special file it is one put of the entry. */
 #include "entries/place.h"
 #include "inodes/inode.h"
 #include "quotas/quotas.h"
@@ -14,7 +10,7 @@
 
 enum { CHANGES_MAX_EACH = 2 };
 
-struct changing {
+struct change_op {
     struct fs *fs;
     struct inode *inode;     /* held */
     struct content *content; /* a reference */
@@ -30,21 +26,21 @@ struct changing {
 
 static void change_end(void *arg, int error)
 {
-    struct changing *changing = arg;
-    changing->done(changing->arg, error);
-    if (changing->content)
-        content_unref(changing->content);
-    for (size_t i = 0; i < changing->count; i++)
-        change_free(&changing->changes[i]);
-    seen_free(&changing->seen);
-    inode_release(changing->inode);
-    free(changing);
+    struct change_op *op = arg;
+    op->done(op->arg, error);
+    if (op->content)
+        content_unref(op->content);
+    for (size_t i = 0; i < op->count; i++)
+        change_free(&op->changes[i]);
+    seen_free(&op->seen);
+    inode_release(op->inode);
+    free(op);
 }
 
-/* Can it be done to what is there now? */
-static int change_check(const struct changing *changing, const struct image *image)
+/* Checks a change of an extended attribute against `image`. Returns 0 or a negative errno. */
+static int change_check(const struct change_op *op, const struct image *image)
 {
-    const struct change *change = &changing->changes[0];
+    const struct change *change = &op->changes[0];
     struct slice old = blob_slice(image->xattrs), name = blob_slice(change->name);
     struct blob *xattrs = NULL;
     if (change->type != CHANGE_XATTR)
@@ -61,26 +57,28 @@ static int change_check(const struct changing *changing, const struct image *ima
     blob_unref(&xattrs);
     bool is_acl =
         slice_equal(name, slice_str(ACL_ACCESS)) || slice_equal(name, slice_str(ACL_DEFAULT));
-    /* Who has no list has what the mode says, and may take away what is not there. */
+    /* A file without an ACL has the one that its mode implies, so removing a missing ACL
+     * succeeds. */
     return error == -ENODATA && is_acl && !change->value ? 0 : error;
 }
 
 /* ---- files ---- */
 
-/* `awaited`: its caller is told when it is published, or that it was not made. */
-static void apply(struct changing *changing, bool awaited)
+/* Appends the changes to the log. With `awaited`, the caller waits for their publication, and they
+ * are taken back if it fails. */
+static void log_changes(struct change_op *op, bool awaited)
 {
-    struct content *content = changing->content;
+    struct content *content = op->content;
     uint64_t before = content->view.extents.bytes;
-    content_note_changer(content, changing->thread);
+    content_note_changer(content, op->thread);
     content->awaited = awaited;
-    for (size_t i = 0; i < changing->count; i++) {
-        struct change change = changing->changes[i];
+    for (size_t i = 0; i < op->count; i++) {
+        struct change change = op->changes[i];
         blob_ref(change.name);
         blob_ref(change.value);
         if (change.type == CHANGE_TRUNCATE) {
             content_truncate(content, change.offset);
-            twins_zeroed(changing->inode, change.offset, UINT64_MAX);
+            twins_zeroed(op->inode, change.offset, UINT64_MAX);
         } else {
             content_change(content, change);
         }
@@ -91,90 +89,90 @@ static void apply(struct changing *changing, bool awaited)
     quotas_follow(content, before);
 }
 
-/* Nobody has it open, and no name leads to it: it was removed, or moved, since the kernel has
- * looked it up, which does so again. */
-static void change_published(void *arg, int error)
+/* A file that is neither open nor named was removed or renamed after the kernel looked it up.
+ * ESTALE makes the kernel repeat the lookup. */
+static void change_on_published(void *arg, int error)
 {
-    const struct changing *changing = arg;
-    const struct content *content = changing->content;
-    bool open = changing->inode->paged_opens > 0 || content->writers > 0;
+    const struct change_op *op = arg;
+    const struct content *content = op->content;
+    bool open = op->inode->paged_opens > 0 || content->writers > 0;
     change_end(arg, error == 0 && content->unlinked && !open ? -ESTALE : error);
 }
 
-/* Who is in the middle of changing a file publishes all of it together, and hears of a failure
- * then, as for its bytes. */
-static void change_loaded(void *arg, int error)
+/* If a writer has unpublished changes, this change is published with them, and a failure is
+ * reported then, as it is for the data. */
+static void change_on_loaded(void *arg, int error)
 {
-    struct changing *changing = arg;
-    struct content *content = changing->content;
+    struct change_op *op = arg;
+    struct content *content = op->content;
     if (error == 0)
-        error = content->astray ? -ESTALE : change_check(changing, &content->view);
+        error = content->astray ? -ESTALE : change_check(op, &content->view);
     if (error < 0) {
-        change_end(changing, error);
+        change_end(op, error);
         return;
     }
-    const struct change *change = &changing->changes[0];
+    const struct change *change = &op->changes[0];
     bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
     bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
-    bool gather = content->writers > 0 && content_dirty(content) && !content->publishing;
-    bool awaited = !gather && !(changing->by_handle && replaces);
-    apply(changing, awaited);
+    bool deferred = content->writers > 0 && content_dirty(content) && !content->publishing;
+    bool awaited = !deferred && !(op->by_handle && replaces);
+    log_changes(op, awaited);
     if (awaited) {
-        content_publish(content, change_published, changing);
+        content_publish(content, change_on_published, op);
         return;
     }
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
-    change_end(changing, 0);
+    change_end(op, 0);
 }
 
-static void change_content(struct changing *changing, const struct seen *seen)
+static void change_content(struct change_op *op, const struct seen *seen)
 {
-    struct inode *inode = changing->inode;
-    struct content *content = changing->content = inode_content(inode);
+    struct inode *inode = op->inode;
+    struct content *content = op->content = inode_content(inode);
     if (seen == NULL || inode_ahead(inode))
-        change_loaded(changing, 0);
+        change_on_loaded(op, 0);
     else
-        content_renew(content, seen, false, change_loaded, changing);
+        content_renew(content, seen, false, change_on_loaded, op);
 }
 
-/* ---- all else: read, change, put if-match ---- */
+/* ---- other kinds: read, modify, conditional put ---- */
 
-static void change_seen(void *arg, int error, const struct seen *seen);
+static void change_on_read(void *arg, int error, const struct seen *seen);
 
-static void change_put(void *arg, const struct toystore_result *result)
+static void change_on_put(void *arg, const struct toystore_result *result)
 {
-    struct changing *changing = arg;
-    struct inode *inode = changing->inode;
-    if (result->status == TOYSTORE_CONFLICT && ++changing->tries < CONFLICTS_MAX) {
-        inode_look(inode, change_seen, changing);
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
+    if (result->status == TOYSTORE_CONFLICT && ++op->tries < CONFLICTS_MAX) {
+        inode_look(inode, change_on_read, op);
         return;
     }
     if (result->status == TOYSTORE_OK) {
-        changing->seen.op = result->op;
-        blob_unref(&changing->seen.equal);
-        inode_put(inode, &changing->seen);
+        op->seen.op = result->op;
+        blob_unref(&op->seen.equal);
+        inode_put(inode, &op->seen);
     }
-    change_end(changing, error_of(result));
+    change_end(op, error_of(result));
 }
 
-/* `was_there`: else it is the root, which nobody has changed yet. */
-static void put_changed(struct changing *changing, const struct image *image, bool was_there)
+/* Puts the changed entry. `exists` is false only for a root that has never been changed. */
+static void put_changed(struct change_op *op, const struct image *image, bool exists)
 {
-    struct seen *to = &changing->seen;
+    struct seen *to = &op->seen;
     struct match match;
     match_of(&match, &to->op, to->equal);
     to->attributes = image->attributes;
     /* chmod also changes an access ACL. */
-    if (changing->changes[0].type == CHANGE_XATTR || blob_slice(image->xattrs).size > 0) {
+    if (op->changes[0].type == CHANGE_XATTR || blob_slice(image->xattrs).size > 0) {
         blob_unref(&to->extra);
         to->extra = xattr_to_extra(blob_slice(image->xattrs));
     }
     struct toystore_request request = {
         .type = TOYSTORE_PUT,
-        .key = bytes_of(inode_key(changing->inode)),
-        .condition = was_there ? TOYSTORE_IF_MATCH : TOYSTORE_IF_ABSENT,
+        .key = bytes_of(inode_key(op->inode)),
+        .condition = exists ? TOYSTORE_IF_MATCH : TOYSTORE_IF_ABSENT,
         .match = match.ops,
-        .match_count = was_there ? match.count : 0,
+        .match_count = exists ? match.count : 0,
         .change = TOYSTORE_SET,
         .kind = to->kind,
         .attributes = to->attributes,
@@ -182,116 +180,116 @@ static void put_changed(struct changing *changing, const struct image *image, bo
         .extra = bytes_of(blob_slice(to->extra)),
     };
     if (to->kind == TOYSTORE_DIRECTORY) {
-        request.exclusive = places_move(changing->fs);
+        request.exclusive = places_move(op->fs);
         request.attributes.flags = place_left(to->attributes.flags);
         request.value = (struct toystore_bytes){0};
     }
-    fs_submit(changing->fs, &request, change_put, changing);
+    fs_submit(op->fs, &request, change_on_put, op);
 }
 
-static void change_other(struct changing *changing, const struct seen *seen)
+static void change_entry(struct change_op *op, const struct seen *seen)
 {
-    struct fs *fs = changing->fs;
-    seen_take(&changing->seen, seen ? seen : &changing->inode->seen);
-    struct slice xattrs = xattr_of_extra(blob_slice(changing->seen.extra));
-    struct image image = {.attributes = changing->seen.attributes,
+    struct fs *fs = op->fs;
+    seen_take(&op->seen, seen ? seen : &op->inode->seen);
+    struct slice xattrs = xattr_of_extra(blob_slice(op->seen.extra));
+    struct image image = {.attributes = op->seen.attributes,
                           .xattrs = xattrs.size ? blob_copy(xattrs) : NULL};
-    int error =
-        changing->changes[0].type == CHANGE_TRUNCATE ? -EINVAL : change_check(changing, &image);
-    for (size_t i = 0; error == 0 && i < changing->count; i++) {
-        changing->changes[i].time_ns = fs_wall_ns(fs);
-        image_apply(&image, &changing->changes[i]);
+    int error = op->changes[0].type == CHANGE_TRUNCATE ? -EINVAL : change_check(op, &image);
+    for (size_t i = 0; error == 0 && i < op->count; i++) {
+        op->changes[i].time_ns = fs_wall_ns(fs);
+        image_apply(&image, &op->changes[i]);
     }
     if (error == 0)
-        put_changed(changing, &image, seen != NULL);
+        put_changed(op, &image, seen != NULL);
     else
-        change_end(changing, error);
+        change_end(op, error);
     image_free(&image);
 }
 
-/* ---- which of both ---- */
+/* ---- dispatch by kind ---- */
 
-/* No name leads to it any more, and it has no content: somebody has a directory or a fifo open. */
-static void change_here(struct changing *changing)
+/* Changes only the local attributes of an inode that has neither a name nor content, such as a
+ * removed directory or fifo that is still open. */
+static void change_locally(struct change_op *op)
 {
-    struct seen *seen = &changing->inode->seen;
+    struct seen *seen = &op->inode->seen;
     struct image image = {.attributes = seen->attributes};
-    for (size_t i = 0; i < changing->count; i++) {
-        changing->changes[i].time_ns = fs_wall_ns(changing->fs);
-        image_apply(&image, &changing->changes[i]);
+    for (size_t i = 0; i < op->count; i++) {
+        op->changes[i].time_ns = fs_wall_ns(op->fs);
+        image_apply(&image, &op->changes[i]);
     }
     seen->attributes = image.attributes;
     image_free(&image);
-    change_end(changing, 0);
+    change_end(op, 0);
 }
 
-static void change_seen(void *arg, int error, const struct seen *seen)
+static void change_on_read(void *arg, int error, const struct seen *seen)
 {
-    struct changing *changing = arg;
-    struct inode *inode = changing->inode;
-    bool root = inode == changing->fs->root;
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
+    bool root = inode == op->fs->root;
     if (root && error == -ENOENT) {
-        change_other(changing, NULL);
+        change_entry(op, NULL);
         return;
     }
     bool gone = error == -ESTALE || error == -ENOENT;
     if (gone && inode->content && inode->content->loaded) {
-        change_content(changing, NULL); /* open: where it is now, its publication finds out */
+        change_content(op, NULL); /* open: the publication will find its new name */
         return;
     }
     if (gone && inode->removed) {
-        change_here(changing);
+        change_locally(op);
         return;
     }
     if (error < 0) {
-        change_end(changing, error);
+        change_end(op, error);
         return;
     }
     inode_heard(inode, seen);
     if (kind_is_file(seen->kind))
-        change_content(changing, seen);
+        change_content(op, seen);
     else
-        change_other(changing, seen);
+        change_entry(op, seen);
 }
 
 static void change_begin(void *arg, int error)
 {
-    struct changing *changing = arg;
-    struct inode *inode = changing->inode;
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
     (void)error;
     if (inode_ahead(inode))
-        change_content(changing, NULL);
+        change_content(op, NULL);
     else if (inode_nowhere(inode) && inode->content == NULL)
-        change_here(changing);
+        change_locally(op);
     else
-        inode_look(inode, change_seen, changing);
+        inode_look(inode, change_on_read, op);
 }
 
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
                   uint32_t thread, void (*done)(void *arg, int error), void *arg)
 {
     struct fs *fs = inode->fs;
-    struct changing *changing = base_alloc(sizeof *changing);
-    *changing = (struct changing){.fs = fs,
-                                  .inode = inode,
-                                  .count = count,
-                                  .by_handle = by_handle,
-                                  .thread = thread,
-                                  .done = done,
-                                  .arg = arg};
+    struct change_op *op = base_alloc(sizeof *op);
+    *op = (struct change_op){.fs = fs,
+                             .inode = inode,
+                             .count = count,
+                             .by_handle = by_handle,
+                             .thread = thread,
+                             .done = done,
+                             .arg = arg};
     assert(count <= CHANGES_MAX_EACH);
     bool times = false;
     for (size_t i = 0; i < count; i++) {
-        changing->changes[i] = changes[i];
+        op->changes[i] = changes[i];
         times = times || (changes[i].type == CHANGE_SET && (changes[i].set & SET_MTIME));
     }
     inode_hold(inode);
     if (inode->control || inode->seen.sibling) {
-        change_end(changing, inode->control ? -EPERM : -EROFS);
+        change_end(op, inode->control ? -EPERM : -EROFS);
     } else if (times && inode->seen.kind == TOYSTORE_DIRECTORY && !inode_nowhere(inode)) {
-        inode->times_set_ns = fs_wall_ns(fs); /* what happened before does not change them */
-        untouch_directory(fs, inode_prefix(inode), change_begin, changing);
+        inode->times_set_ns = fs_wall_ns(fs); /* earlier events must not change the times */
+        untouch_directory(fs, inode_prefix(inode), change_begin, op);
     } else {
-        change_begin(changing, 0);
+        change_begin(op, 0);
     }
 }

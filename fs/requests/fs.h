@@ -1,45 +1,46 @@
-/* fs: the file system on a store_face, without FUSE: one function for each request of the kernel,
- * each answered exactly once. Node ids come from a table with generations; 1 is the root.
+/* fs: the file system on a store_face, without FUSE. There is one function for each kernel request,
+ * and each request is answered exactly once. Node ids come from a table with generations; 1 is the
+ * root.
  *
- * Enters from mount/ops.c (the mount) and transfer/vfs.c (the path-based API); leaves to the
- * store_face. Everything runs on one thread; an answer may come from inside the call that asked. */
+ * Everything runs on one thread. `done` may be called before the function that took it returns. */
 #ifndef TOYSTORE_FS_REQUESTS_FS_H
 #define TOYSTORE_FS_REQUESTS_FS_H
 
 #include "listing/listing.h"
 
 struct fs *fs_new(const struct fs_config *config);
-/* Publishes what all handles hold and answers when that has ended, well or not; and so has what was
- * asked behind answers (times of directories, locks, deletes of what was replaced). For the latter
- * a file system that ends its session waits only while nodes answer: some of it may be under way
- * still. */
+/* Publishes the changes of all handles. Calls `done` when that has succeeded or failed, and the
+ * background work (directory times, locks, deletion of replaced data) has ended too. A file system
+ * that ends its session waits for the background work only while nodes answer, so some of it may
+ * still be in flight. */
 void fs_drain(struct fs *fs, void (*done)(void *arg), void *arg);
-/* A request that did not come through here has taken `name` from a file in chunks: when it was the
- * last one, the file goes. */
+/* Reports that a request which bypassed this layer has removed `name` from a chunked file. Deletes
+ * the file if that was its last name. */
 void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name);
-bool fs_idle(const struct fs *fs);      /* nothing is under way at the store */
-void fs_free(struct fs *fs);            /* nothing is under way any more */
+bool fs_idle(const struct fs *fs);      /* no store request is in flight */
+void fs_free(struct fs *fs);            /* requires that nothing is in flight */
 bool fs_has_open(const struct fs *fs);  /* a file or directory is open */
-bool fs_forgotten(const struct fs *fs); /* the kernel knows none of its files, and has none open */
+bool fs_forgotten(const struct fs *fs); /* the kernel has no inode and no open handle */
 
-/* What all files together may take, and what is free. */
+/* Returns the total capacity for files, and the free space. */
 void fs_statfs(struct fs *fs, fs_done_fn *done, void *arg);
-/* The same, or less where the node is below a quota. */
+/* Like fs_statfs(), but limited by any quota that applies to `node`. */
 void fs_statfs_at(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 
 /* ---- nodes ---- */
 void fs_lookup(struct fs *fs, uint64_t parent, const char *name, struct fs_caller caller,
                fs_done_fn *done, void *arg);
 void fs_forget(struct fs *fs, uint64_t node, uint64_t count);
-/* What leads from a handle of the kernel's to a node that it has forgotten: "." and ".." of it.
- * -ESTALE: it is no more, or was never noted. */
+/* These look up "." and ".." of a node from an NFS file handle, which the kernel may have
+ * forgotten. -ESTALE: the file no longer exists, or never had a handle record. */
 void fs_lookup_node(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 void fs_lookup_parent(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
-/* With config.exports: before the kernel is told of a node. `done` when other mounts find it by its
- * handle, too, or the store cannot be asked; maybe from inside. */
+/* With config.exports, call this before returning a node to the kernel. Calls `done`, possibly
+ * before returning, when other mounts can resolve the node's handle too, or the store has
+ * failed. */
 void fs_note_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg);
-uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the node ends with the mount */
-/* So many bytes of this machine's memory are free: some may be taken to keep what is read. */
+uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the id is valid only in this mount */
+/* Reports how much of this machine's memory is free. The read cache may use part of it. */
 void fs_spare(struct fs *fs, uint64_t bytes);
 /* The st_ino of a node, from local memory; 0 if the node is unknown. */
 uint64_t fs_inode_number(struct fs *fs, uint64_t node);
@@ -74,7 +75,7 @@ void fs_read(struct fs *fs, uint64_t handle, uint64_t offset, size_t size, fs_do
 void fs_write(struct fs *fs, uint64_t handle, uint64_t offset, struct slice data, int flags,
               struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_flush(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
-/* The same by an owner of locks, which he loses; `thread` is one of his. */
+/* Like fs_flush(), and releases the locks of `owner`. `thread` is one of that owner's threads. */
 void fs_flush_by(struct fs *fs, uint64_t handle, uint64_t owner, uint32_t thread, fs_done_fn *done,
                  void *arg);
 void fs_fsync(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
@@ -86,26 +87,28 @@ void fs_allocate(struct fs *fs, uint64_t handle, int mode, uint64_t offset, uint
 /* `whence`: SEEK_DATA or SEEK_HOLE. */
 void fs_seek(struct fs *fs, uint64_t handle, uint64_t offset, int whence, fs_done_fn *done,
              void *arg);
-/* A file without a name, open, as O_TMPFILE makes it; fs_link may give it one. */
+/* Creates and opens an unnamed file, as O_TMPFILE does. fs_link() can give it a name. */
 void fs_tmpfile(struct fs *fs, uint64_t parent, mode_t mode, int flags, struct fs_caller caller,
                 fs_done_fn *done, void *arg);
 
 /* ---- locks ---- */
-/* -EAGAIN: it is locked, and the caller does not wait; -EDEADLK: he would wait for himself;
- * -ENOLCK: the owners of the record cannot be asked. */
+/* Takes or releases a lock. Errors: -EAGAIN if another lock conflicts and `waits` is false;
+ * -EDEADLK if waiting would deadlock; -ENOLCK if the replicas of the lock record are
+ * unreachable. */
 void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool waits, fs_done_fn *done,
              void *arg);
 void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_done_fn *done,
                   void *arg);
-/* Who waits for a lock with this argument is told -EINTR now. */
+/* Cancels the waiting lock request whose callback argument is `arg`. It fails at once with
+ * -EINTR. */
 void fs_lock_forget(struct fs *fs, const void *arg);
 /* Makes the kernel write back and drop the pages of every file that may be mapped for writing. This
  * is the fallback when the mappings of a process that releases a lock cannot be found. `done` may
  * be called before the function returns. */
 void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg);
 
-/* ---- extended attributes, of files and all else; flags are those of setxattr(2) ---- */
-enum { FS_XATTR_KILLS_SET_GID = 1 << 16 }; /* and this: an access ACL takes S_ISGID with it */
+/* ---- extended attributes, for every kind of inode; flags are those of setxattr(2) ---- */
+enum { FS_XATTR_KILLS_SET_GID = 1 << 16 }; /* extra flag: an access ACL clears S_ISGID */
 void fs_setxattr(struct fs *fs, uint64_t node, const char *name, struct slice value, int flags,
                  fs_done_fn *done, void *arg);
 void fs_getxattr(struct fs *fs, uint64_t node, const char *name, fs_done_fn *done, void *arg);
@@ -114,7 +117,7 @@ void fs_removexattr(struct fs *fs, uint64_t node, const char *name, fs_done_fn *
 
 /* ---- names ---- */
 void fs_link(struct fs *fs, uint64_t node, uint64_t parent, const char *name, fs_done_fn *done,
-             void *arg); /* answers an entry */
+             void *arg); /* replies with an entry */
 void fs_mknod(struct fs *fs, uint64_t parent, const char *name, mode_t mode, dev_t device,
               struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_mkdir(struct fs *fs, uint64_t parent, const char *name, mode_t mode,
@@ -130,8 +133,8 @@ void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };
 void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_parent,
                const char *new_name, unsigned flags, fs_done_fn *done, void *arg);
-/* The kernel does not know that a rename has moved this node (0: none), since its caller was killed
- * before: it has the node at the old place. */
+/* Reports that the kernel missed a rename of `node` (0: none), because the calling process was
+ * killed first. The kernel still has the node under its old name. */
 void fs_rename_untold(struct fs *fs, uint64_t node);
 
 /* ---- directories: listing/listing.h ---- */

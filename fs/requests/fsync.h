@@ -1,11 +1,11 @@
-/* fsync: what a file consists of becomes durable. */
+/* fsync: makes all parts of a file durable. */
 #ifndef TOYSTORE_FS_REQUESTS_FSYNC_H
 #define TOYSTORE_FS_REQUESTS_FSYNC_H
 
 #include "content/content.h"
 
-/* Publishes it, and has its name, the directories above it, its record, pages and chunks made
- * durable at their owners. `done` may come from inside. */
+/* Publishes the content, then makes its entry, ancestor directories, file record, extent pages and
+ * chunks durable on their replicas. `done` may be called before the function returns. */
 void content_sync(struct content *content, void (*done)(void *arg, int error), void *arg);
 
 #endif

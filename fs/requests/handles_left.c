@@ -1,104 +1,102 @@
-/* handles_left: notes of handles (requests/by_handle.c) whose files were removed by a mount that
- * does not export, and so knows nothing of them. Each mount that exports goes through all notes,
- * slowly, and deletes these. It begins anywhere, since few mounts live as long as a round takes.
- *
- * Enters from requests/fs.c; leaves to requests/by_handle.c and store/submit.c. */
+/* handles_left: deletes stale NFS handle records (requests/by_handle.c). A mount that does not
+ * export leaves the record behind when it removes a file, so each exporting mount slowly scans all
+ * records. The scan starts at a random position, because few mounts live for a whole pass. */
 #include "requests/requests.h"
 
 #include "base/hash.h"
 
 #include <stdlib.h>
 
-enum { NEXT_MS = 100, ROUND_MS = 60 * 60 * 1000 };
+enum { NEXT_MS = 100, PASS_PAUSE_MS = 60 * 60 * 1000 };
 /* A file that was just made may have no name yet. */
 #define YOUNG_NS (60 * 60 * 1000000000ll)
 
 struct handles_left {
     struct fs *fs;
     uint64_t timer, after, node;
-    struct toystore_op note; /* the version that was looked at */
+    struct toystore_op record; /* the version of the record being checked */
     bool ended;
 };
 
-static void look_at_next(void *arg);
+static void scan_next(void *arg);
 
-static void go_on(struct handles_left *left, unsigned ms)
+static void scan_after(struct handles_left *gc, unsigned ms)
 {
-    const struct store_face *face = &left->fs->face;
-    if (!left->ended)
-        left->timer = face->after(face->arg, ms, look_at_next, left);
+    const struct store_face *face = &gc->fs->face;
+    if (!gc->ended)
+        gc->timer = face->after(face->arg, ms, scan_next, gc);
 }
 
-static void deleted(void *arg, const struct toystore_result *result)
+static void scan_on_deleted(void *arg, const struct toystore_result *result)
 {
-    (void)result; /* the next round sees it */
-    go_on(arg, NEXT_MS);
+    (void)result; /* the next pass tries again */
+    scan_after(arg, NEXT_MS);
 }
 
-static void looked_up(void *arg, const struct fs_answer *answer)
+static void scan_on_lookup(void *arg, const struct fs_answer *answer)
 {
-    struct handles_left *left = arg;
+    struct handles_left *gc = arg;
     if (answer->error == 0)
-        fs_forget(left->fs, answer->node, 1);
+        fs_forget(gc->fs, answer->node, 1);
     if (answer->error != -ESTALE) {
-        go_on(left, NEXT_MS);
+        scan_after(gc, NEXT_MS);
         return;
     }
     struct file_key key;
     struct match match;
-    handle_key(&key, left->node);
-    match_of(&match, &left->note, NULL);
+    handle_key(&key, gc->node);
+    match_of(&match, &gc->record, NULL);
     struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(left->fs, &request, deleted, left);
+    fs_submit(gc->fs, &request, scan_on_deleted, gc);
 }
 
-static void listed(void *arg, const struct toystore_result *result)
+static void scan_on_listed(void *arg, const struct toystore_result *result)
 {
-    struct handles_left *left = arg;
-    struct fs *fs = left->fs;
+    struct handles_left *gc = arg;
+    struct fs *fs = gc->fs;
     if (result->status != TOYSTORE_OK || result->entry_count == 0) {
-        left->after = 0;
-        go_on(left, ROUND_MS);
+        gc->after = 0;
+        scan_after(gc, PASS_PAUSE_MS);
         return;
     }
     const struct toystore_entry *entry = &result->entries[0];
     bool young = fs_wall_ns(fs) - entry->attributes.ctime_ns < YOUNG_NS;
-    left->after = entry->cookie;
-    left->note = entry->op;
-    if (young || !handle_of_key(slice_from(entry->name), &left->node) || inode_get(fs, left->node))
-        go_on(left, NEXT_MS);
+    gc->after = entry->cookie;
+    gc->record = entry->op;
+    if (young || !handle_of_key(slice_from(entry->name), &gc->node) || inode_get(fs, gc->node))
+        scan_after(gc, NEXT_MS);
     else
-        fs_lookup_node(fs, left->node, looked_up, left);
+        fs_lookup_node(fs, gc->node, scan_on_lookup, gc);
 }
 
-static void look_at_next(void *arg)
+static void scan_next(void *arg)
 {
-    struct handles_left *left = arg;
-    left->timer = 0;
+    struct handles_left *gc = arg;
+    gc->timer = 0;
     struct toystore_request request = {.type = TOYSTORE_LIST,
                                        .key = bytes_of(slice_str(HANDLES_DIR)),
-                                       .after = left->after,
+                                       .after = gc->after,
                                        .limit = 1};
-    fs_submit(left->fs, &request, listed, left);
+    fs_submit(gc->fs, &request, scan_on_listed, gc);
 }
 
 void handles_left_begin(struct fs *fs)
 {
     if (!fs->config.exports)
         return;
-    struct handles_left *left = fs->handles_left = base_alloc(sizeof *left);
+    struct handles_left *gc = fs->handles_left = base_alloc(sizeof *gc);
     struct toystore_op any = fs->face.op_new(fs->face.arg);
-    *left = (struct handles_left){.fs = fs, .after = hash64(slice_of(&any, sizeof any)) >> 1};
-    go_on(left, NEXT_MS);
+    *gc = (struct handles_left){.fs = fs, .after = hash64(slice_of(&any, sizeof any)) >> 1};
+    scan_after(gc, NEXT_MS);
 }
 
 void handles_left_end(struct fs *fs)
 {
-    struct handles_left *left = fs->handles_left;
-    if (left == NULL)
+    struct handles_left *gc = fs->handles_left;
+    if (gc == NULL)
         return;
-    left->ended = true;
-    if (left->timer != 0)
-        fs->face.cancel(fs->face.arg, left->timer);
-    left->timer = 0;
+    gc->ended = true;
+    if (gc->timer != 0)
+        fs->face.cancel(fs->face.arg, gc->timer);
+    gc->timer = 0;
 }

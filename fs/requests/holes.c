@@ -1,6 +1,4 @@
-/* holes: fallocate and the search for data and holes.
- *
- * Enters from mount/ops.c; leaves to content/content.c and content/publish.c. */
+/* holes: fallocate, and lseek with SEEK_DATA and SEEK_HOLE. */
 #include "inodes/inode.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"
@@ -11,109 +9,109 @@
 
 /* ---- fallocate ---- */
 
-/* What was heard of the room grants requests for so long; it never refuses one. */
-#define ROOM_HOLDS_NS (5 * 1000000000ull)
+/* How long the cached free space may grant requests. It is never used to refuse one. */
+#define FREE_SPACE_CACHE_NS (5 * 1000000000ull)
 
-struct allocating {
+struct allocate_op {
     struct fs *fs;
     uint64_t handle;
     int mode;
     uint64_t offset, size;
-    bool set_id_goes;
+    bool clears_set_id;
     uint32_t thread;
     fs_done_fn *done;
     void *arg;
 };
 
-static int holes_check(const struct handle *handle, const struct allocating *asked)
+static int allocate_check(const struct handle *handle, const struct allocate_op *op)
 {
     if (handle == NULL || handle->content == NULL || !handle_writable(handle))
         return -EBADF;
-    if (asked->mode & ~(FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE))
+    if (op->mode & ~(FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE))
         return -EOPNOTSUPP;
-    return asked->offset > FILE_SIZE_MAX - asked->size ? -EFBIG : 0;
+    return op->offset > FILE_SIZE_MAX - op->size ? -EFBIG : 0;
 }
 
-static void allocate(const struct allocating *asked)
+static void allocate(const struct allocate_op *op)
 {
-    struct handle *handle = handle_get(asked->fs, asked->handle);
-    int error = holes_check(handle, asked); /* it may have been closed meanwhile */
+    struct handle *handle = handle_get(op->fs, op->handle);
+    int error = allocate_check(handle, op); /* it may have been closed meanwhile */
     if (error == 0)
         error = handle->content->astray ? -ESTALE : handle_failure(handle);
     if (error < 0) {
-        answer_error(error, asked->done, asked->arg);
+        answer_error(error, op->done, op->arg);
         return;
     }
     struct content *content = handle->content;
-    bool punches = (asked->mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0;
-    uint64_t end = asked->offset + asked->size;
+    bool punches = (op->mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0;
+    uint64_t end = op->offset + op->size;
     uint64_t before = content->view.extents.bytes;
-    content_note_changer(content, asked->thread);
-    content_punch(content, asked->offset, punches ? asked->size : 0);
-    twins_zeroed(handle->inode, asked->offset, punches ? end : asked->offset);
+    content_note_changer(content, op->thread);
+    content_punch(content, op->offset, punches ? op->size : 0);
+    twins_zeroed(handle->inode, op->offset, punches ? end : op->offset);
     quotas_follow(content, before);
-    if (!(asked->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
+    if (!(op->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
         content_truncate(content, end);
-    content_lose_privileges(content, asked->set_id_goes);
+    content_lose_privileges(content, op->clears_set_id);
     handle->written = true;
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
-    answer_ok(asked->done, asked->arg);
+    answer_ok(op->done, op->arg);
 }
 
-/* Are at least `room` bytes of the range in no hole? */
-static bool has_data(const struct extent_map *map, uint64_t offset, uint64_t size, uint64_t room)
+/* Returns true if at least `needed` bytes of the range are data, not holes. */
+static bool has_data(const struct extent_map *map, uint64_t offset, uint64_t size, uint64_t needed)
 {
     struct extent piece;
     uint64_t end = offset + size, data = 0;
-    while (data < room && extent_map_piece(map, offset, &piece) && piece.offset < end) {
+    while (data < needed && extent_map_piece(map, offset, &piece) && piece.offset < end) {
         offset = piece.offset + piece.size;
         data += min_u64(offset, end) - piece.offset;
     }
-    return data >= room;
+    return data >= needed;
 }
 
-static void room_told(void *arg, const struct fs_answer *answer)
+static void allocate_on_statfs(void *arg, const struct fs_answer *answer)
 {
-    struct allocating *asked = arg;
-    struct fs *fs = asked->fs;
-    const struct handle *handle = handle_get(fs, asked->handle);
-    uint64_t free_bytes = answer->error == 0 ? answer->room_free : UINT64_MAX; /* nobody knows */
-    uint64_t beyond = asked->size - min_u64(asked->size, free_bytes);
+    struct allocate_op *op = arg;
+    struct fs *fs = op->fs;
+    const struct handle *handle = handle_get(fs, op->handle);
+    uint64_t free_bytes = answer->error == 0 ? answer->room_free : UINT64_MAX; /* unknown */
+    uint64_t shortfall = op->size - min_u64(op->size, free_bytes);
     fs->room_free = answer->error == 0 ? free_bytes : 0;
     fs->room_ns = fs_now_ns(fs);
     if (handle && handle->content &&
-        !has_data(&handle->content->view.extents, asked->offset, asked->size, beyond))
-        answer_error(-ENOSPC, asked->done, asked->arg);
+        !has_data(&handle->content->view.extents, op->offset, op->size, shortfall))
+        answer_error(-ENOSPC, op->done, op->arg);
     else
-        allocate(asked);
-    free(asked);
+        allocate(op);
+    free(op);
 }
 
-/* Nothing is set aside: what a cluster has free is anybody's. But who asks for more than that is
- * told now, and not by a write later on. A database asks for little, and often: the answer to one
- * request holds for others that take a small part of it. */
+/* Reserves nothing, because the cluster's free space is shared. A request that exceeds the free
+ * space fails now, though, and not at a later write. Databases make many small requests, so one
+ * statfs result serves later requests for up to a quarter of the remaining space. */
 void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg)
 {
-    struct allocating asked = {fs, id, mode, offset, size, caller.uid != 0, caller.pid, done, arg};
-    int error = holes_check(handle_get(fs, id), &asked);
+    struct allocate_op op = {fs, id, mode, offset, size, caller.uid != 0, caller.pid, done, arg};
+    int error = allocate_check(handle_get(fs, id), &op);
     if (error < 0) {
         answer_error(error, done, arg);
         return;
     }
-    bool known = fs->room_ns > 0 && fs_now_ns(fs) - fs->room_ns < ROOM_HOLDS_NS;
+    bool known = fs->room_ns > 0 && fs_now_ns(fs) - fs->room_ns < FREE_SPACE_CACHE_NS;
     if ((mode & FALLOC_FL_PUNCH_HOLE) || (known && size <= fs->room_free / 4)) {
         if (!(mode & FALLOC_FL_PUNCH_HOLE))
             fs->room_free -= size;
-        allocate(&asked);
+        allocate(&op);
         return;
     }
-    fs_statfs(fs, room_told, base_copy(&asked, sizeof asked));
+    fs_statfs(fs, allocate_on_statfs, base_copy(&op, sizeof op));
 }
 
 /* ---- data and holes ---- */
 
-/* Where the run of pieces that begins at or before `offset` ends. */
+/* Returns the end of the contiguous data at `offset`, or `offset` if it is in a hole. */
 static uint64_t data_until(const struct extent_map *map, uint64_t offset)
 {
     struct extent piece;

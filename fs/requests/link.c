@@ -1,11 +1,9 @@
-/* link: one more name for a file. What one record holds moves to a file record first, whose
- * names are a set already; the record lists the new name before its reference is put
- * (chunks/links.c). An older version of toystore would forget the other names: links are refused
- * until every member of the cluster speaks the present protocol.
+/* link: hard links. A file that is stored in its directory entry is first promoted to a file
+ * record, which has a set of names. The record lists the new name before the reference is put
+ * (chunks/links.c). An older version of toystore would lose the other names, so links are refused
+ * until every member of the cluster supports them.
  *
- * A file that was made without a name gets its first by an exclusive put.
- *
- * Enters from mount/ops.c; leaves to chunks/links.c and content/publish.c. */
+ * A file that was created without a name gets its first name by an exclusive put. */
 #include "chunks/links.h"
 #include "entries/marks.h"
 #include "inodes/inode.h"
@@ -15,184 +13,183 @@
 
 #include <stdlib.h>
 
-struct linking {
+struct link_op {
     struct fs *fs;
     struct inode *inode; /* held */
     struct slice key;    /* owned */
     struct content *content;
     struct seen seen;
     unsigned tries;
-    bool settled; /* no rename was under way at the new name */
+    bool settled; /* has already waited for a rename at the new name */
     fs_done_fn *done;
     void *arg;
 };
 
-static void linking_free(struct linking *linking)
+static void link_free(struct link_op *op)
 {
-    if (linking->content)
-        content_unref(linking->content);
-    seen_free(&linking->seen);
-    slice_free(linking->key);
-    inode_release(linking->inode);
-    free(linking);
+    if (op->content)
+        content_unref(op->content);
+    seen_free(&op->seen);
+    slice_free(op->key);
+    inode_release(op->inode);
+    free(op);
 }
 
-static void linking_parent_looked(void *arg)
+static void link_on_parent_checked(void *arg)
 {
-    struct linking *linking = arg;
-    parent_changed(linking->fs, linking->key, fs_wall_ns(linking->fs));
-    answer_entry(linking->inode, linking->done, linking->arg);
-    linking_free(linking);
+    struct link_op *op = arg;
+    parent_changed(op->fs, op->key, fs_wall_ns(op->fs));
+    answer_entry(op->inode, op->done, op->arg);
+    link_free(op);
 }
 
-static void linking_end(struct linking *linking, int error)
+static void link_end(struct link_op *op, int error)
 {
     if (error == 0) {
-        parent_check(linking->fs, linking->key, linking_parent_looked, linking);
+        parent_check(op->fs, op->key, link_on_parent_checked, op);
         return;
     }
-    answer_error(error, linking->done, linking->arg);
-    linking_free(linking);
+    answer_error(error, op->done, op->arg);
+    link_free(op);
 }
 
 /* ---- the first name ---- */
 
-static void named(void *arg, int error)
+static void link_on_named(void *arg, int error)
 {
-    struct linking *linking = arg;
-    struct content *content = linking->content;
+    struct link_op *op = arg;
+    struct content *content = op->content;
     content->exclusive = false;
     if (error < 0) {
         content_unname(content);
-        linking_end(linking, error);
+        link_end(op, error);
         return;
     }
-    inode_name(linking->inode, linking->key);
-    quotas_count(linking->fs, key_parent_of(linking->key), 1, inode_stored(linking->inode));
-    linking_parent_looked(linking); /* by the publication */
+    inode_name(op->inode, op->key);
+    quotas_count(op->fs, key_parent_of(op->key), 1, inode_stored(op->inode));
+    link_on_parent_checked(op); /* the publication has checked the parent */
 }
 
-static void name_first(struct linking *linking)
+static void link_first_name(struct link_op *op)
 {
-    struct content *content = linking->content = content_ref(linking->inode->content);
+    struct content *content = op->content = content_ref(op->inode->content);
     content->exclusive = true;
-    content_name(content, linking->key);
-    content_publish(content, named, linking);
+    content_name(content, op->key);
+    content_publish(content, link_on_named, op);
 }
 
-/* ---- one more ---- */
+/* ---- an additional name ---- */
 
-static void linking_look_at(struct linking *linking);
+static void link_read_source(struct link_op *op);
 
-static void counted(void *arg, int error, unsigned count)
+static void link_on_counted(void *arg, int error, unsigned count)
 {
-    struct linking *linking = arg;
-    struct inode *inode = linking->inode;
+    struct link_op *op = arg;
+    struct inode *inode = op->inode;
     (void)error;
-    inode_name(inode, linking->key);
+    inode_name(inode, op->key);
     inode->seen.links = count > 2 ? count : 2;
-    inode_changed(inode, linking->seen.attributes.ctime_ns);
-    linking_end(linking, 0);
+    inode_changed(inode, op->seen.attributes.ctime_ns);
+    link_end(op, 0);
 }
 
-static void linking_stands(void *arg, int error, const struct links_record *record)
+static void link_on_confirmed(void *arg, int error, const struct links_record *record)
 {
-    struct linking *linking = arg;
+    struct link_op *op = arg;
     if (error < 0)
-        linking_end(linking, error);
+        link_end(op, error);
     else
-        links_count(linking->fs, &linking->seen.file,
-                    blob_slice(record ? record->value : linking->seen.value), counted, linking);
+        links_count(op->fs, &op->seen.file, blob_slice(record ? record->value : op->seen.value),
+                    link_on_counted, op);
 }
 
-static void linking_again(void *arg, int error);
+static void link_retry(void *arg, int error);
 
-/* What stood there may have been renamed, and only its mark was left. */
-static void linking_linked(void *arg, const struct toystore_result *result)
+/* A conflict may be only the intent record that a rename left at the new name. */
+static void link_on_put(void *arg, const struct toystore_result *result)
 {
-    struct linking *linking = arg;
-    struct fs *fs = linking->fs;
-    if (result->status == TOYSTORE_CONFLICT && places_move(fs) && !linking->settled) {
-        linking->settled = true;
-        moving_settle(fs, linking->key, linking_again, linking);
+    struct link_op *op = arg;
+    struct fs *fs = op->fs;
+    if (result->status == TOYSTORE_CONFLICT && places_move(fs) && !op->settled) {
+        op->settled = true;
+        moving_settle(fs, op->key, link_retry, op);
         return;
     }
     if (result->status != TOYSTORE_OK) { /* the record lists a name that does not refer to it */
-        links_settle(fs, &linking->seen.file, linking->key, NULL, NULL);
-        linking_end(linking, error_of(result));
+        links_settle(fs, &op->seen.file, op->key, NULL, NULL);
+        link_end(op, error_of(result));
         return;
     }
-    links_stand(fs, &linking->seen, linking->key, linking_stands, linking);
+    links_stand(fs, &op->seen, op->key, link_on_confirmed, op);
 }
 
-static void linking_listed(void *arg, int error, const struct links_record *record)
+static void link_on_name_added(void *arg, int error, const struct links_record *record)
 {
-    struct linking *linking = arg;
-    struct seen *seen = &linking->seen;
+    struct link_op *op = arg;
+    struct seen *seen = &op->seen;
     if (error < 0) {
-        linking_end(linking, error);
+        link_end(op, error);
         return;
     }
     if (record)
         seen_take_links(seen, record);
-    struct toystore_request request = put_over(linking->key, TOYSTORE_REFERENCE, NULL);
+    struct toystore_request request = put_over(op->key, TOYSTORE_REFERENCE, NULL);
     request.attributes = seen->attributes;
     struct blob *extra = moves_with_came(slice_of(NULL, 0), (struct came){0});
     request.extra = bytes_of(blob_slice(extra));
     request.attributes.file = seen->file;
-    fs_submit(linking->fs, &request, linking_linked, linking);
+    fs_submit(op->fs, &request, link_on_put, op);
     blob_unref(&extra);
 }
 
-static void linking_again(void *arg, int error)
+static void link_retry(void *arg, int error)
 {
-    struct linking *linking = arg;
+    struct link_op *op = arg;
     if (error < 0)
-        linking_end(linking, error);
+        link_end(op, error);
     else
-        linking_look_at(linking);
+        link_read_source(op);
 }
 
-static void linking_loaded(void *arg, int error)
+static void link_on_loaded(void *arg, int error)
 {
-    struct linking *linking = arg;
-    struct content *content = linking->content;
+    struct link_op *op = arg;
+    struct content *content = op->content;
     if (error < 0) {
-        linking_end(linking, error);
+        link_end(op, error);
         return;
     }
     content->as_record = true;
     content_change(content, (struct change){.type = CHANGE_SET});
-    content_publish(content, linking_again, linking);
+    content_publish(content, link_retry, op);
 }
 
-static void linking_seen(void *arg, int error, const struct seen *seen)
+static void link_on_source_read(void *arg, int error, const struct seen *seen)
 {
-    struct linking *linking = arg;
-    struct inode *inode = linking->inode;
+    struct link_op *op = arg;
+    struct inode *inode = op->inode;
     if (error == 0 && seen->kind == TOYSTORE_DIRECTORY)
         error = -EPERM;
     if (error < 0) {
-        linking_end(linking, error);
+        link_end(op, error);
         return;
     }
-    seen_take(&linking->seen, seen);
+    seen_take(&op->seen, seen);
     if (seen->kind == TOYSTORE_REFERENCE) {
-        links_add(linking->fs, &linking->seen, linking->key, slice_of(NULL, 0), linking_listed,
-                  linking);
+        links_add(op->fs, &op->seen, op->key, slice_of(NULL, 0), link_on_name_added, op);
         return;
     }
-    if (linking->content == NULL)
-        linking->content = inode_content(inode);
-    content_renew(linking->content, seen, false, linking_loaded, linking);
+    if (op->content == NULL)
+        op->content = inode_content(inode);
+    content_renew(op->content, seen, false, link_on_loaded, op);
 }
 
-static void linking_look_at(struct linking *linking)
+static void link_read_source(struct link_op *op)
 {
-    if (++linking->tries < CONFLICTS_MAX)
-        inode_look(linking->inode, linking_seen, linking);
+    if (++op->tries < CONFLICTS_MAX)
+        inode_look(op->inode, link_on_source_read, op);
     else
-        linking_end(linking, -ETIMEDOUT);
+        link_end(op, -ETIMEDOUT);
 }
 
 void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, fs_done_fn *done,
@@ -214,13 +211,13 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
         answer_error(error, done, arg);
         return;
     }
-    struct linking *linking = base_alloc(sizeof *linking);
-    *linking = (struct linking){.fs = fs, .inode = inode, .key = key, .done = done, .arg = arg};
+    struct link_op *op = base_alloc(sizeof *op);
+    *op = (struct link_op){.fs = fs, .inode = inode, .key = key, .done = done, .arg = arg};
     inode_hold(inode);
     if (first)
-        name_first(linking);
-    else if (inode_ahead(inode)) /* what others do not know yet they must see first */
-        content_publish(inode->content, linking_again, linking);
+        link_first_name(op);
+    else if (inode_ahead(inode)) /* local changes must be published first */
+        content_publish(inode->content, link_retry, op);
     else
-        linking_look_at(linking);
+        link_read_source(op);
 }

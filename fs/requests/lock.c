@@ -1,16 +1,13 @@
-/* lock: locking, releasing and asking who has locked, as the kernel asks for it.
+/* lock: the kernel's requests to take, release and test locks.
  *
- * A file that was only just made is published before it is locked: of two mounts that make one at
- * the same moment, the second goes over to the file of the first, and locks that.
- *
- * Enters from mount/ops.c and from the requests on open files; leaves to locks/locks.c and
- * locks/sight.c. */
+ * A new file is published before it is locked. If two mounts create it concurrently, the second
+ * thereby switches to the first one's file, and locks that. */
 #include "locks/locks_priv.h"
 #include "requests/requests.h"
 
 #include <stdlib.h>
 
-struct requesting {
+struct lock_op {
     struct inode *inode; /* held */
     enum asked asked;
     struct fs_lock lock;
@@ -19,8 +16,8 @@ struct requesting {
     void *arg;
 };
 
-/* Where the kernel's numbers end, the file does. */
-static struct lock locking_lock_from(const struct fs_lock *from)
+/* Converts the kernel's lock. A range that ends at the largest offset extends to end of file. */
+static struct lock lock_from_kernel(const struct fs_lock *from)
 {
     return (struct lock){.flock = from->flock,
                          .exclusive = from->type == FS_LOCK_EXCLUSIVE,
@@ -31,18 +28,18 @@ static struct lock locking_lock_from(const struct fs_lock *from)
                          .handle = from->handle};
 }
 
-static void locking_end(struct requesting *requesting, const struct fs_answer *answer)
+static void lock_op_end(struct lock_op *op, const struct fs_answer *answer)
 {
-    struct inode *inode = requesting->inode;
-    requesting->done(requesting->arg, answer);
-    free(requesting);
+    struct inode *inode = op->inode;
+    op->done(op->arg, answer);
+    free(op);
     inode_release(inode);
 }
 
-static void locking_answered(void *arg, int error, const struct lock *blocker)
+static void lock_on_answer(void *arg, int error, const struct lock *blocker)
 {
-    struct requesting *requesting = arg;
-    struct fs_answer answer = {.error = error, .lock = requesting->lock};
+    struct lock_op *op = arg;
+    struct fs_answer answer = {.error = error, .lock = op->lock};
     answer.lock.type = FS_UNLOCK;
     if (blocker) {
         answer.lock.type = blocker->exclusive ? FS_LOCK_EXCLUSIVE : FS_LOCK_SHARED;
@@ -50,42 +47,42 @@ static void locking_answered(void *arg, int error, const struct lock *blocker)
         answer.lock.last = blocker->last;
         answer.lock.pid = blocker->pid;
     }
-    locking_end(requesting, &answer);
+    lock_op_end(op, &answer);
 }
 
-static void locking_ask(struct requesting *requesting)
+static void lock_op_submit(struct lock_op *op)
 {
     struct asking *asking = base_alloc(sizeof *asking);
-    *asking = (struct asking){.asked = requesting->asked,
-                              .lock = locking_lock_from(&requesting->lock),
-                              .waits = requesting->waits,
-                              .done = locking_answered,
-                              .arg = requesting};
-    locks_ask(requesting->inode, asking);
+    *asking = (struct asking){.asked = op->asked,
+                              .lock = lock_from_kernel(&op->lock),
+                              .waits = op->waits,
+                              .done = lock_on_answer,
+                              .arg = op};
+    locks_ask(op->inode, asking);
 }
 
-/* It has a name, or what was written is published. */
-static void locking_published(void *arg, int error)
+/* Continues after the new file, or the changes made under the lock, have been published. */
+static void lock_on_published(void *arg, int error)
 {
-    struct requesting *requesting = arg;
+    struct lock_op *op = arg;
     if (error < 0)
-        locking_end(requesting, &(struct fs_answer){.error = -ENOLCK});
+        lock_op_end(op, &(struct fs_answer){.error = -ENOLCK});
     else
-        locking_ask(requesting);
+        lock_op_submit(op);
 }
 
-static struct requesting *requesting_new(struct fs *fs, uint64_t node, const struct fs_lock *lock,
-                                         fs_done_fn *done, void *arg)
+static struct lock_op *lock_op_new(struct fs *fs, uint64_t node, const struct fs_lock *lock,
+                                   fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, node);
     if (inode == NULL || inode->control || !fs->config.locks) {
         answer_error(inode ? -ENOLCK : -ESTALE, done, arg);
         return NULL;
     }
-    struct requesting *requesting = base_alloc(sizeof *requesting);
-    *requesting = (struct requesting){.inode = inode, .lock = *lock, .done = done, .arg = arg};
+    struct lock_op *op = base_alloc(sizeof *op);
+    *op = (struct lock_op){.inode = inode, .lock = *lock, .done = done, .arg = arg};
     inode_hold(inode);
-    return requesting;
+    return op;
 }
 
 void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool waits, fs_done_fn *done,
@@ -93,23 +90,23 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
 {
     struct inode *inode = inode_get(fs, node);
     if (lock->type == FS_UNLOCK && (inode == NULL || inode->locked == NULL)) {
-        answer_ok(done, arg); /* who gives back what he never had is told that it is gone */
+        answer_ok(done, arg); /* releasing a lock that is not held succeeds */
         return;
     }
-    struct requesting *requesting = requesting_new(fs, node, lock, done, arg);
-    if (requesting == NULL)
+    struct lock_op *op = lock_op_new(fs, node, lock, done, arg);
+    if (op == NULL)
         return;
-    requesting->waits = waits;
-    requesting->asked = lock->type == FS_UNLOCK ? ASKED_UNLOCK : ASKED_LOCK;
+    op->waits = waits;
+    op->asked = lock->type == FS_UNLOCK ? ASKED_UNLOCK : ASKED_LOCK;
     struct content *content = inode->content;
     if (content && lock->type != FS_UNLOCK)
         content->never_sloppy = true;
     if (inode->locked && lock->type != FS_LOCK_EXCLUSIVE) /* others may read from now on */
-        sight_publish(inode, lock, locking_published, requesting);
+        sight_publish(inode, lock, lock_on_published, op);
     else if (content && !content->base.born && content_dirty(content))
-        content_publish(content, locking_published, requesting);
+        content_publish(content, lock_on_published, op);
     else
-        locking_ask(requesting);
+        lock_op_submit(op);
 }
 
 void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_done_fn *done,
@@ -119,11 +116,11 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
         answer_ok(done, arg);
         return;
     }
-    struct requesting *requesting = requesting_new(fs, node, lock, done, arg);
-    if (requesting == NULL)
+    struct lock_op *op = lock_op_new(fs, node, lock, done, arg);
+    if (op == NULL)
         return;
-    requesting->asked = ASKED_TEST;
-    locking_ask(requesting);
+    op->asked = ASKED_TEST;
+    lock_op_submit(op);
 }
 
 void fs_lock_forget(struct fs *fs, const void *arg)
@@ -134,8 +131,8 @@ void fs_lock_forget(struct fs *fs, const void *arg)
         LIST_EACH(link, &locked->row)
         {
             struct asking *asking = container_of(link, struct asking, link);
-            const struct requesting *requesting = asking->arg;
-            if (asking->asked != ASKED_LOCK || asking->done == NULL || requesting->arg != arg)
+            const struct lock_op *op = asking->arg;
+            if (asking->asked != ASKED_LOCK || asking->done == NULL || op->arg != arg)
                 continue;
             locks_forget(locked, asking);
             return;
@@ -183,54 +180,54 @@ void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg)
 
 /* ---- files that are being closed ---- */
 
-struct closing {
+struct close_op {
     struct inode *inode; /* held */
-    struct lock lock;    /* what goes */
+    struct lock lock;    /* the locks to release */
     enum asked asked;
-    struct fs_answer answer; /* to the close */
+    struct fs_answer answer; /* the result of the close */
     fs_done_fn *done;
     void *arg;
 };
 
-static void closing_handle_end(void *arg, int error, const struct lock *blocker)
+static void close_on_unlocked(void *arg, int error, const struct lock *blocker)
 {
-    struct closing *closing = arg;
+    struct close_op *op = arg;
     (void)error;
     (void)blocker;
-    closing->done(closing->arg, &closing->answer);
-    inode_release(closing->inode);
-    free(closing);
+    op->done(op->arg, &op->answer);
+    inode_release(op->inode);
+    free(op);
 }
 
-/* It is published: now the locks go. */
-static void locking_closed(void *arg, const struct fs_answer *answer)
+/* Releases the locks, now that the file is flushed. */
+static void close_on_flushed(void *arg, const struct fs_answer *answer)
 {
-    struct closing *closing = arg;
-    closing->answer = *answer;
+    struct close_op *op = arg;
+    op->answer = *answer;
     struct asking *asking = base_alloc(sizeof *asking);
-    *asking = (struct asking){
-        .asked = closing->asked, .lock = closing->lock, .done = closing_handle_end, .arg = closing};
-    locks_ask(closing->inode, asking);
+    *asking =
+        (struct asking){.asked = op->asked, .lock = op->lock, .done = close_on_unlocked, .arg = op};
+    locks_ask(op->inode, asking);
 }
 
-static struct closing *closing_new(struct inode *inode, enum asked asked, fs_done_fn *done,
-                                   void *arg)
+static struct close_op *close_op_new(struct inode *inode, enum asked asked, fs_done_fn *done,
+                                     void *arg)
 {
-    struct closing *closing = base_alloc(sizeof *closing);
-    *closing = (struct closing){.inode = inode, .asked = asked, .done = done, .arg = arg};
+    struct close_op *op = base_alloc(sizeof *op);
+    *op = (struct close_op){.inode = inode, .asked = asked, .done = done, .arg = arg};
     inode_hold(inode);
-    return closing;
+    return op;
 }
 
-static void all_published(void *arg, int error)
+static void close_on_published(void *arg, int error)
 {
-    struct closing *closing = arg;
-    (void)error; /* the handle has it still */
-    fs_flush(closing->inode->fs, closing->lock.handle, locking_closed, closing);
+    struct close_op *op = arg;
+    (void)error; /* the handle keeps the error */
+    fs_flush(op->inode->fs, op->lock.handle, close_on_flushed, op);
 }
 
-/* A process that closes the file, or is killed, releases its locks as any other: all that it has
- * changed is published before. */
+/* Closing the file, also by being killed, releases locks like an explicit unlock: all changes of
+ * the process are published first. */
 void fs_flush_by(struct fs *fs, uint64_t id, uint64_t owner, uint32_t thread, fs_done_fn *done,
                  void *arg)
 {
@@ -239,15 +236,15 @@ void fs_flush_by(struct fs *fs, uint64_t id, uint64_t owner, uint32_t thread, fs
         fs_flush(fs, id, done, arg);
         return;
     }
-    struct closing *closing = closing_new(handle->inode, ASKED_UNLOCK, done, arg);
-    closing->lock = (struct lock){.owner = owner, .last = UINT64_MAX, .handle = id};
+    struct close_op *op = close_op_new(handle->inode, ASKED_UNLOCK, done, arg);
+    op->lock = (struct lock){.owner = owner, .last = UINT64_MAX, .handle = id};
     content_unlock(handle->content);
     if (locks_held(handle->inode, owner, id)) {
         const struct fs_lock lock = {
             .owner = owner, .handle = id, .pid = sight_process(fs, thread), .type = FS_UNLOCK};
-        sight_publish(handle->inode, &lock, all_published, closing);
+        sight_publish(handle->inode, &lock, close_on_published, op);
     } else {
-        all_published(closing, 0);
+        close_on_published(op, 0);
     }
 }
 
@@ -258,8 +255,8 @@ void fs_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         handle_release(fs, id, done, arg);
         return;
     }
-    struct closing *closing = closing_new(handle->inode, ASKED_CLOSE, done, arg);
-    closing->lock.handle = id;
+    struct close_op *op = close_op_new(handle->inode, ASKED_CLOSE, done, arg);
+    op->lock.handle = id;
     content_unlock(handle->content);
-    handle_release(fs, id, locking_closed, closing);
+    handle_release(fs, id, close_on_flushed, op);
 }

@@ -1,6 +1,5 @@
-/* lookup: from a name to an inode, and the end of the kernel's interest in one.
- *
- * Enters from mount/ops.c; leaves to listing/plus.c and entries/look.c. */
+/* lookup: LOOKUP, which resolves a name to an inode, and FORGET, which drops the kernel's
+ * references to an inode. */
 #include "entries/decided.h"
 #include "entries/look.h"
 #include "listing/conflicts.h"
@@ -13,25 +12,25 @@
 
 #include <stdlib.h>
 
-enum { LEAVING_PAUSE_MS = 5, LEAVING_MS = 1000 };
+enum { RENAME_POLL_MS = 5, RENAME_WAIT_MS = 1000 };
 
 struct lookup {
     struct fs *fs;
     struct slice key;     /* owned */
-    struct inode *inode;  /* held, while it follows what was seen */
+    struct inode *inode;  /* held while it is updated to the version that was read */
     struct inode *parent; /* held */
-    struct seen seen;     /* of a small file that is known under another name, too */
-    uint64_t asked_ns;
-    uint32_t thread;   /* that asks */
-    bool whole;        /* for an open that is tried again: see open_retry_of */
-    bool first_stands; /* see name_found_before */
-    bool is_second;    /* that name stands as well */
-    unsigned waited;   /* for quotas: first for which there are, then for what is used */
+    struct seen seen;     /* the entry, kept while another name of the file is checked */
+    uint64_t started_ns;
+    uint32_t thread;        /* the calling thread */
+    bool whole;             /* reads the whole file, for a retried open: see open_retry_of() */
+    bool first_name_exists; /* see name_found_before() */
+    bool is_second;         /* the inline file also exists under its other name */
+    unsigned quota_waits;   /* first for the list of quotas, then for their usage */
     fs_done_fn *done;
     void *arg;
 };
 
-static void lookup_ask(void *arg);
+static void lookup_read(void *arg);
 
 static void lookup_free(struct lookup *lookup)
 {
@@ -55,7 +54,7 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
             (struct found_by){lookup->thread, hash64(lookup->key), fs_now_ns(lookup->fs)};
         inode_told(inode);
         struct fs_answer answer = {.node = inode->id};
-        inode_tell_since(inode, lookup->asked_ns, &answer.attr);
+        inode_tell_since(inode, lookup->started_ns, &answer.attr);
         lookup->done(lookup->arg, &answer);
         inode_release(inode);
     } else {
@@ -64,9 +63,11 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
     lookup_free(lookup);
 }
 
-/* Nobody can be asked. Told so, the kernel drops the name, and unmounts what is mounted on it or
- * below it. So the way there stays as it was known, like the root. Of a file that is covered nobody
- * sees anything; if it only has the name of one, whoever wants its attributes asks again. */
+/* Handles a lookup that the store could not answer. On an error the kernel drops the name and
+ * unmounts whatever is mounted on or below it, so a name on the path to a mount point is answered
+ * from the cached inode, like the root. The attributes of a covered file are invisible. Because a
+ * file may merely share a mount point's name, its reply is marked `unsure`, so that its attributes
+ * are requested again. */
 static void lookup_failed(struct lookup *lookup, int error)
 {
     struct fs *fs = lookup->fs;
@@ -84,10 +85,10 @@ static void lookup_failed(struct lookup *lookup, int error)
     lookup_free(lookup);
 }
 
-static void lookup_followed(void *arg, int error)
+static void lookup_on_updated(void *arg, int error)
 {
     struct lookup *lookup = arg;
-    (void)error; /* it shows what it has */
+    (void)error; /* the inode keeps its current version */
     lookup_end(lookup, lookup->inode, 0);
 }
 
@@ -103,11 +104,12 @@ static void lookup_found(struct lookup *lookup, const struct seen *seen)
         inode->number = 0;
         inode->is_second = false;
     }
-    inode_follow(lookup->inode, seen, lookup_followed, lookup);
+    inode_follow(lookup->inode, seen, lookup_on_updated, lookup);
 }
 
-/* A small file that this mount knows under another name, which it had still when it was seen. */
-static struct inode *known_elsewhere(struct lookup *lookup, const struct seen *seen)
+/* Returns the inode of an inline file that this mount knows under another name, or NULL. The file
+ * must still have had that name when it was last read. */
+static struct inode *inode_under_other_name(struct lookup *lookup, const struct seen *seen)
 {
     struct inode *inode = inode_of_file(lookup->fs, &seen->file);
     if (inode == NULL || seen->kind != TOYSTORE_FILE || seen->sibling ||
@@ -117,8 +119,9 @@ static struct inode *known_elsewhere(struct lookup *lookup, const struct seen *s
     return gone ? NULL : inode;
 }
 
-/* The file has left the name at which its thread has just found it: see name_found_before. */
-static void begin_anew(struct lookup *lookup)
+/* Fails with ESTALE, so that the kernel restarts the call: the file has left the name at which this
+ * thread has just found it. See name_found_before(). */
+static void lookup_restart_call(struct lookup *lookup)
 {
     struct inode *inode = inode_of_file(lookup->fs, &lookup->seen.file);
     if (inode)
@@ -126,18 +129,19 @@ static void begin_anew(struct lookup *lookup)
     lookup_end(lookup, NULL, -ESTALE);
 }
 
-/* Has another mount renamed it? Then it goes along; else, since a rename that was cut short, the
- * name is a file of its own, with a number of its own, as long as both are known: mv, cp and diff
- * take two names with one number for the same file. */
-static void old_name_seen(void *arg, int error, const struct seen *seen)
+/* Handles the entry at an inline file's previously known name. If the file has left that name,
+ * another mount renamed it, and the inode follows. Otherwise an interrupted rename left two files.
+ * The new name then gets its own inode number while both are known, because mv, cp and diff take
+ * two names with one number for the same file. */
+static void lookup_on_old_name_read(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
-    struct inode *inode = known_elsewhere(lookup, &lookup->seen);
-    if (inode_wait_moved(inode, lookup_ask, lookup))
+    struct inode *inode = inode_under_other_name(lookup, &lookup->seen);
+    if (inode_wait_moved(inode, lookup_read, lookup))
         return;
     bool moved = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file));
-    if (moved && lookup->first_stands) {
-        begin_anew(lookup);
+    if (moved && lookup->first_name_exists) {
+        lookup_restart_call(lookup);
         return;
     }
     if (moved && inode) {
@@ -150,17 +154,19 @@ static void old_name_seen(void *arg, int error, const struct seen *seen)
     lookup_found(lookup, &lookup->seen);
 }
 
-/* The request that makes the name comes next, and cannot wait for a number itself. */
+/* Replies ENOENT once the quota usage is known. A create may follow, and cannot wait for the usage
+ * itself. */
 static void lookup_absent(void *arg)
 {
     struct lookup *lookup = arg;
-    if (lookup->waited++ >= 2 ||
+    if (lookup->quota_waits++ >= 2 ||
         !quotas_wait_to_name(lookup->fs, key_parent_of(lookup->key), lookup_absent, lookup))
         lookup_end(lookup, NULL, -ENOENT);
 }
 
-/* Who finds no such name may make it next: not in a directory that another mount has removed. */
-static void lookup_parent_seen(void *arg, int error, const struct seen *seen)
+/* Records whether another mount has removed the parent, so that a create which follows the failed
+ * lookup is refused. */
+static void lookup_on_parent_read(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
     if (error == 0)
@@ -169,26 +175,28 @@ static void lookup_parent_seen(void *arg, int error, const struct seen *seen)
     lookup_absent(lookup);
 }
 
-static void lookup_published(void *arg, int error)
+static void lookup_on_published(void *arg, int error)
 {
-    (void)error; /* the file's own handles hear it */
-    lookup_ask(arg);
+    (void)error; /* reported through the file's handles */
+    lookup_read(arg);
 }
 
-/* The store shows that the name is not the file's that was here, or that nobody is at it. Another
- * mount has done that; or the file is about to be made there, or was, since this was asked for. */
-static bool is_settled(struct lookup *lookup, struct inode *inode, int error,
-                       const struct seen *seen)
+/* Handles an entry that is missing, or belongs to another file than the local `inode`. If another
+ * mount changed it, removes the name from the inode and returns true. If the local file is about to
+ * be created there, or got the name after the read began, takes over the lookup and returns
+ * false. */
+static bool reconcile_name(struct lookup *lookup, struct inode *inode, int error,
+                           const struct seen *seen)
 {
     struct content *content = inode->content;
-    bool unborn = inode_ahead(inode) && !content->base.born;
+    bool is_new = inode_ahead(inode) && !content->base.born;
     if (seen->at_ns <= inode->named_ns) {
-        lookup_ask(lookup);
-    } else if (unborn && error < 0) {
+        lookup_read(lookup);
+    } else if (is_new && error < 0) {
         inode_hold(inode);
         lookup_end(lookup, inode, 0);
-    } else if (unborn) { /* both become one, or this one was replaced */
-        content_publish(content, lookup_published, lookup);
+    } else if (is_new) { /* the two files merge, or the local one was replaced */
+        content_publish(content, lookup_on_published, lookup);
     } else {
         inode_unname(inode, lookup->key);
         return true;
@@ -196,18 +204,21 @@ static bool is_settled(struct lookup *lookup, struct inode *inode, int error,
     return false;
 }
 
-/* ---- Before a rename the kernel looks both names up; if they are one file, it says 0 and asks
- * nobody. So of two mounts that make the same rename both would win. When the first name is gone by
- * now, ESTALE has the kernel begin anew. ---- */
+/* ---- concurrent renames ----
+ *
+ * Before a rename the kernel looks up both names. If they are one file, it returns 0 without
+ * sending a request, so two mounts that make the same rename would both succeed. If the first name
+ * is gone by the second lookup, ESTALE makes the kernel restart the call. */
 
-/* The name at which this thread has just found the file that a rename has brought here. */
+/* If a rename brought the file to this key, returns the other name at which this thread has just
+ * found it. Otherwise returns NULL. */
 static const struct name *name_found_before(const struct lookup *lookup, const struct seen *seen)
 {
     const struct inode *inode = inode_of_file(lookup->fs, &seen->file);
     struct came came;
-    if (inode == NULL || lookup->whole || lookup->first_stands || lookup->fs->config.exports ||
+    if (inode == NULL || lookup->whole || lookup->first_name_exists || lookup->fs->config.exports ||
         inode->found_by.thread != lookup->thread || inode->found_by.key == hash64(lookup->key) ||
-        lookup->asked_ns > inode->found_by.at_ns + FRESH_MS * 1000000ull ||
+        lookup->started_ns > inode->found_by.at_ns + FRESH_MS * 1000000ull ||
         !moves_came(blob_slice(seen->extra), &came) || !came.replaces)
         return NULL;
     LIST_EACH(link, &inode->names)
@@ -219,55 +230,56 @@ static const struct name *name_found_before(const struct lookup *lookup, const s
     return NULL;
 }
 
-static void first_name_seen(void *arg, int error, const struct seen *seen)
+static void lookup_on_first_name_read(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
     struct fs *fs = lookup->fs;
     struct came came;
     if (error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file))) {
-        begin_anew(lookup);
+        lookup_restart_call(lookup);
         return;
     }
-    /* A small file is two of them meanwhile. A rename that was cut short never ends. */
-    bool leaving = error == 0 && seen->kind == TOYSTORE_REFERENCE &&
-                   moves_came(blob_slice(lookup->seen.extra), &came) &&
-                   op_equal(&came.copy_of, &seen->op);
-    if (leaving && fs_now_ns(fs) - lookup->asked_ns < LEAVING_MS * 1000000ull) {
-        fs->face.after(fs->face.arg, LEAVING_PAUSE_MS, lookup_ask, lookup);
+    /* Wait for the rename to remove the old name, but not for ever: it may have been interrupted.
+     * An inline file needs no wait, because it counts as two files meanwhile. */
+    bool being_renamed = error == 0 && seen->kind == TOYSTORE_REFERENCE &&
+                         moves_came(blob_slice(lookup->seen.extra), &came) &&
+                         op_equal(&came.copy_of, &seen->op);
+    if (being_renamed && fs_now_ns(fs) - lookup->started_ns < RENAME_WAIT_MS * 1000000ull) {
+        fs->face.after(fs->face.arg, RENAME_POLL_MS, lookup_read, lookup);
         return;
     }
-    lookup->first_stands = true;
-    lookup_ask(lookup);
+    lookup->first_name_exists = true;
+    lookup_read(lookup);
 }
 
-static void lookup_looked(void *arg, int error, const struct seen *seen)
+static void lookup_on_read(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
     struct fs *fs = lookup->fs;
     struct inode *inode = inode_at(fs, lookup->key);
-    bool asked = error == 0 || error == -ENOENT;
-    bool stands = inode && error == 0 && inode_is(inode, seen);
-    if (inode && inode_ahead(inode) && (stands || !asked)) { /* what is here is newer, */
-        if (stands && seen->links > 0)
-            inode->seen.links = seen->links; /* but for names that others give and take */
+    bool answered = error == 0 || error == -ENOENT;
+    bool matches = inode && error == 0 && inode_is(inode, seen);
+    if (inode && inode_ahead(inode) && (matches || !answered)) { /* the local state is newer */
+        if (matches && seen->links > 0)
+            inode->seen.links = seen->links; /* except for links changed by other mounts */
         inode_hold(inode);
         lookup_end(lookup, inode, 0);
         return;
     }
     const struct inode *found = error == 0 ? inode_of_file(fs, &seen->file) : NULL;
-    if (asked && !stands &&
-        (inode_wait_moved(inode, lookup_ask, lookup) ||
-         inode_wait_moved(found, lookup_ask, lookup)))
+    if (answered && !matches &&
+        (inode_wait_moved(inode, lookup_read, lookup) ||
+         inode_wait_moved(found, lookup_read, lookup)))
         return;
-    if (inode && asked && !stands && !is_settled(lookup, inode, error, seen))
+    if (inode && answered && !matches && !reconcile_name(lookup, inode, error, seen))
         return;
-    if (!asked) {
+    if (!answered) {
         lookup_failed(lookup, error);
         return;
     }
     if (error < 0) {
         if (lookup->parent != fs->root && !inode_fresh(lookup->parent))
-            inode_glance(lookup->parent, 0, lookup_parent_seen, lookup);
+            inode_glance(lookup->parent, 0, lookup_on_parent_read, lookup);
         else
             lookup_absent(lookup);
         return;
@@ -275,31 +287,33 @@ static void lookup_looked(void *arg, int error, const struct seen *seen)
     const struct name *first = name_found_before(lookup, seen);
     if (first) {
         seen_take(&lookup->seen, seen);
-        glance(fs, first->key, 0, first_name_seen, lookup);
+        glance(fs, first->key, 0, lookup_on_first_name_read, lookup);
         return;
     }
-    const struct inode *known = known_elsewhere(lookup, seen);
+    const struct inode *known = inode_under_other_name(lookup, seen);
     if (known) {
         seen_take(&lookup->seen, seen);
-        glance(fs, inode_key(known), 0, old_name_seen, lookup);
+        glance(fs, inode_key(known), 0, lookup_on_old_name_read, lookup);
         return;
     }
     lookup_found(lookup, seen);
 }
 
-static void lookup_ask(void *arg)
+static void lookup_read(void *arg)
 {
     struct lookup *lookup = arg;
     if (lookup->whole)
-        look(lookup->fs, lookup->key, lookup_looked, lookup);
+        look(lookup->fs, lookup->key, lookup_on_read, lookup);
     else
-        glance(lookup->fs, lookup->key, 0, lookup_looked, lookup);
+        glance(lookup->fs, lookup->key, 0, lookup_on_read, lookup);
 }
 
-/* ---- A directory was renamed here a moment ago, and both names still have their marks: the kernel
- * is told what it knows already. ---- */
+/* ---- committed directory renames ----
+ *
+ * This mount has just renamed a directory, and both names still carry intent records. The lookup
+ * returns the final state, which the kernel already has. */
 
-static const struct decided *decided_as_known(const struct lookup *lookup)
+static const struct decided *cached_committed_rename(const struct lookup *lookup)
 {
     const struct decided *decided = decided_at(lookup->fs, lookup->key);
     const struct inode *inode = inode_at(lookup->fs, lookup->key);
@@ -310,13 +324,13 @@ static const struct decided *decided_as_known(const struct lookup *lookup)
     return known ? decided : NULL;
 }
 
-static void lookup_decided(void *arg, bool stands)
+static void lookup_on_rename_checked(void *arg, bool matches)
 {
     struct lookup *lookup = arg;
     struct inode *inode = inode_at(lookup->fs, lookup->key);
-    const struct decided *decided = stands ? decided_as_known(lookup) : NULL;
+    const struct decided *decided = matches ? cached_committed_rename(lookup) : NULL;
     if (decided == NULL) {
-        lookup_ask(lookup);
+        lookup_read(lookup);
     } else if (inode) {
         decided_seen(decided, &lookup->seen);
         inode_saw(inode, &lookup->seen);
@@ -361,17 +375,17 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     struct inode *inode = inode_at(fs, key);
     if (inode)
         way_ahead(inode);
-    lookup->asked_ns = fs_now_ns(fs);
+    lookup->started_ns = fs_now_ns(fs);
     lookup->thread = caller.pid;
     lookup->whole = open_retry_of(fs, caller.pid) != NULL;
     inode = lookup->whole ? NULL : dirs_lookup(parent, key, caller.pid);
-    const struct decided *decided = decided_as_known(lookup);
+    const struct decided *decided = cached_committed_rename(lookup);
     if (inode)
         lookup_end(lookup, inode, 0);
     else if (decided)
-        decided_stands(fs, decided, lookup_decided, lookup);
+        decided_stands(fs, decided, lookup_on_rename_checked, lookup);
     else
-        lookup_ask(lookup);
+        lookup_read(lookup);
 }
 
 void fs_forget(struct fs *fs, uint64_t id, uint64_t count)

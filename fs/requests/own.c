@@ -1,16 +1,14 @@
-/* own: small files that several mounts want to change.
+/* own: promotes inline files that several mounts may change.
  *
- * A mount that has a small file open knows it by its name. When another one moves it, the first
- * would write to a name that is not the file's any more. So the second one pays, once a file:
+ * A mount knows an open inline file only by its name. If another mount renamed the file, the first
+ * would write to a name that no longer belongs to it. So the second mount promotes the file, once:
  *
- * - Only the mount that has made a small file moves it as it is. Any other gives it a record first,
- *   `.toystore/files/FILEID`, and a publication that misses its file at the name goes on there.
- * - Who opens a small file for writing that another, living mount has made gives it a record
- *   first, since its maker may move it and does not know who has it open. When the maker has ended,
- *   the name is looked at once more: it may have moved it just before.
- *
- * Enters from requests/open.c, requests/change.c, rename/file.c and rename/directory.c; leaves to
- * content/publish.c. */
+ * - Only the creating session renames an inline file directly. Any other mount first gives it a
+ *   file record, `.toystore/files/FILEID`. A publication that misses the file at its name continues
+ *   there.
+ * - A mount that opens an inline file for writing promotes it if the creating session is another
+ *   live one, which could rename the file without knowing that it is open. If that session has
+ *   ended, the entry is read again, in case the session renamed it just before. */
 #include "requests/own.h"
 #include "locks/locks.h"
 
@@ -22,32 +20,33 @@ bool own_made(struct fs *fs, const struct toystore_op *file)
     return !fs->config.guest && session_equal(&now, file);
 }
 
-struct owning {
+struct promote_op {
     struct inode *inode;     /* held */
     struct content *content; /* a reference */
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-static struct owning *owning_new(struct inode *inode, void (*done)(void *arg, int error), void *arg)
+static struct promote_op *promote_new(struct inode *inode, void (*done)(void *arg, int error),
+                                      void *arg)
 {
-    struct owning *owning = base_alloc(sizeof *owning);
-    *owning = (struct owning){.inode = inode, .done = done, .arg = arg};
+    struct promote_op *op = base_alloc(sizeof *op);
+    *op = (struct promote_op){.inode = inode, .done = done, .arg = arg};
     inode_hold(inode);
-    owning->content = inode_content(inode);
-    return owning;
+    op->content = inode_content(inode);
+    return op;
 }
 
-static void own_end(void *arg, int error)
+static void promote_end(void *arg, int error)
 {
-    struct owning *owning = arg;
-    owning->done(owning->arg, error);
-    content_unref(owning->content);
-    inode_release(owning->inode);
-    free(owning);
+    struct promote_op *op = arg;
+    op->done(op->arg, error);
+    content_unref(op->content);
+    inode_release(op->inode);
+    free(op);
 }
 
-/* ---- before it is changed ---- */
+/* ---- before a change ---- */
 
 static bool stands_in_its_name(const struct content *content)
 {
@@ -55,47 +54,47 @@ static bool stands_in_its_name(const struct content *content)
            !content->inode->seen.sibling;
 }
 
-/* It has a record, or could not be given one: then it is changed where it stands. Or its maker has
- * moved it just before: whoever opens it must look at the name again. */
-static void recorded(void *arg, int error)
+/* Ends a promotion. If it failed, the file will be changed in place. If the creating session has
+ * just renamed the file, the result is -ESTALE, so that the opener looks the name up again. */
+static void promote_on_published(void *arg, int error)
 {
-    struct owning *owning = arg;
-    owning->content->unsure = error < 0;
-    owning->content->one_version = false;
+    struct promote_op *op = arg;
+    op->content->unsure = error < 0;
+    op->content->one_version = false;
     if (error < 0)
-        owning->content->as_record = false;
-    owning->content->astray = owning->content->unlinked && !owning->content->removed;
-    own_end(owning, owning->content->unlinked ? -ESTALE : 0);
+        op->content->as_record = false;
+    op->content->astray = op->content->unlinked && !op->content->removed;
+    promote_end(op, op->content->unlinked ? -ESTALE : 0);
 }
 
-static void own_renewed(void *arg, int error)
+static void promote_on_renewed(void *arg, int error)
 {
-    own_end(arg, error);
+    promote_end(arg, error);
 }
 
-static void own_looked(void *arg, int error, const struct seen *seen)
+static void promote_on_read(void *arg, int error, const struct seen *seen)
 {
-    struct owning *owning = arg;
+    struct promote_op *op = arg;
     if (error < 0)
-        own_end(owning, error == -ENOENT ? -ESTALE : error);
+        promote_end(op, error == -ENOENT ? -ESTALE : error);
     else
-        content_renew(owning->content, seen, false, own_renewed, owning);
+        content_renew(op->content, seen, false, promote_on_renewed, op);
 }
 
-static void maker_known(void *arg, uint64_t ended_ns)
+static void promote_on_session_state(void *arg, uint64_t ended_ns)
 {
-    struct owning *owning = arg;
-    struct fs *fs = owning->inode->fs;
-    bool known_since = owning->content->base.at_ns > ended_ns || inode_ahead(owning->inode);
-    if (ended_ns && known_since)
-        own_end(owning, 0);
+    struct promote_op *op = arg;
+    struct fs *fs = op->inode->fs;
+    bool is_current = op->content->base.at_ns > ended_ns || inode_ahead(op->inode);
+    if (ended_ns && is_current)
+        promote_end(op, 0);
     else if (ended_ns)
-        inode_look(owning->inode, own_looked, owning);
+        inode_look(op->inode, promote_on_read, op);
     else if (fs->face.majority && !fs->face.majority(fs->face.arg))
-        recorded(owning, -EIO);
+        promote_on_published(op, -EIO);
     else {
-        owning->content->one_version = true;
-        content_to_record(owning->content, recorded, owning);
+        op->content->one_version = true;
+        content_to_record(op->content, promote_on_published, op);
     }
 }
 
@@ -106,18 +105,19 @@ void own_before_change(struct inode *inode, void (*done)(void *arg, int error), 
     if (!stands_in_its_name(content) || own_made(fs, &content->base.file))
         done(arg, 0);
     else
-        session_ask(fs, content->base.file.session, maker_known, owning_new(inode, done, arg));
+        session_ask(fs, content->base.file.session, promote_on_session_state,
+                    promote_new(inode, done, arg));
 }
 
-/* ---- before it moves ---- */
+/* ---- before a rename ---- */
 
-static void own_loaded(void *arg, int error)
+static void promote_on_loaded(void *arg, int error)
 {
-    struct owning *owning = arg;
+    struct promote_op *op = arg;
     if (error < 0)
-        own_end(owning, error);
+        promote_end(op, error);
     else
-        content_to_record(owning->content, own_end, owning);
+        content_to_record(op->content, promote_end, op);
 }
 
 bool own_before_move(struct fs *fs, struct slice key, const struct seen *seen,
@@ -126,8 +126,8 @@ bool own_before_move(struct fs *fs, struct slice key, const struct seen *seen,
     if (seen->kind != TOYSTORE_FILE || seen->sibling || own_made(fs, &seen->file))
         return false;
     struct inode *inode = inode_for(fs, 0, key, seen);
-    struct owning *owning = owning_new(inode, done, arg);
+    struct promote_op *op = promote_new(inode, done, arg);
     inode_release(inode);
-    content_renew(owning->content, seen, false, own_loaded, owning);
+    content_renew(op->content, seen, false, promote_on_loaded, op);
     return true;
 }

@@ -1,4 +1,4 @@
-/* requests: what the requests of the kernel have in common, and renames with them. */
+/* requests: functions that the kernel requests share with each other and with rename. */
 #ifndef TOYSTORE_FS_REQUESTS_REQUESTS_H
 #define TOYSTORE_FS_REQUESTS_REQUESTS_H
 
@@ -6,27 +6,28 @@
 #include "requests/fs.h"
 
 /* ---- requests/open.c ---- */
-/* An open that finds its file gone says ESTALE, and the kernel looks the name up once more. That
- * lookup brings the whole file, and the second open goes by it: so no program is told ESTALE of a
- * name that others change quickly. NULL: the thread tries nothing again. */
+/* Returns the state of the open that `thread` is retrying, or NULL. An open that finds its file
+ * gone returns ESTALE, and the kernel repeats the lookup. That lookup reads the whole file, and the
+ * second open uses its result, so no program gets ESTALE for a name that other mounts replace
+ * rapidly. */
 struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
-/* RELEASE, but for its locks. */
+/* Performs RELEASE, except for releasing the handle's locks. */
 void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
-/* A regular file of mknod(2), which nobody opens. */
+/* Creates a regular file without opening it, for mknod(2). */
 void make_closed_file(struct inode *parent, const char *name, mode_t mode, struct fs_caller caller,
                       fs_done_fn *done, void *arg);
 
 /* ---- requests/make_remove.c ---- */
-/* The file is not at this name any more; who has it open keeps it. */
+/* Records that the file has lost the name `key`. Open handles keep its content. */
 void fs_gone(struct fs *fs, struct slice key, const struct seen *seen);
 
 /* ---- requests/by_handle.c ---- */
-/* It has another name, at which its handle is to find it from now on. */
+/* Updates the inode's NFS handle record, if it has one, after its name has changed. */
 void handle_follows(struct inode *inode);
-void handle_forget(struct inode *inode); /* it was removed */
+void handle_forget(struct inode *inode); /* deletes the handle record of a removed file */
 
 /* ---- requests/handles_left.c ---- */
 void handles_left_begin(struct fs *fs);
-void handles_left_end(struct fs *fs); /* before it is drained; its last request may be under way */
+void handles_left_end(struct fs *fs); /* call before draining; a request may still be in flight */
 
 #endif

@@ -1,19 +1,17 @@
-/* sums: see sums.h. The kernel asks for the size of an attribute first, and then for the attribute:
- * for both, and for the other one of the two, it is counted once.
- *
- * Enters from requests/xattr.c; leaves to the store. */
+/* sums: see sums.h. The kernel requests an attribute's size first and then its value. The last
+ * result is cached for 2 s, so that one count serves both requests, and both attributes. */
 #include "requests/sums.h"
 #include "inodes/inode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SUMS_HOLD_NS (2 * 1000000000ull)
-enum { SUMS_DEADLINE_MS = 10 * 60 * 1000 };
+#define USAGE_CACHE_NS (2 * 1000000000ull)
+enum { USAGE_DEADLINE_MS = 10 * 60 * 1000 };
 
 static const char bytes_name[] = "toystore.bytes", files_name[] = "toystore.files";
 
-struct summing {
+struct usage_op {
     struct inode *inode; /* held */
     bool files;
     fs_done_fn *done;
@@ -25,31 +23,31 @@ bool sums_name(const char *name)
     return strcmp(name, bytes_name) == 0 || strcmp(name, files_name) == 0;
 }
 
-static void sums_end(struct summing *summing, int error)
+static void usage_end(struct usage_op *op, int error)
 {
-    const struct counted *counted = &summing->inode->fs->counted;
+    const struct counted *counted = &op->inode->fs->counted;
     char text[24];
     snprintf(text, sizeof text, "%llu",
-             (unsigned long long)(summing->files ? counted->files : counted->bytes));
+             (unsigned long long)(op->files ? counted->files : counted->bytes));
     struct fs_answer answer = {.error = error, .bytes = slice_str(text)};
-    summing->done(summing->arg, &answer);
-    inode_release(summing->inode);
-    free(summing);
+    op->done(op->arg, &answer);
+    inode_release(op->inode);
+    free(op);
 }
 
-static void sums_counted(void *arg, const struct toystore_result *result)
+static void usage_on_counted(void *arg, const struct toystore_result *result)
 {
-    struct summing *summing = arg;
-    struct fs *fs = summing->inode->fs;
+    struct usage_op *op = arg;
+    struct fs *fs = op->inode->fs;
     struct sums sums;
     int error = error_of(result);
     if (result->status == TOYSTORE_NO_METHOD || result->status == TOYSTORE_INVALID)
-        error = -EOPNOTSUPP; /* an older member */
+        error = -EOPNOTSUPP; /* a member with an older version */
     if (error == 0 && !sums_decode(slice_from(result->versions[0].value), &sums))
         error = -EIO;
     if (error == 0)
-        fs->counted = (struct counted){summing->inode->id, fs_now_ns(fs), sums.bytes, sums.files};
-    sums_end(summing, error);
+        fs->counted = (struct counted){op->inode->id, fs_now_ns(fs), sums.bytes, sums.files};
+    usage_end(op, error);
 }
 
 void sums_get(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
@@ -61,15 +59,15 @@ void sums_get(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, vo
         answer_error(inode == NULL ? -ESTALE : -ENODATA, done, arg);
         return;
     }
-    struct summing *summing = base_alloc(sizeof *summing);
-    *summing = (struct summing){inode, strcmp(name, files_name) == 0, done, arg};
+    struct usage_op *op = base_alloc(sizeof *op);
+    *op = (struct usage_op){inode, strcmp(name, files_name) == 0, done, arg};
     inode_hold(inode);
-    if (fs->counted.node == id && fs_now_ns(fs) - fs->counted.at_ns < SUMS_HOLD_NS) {
-        sums_end(summing, 0);
+    if (fs->counted.node == id && fs_now_ns(fs) - fs->counted.at_ns < USAGE_CACHE_NS) {
+        usage_end(op, 0);
         return;
     }
     struct toystore_request request = {.type = TOYSTORE_SUM,
                                        .key = bytes_of(inode_prefix(inode)),
-                                       .deadline_ms = SUMS_DEADLINE_MS};
-    fs_submit(fs, &request, sums_counted, summing);
+                                       .deadline_ms = USAGE_DEADLINE_MS};
+    fs_submit(fs, &request, usage_on_counted, op);
 }

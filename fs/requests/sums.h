@@ -1,5 +1,5 @@
-/* sums: toystore.bytes and toystore.files of a directory: how much stands below it, as extended
- * attributes that no list has, or `cp -a` would copy them. */
+/* sums: the recursive usage of a directory, as the extended attributes toystore.bytes and
+ * toystore.files. listxattr omits them, so that `cp -a` does not copy them. */
 #ifndef TOYSTORE_FS_REQUESTS_SUMS_H
 #define TOYSTORE_FS_REQUESTS_SUMS_H
 

@@ -1,8 +1,6 @@
-/* xattr: extended attributes. A file's are in its file record, so that a small file gets one
- * with its first; all else has them in its own record. An older version of toystore would lose
- * them: they are refused until every member of the cluster speaks the present protocol.
- *
- * Enters from mount/ops.c; leaves to requests/change.c and entries/look.c. */
+/* xattr: extended attributes. A regular file keeps them in its file record, so the first one
+ * promotes an inline file. Other kinds keep them in their directory entry. An older version of
+ * toystore would lose them, so they are refused until every member of the cluster supports them. */
 #include "inodes/inode.h"
 #include "requests/fs.h"
 #include "requests/sums.h"
@@ -10,13 +8,13 @@
 
 #include <stdlib.h>
 
-/* The rooms that Linux has for names, and that this has, too. */
+/* Returns 0 if `name` is in a supported namespace, or a negative errno. */
 static int check_name(const char *name)
 {
-    static const char *const rooms[] = {"user.", "trusted.", "security."};
-    for (size_t i = 0; i < ARRAY_COUNT(rooms); i++) {
-        size_t size = strlen(rooms[i]);
-        if (strncmp(name, rooms[i], size) == 0)
+    static const char *const namespaces[] = {"user.", "trusted.", "security."};
+    for (size_t i = 0; i < ARRAY_COUNT(namespaces); i++) {
+        size_t size = strlen(namespaces[i]);
+        if (strncmp(name, namespaces[i], size) == 0)
             return name[size] ? 0 : -EINVAL;
     }
     return strncmp(name, "system.posix_acl_", 17) == 0 ? 0 : -EOPNOTSUPP;
@@ -24,21 +22,21 @@ static int check_name(const char *name)
 
 /* ---- setting ---- */
 
-struct setting {
+struct xattr_set_op {
     fs_done_fn *done;
     void *arg;
 };
 
 static void xattr_set_end(void *arg, int error)
 {
-    struct setting *setting = arg;
+    struct xattr_set_op *op = arg;
     struct fs_answer answer = {.error = error};
-    setting->done(setting->arg, &answer);
-    free(setting);
+    op->done(op->arg, &answer);
+    free(op);
 }
 
-static void change(struct fs *fs, uint64_t id, const char *name, struct change change,
-                   fs_done_fn *done, void *arg)
+static void xattr_change(struct fs *fs, uint64_t id, const char *name, struct change change,
+                         fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
     int error = inode == NULL                    ? -ESTALE
@@ -49,69 +47,70 @@ static void change(struct fs *fs, uint64_t id, const char *name, struct change c
         answer_error(error, done, arg);
         return;
     }
-    struct setting *setting = base_alloc(sizeof *setting);
-    *setting = (struct setting){done, arg};
-    inode_change(inode, &change, 1, false, 0, xattr_set_end, setting);
+    struct xattr_set_op *op = base_alloc(sizeof *op);
+    *op = (struct xattr_set_op){done, arg};
+    inode_change(inode, &change, 1, false, 0, xattr_set_end, op);
 }
 
 void fs_setxattr(struct fs *fs, uint64_t id, const char *name, struct slice value, int flags,
                  fs_done_fn *done, void *arg)
 {
-    change(fs, id, name,
-           (struct change){.type = CHANGE_XATTR,
-                           .set = (flags & FS_XATTR_KILLS_SET_GID) ? CLEAR_SET_GID : 0,
-                           .flags = flags & ~FS_XATTR_KILLS_SET_GID,
+    xattr_change(fs, id, name,
+                 (struct change){.type = CHANGE_XATTR,
+                                 .set = (flags & FS_XATTR_KILLS_SET_GID) ? CLEAR_SET_GID : 0,
+                                 .flags = flags & ~FS_XATTR_KILLS_SET_GID,
 
-                           .name = blob_copy(slice_str(name)),
-                           .value = blob_copy(value)},
-           done, arg);
+                                 .name = blob_copy(slice_str(name)),
+                                 .value = blob_copy(value)},
+                 done, arg);
 }
 
 void fs_removexattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
 {
-    change(fs, id, name, (struct change){.type = CHANGE_XATTR, .name = blob_copy(slice_str(name))},
-           done, arg);
+    xattr_change(fs, id, name,
+                 (struct change){.type = CHANGE_XATTR, .name = blob_copy(slice_str(name))}, done,
+                 arg);
 }
 
 /* ---- reading ---- */
 
-struct getting {
+struct xattr_get_op {
     struct inode *inode; /* held */
     struct blob *name;   /* NULL: all names */
     fs_done_fn *done;
     void *arg;
 };
 
-static void xattr_answer(struct getting *getting, struct slice xattrs)
+static void xattr_answer(struct xattr_get_op *op, struct slice xattrs)
 {
     struct fs_answer answer = {0};
     struct blob *names = NULL;
-    if (getting->name) {
-        answer.error = xattr_get(xattrs, blob_slice(getting->name), &answer.bytes);
+    if (op->name) {
+        answer.error = xattr_get(xattrs, blob_slice(op->name), &answer.bytes);
     } else {
         names = xattr_names(xattrs);
         answer.bytes = blob_slice(names);
     }
-    getting->done(getting->arg, &answer);
+    op->done(op->arg, &answer);
     blob_unref(&names);
-    blob_unref(&getting->name);
-    inode_release(getting->inode);
-    free(getting);
+    blob_unref(&op->name);
+    inode_release(op->inode);
+    free(op);
 }
 
-static void xattr_seen(void *arg, int error, const struct seen *seen)
+static void xattr_on_read(void *arg, int error, const struct seen *seen)
 {
-    struct getting *getting = arg;
+    struct xattr_get_op *op = arg;
     struct file_pieces pieces = {0};
-    if ((error == -ENOENT || error == -ESTALE) && getting->inode->removed) { /* it is open */
+    if ((error == -ENOENT || error == -ESTALE) && op->inode->removed) { /* still open */
         error = 0;
-        seen = &getting->inode->seen;
+        seen = &op->inode->seen;
     }
-    if (error < 0 && !(error == -ENOENT && getting->inode == getting->inode->fs->root)) {
-        answer_error(error, getting->done, getting->arg);
-        blob_unref(&getting->name);
-        inode_release(getting->inode);
-        free(getting);
+    if (error < 0 && !(error == -ENOENT && op->inode == op->inode->fs->root)) {
+        answer_error(error, op->done, op->arg);
+        blob_unref(&op->name);
+        inode_release(op->inode);
+        free(op);
         return;
     }
     struct slice xattrs = {0};
@@ -120,10 +119,10 @@ static void xattr_seen(void *arg, int error, const struct seen *seen)
         xattrs = pieces.xattrs;
     else if (error == 0 && !kind_is_file(seen->kind))
         xattrs = xattr_of_extra(blob_slice(seen->extra));
-    xattr_answer(getting, xattrs);
+    xattr_answer(op, xattrs);
 }
 
-static void get(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn *done, void *arg)
+static void xattr_read(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
     if (inode == NULL || inode->control) {
@@ -133,16 +132,16 @@ static void get(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn *done,
         done(arg, &nothing);
         return;
     }
-    struct getting *getting = base_alloc(sizeof *getting);
-    *getting = (struct getting){inode, name, done, arg};
+    struct xattr_get_op *op = base_alloc(sizeof *op);
+    *op = (struct xattr_get_op){inode, name, done, arg};
     inode_hold(inode);
     if (inode_ahead(inode))
-        xattr_answer(getting, blob_slice(inode->content->view.xattrs));
+        xattr_answer(op, blob_slice(inode->content->view.xattrs));
     else if (inode_fresh(inode) &&
              (inode->seen.kind != TOYSTORE_REFERENCE || inode->seen.value != NULL))
-        xattr_seen(getting, 0, &inode->seen);
+        xattr_on_read(op, 0, &inode->seen);
     else
-        inode_glance(inode, 0, xattr_seen, getting);
+        inode_glance(inode, 0, xattr_on_read, op);
 }
 
 void fs_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
@@ -153,10 +152,10 @@ void fs_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done,
     else if (error < 0)
         answer_error(error, done, arg);
     else
-        get(fs, id, blob_copy(slice_str(name)), done, arg);
+        xattr_read(fs, id, blob_copy(slice_str(name)), done, arg);
 }
 
 void fs_listxattr(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
 {
-    get(fs, id, NULL, done, arg);
+    xattr_read(fs, id, NULL, done, arg);
 }
