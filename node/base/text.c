@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- which characters ---- */
+/* ---- encodings ---- */
 
 static void put_character(struct buf *out, uint32_t c)
 {
@@ -32,26 +32,26 @@ static void put_character(struct buf *out, uint32_t c)
     buf_append(out, bytes, size);
 }
 
-static bool is_high(uint32_t unit)
+static bool is_high_surrogate(uint32_t unit)
 {
     return unit >= 0xd800 && unit < 0xdc00;
 }
 
-static bool is_low(uint32_t unit)
+static bool is_low_surrogate(uint32_t unit)
 {
     return unit >= 0xdc00 && unit < 0xe000;
 }
 
-/* False: half a character. */
-static bool from_utf16(struct slice bytes, bool big, struct buf *out)
+/* Converts UTF-16 to UTF-8. Returns false for an unpaired surrogate or an odd number of bytes. */
+static bool from_utf16(struct slice bytes, bool big_endian, struct buf *out)
 {
     uint32_t high = 0;
     for (size_t i = 0; i + 1 < bytes.size; i += 2) {
-        uint32_t unit = big ? (uint32_t)bytes.data[i] << 8 | bytes.data[i + 1]
-                            : (uint32_t)bytes.data[i + 1] << 8 | bytes.data[i];
-        if (high ? !is_low(unit) : is_low(unit))
+        uint32_t unit = big_endian ? (uint32_t)bytes.data[i] << 8 | bytes.data[i + 1]
+                                   : (uint32_t)bytes.data[i + 1] << 8 | bytes.data[i];
+        if (high ? !is_low_surrogate(unit) : is_low_surrogate(unit))
             return false;
-        if (is_high(unit)) {
+        if (is_high_surrogate(unit)) {
             high = unit;
             continue;
         }
@@ -61,7 +61,7 @@ static bool from_utf16(struct slice bytes, bool big, struct buf *out)
     return high == 0 && bytes.size % 2 == 0;
 }
 
-/* How many bytes the character at the front takes; 0: it is none. */
+/* Returns the size of the first UTF-8 character, or 0 if it is invalid. */
 static size_t utf8_size(struct slice bytes)
 {
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -75,13 +75,13 @@ static size_t utf8_size(struct slice bytes)
             return 0;
         c = c << 6 | (bytes.data[i] & 0x3f);
     }
-    bool surrogate = is_high(c) || is_low(c);
+    bool surrogate = is_high_surrogate(c) || is_low_surrogate(c);
     return c < least[size] || surrogate || c > 0x10ffff ? 0 : size;
 }
 
 /* ---- lines ---- */
 
-static int check(struct slice text, char *error, size_t error_size)
+static int check_utf8(struct slice text, char *error, size_t error_size)
 {
     unsigned line = 1;
     for (size_t at = 0; text.data != NULL && at < text.size;) {
@@ -96,17 +96,17 @@ static int check(struct slice text, char *error, size_t error_size)
     return 0;
 }
 
-static void unify_ends(struct buf *text)
+static void normalize_newlines(struct buf *text)
 {
     if (text->blob == NULL)
         return;
     uint8_t *data = text->blob->data;
     size_t to = 0;
     for (size_t from = 0; from < text->size; from++) {
-        bool returns = data[from] == '\r';
-        if (returns && from + 1 < text->size && data[from + 1] == '\n')
+        bool is_cr = data[from] == '\r';
+        if (is_cr && from + 1 < text->size && data[from + 1] == '\n')
             continue;
-        data[to++] = returns ? '\n' : data[from];
+        data[to++] = is_cr ? '\n' : data[from];
     }
     text->size = to;
 }
@@ -119,18 +119,19 @@ static bool begins(struct slice bytes, const char *with, size_t size)
 int text_convert(struct slice bytes, char **ret_text, char *error, size_t error_size)
 {
     struct buf text = {0};
-    bool marked = begins(bytes, "\xff\xfe", 2) || begins(bytes, "\xfe\xff", 2), whole = true;
-    bool big = begins(bytes, "\xfe\xff", 2) || (bytes.size > 1 && bytes.data[0] == 0);
-    if (marked || (bytes.size > 1 && (bytes.data[0] == 0) != (bytes.data[1] == 0)))
-        whole = from_utf16(slice_of(bytes.data + 2 * marked, bytes.size - 2 * marked), big, &text);
+    bool has_bom = begins(bytes, "\xff\xfe", 2) || begins(bytes, "\xfe\xff", 2), complete = true;
+    bool big_endian = begins(bytes, "\xfe\xff", 2) || (bytes.size > 1 && bytes.data[0] == 0);
+    if (has_bom || (bytes.size > 1 && (bytes.data[0] == 0) != (bytes.data[1] == 0)))
+        complete = from_utf16(slice_of(bytes.data + 2 * has_bom, bytes.size - 2 * has_bom),
+                              big_endian, &text);
     else
         buf_append(&text, bytes.data, bytes.size);
-    size_t mark = begins(buf_slice(&text), "\xef\xbb\xbf", 3) ? 3 : 0;
-    unify_ends(&text);
+    size_t bom_size = begins(buf_slice(&text), "\xef\xbb\xbf", 3) ? 3 : 0;
+    normalize_newlines(&text);
     struct slice all = buf_slice(&text);
-    all = slice_of(all.size ? all.data + mark : NULL, all.size - mark);
-    int status = whole ? check(all, error, error_size) : -EILSEQ;
-    if (!whole)
+    all = slice_of(all.size ? all.data + bom_size : NULL, all.size - bom_size);
+    int status = complete ? check_utf8(all, error, error_size) : -EILSEQ;
+    if (!complete)
         snprintf(error, error_size, "the file ends in the middle of a character; save it in UTF-8");
     if (status == 0)
         *ret_text = base_string(all);
@@ -182,10 +183,10 @@ char *text_value(char *word)
     word = trim(word);
     char quote = *word;
     char *end = quote == '"' || quote == '\'' ? strchr(word + 1, quote) : NULL;
-    const char *behind = end ? end + 1 : "";
-    while (isspace((unsigned char)*behind))
-        behind++;
-    if (end && (*behind == '\0' || *behind == '#')) {
+    const char *after = end ? end + 1 : "";
+    while (isspace((unsigned char)*after))
+        after++;
+    if (end && (*after == '\0' || *after == '#')) {
         *end = '\0';
         return word + 1;
     }
@@ -197,7 +198,7 @@ char *text_value(char *word)
     return trim(word);
 }
 
-/* ---- one that may change ---- */
+/* ---- files that are reloaded ---- */
 
 char *text_path(const char *path)
 {

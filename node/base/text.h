@@ -1,5 +1,5 @@
-/* text: files that people edit, as their editors save them: with a byte-order mark or without, in
- * UTF-8 or UTF-16, with any of the three line ends. */
+/* text: reads text files as editors save them: in UTF-8 or UTF-16, with or without a byte-order
+ * mark, and with LF, CRLF or CR line endings. */
 #ifndef TOYSTORE_TEXT_H
 #define TOYSTORE_TEXT_H
 
@@ -7,24 +7,25 @@
 
 enum { TEXT_SIZE_MAX = 1 << 20 };
 
-/* The whole file in UTF-8, each line closed by '\n' alone; to be freed. Or a negative errno, and
- * why. */
+/* Reads a file as UTF-8 with LF line endings; the caller frees *ret_text. On failure, returns a
+ * negative errno and a message in `error`. */
 int text_read(const char *path, char **ret_text, char *error, size_t error_size);
-/* The same of bytes that were read already. */
+/* Like text_read(), for bytes in memory. */
 int text_convert(struct slice bytes, char **ret_text, char *error, size_t error_size);
-/* Its absolute path, to be freed, for a process that leaves the directory it was started in. */
+/* Returns `path` as an absolute path, which stays valid after a chdir. The caller frees it. */
 char *text_path(const char *path);
-/* How a file was when it was looked at last; zeroed: never. */
+/* A file's state at the last check; all zero before the first check. */
 struct text_seen {
     uint64_t device, inode, size;
     int64_t changed_ns;
 };
-/* Is it another one than was seen, or was it changed? Then that is what is seen now. A file that is
- * not there, for the moment, is none that has changed. */
+/* Returns true if the file was replaced or modified since `seen`, and updates `seen`. A missing
+ * file counts as unchanged. */
 bool text_changed(const char *path, struct text_seen *seen);
-/* Takes the next line off *rest, without the spaces around it; NULL: there is none. */
+/* Removes the next line from *rest and returns it trimmed, or returns NULL at the end. */
 char *text_line(char **rest);
-/* In place: what stands between quotes, or before a comment; a comment has a space in front. */
+/* Extracts a value in place: the text between quotes, or the text before a comment. A '#' starts a
+ * comment only at the beginning or after whitespace. */
 char *text_value(char *word);
 
 #endif

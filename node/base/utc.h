@@ -1,4 +1,4 @@
-/* utc: a time as it stands in names of files: "2026-12-24T13.05". */
+/* utc: formats a time for use in file names: "2026-12-24T13.05". */
 #ifndef TOYSTORE_UTC_H
 #define TOYSTORE_UTC_H
 
@@ -6,7 +6,7 @@
 
 enum { UTC_TEXT_SIZE = 24 };
 
-/* With seconds, or without. */
+/* Formats `time_us` in UTC, to the minute or, with `seconds`, to the second. */
 void utc_text(uint64_t time_us, bool seconds, char ret[UTC_TEXT_SIZE]);
 
 #endif

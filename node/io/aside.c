@@ -1,6 +1,4 @@
-/* aside: see aside.h.
- *
- * Enters from io/store_rocksdb_repair.c, and from whoever reports; leaves to the file system. */
+/* aside: see aside.h. */
 #include "io/aside.h"
 
 #include <dirent.h>

@@ -1,6 +1,4 @@
-/* database_files: see database_files.h.
- *
- * Enters from io/salvage.c and io/store_rocksdb_open.c; leaves to the file system. */
+/* database_files: see database_files.h. */
 #include "io/database_files.h"
 
 #include <dirent.h>
@@ -101,7 +99,7 @@ static unsigned long highest_number(const char *path)
     unsigned long highest = 0;
     DIR *folder = opendir(path);
     for (struct dirent *item; folder != NULL && (item = readdir(folder)) != NULL;) {
-        bool numbered = strncmp(item->d_name, "LOG", 3) != 0; /* LOG.old has a time */
+        bool numbered = strncmp(item->d_name, "LOG", 3) != 0; /* LOG.old has a timestamp */
         const char *digits = item->d_name + strcspn(item->d_name, "0123456789");
         unsigned long number = numbered ? strtoul(digits, NULL, 10) : 0;
         highest = number > highest ? number : highest;
@@ -178,10 +176,10 @@ int database_mend_current(const char *path)
     return failed ? -EIO : 0;
 }
 
-/* ---- what is there ---- */
+/* ---- inspection and removal ---- */
 
-/* RocksDB makes CURRENT first and never removes it: a log with data beside none was one's whose
- * CURRENT is lost. */
+/* RocksDB creates CURRENT first and never removes it. A non-empty log without CURRENT therefore
+ * belongs to a database that has lost that file. */
 bool database_has_data(const char *path)
 {
     char name[PATH_MAX + 16];

@@ -1,26 +1,27 @@
-/* database_files: the files of a RocksDB database that is not open, copied and put right. */
+/* database_files: copies and repairs the files of a RocksDB database that is not open. */
 #ifndef TOYSTORE_IO_DATABASE_FILES_H
 #define TOYSTORE_IO_DATABASE_FILES_H
 
 #include "base/base.h"
 
-/* Makes the folder TO with all files of the folder FROM. Tables never change: they are hard links
- * where the file system has them. */
+/* Creates the directory `to` with a copy of the files in `from`. Tables are immutable, so they are
+ * hard-linked if the file system allows it. */
 int database_copy(const char *from, const char *to);
 
-/* One file, between folders that are open. */
+/* Copies one file between two open directories. */
 int database_copy_file(int from_folder, const char *from, int to_folder, const char *to);
 
-/* Copies the tables of FROM into the folder TO, under numbers above all that are used there. */
+/* Copies the tables of `from` into `to`, numbered above all files that are already there. */
 int database_add_tables(const char *from, const char *to);
 
-/* CURRENT that names no MANIFEST which is there shall name the newest. */
+/* Points CURRENT at the newest MANIFEST, unless it names an existing one. -EUCLEAN: there is
+ * none. */
 int database_mend_current(const char *path);
 
-/* Is there anything that only a database which was once complete has? */
+/* Returns true if `path` has files that only a once complete database can have. */
 bool database_has_data(const char *path);
 
-/* Removes a folder that this process, or one before it, has made for its own use. */
+/* Recursively removes a working directory that this process, or an earlier one, created. */
 int database_remove(const char *path);
 
 #endif

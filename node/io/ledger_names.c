@@ -1,15 +1,13 @@
-/* ledger_names: when a part of the listing cannot be read, the running node throws it away and
- * makes it anew from the records, a few at a time between everything else. Until all names are
- * there again, to list a directory here is an error, and never a list that lacks some.
- *
- * Enters from io/ledger.c with what could not be read, and from io/ledger_sync.c; leaves to
- * io/reindex.c and the store. */
+/* ledger_names: rebuilds the listing index while the node runs. If part of the index is unreadable,
+ * the node drops the index and recreates it from the records, in short slices between other work.
+ * Until that is complete, listing a directory on this node returns an error, never a partial
+ * list. */
 #include "io/ledger.h"
 #include "io/stores.h"
 
-enum { NAMES_SLICE_US = 3000, NAMES_PAUSE_MS = 2, NAMES_AGAIN_MS = 1000 };
+enum { NAMES_SLICE_US = 3000, NAMES_PAUSE_MS = 2, NAMES_RETRY_MS = 1000 };
 
-static void make_some(uv_timer_t *timer)
+static void rebuild_on_timer(uv_timer_t *timer)
 {
     struct ledger *ledger = timer->data;
     struct ledger_names *names = &ledger->names;
@@ -28,7 +26,7 @@ static void make_some(uv_timer_t *timer)
     } else if (status == -EUCLEAN) {
         names->state = NAMES_GIVEN_UP; /* the next start repairs it */
     } else {
-        uv_timer_start(timer, make_some, status == 1 ? NAMES_PAUSE_MS : NAMES_AGAIN_MS, 0);
+        uv_timer_start(timer, rebuild_on_timer, status == 1 ? NAMES_PAUSE_MS : NAMES_RETRY_MS, 0);
     }
 }
 
@@ -49,7 +47,7 @@ void ledger_names_unread(struct ledger *ledger)
                "until then this node cannot list directories");
     names->state = NAMES_MADE;
     names->walk = (struct reindex_names){.by_tokens = false};
-    uv_timer_start(&names->timer, make_some, 0, 0);
+    uv_timer_start(&names->timer, rebuild_on_timer, 0, 0);
 }
 
 void ledger_names_synced(struct ledger *ledger)

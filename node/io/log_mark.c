@@ -1,6 +1,4 @@
-/* log_mark: see log_mark.h.
- *
- * Enters from io/rocks.c and io/store_rocksdb_open.c; leaves to the file system. */
+/* log_mark: see log_mark.h. */
 #include "io/log_mark.h"
 #include "io/log_mend.h"
 
@@ -14,14 +12,15 @@
 
 #include "base/hash.h"
 
-/* One sector: all of it is written or nothing. */
+/* The content of the file. It fits into one sector, so it is written atomically. */
 struct stored {
     struct log_mark mark;
     uint64_t database, checksum;
 };
 
-/* A database that was made anew has another name, and its logs begin at small numbers. */
-static uint64_t name_of(const char *database)
+/* Returns a hash of the database's IDENTITY. A recreated database has another identity, and its log
+ * numbers start again. */
+static uint64_t identity_of(const char *database)
 {
     char path[PATH_MAX + 16];
     uint8_t name[64];
@@ -41,7 +40,7 @@ static uint64_t checksum(const struct stored *stored)
 void log_mark_put(const char *database, const struct log_mark *mark)
 {
     char path[PATH_MAX + 16];
-    struct stored stored = {.mark = *mark, .database = name_of(database)};
+    struct stored stored = {.mark = *mark, .database = identity_of(database)};
     stored.checksum = checksum(&stored);
     snprintf(path, sizeof path, "%s" LOG_MARK, database);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -59,16 +58,17 @@ void log_mark_remove(const char *database)
     unlink(path);
 }
 
-static bool get(const char *database, struct log_mark *ret)
+static bool read_mark(const char *database, struct log_mark *ret)
 {
     char path[PATH_MAX + 16];
     struct stored stored;
     snprintf(path, sizeof path, "%s" LOG_MARK, database);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool there = fd >= 0 && read(fd, &stored, sizeof stored) == sizeof stored;
+    bool complete = fd >= 0 && read(fd, &stored, sizeof stored) == sizeof stored;
     if (fd >= 0)
         close(fd);
-    if (!there || stored.checksum != checksum(&stored) || stored.database != name_of(database))
+    if (!complete || stored.checksum != checksum(&stored) ||
+        stored.database != identity_of(database))
         return false;
     *ret = stored.mark;
     return true;
@@ -77,16 +77,16 @@ static bool get(const char *database, struct log_mark *ret)
 bool log_mark_torn(const char *database)
 {
     struct log_mark mark;
-    return get(database, &mark) && log_is_torn(database, mark.number, mark.size);
+    return read_mark(database, &mark) && log_is_torn(database, mark.number, mark.size);
 }
 
-/* Logs are removed once their content is in tables, and there is always a newer one then. */
+/* A log is removed once its content is in tables, but then a newer log always exists. */
 int log_mark_check(const char *database, char *error, size_t error_size)
 {
     struct log_mark mark;
     struct stat st;
-    bool whole = false, is_file = true;
-    if (!get(database, &mark))
+    bool intact = false, is_file = true;
+    if (!read_mark(database, &mark))
         return 0;
     DIR *folder = opendir(database);
     if (folder == NULL)
@@ -96,9 +96,9 @@ int log_mark_check(const char *database, char *error, size_t error_size)
         uint64_t number = strtoull(item->d_name, &end, 10);
         if (end == item->d_name || strcmp(end, ".log") != 0 || number < mark.number)
             continue;
-        bool seen = fstatat(dirfd(folder), item->d_name, &st, 0) == 0;
-        is_file = is_file && (!seen || S_ISREG(st.st_mode));
-        whole = whole || number > mark.number || !seen || (uint64_t)st.st_size >= mark.size;
+        bool has_stat = fstatat(dirfd(folder), item->d_name, &st, 0) == 0;
+        is_file = is_file && (!has_stat || S_ISREG(st.st_mode));
+        intact = intact || number > mark.number || !has_stat || (uint64_t)st.st_size >= mark.size;
     }
     closedir(folder);
     if (!is_file) { /* RocksDB would take it for an empty log */
@@ -107,7 +107,7 @@ int log_mark_check(const char *database, char *error, size_t error_size)
                  database, (unsigned long long)mark.number);
         return -EISDIR;
     }
-    if (whole)
+    if (intact)
         return 0;
     snprintf(error, error_size, "%s/%06llu.log is missing, or shorter than the %llu bytes it had",
              database, (unsigned long long)mark.number, (unsigned long long)mark.size);

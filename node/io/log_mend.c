@@ -1,9 +1,8 @@
 /* log_mend: see log_mend.h.
  *
- * Enters from io/salvage.c; leaves to the file system.
- *
- * A log is blocks of 32 KiB. A record is a masked CRC-32C of type and data, the data's size, the
- * type, and the data; none crosses the end of a block, whose last bytes may be too few for one. */
+ * A log consists of 32 KiB blocks. A record has a masked CRC-32C of its type and data, the size of
+ * the data, the type, and the data. No record crosses a block boundary, and the last bytes of a
+ * block may be too few for a record. */
 #include "io/log_mend.h"
 #include "io/rocks.h"
 
@@ -13,9 +12,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { BLOCK_SIZE = 32 << 10, HEAD_SIZE = 7, TYPE_AT = 6, TYPE_WHOLE = 1, TYPE_LAST = 4 };
-/* With less data than this a record is no batch. */
-enum { EMPTY_SIZE_MAX = HEAD_SIZE + 11, LOG_NUMBER_SIZE = 4 };
+enum { BLOCK_SIZE = 32 << 10, HEADER_SIZE = 7, TYPE_AT = 6, TYPE_FULL = 1, TYPE_LAST = 4 };
+/* Up to this size a record is too short to be a write batch. */
+enum { EMPTY_SIZE_MAX = HEADER_SIZE + 11, LOG_NUMBER_SIZE = 4 };
 
 /* ---- records ---- */
 
@@ -40,10 +39,10 @@ static uint32_t checksum(const uint8_t *record, size_t size)
     return (crc >> 15 | crc << 17) + 0xa282ead8;
 }
 
-/* As its head has it. */
+/* Returns the record's total size according to its header. */
 static size_t size_of(const uint8_t *record)
 {
-    return HEAD_SIZE + record[4] + ((size_t)record[5] << 8);
+    return HEADER_SIZE + record[4] + ((size_t)record[5] << 8);
 }
 
 static bool checksum_matches(const uint8_t *record, size_t size, size_t left)
@@ -57,10 +56,10 @@ static bool checksum_matches(const uint8_t *record, size_t size, size_t left)
     return true;
 }
 
-static bool is_whole(const uint8_t *record, size_t left)
+static bool is_intact(const uint8_t *record, size_t left)
 {
-    uint8_t type = left < HEAD_SIZE ? 0 : record[TYPE_AT];
-    return type >= TYPE_WHOLE && type <= TYPE_LAST &&
+    uint8_t type = left < HEADER_SIZE ? 0 : record[TYPE_AT];
+    return type >= TYPE_FULL && type <= TYPE_LAST &&
            checksum_matches(record, size_of(record), left);
 }
 
@@ -75,17 +74,17 @@ static bool is_foreign(const uint8_t *record, size_t left)
 static void put_empty(uint8_t *record, size_t size)
 {
     memset(record, 0, size);
-    record[4] = (uint8_t)(size - HEAD_SIZE);
-    record[TYPE_AT] = TYPE_WHOLE;
+    record[4] = (uint8_t)(size - HEADER_SIZE);
+    record[TYPE_AT] = TYPE_FULL;
     uint32_t sum = checksum(record, size);
     for (int i = 0; i < 4; i++)
         record[i] = (uint8_t)(sum >> 8 * i);
 }
 
-static void replace(uint8_t *record, size_t size)
+static void replace_with_empty(uint8_t *record, size_t size)
 {
     while (size > 0) {
-        size_t part = size <= EMPTY_SIZE_MAX ? size : min_size(EMPTY_SIZE_MAX, size - HEAD_SIZE);
+        size_t part = size <= EMPTY_SIZE_MAX ? size : min_size(EMPTY_SIZE_MAX, size - HEADER_SIZE);
         put_empty(record, part);
         record += part;
         size -= part;
@@ -94,34 +93,35 @@ static void replace(uint8_t *record, size_t size)
 
 /* ---- blocks ---- */
 
-/* The size of a damaged record is believed where a whole one follows, or the block ends. */
-static bool mend_block(uint8_t *block, size_t size)
+/* Replaces the corrupt records of a block, and returns true if there were any. A corrupt record's
+ * size is trusted only if an intact record, or the end of the block, follows it. */
+static bool repair_block(uint8_t *block, size_t size)
 {
     bool changed = false;
     size_t at = 0;
-    while (at + HEAD_SIZE <= size) {
+    while (at + HEADER_SIZE <= size) {
         uint8_t *record = block + at;
-        size_t own = size_of(record), left = size - at;
-        bool whole = is_whole(record, left);
-        bool ends = size == BLOCK_SIZE && own <= left && left - own < HEAD_SIZE;
-        if (!whole && (own > left || !(ends || is_whole(record + own, left - own))))
+        size_t length = size_of(record), left = size - at;
+        bool intact = is_intact(record, left);
+        bool ends = size == BLOCK_SIZE && length <= left && left - length < HEADER_SIZE;
+        if (!intact && (length > left || !(ends || is_intact(record + length, left - length))))
             return changed;
-        if (!whole)
-            replace(record, own);
-        changed = changed || !whole;
-        at += own;
+        if (!intact)
+            replace_with_empty(record, length);
+        changed = changed || !intact;
+        at += length;
     }
     return changed;
 }
 
-static int mend_file(int fd)
+static int repair_file(int fd)
 {
     uint8_t *block = base_alloc(BLOCK_SIZE);
     int status = 0;
     ssize_t size = BLOCK_SIZE;
     for (off_t at = 0; status == 0 && size == BLOCK_SIZE; at += size) {
         size = pread(fd, block, BLOCK_SIZE, at);
-        if (size < 0 || (size > 0 && mend_block(block, (size_t)size) &&
+        if (size < 0 || (size > 0 && repair_block(block, (size_t)size) &&
                          pwrite(fd, block, (size_t)size, at) != size))
             status = errno ? -errno : -EIO;
     }
@@ -129,16 +129,16 @@ static int mend_file(int fd)
     return status;
 }
 
-/* Where the first record begins that is not whole; UINT64_MAX: there is none. */
-static uint64_t first_damaged(int fd)
+/* Returns the offset of the first corrupt record, or UINT64_MAX if there is none. */
+static uint64_t first_corrupt(int fd)
 {
     uint8_t *block = base_alloc(BLOCK_SIZE);
     uint64_t found = UINT64_MAX;
     ssize_t size = BLOCK_SIZE;
     for (off_t at = 0; found == UINT64_MAX && size == BLOCK_SIZE; at += size) {
         size = pread(fd, block, BLOCK_SIZE, at);
-        for (ssize_t in = 0; found == UINT64_MAX && in + HEAD_SIZE <= size;) {
-            if (!is_whole(block + in, (size_t)(size - in)))
+        for (ssize_t in = 0; found == UINT64_MAX && in + HEADER_SIZE <= size;) {
+            if (!is_intact(block + in, (size_t)(size - in)))
                 found = (uint64_t)(at + in);
             in += (ssize_t)size_of(block + in);
         }
@@ -155,7 +155,7 @@ static unsigned first_foreign_type(int fd)
     ssize_t size = BLOCK_SIZE;
     for (off_t at = 0; type == 0 && size == BLOCK_SIZE; at += size) {
         size = pread(fd, block, BLOCK_SIZE, at);
-        for (ssize_t in = 0; type == 0 && in + HEAD_SIZE <= size;) {
+        for (ssize_t in = 0; type == 0 && in + HEADER_SIZE <= size;) {
             if (is_foreign(block + in, (size_t)(size - in)))
                 type = block[in + TYPE_AT];
             in += (ssize_t)size_of(block + in);
@@ -189,24 +189,24 @@ int log_check_formats(const char *database, char *error, size_t error_size)
 
 bool log_is_torn(const char *database, uint64_t number, uint64_t size)
 {
-    bool torn = false, rotten = false;
+    bool torn = false, synced_is_corrupt = false;
     DIR *folder = opendir(database);
     for (struct dirent *item; folder != NULL && (item = readdir(folder)) != NULL;) {
         char *end;
-        uint64_t own = strtoull(item->d_name, &end, 10);
+        uint64_t log_number = strtoull(item->d_name, &end, 10);
         if (end == item->d_name || strcmp(end, ".log") != 0)
             continue;
         int fd = openat(dirfd(folder), item->d_name, O_RDONLY | O_CLOEXEC);
-        uint64_t synced = own < number ? UINT64_MAX - 1 : own == number ? size : 0;
-        uint64_t damaged = fd < 0 ? 0 : first_damaged(fd);
-        rotten = rotten || fd < 0 || damaged < synced;
-        torn = torn || damaged != UINT64_MAX;
+        uint64_t synced = log_number < number ? UINT64_MAX - 1 : log_number == number ? size : 0;
+        uint64_t corrupt_at = fd < 0 ? 0 : first_corrupt(fd);
+        synced_is_corrupt = synced_is_corrupt || fd < 0 || corrupt_at < synced;
+        torn = torn || corrupt_at != UINT64_MAX;
         if (fd >= 0)
             close(fd);
     }
     if (folder != NULL)
         closedir(folder);
-    return torn && !rotten;
+    return torn && !synced_is_corrupt;
 }
 
 int log_mend(const char *database)
@@ -220,7 +220,7 @@ int log_mend(const char *database)
         if (end == NULL || strcmp(end, ".log") != 0)
             continue;
         int fd = openat(dirfd(folder), item->d_name, O_RDWR | O_CLOEXEC);
-        status = fd < 0 ? -errno : mend_file(fd);
+        status = fd < 0 ? -errno : repair_file(fd);
         if (fd >= 0)
             close(fd);
     }

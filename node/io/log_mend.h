@@ -1,6 +1,6 @@
-/* log_mend: RocksDB reads no further in a block of its log than to the first record that is
- * damaged, and so leaves out up to a hundred others. Here each damaged record is replaced by empty
- * ones, which it passes over. */
+/* log_mend: repairs RocksDB's write-ahead log. RocksDB stops reading a log block at the first
+ * corrupt record, which loses up to a hundred intact ones. The repair replaces each corrupt record
+ * with empty records, which RocksDB skips. */
 #ifndef TOYSTORE_IO_LOG_MEND_H
 #define TOYSTORE_IO_LOG_MEND_H
 
@@ -10,12 +10,12 @@
  * never write. The functions below would take that record for corruption. */
 int log_check_formats(const char *database, char *error, size_t error_size);
 
-/* All logs of a database that is not open, in place: to be given a copy. */
+/* Repairs all logs of a closed database in place, so call it on a copy. */
 int log_mend(const char *database);
 
-/* Is what is damaged in the logs only what was never synced? `number`, `size`: the newest log that
- * was, and how far. Then a power loss has torn it, and what comes behind it must not count either.
- */
+/* Returns true if the logs are corrupt, but only beyond the last sync, which reached `size` bytes
+ * of log `number`. That is a torn write from a power loss, and the records after it must be
+ * discarded too. */
 bool log_is_torn(const char *database, uint64_t number, uint64_t size);
 
 #endif

@@ -7,8 +7,8 @@
 struct cached {
     struct list link;
     uint64_t since_s; /* when it was read or written */
-    size_t key_size, size, room;
-    bool there;
+    size_t key_size, size, capacity;
+    bool exists;
     uint8_t bytes[]; /* the key, then the value */
 };
 
@@ -17,10 +17,10 @@ static struct slice key_of(const struct cached *cached)
     return slice_of(cached->bytes, cached->key_size);
 }
 
-/* With its entry in the map, which has a key of its own. */
+/* Returns the memory used, including the map entry and its own copy of the key. */
 static size_t size_of(const struct cached *cached)
 {
-    return sizeof *cached + sizeof(struct map_entry) + 2 * cached->key_size + cached->room;
+    return sizeof *cached + sizeof(struct map_entry) + 2 * cached->key_size + cached->capacity;
 }
 
 static void cached_free(struct record_cache *cache, struct cached *cached)
@@ -56,15 +56,15 @@ bool record_cache_get(struct record_cache *cache, struct slice key, struct slice
     }
     list_remove(&cached->link);
     list_push_back(&cache->order, &cached->link);
-    *ret_value = cached->there ? slice_of(cached->bytes + cached->key_size, cached->size)
-                               : slice_of(NULL, 0);
+    *ret_value = cached->exists ? slice_of(cached->bytes + cached->key_size, cached->size)
+                                : slice_of(NULL, 0);
     return true;
 }
 
-static struct cached *cached_new(struct record_cache *cache, struct slice key, size_t room)
+static struct cached *cached_new(struct record_cache *cache, struct slice key, size_t capacity)
 {
-    struct cached *cached = base_realloc(NULL, sizeof *cached + key.size + room);
-    *cached = (struct cached){.key_size = key.size, .room = room};
+    struct cached *cached = base_realloc(NULL, sizeof *cached + key.size + capacity);
+    *cached = (struct cached){.key_size = key.size, .capacity = capacity};
     memcpy(cached->bytes, key.data, key.size);
     map_put(&cache->entries, key, cached);
     cache->size += size_of(cached);
@@ -74,7 +74,7 @@ static struct cached *cached_new(struct record_cache *cache, struct slice key, s
 void record_cache_put(struct record_cache *cache, struct slice key, struct slice value)
 {
     struct cached *cached = map_get(&cache->entries, key);
-    if (cached != NULL && (cached->room < value.size || cached->room / 2 > value.size)) {
+    if (cached != NULL && (cached->capacity < value.size || cached->capacity / 2 > value.size)) {
         cached_free(cache, cached);
         cached = NULL;
     }
@@ -83,7 +83,7 @@ void record_cache_put(struct record_cache *cache, struct slice key, struct slice
     list_remove(&cached->link);
     list_push_back(&cache->order, &cached->link);
     cached->since_s = cache->now_s;
-    cached->there = value.data != NULL;
+    cached->exists = value.data != NULL;
     cached->size = value.size;
     if (value.size > 0)
         memcpy(cached->bytes + key.size, value.data, value.size);

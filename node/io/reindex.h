@@ -1,6 +1,6 @@
-/* reindex: after a repair of the store its indexes say again what the records say: a record whose
- * token or listing entry is lost gets it anew, and a token without a record becomes a copy that is
- * damaged, not one that never was: it is taken from others, or read as unknown. */
+/* reindex: makes the indexes agree with the records after a repair of the store. A record's lost
+ * token or listing entry is recreated. A token without a record becomes a corrupt copy, not an
+ * absent key, so the record is fetched from other replicas, or reads as unknown. */
 #ifndef TOYSTORE_REINDEX_H
 #define TOYSTORE_REINDEX_H
 
@@ -8,16 +8,17 @@
 
 #include "base/buf.h"
 
-/* 0, or what the store said. */
+/* Returns 0 or the store's error. */
 int reindex(struct toystore_store *store);
 
-/* The same for the listing alone, a few keys at a time, while the store is in use: entries of
- * records that are written meanwhile are right already, and written once more. */
+/* The state of an incremental rebuild of the listing index alone, while the store is in use.
+ * Records written meanwhile already have correct entries, which are simply written again. */
 struct reindex_names {
     struct buf from; /* the next key; the caller frees it */
-    bool by_tokens;  /* a part of the records cannot be walked over */
+    bool by_tokens;  /* walk the tokens, because some records cannot be scanned */
 };
-/* 1: there are more; 0: it is whole; or what the store said: the same keys come once more. */
+/* Reindexes a few keys. Returns 1 if more remain, 0 when the index is complete, or the store's
+ * error, after which the next call retries the same keys. */
 int reindex_names(struct toystore_store *store, struct reindex_names *names);
 
 #endif

@@ -1,6 +1,4 @@
-/* start_file: see start_file.h.
- *
- * Enters from io/ledger.c and io/ledger_sync.c; leaves to the file system. */
+/* start_file: see start_file.h. */
 #include "io/start_file.h"
 
 #include <fcntl.h>
@@ -36,7 +34,8 @@ static struct blob *read_file(const char *path)
     return bytes;
 }
 
-/* The checksum of the rest, a format, a serial number, and pairs. */
+/* Verifies and decodes the header. A file has a checksum of the rest, a format, a serial number,
+ * and the key-value pairs. */
 static bool decode_head(struct slice bytes, struct cursor *ret_pairs, uint64_t *ret_serial)
 {
     struct hash128 sum;
@@ -85,9 +84,9 @@ static void decode_pairs(struct start_file *start)
     }
 }
 
-/* ---- what the store holds ---- */
+/* ---- tracking the store ---- */
 
-static void put(struct start_file *start, struct slice key, struct blob *value)
+static void track_pair(struct start_file *start, struct slice key, struct blob *value)
 {
     struct blob *old = map_get(&start->now, key);
     if (old != NULL && value != NULL && slice_equal(blob_slice(old), blob_slice(value))) {
@@ -105,7 +104,7 @@ static void put(struct start_file *start, struct slice key, struct blob *value)
 static bool add_stored(void *arg, struct toystore_bytes key, struct toystore_bytes value)
 {
     if (core_start_keeps(slice_from(key)))
-        put(arg, slice_from(key), blob_copy(slice_from(value)));
+        track_pair(arg, slice_from(key), blob_copy(slice_from(value)));
     return true;
 }
 
@@ -113,7 +112,7 @@ void start_file_open(struct start_file *start, struct toystore_store *store, con
 {
     *start = (struct start_file){0};
     if (store == NULL || directory == NULL || store->ops->repair == NULL)
-        return; /* such a store cannot lose a part */
+        return; /* such a store cannot lose part of its data */
     start->directory = directory;
     read_newest(start);
     decode_pairs(start);
@@ -127,7 +126,8 @@ void start_file_note(struct start_file *start, const struct toystore_write *writ
     if (start->directory == NULL || write->space != TOYSTORE_META ||
         !core_start_keeps(slice_from(write->key)))
         return;
-    put(start, slice_from(write->key), write->remove ? NULL : blob_copy(slice_from(write->value)));
+    track_pair(start, slice_from(write->key),
+               write->remove ? NULL : blob_copy(slice_from(write->value)));
 }
 
 /* ---- writing ---- */
@@ -162,7 +162,7 @@ static int fsync_directory(const char *path)
     return status;
 }
 
-/* The other one stays whole meanwhile. */
+/* The other start file stays intact during the write. */
 int start_file_write(const struct start_file *start, const struct blob *bytes)
 {
     char path[PATH_MAX];
@@ -181,7 +181,7 @@ int start_file_write(const struct start_file *start, const struct blob *bytes)
         status = fsync_directory(start->directory);
     snprintf(path, sizeof path, "%s/" ROCKS_REPAIRED, start->directory);
     if (status == 0)
-        unlink(path); /* the node has noted it by now */
+        unlink(path); /* the node has recorded the repair by now */
     return status;
 }
 

@@ -1,6 +1,4 @@
-/* store_rocksdb_repair: makes a damaged store one that opens, and keeps what it was beside it.
- *
- * Enters from node/directory.c; leaves to io/salvage.c. */
+/* store_rocksdb_repair: repairs a corrupt store so that it opens, and quarantines the original. */
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -12,9 +10,9 @@
 #include "io/salvage.h"
 #include "io/store_rocksdb.h"
 
-/* The names of value files may be lost with the family that holds them: makes them anew from the
- * references in one space. */
-static int rename_files(struct rocksdb_store *self, enum toystore_space space)
+/* Rebuilds the index of value files (ROCKS_FILES), which may have been lost, from the references in
+ * one space. */
+static int rebuild_file_index(struct rocksdb_store *self, enum toystore_space space)
 {
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     rocksdb_iterator_t *at =
@@ -51,8 +49,8 @@ static bool has_value(struct rocksdb_store *self, size_t space, struct slice key
     return value != NULL;
 }
 
-/* The other way round: a reference that is lost is made anew from the name of its value file. */
-static int refer_to_files(struct rocksdb_store *self)
+/* Recreates lost references from the index of value files. */
+static int rebuild_references(struct rocksdb_store *self)
 {
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     rocksdb_iterator_t *at = rocksdb_create_iterator_cf(self->rocks.db, self->rocks.read,
@@ -77,25 +75,26 @@ static int refer_to_files(struct rocksdb_store *self)
     return status;
 }
 
-/* Until the mark is gone the next start repairs, too, and does not sweep. */
-static int put_mark(const char *path, bool *ret_used)
+/* Creates the repair marker; *ret_existed is true if it was already there. While it exists, a start
+ * repairs the store again, and does not sweep value files. */
+static int create_marker(const char *path, bool *ret_existed)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    *ret_used = fd < 0 && errno == EEXIST;
+    *ret_existed = fd < 0 && errno == EEXIST;
     if (fd < 0)
-        return *ret_used ? 0 : -errno;
+        return *ret_existed ? 0 : -errno;
     int status = fsync(fd) < 0 ? -errno : 0;
     close(fd);
     return status;
 }
 
-static int name_everything(struct rocksdb_store *self, const char *aside)
+static int reconcile_value_files(struct rocksdb_store *self, const char *aside)
 {
     int status = 0;
     for (size_t space = 0; space < TOYSTORE_SPACES && status == 0; space++)
-        status = rename_files(self, (enum toystore_space)space);
+        status = rebuild_file_index(self, (enum toystore_space)space);
     if (status == 0)
-        status = refer_to_files(self);
+        status = rebuild_references(self);
     if (status == 0)
         status = rocks_sync(&self->rocks);
     return status == 0 ? rocksdb_sweep_files(self, aside) : status;
@@ -105,12 +104,12 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
 {
     struct rocksdb_store self = {.lock_fd = -1};
     char mark[PATH_MAX], path[PATH_MAX], aside[PATH_MAX], old[PATH_MAX + 16], done[PATH_MAX];
-    bool used;
+    bool resumed;
     snprintf(mark, sizeof mark, "%s/db" ROCKS_MARK, directory);
     snprintf(done, sizeof done, "%s/" ROCKS_REPAIRED, directory);
     snprintf(path, sizeof path, "%s/db", directory);
     error[0] = '\0';
-    int status = put_mark(mark, &used);
+    int status = create_marker(mark, &resumed);
     if (status == 0)
         status = aside_make(directory,
                             "The database as it was before a repair, and value files that no "
@@ -119,16 +118,16 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
                             aside);
     if (status == 0) {
         snprintf(old, sizeof old, "%s/db", aside);
-        status = salvage(path, old, used, error, error_size);
+        status = salvage(path, old, resumed, error, error_size);
         if (status < 0)
             aside_drop(aside);
     }
     if (status == 0)
-        log_mark_remove(path); /* of the log that was */
+        log_mark_remove(path); /* it describes the old log */
     if (status == 0)
         status = rocksdb_open_parts(&self, directory, error, error_size);
     if (status == 0) {
-        status = name_everything(&self, aside);
+        status = reconcile_value_files(&self, aside);
         rocksdb_close_parts(&self);
     }
     if (status == 0 && rename(mark, done) < 0)

@@ -1,25 +1,24 @@
-/* store_rocksdb_write: batches into the store on disk, and the value files that they make, name and
- * replace.
- *
- * Enters from io/ledger.c; leaves to io/rocks.c and io/value_files.c. */
+/* store_rocksdb_write: writes batches to RocksDB, and creates, indexes and replaces their value
+ * files. */
 #include "io/store_rocksdb.h"
 #include "io/record_delta.h"
 
 #include <stdlib.h>
 
-struct named_file {
-    const struct toystore_write *write; /* whose space and key name it */
+struct added_file {
+    const struct toystore_write *write; /* the write whose value the file holds */
     uint64_t number;
-    bool own; /* not staged before */
+    bool created_here; /* created by this batch, not staged by the caller */
 };
 
-/* What one call of write does: the batch, the files it made and those it makes useless. */
-struct change {
+/* The state of one write call: the batch, the value files that it adds, and those that it
+ * replaces. */
+struct batch_state {
     rocksdb_writebatch_t *batch;
-    struct named_file *made;
-    size_t made_count;
+    struct added_file *added;
+    size_t added_count;
     struct numbers replaced;
-    const struct toystore_write *writes; /* all of them */
+    const struct toystore_write *writes; /* all writes of the batch */
     bool use_deltas, has_deltas;
 };
 
@@ -68,7 +67,7 @@ static bool same_key(const struct toystore_write *a, const struct toystore_write
     return a->space == b->space && slice_equal(slice_from(a->key), slice_from(b->key));
 }
 
-/* Then no value file stands at its key in the database. */
+/* Returns true if the key is cached, which implies that it has no value file. */
 static bool is_cached(struct rocksdb_store *self, const struct toystore_write *write)
 {
     struct slice value;
@@ -76,17 +75,17 @@ static bool is_cached(struct rocksdb_store *self, const struct toystore_write *w
            record_cache_get(rocksdb_cache(self), slice_from(write->key), &value);
 }
 
-/* Does the write replace a value file? Its number joins those to bury. */
-static int replace_file(struct rocksdb_store *self, struct change *change,
+/* If the write replaces a value file, removes the file from the index and lists it for deletion. */
+static int replace_file(struct rocksdb_store *self, struct batch_state *state,
                         const struct toystore_write *write, struct slice name)
 {
     struct value_reference reference;
     rocksdb_pinnableslice_t *pin;
     struct slice found;
     bool any = false;
-    for (size_t i = 0; i < change->made_count; i++) {
-        if (same_key(change->made[i].write, write)) {
-            numbers_add(&change->replaced, change->made[i].number);
+    for (size_t i = 0; i < state->added_count; i++) {
+        if (same_key(state->added[i].write, write)) {
+            numbers_add(&state->replaced, state->added[i].number);
             any = true;
         }
     }
@@ -94,13 +93,13 @@ static int replace_file(struct rocksdb_store *self, struct change *change,
         is_cached(self, write) ? -ENOENT : rocksdb_look_up(self, ROCKS_FILES, name, &pin, &found);
     if (status == 0) {
         if (value_reference_unpack(found, &reference)) {
-            numbers_add(&change->replaced, reference.number);
+            numbers_add(&state->replaced, reference.number);
             any = true;
         }
         rocksdb_look_end(self, pin);
     }
     if (any)
-        rocksdb_writebatch_delete_cf(change->batch, self->rocks.families[ROCKS_FILES],
+        rocksdb_writebatch_delete_cf(state->batch, self->rocks.families[ROCKS_FILES],
                                      (const char *)name.data, name.size);
     return status == -ENOENT ? 0 : status;
 }
@@ -130,7 +129,7 @@ void rocksdb_store_unstage(struct toystore_store *store, const struct toystore_s
     value_files_remove(&rocksdb_of(store)->files, staged->number);
 }
 
-static bool is_there(struct rocksdb_store *self, const struct toystore_write *write)
+static bool key_exists(struct rocksdb_store *self, const struct toystore_write *write)
 {
     rocksdb_pinnableslice_t *pin;
     struct slice found;
@@ -140,7 +139,7 @@ static bool is_there(struct rocksdb_store *self, const struct toystore_write *wr
     return status != -ENOENT;
 }
 
-static int put_file(struct rocksdb_store *self, struct change *change,
+static int put_file(struct rocksdb_store *self, struct batch_state *state,
                     const struct toystore_write *write, struct slice name)
 {
     struct toystore_staged staged;
@@ -153,28 +152,28 @@ static int put_file(struct rocksdb_store *self, struct change *change,
         if (status < 0)
             return status;
     }
-    if (is_there(self, write))
+    if (key_exists(self, write))
         value_files_hurry(&self->files, staged.number);
-    change->made[change->made_count++] =
-        (struct named_file){write, staged.number, write->staged == NULL};
+    state->added[state->added_count++] =
+        (struct added_file){write, staged.number, write->staged == NULL};
     self->has_files[write->space] = true;
     value_reference_pack(&(struct value_reference){staged.number, staged.size, staged.checksum},
                          tagged + 1);
-    rocksdb_writebatch_put_cf(change->batch, self->rocks.families[write->space], write->key.data,
+    rocksdb_writebatch_put_cf(state->batch, self->rocks.families[write->space], write->key.data,
                               write->key.size, (const char *)tagged, sizeof tagged);
-    rocksdb_writebatch_put_cf(change->batch, self->rocks.families[ROCKS_FILES],
+    rocksdb_writebatch_put_cf(state->batch, self->rocks.families[ROCKS_FILES],
                               (const char *)name.data, name.size, (const char *)tagged + 1,
                               sizeof tagged - 1);
     return 0;
 }
 
-static void put_inline(struct rocksdb_store *self, struct change *change,
+static void put_inline(struct rocksdb_store *self, struct batch_state *state,
                        const struct toystore_write *write)
 {
     const char tag = TAG_INLINE, *key = write->key.data;
     const char *value[2] = {&tag, write->value.size ? write->value.data : ""};
     size_t sizes[2] = {1, write->value.size};
-    rocksdb_writebatch_putv_cf(change->batch, self->rocks.families[write->space], 1, &key,
+    rocksdb_writebatch_putv_cf(state->batch, self->rocks.families[write->space], 1, &key,
                                &write->key.size, 2, value, sizes);
 }
 
@@ -186,12 +185,12 @@ static void append_inline(struct buf *out, const struct toystore_write *write)
 }
 
 /* Appends the value, with its tag, that `write` will replace; nothing if it is not inline. */
-static void find_base(struct rocksdb_store *self, const struct change *change,
+static void find_base(struct rocksdb_store *self, const struct batch_state *state,
                       const struct toystore_write *write, struct buf *out)
 {
     rocksdb_pinnableslice_t *pin;
     struct slice found;
-    for (const struct toystore_write *earlier = write; earlier > change->writes;) {
+    for (const struct toystore_write *earlier = write; earlier > state->writes;) {
         if (!same_key(--earlier, write))
             continue;
         if (!earlier->remove && !is_large(earlier))
@@ -206,47 +205,47 @@ static void find_base(struct rocksdb_store *self, const struct change *change,
 }
 
 /* Returns false if the value is better written whole. */
-static bool put_delta(struct rocksdb_store *self, struct change *change,
+static bool put_delta(struct rocksdb_store *self, struct batch_state *state,
                       const struct toystore_write *write)
 {
     struct buf base = {0}, value = {0}, delta = {0};
-    if (!change->use_deltas || write->space != TOYSTORE_RECORDS ||
+    if (!state->use_deltas || write->space != TOYSTORE_RECORDS ||
         write->value.size < DELTA_VALUE_MIN)
         return false;
-    find_base(self, change, write, &base);
+    find_base(self, state, write, &base);
     if (base.size > 0) {
         append_inline(&value, write);
         record_delta_make(&delta, buf_slice(&base), buf_slice(&value));
     }
     bool worth = delta.size > 0 && delta.size <= value.size / DELTA_SHARE;
     if (worth)
-        rocksdb_writebatch_merge_cf(change->batch, self->rocks.families[write->space],
+        rocksdb_writebatch_merge_cf(state->batch, self->rocks.families[write->space],
                                     write->key.data, write->key.size,
                                     (const char *)delta.blob->data, delta.size);
-    change->has_deltas = change->has_deltas || worth;
+    state->has_deltas = state->has_deltas || worth;
     buf_free(&base);
     buf_free(&value);
     buf_free(&delta);
     return worth;
 }
 
-static int add_write(struct rocksdb_store *self, struct change *change,
+static int add_write(struct rocksdb_store *self, struct batch_state *state,
                      const struct toystore_write *write, struct buf *name)
 {
     int status = 0;
     if (is_large(write) || self->has_files[write->space]) {
         rocksdb_file_key(name, write);
-        status = replace_file(self, change, write, buf_slice(name));
+        status = replace_file(self, state, write, buf_slice(name));
     }
     if (status < 0)
         return status;
     if (is_large(write))
-        return put_file(self, change, write, buf_slice(name));
+        return put_file(self, state, write, buf_slice(name));
     if (write->remove)
-        rocksdb_writebatch_delete_cf(change->batch, self->rocks.families[write->space],
+        rocksdb_writebatch_delete_cf(state->batch, self->rocks.families[write->space],
                                      write->key.data, write->key.size);
-    else if (!put_delta(self, change, write))
-        put_inline(self, change, write);
+    else if (!put_delta(self, state, write))
+        put_inline(self, state, write);
     return 0;
 }
 
@@ -274,38 +273,38 @@ static void batch_give_back(struct rocksdb_store *self, rocksdb_writebatch_t *ba
 static int write_batch(struct rocksdb_store *self, const struct toystore_write *writes,
                        size_t count, bool use_deltas)
 {
-    struct change change = {.batch = batch_take(self),
-                            .made = base_alloc(count * sizeof *change.made),
-                            .writes = writes,
-                            .use_deltas = use_deltas};
+    struct batch_state state = {.batch = batch_take(self),
+                                .added = base_alloc(count * sizeof *state.added),
+                                .writes = writes,
+                                .use_deltas = use_deltas};
     unsigned openings = atomic_load(&self->rocks.openings);
     struct buf name = {0};
-    /* A batch keeps the numbers of its families: their handles, which another thread may replace
-     * when it opens the database again, are needed until it is made. */
+    /* A batch stores only the numbers of its column families. The handles, which another thread may
+     * replace when it reopens the database, are needed only while the batch is built. */
     int status = rocks_read_begin(&self->rocks);
     bool open = status == 0;
     if (!open && atomic_load(&self->rocks.damaged))
-        status = -EUCLEAN; /* it must be repaired, and can only be at the next start */
+        status = -EUCLEAN; /* needs a repair, which only the next start can do */
     for (size_t i = 0; i < count && status == 0; i++)
-        status = add_write(self, &change, &writes[i], &name);
+        status = add_write(self, &state, &writes[i], &name);
     if (open)
         rocks_read_end(&self->rocks);
     if (status == 0)
-        status = change.has_deltas ? rocks_commit_once(&self->rocks, change.batch, openings)
-                                   : rocks_commit(&self->rocks, change.batch);
+        status = state.has_deltas ? rocks_commit_once(&self->rocks, state.batch, openings)
+                                  : rocks_commit(&self->rocks, state.batch);
     if (status == 0)
         note_writes(self, writes, count);
     else
-        record_cache_clear(&self->cache); /* the database says what has become of them */
-    for (size_t i = 0; status < 0 && i < change.made_count; i++)
-        if (change.made[i].own)
-            value_files_remove(&self->files, change.made[i].number);
-    for (size_t i = 0; status == 0 && i < change.replaced.count; i++)
-        value_files_bury(&self->files, change.replaced.items[i]);
-    numbers_free(&change.replaced);
-    free(change.made);
+        record_cache_clear(&self->cache); /* only the database knows the outcome */
+    for (size_t i = 0; status < 0 && i < state.added_count; i++)
+        if (state.added[i].created_here)
+            value_files_remove(&self->files, state.added[i].number);
+    for (size_t i = 0; status == 0 && i < state.replaced.count; i++)
+        value_files_bury(&self->files, state.replaced.items[i]);
+    numbers_free(&state.replaced);
+    free(state.added);
     buf_free(&name);
-    batch_give_back(self, change.batch);
+    batch_give_back(self, state.batch);
     return status;
 }
 

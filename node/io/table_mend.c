@@ -118,7 +118,7 @@ int table_check_formats(const char *database, char *error, size_t error_size)
     return status;
 }
 
-static int mend_end(int folder, const char *name, off_t at)
+static int repair_footer(int folder, const char *name, off_t at)
 {
     static const char draft[] = "table.mended";
     int status = database_copy_file(folder, name, folder, draft);
@@ -141,7 +141,7 @@ int table_mend(const char *database)
     for (struct dirent *item; status == 0 && (item = readdir(folder)) != NULL;) {
         struct footer footer = read_footer(dirfd(folder), item->d_name);
         if (footer.kind == FOOTER_REPAIRABLE)
-            status = mend_end(dirfd(folder), item->d_name, footer.end_at);
+            status = repair_footer(dirfd(folder), item->d_name, footer.end_at);
     }
     closedir(folder);
     return status;

@@ -1,27 +1,30 @@
-/* tcp_greet: who is at the other end, where nobody gets in without the secret; and the bytes
- * between TLS and the frames.
- *
- * Enters from io/tcp.c and io/tcp_stream.c; leaves to secret/tls.c. */
+/* tcp_greet: the TLS handshake that authenticates peers when the cluster has a secret, and the
+ * encryption and decryption of frames. */
 #include "io/tcp.h"
 
 #include <stdio.h>
 
-enum { PIECE_SIZE = 256 * 1024, PART_SIZE = 128 * 1024, REFUSED_EVERY_MS = 10000, BEHIND = 4096 };
+enum {
+    PIECE_SIZE = 256 * 1024,
+    PART_SIZE = 128 * 1024,
+    REFUSED_EVERY_MS = 10000,
+    SLACK_SIZE = 4096
+};
 
 /* ---- outbound ---- */
 
-static struct slice name_of(const struct tcp_conn *conn, char *room, size_t size)
+static struct slice peer_name(const struct tcp_conn *conn, char *buffer, size_t size)
 {
-    int written = snprintf(room, size, "%s %u", conn->peer.host, conn->peer.port);
-    return slice_of(room, min_size((size_t)written, size - 1));
+    int written = snprintf(buffer, size, "%s %u", conn->peer.host, conn->peer.port);
+    return slice_of(buffer, min_size((size_t)written, size - 1));
 }
 
 void tcp_greet(struct tcp_conn *conn)
 {
     struct tcp *tcp = conn->tcp;
-    char room[HOST_SIZE_MAX + 8];
+    char buffer[HOST_SIZE_MAX + 8];
     const struct guard *guard = tcp->driver->guard;
-    if (guard == NULL || map_get(&tcp->plain, name_of(conn, room, sizeof room))) {
+    if (guard == NULL || map_get(&tcp->plain, peer_name(conn, buffer, sizeof buffer))) {
         tcp_conn_opened(conn);
         return;
     }
@@ -32,13 +35,15 @@ void tcp_greet(struct tcp_conn *conn)
         tcp_conn_close(conn, true);
 }
 
-/* Who does not answer to TLS may have no secret yet; once such a connection ends, he may have. */
+/* Chooses between TLS and plaintext for the next attempt, if plaintext is allowed. A peer that
+ * fails the handshake may have no secret yet. After a plaintext connection ends, it may have
+ * one. */
 void tcp_greet_otherwise(struct tcp_conn *conn)
 {
     struct tcp *tcp = conn->tcp;
     const struct guard *guard = tcp->driver->guard;
-    char room[HOST_SIZE_MAX + 8];
-    struct slice name = name_of(conn, room, sizeof room);
+    char buffer[HOST_SIZE_MAX + 8];
+    struct slice name = peer_name(conn, buffer, sizeof buffer);
     if (guard == NULL || !guard_is_open(guard))
         return;
     if (conn->tls == NULL)
@@ -49,7 +54,8 @@ void tcp_greet_otherwise(struct tcp_conn *conn)
 
 /* ---- inbound ---- */
 
-/* A toystore that says Hello without a secret is told why it is not let in. */
+/* Closes a plaintext connection. If the peer has sent a request, such as Hello, it first gets an
+ * error that names the reason. */
 static void refuse(struct tcp_conn *conn, struct slice first)
 {
     struct frame_scanner scanner = {0};
@@ -88,9 +94,10 @@ bool tcp_greeted(struct tcp_conn *conn, struct slice first)
     return !conn->closing;
 }
 
-/* ---- another guard ---- */
+/* ---- a change of the secret ---- */
 
-/* Who says nothing yet is asked as he begins. */
+/* Returns true if `guard` accepts the connection. A peer that has sent nothing yet is checked when
+ * its first bytes arrive. */
 static bool may_stay(const struct tcp_conn *conn, const struct guard *guard)
 {
     if (conn->tls)
@@ -111,17 +118,18 @@ void tcp_guard_changed(struct tcp *tcp)
         map_free(&tcp->plain);
 }
 
-/* ---- bytes ---- */
+/* ---- encryption and decryption ---- */
 
-/* To where the frame that has begun is kept, when it is large; else to a place that all share. */
-static uint8_t *room_for(struct tcp_conn *conn, size_t *ret_size)
+/* Returns the buffer to decrypt into: the connection's own if a large frame is partly received,
+ * otherwise the shared scratch buffer. */
+static uint8_t *decrypt_buffer(struct tcp_conn *conn, size_t *ret_size)
 {
     struct tcp *tcp = conn->tcp;
     size_t least = conn->scanner.least, kept = conn->in.size;
     *ret_size = PIECE_SIZE;
-    if (kept > 0 && least > kept + BEHIND && least <= FRAME_SIZE_MAX) {
-        *ret_size = min_size(least - kept + BEHIND, PIECE_SIZE);
-        buf_reserve(&conn->in, least - kept + BEHIND);
+    if (kept > 0 && least > kept + SLACK_SIZE && least <= FRAME_SIZE_MAX) {
+        *ret_size = min_size(least - kept + SLACK_SIZE, PIECE_SIZE);
+        buf_reserve(&conn->in, least - kept + SLACK_SIZE);
         return conn->in.blob->data + kept;
     }
     if (tcp->scratch_said == NULL)
@@ -134,9 +142,9 @@ void tcp_secured(struct tcp_conn *conn, struct slice bytes)
     struct buf answer = {0};
     ssize_t got;
     do {
-        size_t room;
-        uint8_t *plain = room_for(conn, &room);
-        got = tls_read(conn->tls, &bytes, plain, room, &answer);
+        size_t capacity;
+        uint8_t *plain = decrypt_buffer(conn, &capacity);
+        got = tls_read(conn->tls, &bytes, plain, capacity, &answer);
         tcp_conn_send_now(conn, &answer);
         buf_free(&answer);
         if (conn->connecting && tls_ready(conn->tls)) {
@@ -153,7 +161,8 @@ void tcp_secured(struct tcp_conn *conn, struct slice bytes)
     }
 }
 
-/* Seals a part while the kernel carries the one before to the peer, who opens it meanwhile. */
+/* Encrypts and sends one part, so that encryption overlaps with the transfer and decryption of the
+ * previous part. Returns false if the connection has failed. */
 static bool send_part(struct tcp_conn *conn, struct slice part, bool last)
 {
     struct buf *sealed = &conn->tcp->sealed;

@@ -1,5 +1,5 @@
-/* tcp_window: see tcp_window.h. A file of its own, since <linux/tcp.h>, which alone tells the size
- * of the window, and <netinet/tcp.h>, which libuv includes, exclude each other. */
+/* tcp_window: see tcp_window.h. This is a separate file because only <linux/tcp.h> has the window
+ * size, and it conflicts with <netinet/tcp.h>, which libuv includes. */
 #include "io/tcp_window.h"
 
 #include <linux/tcp.h>
@@ -15,7 +15,8 @@ enum tcp_window tcp_window_look(int fd)
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
         (info.tcpi_unacked == 0 && info.tcpi_notsent_bytes == 0))
         return WINDOW_IDLE;
-    bool told = size >= offsetof(struct tcp_info, tcpi_snd_wnd) + sizeof info.tcpi_snd_wnd;
-    bool closed = told ? info.tcpi_snd_wnd == 0 : info.tcpi_unacked == 0; /* before Linux 5.4 */
+    bool has_window = size >= offsetof(struct tcp_info, tcpi_snd_wnd) + sizeof info.tcpi_snd_wnd;
+    bool closed =
+        has_window ? info.tcpi_snd_wnd == 0 : info.tcpi_unacked == 0; /* before Linux 5.4 */
     return closed ? WINDOW_CLOSED : WINDOW_OPEN;
 }
