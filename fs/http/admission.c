@@ -1,9 +1,9 @@
-/* admission: who may ask.
+/* admission: access control for HTTP requests.
  *
- * A web page of somebody else must not use a visitor's browser to read or change what is stored
- * here. Its requests name its own host (a name that it had pointed here), or say where they come
- * from; both are looked at before anything is done. With a secret each request wants the password
- * that follows from it, or one that is for a directory, or for reading alone. */
+ * A page from another site must not use a visitor's browser to read or change stored data. Its
+ * requests either name its own host (DNS rebinding) or state their origin, and both are checked
+ * first. If the cluster has a secret, each request also needs a password: the one derived from the
+ * secret, or one that is read-only or limited to a directory. */
 #include "http/exchange.h"
 #include "http/headers.h"
 #include "rules/right.h"
@@ -14,9 +14,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A number is no name that somebody else could have pointed here. Neither is one of the
- * certificate: browsers speak HTTPS only with who has a certificate for the name that they know. */
-static bool is_own(const struct admission *admission, const char *host)
+/* Returns true if `host` names this server. An IP address cannot be used for DNS rebinding. Neither
+ * can a name in the certificate, because a browser uses HTTPS only with a server that has a
+ * certificate for the requested name. */
+static bool is_own_host(const struct admission *admission, const char *host)
 {
     uint8_t number[16];
     char own[256] = "";
@@ -28,18 +29,18 @@ static bool is_own(const struct admission *admission, const char *host)
            credentials_name(&admission->credentials, host);
 }
 
-/* Who asks is no page, or one of this server; a form counts as its page. */
-static bool is_from_here(const struct exchange *exchange, const char *host)
+/* Returns true if the request comes from no web page, from a page or form of this server, or from
+ * following a link. */
+static bool is_same_origin(const struct exchange *exchange, const char *host)
 {
     const char *origin = exchange_header(exchange, "Origin");
     const char *site = exchange_header(exchange, "Sec-Fetch-Site");
     const char *mode = exchange_header(exchange, "Sec-Fetch-Mode");
-    bool looks = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
+    bool reads = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
     if (origin && !origin_is(slice_str(origin), slice_str(host)))
         return false;
     bool foreign = site && (strcmp(site, "cross-site") == 0 || strcmp(site, "same-site") == 0);
-    return !foreign ||
-           (looks && mode && strcmp(mode, "navigate") == 0); /* a link that is followed */
+    return !foreign || (reads && mode && strcmp(mode, "navigate") == 0); /* following a link */
 }
 
 static bool is_password(struct slice given, const char *password)
@@ -48,41 +49,43 @@ static bool is_password(struct slice given, const char *password)
            CRYPTO_memcmp(given.data, password, given.size) == 0;
 }
 
-/* The password of the cluster, by any name; or that of a right, by the right's name. */
-static bool knows_password(const struct admission *admission, const struct exchange *exchange,
-                           struct right *ret_right, bool *ret_limited)
+/* Returns true if the request has the cluster's password, with any user name, or the password of
+ * the limited scope that its user name describes. The latter sets *ret_limited and *ret_right. */
+static bool authenticate(const struct admission *admission, const struct exchange *exchange,
+                         struct right *ret_right, bool *ret_limited)
 {
     const char *header = exchange_header(exchange, "Authorization");
     struct buf name = {0}, given = {0};
-    bool knows = false, gives = header && password_read(slice_str(header), &name, &given);
-    for (unsigned i = 0; gives && i < admission->password_count; i++)
-        knows |= is_password(buf_slice(&given), admission->passwords[i]);
-    *ret_limited = gives && !knows && right_read(buf_slice(&name), ret_right);
+    bool valid = false, has_password = header && password_read(slice_str(header), &name, &given);
+    for (unsigned i = 0; has_password && i < admission->password_count; i++)
+        valid |= is_password(buf_slice(&given), admission->passwords[i]);
+    *ret_limited = has_password && !valid && right_read(buf_slice(&name), ret_right);
     for (unsigned i = 0; *ret_limited && i < admission->password_count; i++) {
         char *password = right_password(admission->rights[i], buf_slice(&name));
-        knows |= is_password(buf_slice(&given), password);
+        valid |= is_password(buf_slice(&given), password);
         free(password);
     }
     buf_free(&name);
     buf_free(&given);
-    return knows;
+    return valid;
 }
 
-/* Of .toystore/ he sees the tree of files alone; the form of POST / names a file in its body. */
-static bool may(const struct right *right, const struct exchange *exchange)
+/* Returns true if the scope allows the request. Within .toystore/ it allows only HTTP_TREE. POST /
+ * is checked as a write to the root, because its form names the file only in the body. */
+static bool scope_allows(const struct right *right, const struct exchange *exchange)
 {
-    bool looks = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
+    bool reads = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
     const char *path = exchange->path;
     size_t tree = strlen(HTTP_TREE);
-    if (looks && strncmp(path, HTTP_TREE, tree) == 0)
+    if (reads && strncmp(path, HTTP_TREE, tree) == 0)
         path += tree;
     size_t size = strlen(path);
-    if (looks && size > 0 && path[size - 1] == '/') /* a directory */
+    if (reads && size > 0 && path[size - 1] == '/') /* a directory */
         size--;
-    return right_allows(right, !looks, slice_of(path, size));
+    return right_allows(right, !reads, slice_of(path, size));
 }
 
-static void refuse(const struct right *right, struct exchange *exchange)
+static void refuse_out_of_scope(const struct right *right, struct exchange *exchange)
 {
     if (right->size == 0)
         reply_problem(exchange, 403, "this password allows only reading files");
@@ -94,26 +97,26 @@ static void refuse(const struct right *right, struct exchange *exchange)
 
 bool admission_check(const struct admission *admission, struct exchange *exchange)
 {
-    const char *named = exchange->host;
+    const char *authority = exchange->host;
     char host[HOST_SIZE] = "";
     struct right right;
     bool limited = false;
-    if (named && !host_read(slice_str(named), host)) {
+    if (authority && !host_read(slice_str(authority), host)) {
         reply_problem(exchange, 400, "the Host header must be HOST or HOST:PORT");
-    } else if (named && !is_own(admission, host)) {
+    } else if (authority && !is_own_host(admission, host)) {
         reply_problem(exchange, 421,
                       "%.100s is not a name of this node; use its IP address or host name", host);
-    } else if (!is_from_here(exchange, named ? named : "")) {
+    } else if (!is_same_origin(exchange, authority ? authority : "")) {
         reply_problem(exchange, 403, "requests from pages of other sites are refused");
     } else if (admission->password_count > 0 &&
-               !knows_password(admission, exchange, &right, &limited)) {
+               !authenticate(admission, exchange, &right, &limited)) {
         reply_problem(
             exchange, 401,
             "authentication failed; `toystore secret --http` prints the password, and the "
             "user name if it is not toystore");
         reply_header(exchange, "WWW-Authenticate", "Basic realm=\"toystore\", charset=\"UTF-8\"");
-    } else if (limited && !may(&right, exchange)) {
-        refuse(&right, exchange);
+    } else if (limited && !scope_allows(&right, exchange)) {
+        refuse_out_of_scope(&right, exchange);
     }
     return exchange->response == NULL;
 }

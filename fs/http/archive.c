@@ -14,7 +14,7 @@ enum { BLOCK = 64 * 1024 };
 
 /* A directory that is being traversed. */
 struct level {
-    struct level *above;
+    struct level *parent;
     struct vfs_node *node;
     char *path;       /* in the archive: empty, or with a trailing slash */
     struct buf names; /* of the current page: 'f' for a regular file or '-', the name, a NUL */
@@ -42,14 +42,14 @@ static void level_enter(struct archive *archive, struct vfs_node *node, char *pa
 {
     struct level *level = base_alloc(sizeof *level);
     *level = (struct level){
-        .above = archive->level, .node = vfs_node_ref(node), .path = path, .more = true};
+        .parent = archive->level, .node = vfs_node_ref(node), .path = path, .more = true};
     archive->level = level;
 }
 
 static void level_leave(struct archive *archive)
 {
     struct level *level = archive->level;
-    archive->level = level->above;
+    archive->level = level->parent;
     vfs_node_unref(level->node);
     buf_free(&level->names);
     free(level->path);
@@ -195,7 +195,7 @@ static void step(struct exchange *exchange)
     }
 }
 
-static ssize_t send_archive(void *cls, uint64_t at, char *to, size_t room)
+static ssize_t send_archive(void *cls, uint64_t at, char *to, size_t capacity)
 {
     struct exchange *exchange = cls;
     (void)at;
@@ -209,10 +209,10 @@ static ssize_t send_archive(void *cls, uint64_t at, char *to, size_t room)
         exchange->piece.size = exchange->sent = 0;
         step(exchange);
     }
-    return download_send(exchange, to, room);
+    return download_send(exchange, to, capacity);
 }
 
-/* ---- the beginning ---- */
+/* ---- starting the response ---- */
 
 static void reply(struct exchange *exchange)
 {

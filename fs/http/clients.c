@@ -5,9 +5,9 @@
 #include <sys/socket.h>
 
 enum {
-    LOOK_MS = 500,
-    LOOK_FULL_MS = 10, /* when nobody else can connect */
-    SILENT_MS = 1000   /* so long a client may think when others wait */
+    CHECK_MS = 500,
+    CHECK_FULL_MS = 10, /* at the connection limit */
+    IDLE_MS = 1000      /* idle time allowed at the connection limit */
 };
 
 struct client *client_new(struct clients *clients, int fd, uint64_t now_ns)
@@ -26,11 +26,11 @@ void client_free(struct clients *clients, struct client *client)
     free(client);
 }
 
-/* libmicrohttpd is told of changes of a socket alone (EPOLLET), and takes one for empty from which
- * it has read less than it had room for. When a client has sent something and closed before that,
- * no change follows, and the connection would last until its time-out. Closing the side that the
- * client has closed already is such a change, and does nothing else. */
-static void tell_who_has_gone(const struct clients *clients)
+/* Makes libmicrohttpd notice closed connections. It polls edge-triggered (EPOLLET), and assumes
+ * that a socket is empty after a short read. If a client has sent data and closed before that read,
+ * no further event follows, and the connection would last until its timeout. Shutting down the side
+ * that the client has already closed raises an event, and has no other effect. */
+static void signal_hangups(const struct clients *clients)
 {
     struct pollfd polls[CONNECTIONS];
     nfds_t count = 0;
@@ -47,12 +47,12 @@ static void tell_who_has_gone(const struct clients *clients)
             shutdown(polls[i].fd, SHUT_RD);
 }
 
-static void close_silent(const struct clients *clients, uint64_t now_ns)
+static void close_idle(const struct clients *clients, uint64_t now_ns)
 {
     LIST_EACH(link, &clients->all)
     {
         const struct client *client = container_of(link, struct client, link);
-        if (client->silent_ns && now_ns - client->silent_ns > SILENT_MS * UINT64_C(1000000))
+        if (client->silent_ns && now_ns - client->silent_ns > IDLE_MS * UINT64_C(1000000))
             shutdown(client->fd, SHUT_RDWR);
     }
 }
@@ -60,12 +60,12 @@ static void close_silent(const struct clients *clients, uint64_t now_ns)
 unsigned clients_look(struct clients *clients, uint64_t now_ns)
 {
     bool full = clients->count >= CONNECTIONS;
-    unsigned every_ms = full ? LOOK_FULL_MS : LOOK_MS;
+    unsigned every_ms = full ? CHECK_FULL_MS : CHECK_MS;
     if (now_ns - clients->looked_ns < every_ms * UINT64_C(1000000))
         return every_ms;
     clients->looked_ns = now_ns;
-    tell_who_has_gone(clients);
+    signal_hangups(clients);
     if (full)
-        close_silent(clients, now_ns);
+        close_idle(clients, now_ns);
     return every_ms;
 }

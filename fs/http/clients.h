@@ -1,10 +1,10 @@
-/* clients: the connections of the server, and which of them only keep others from having one. */
+/* clients: tracks the server's connections, and frees the slots of closed and idle ones. */
 #ifndef TOYSTORE_FS_HTTP_CLIENTS_H
 #define TOYSTORE_FS_HTTP_CLIENTS_H
 
 #include "base/list.h"
 
-enum { CONNECTIONS = 256 }; /* at a time: more wait in the kernel */
+enum { CONNECTIONS = 256 }; /* concurrent; further ones wait in the listen queue */
 
 struct clients {
     struct list all;
@@ -15,14 +15,14 @@ struct clients {
 struct client {
     struct list link;
     int fd;
-    uint64_t silent_ns; /* since then; 0: a request is under way */
+    uint64_t silent_ns; /* idle since this time; 0: a request is in progress */
 };
 
 struct client *client_new(struct clients *clients, int fd, uint64_t now_ns);
 void client_free(struct clients *clients, struct client *client);
 
-/* To be called after each turn, and after as many ms as it says: has libmicrohttpd find out that a
- * client has gone, and closes connections that are not used while others wait for one. */
+/* Makes libmicrohttpd notice disconnected clients, and closes idle connections at the connection
+ * limit. Call it after each run of the server, and again after the number of ms that it returns. */
 unsigned clients_look(struct clients *clients, uint64_t now_ns);
 
 #endif

@@ -1,14 +1,14 @@
-/* control: .toystore/ as a mount has it: what the node knows, as JSON; and health, for programs
- * that watch it. */
+/* control: serves .toystore/: the node's reports as JSON, as in a mount, and a health check for
+ * monitoring programs. */
 #include "http/exchange.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* ---- health: would a put and a get find their quorums? ---- */
+/* ---- health: whether a put and a get would reach their quorums ---- */
 
-/* "well", and below it what is the matter all the same. */
+/* Replies "well", followed by one line for each health warning. */
 static void reply_well(struct exchange *exchange)
 {
     char *text = toystore_report(http_node(exchange->http), "status");
@@ -28,7 +28,7 @@ static void reply_well(struct exchange *exchange)
     free(text);
 }
 
-static void health_known(void *arg, const struct toystore_result *result)
+static void health_on_get(void *arg, const struct toystore_result *result)
 {
     struct exchange *exchange = arg;
     bool well = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
@@ -40,8 +40,8 @@ static void health_known(void *arg, const struct toystore_result *result)
     exchange_wake(exchange);
 }
 
-/* How many owners of a key must answer, for a get and for a put. */
-static unsigned owners_wanted(const json_t *ring)
+/* Returns the number of replicas that must answer for both a get and a put to succeed. */
+static unsigned replicas_needed(const json_t *ring)
 {
     const json_t *layouts = json_object_get(ring, "layouts");
     const json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
@@ -50,19 +50,19 @@ static unsigned owners_wanted(const json_t *ring)
     json_int_t write_quorum = json_integer_value(json_object_get(newest, "write_quorum"));
     json_int_t read_quorum = json_integer_value(json_object_get(newest, "read_quorum"));
     size_t majority = min_size((size_t)replicas, count) / 2 + 1;
-    if (count < (size_t)replicas) /* then reads wait for those alone that meet all writes */
+    if (count < (size_t)replicas) /* reads then need only overlap every write */
         read_quorum = 0;
     return (unsigned)max_size(majority, max_size((size_t)write_quorum, (size_t)read_quorum));
 }
 
-/* A get that names how many owners it waits for is not answered from what this node remembers. */
+/* The get has an explicit read quorum, so that it bypasses this node's cache. */
 static void serve_health(struct exchange *exchange)
 {
     char *text = toystore_report(http_node(exchange->http), "ring");
     json_t *ring = text ? json_loads(text, 0, NULL) : NULL;
     struct toystore_request request = {.type = TOYSTORE_GET,
                                        .key = {"health", 6},
-                                       .r = owners_wanted(ring),
+                                       .r = replicas_needed(ring),
                                        .strict = 1,
                                        .deadline_ms = 2000};
     json_decref(ring);
@@ -71,29 +71,29 @@ static void serve_health(struct exchange *exchange)
         reply_problem(exchange, 503,
                       "no majority of the storage nodes is alive; see toystore status");
     else
-        exchange_ask(exchange, &request, health_known);
+        exchange_ask(exchange, &request, health_on_get);
 }
 
 void control_serve(struct exchange *exchange)
 {
     static const char *const reports[] = {"members", "ring", "status"};
-    const char *what = exchange->path + strlen(".toystore/");
+    const char *name = exchange->path + strlen(".toystore/");
     char *text = NULL;
     if (exchange->method != HTTP_GET && exchange->method != HTTP_HEAD) {
         reply_error(exchange, -EPERM);
         return;
     }
-    if (strcmp(what, "metrics") == 0) {
+    if (strcmp(name, "metrics") == 0) {
         metrics_serve(exchange);
         return;
     }
-    if (strcmp(what, "health") == 0) {
+    if (strcmp(name, "health") == 0) {
         serve_health(exchange);
         return;
     }
     for (size_t i = 0; i < ARRAY_COUNT(reports); i++)
-        if (strcmp(what, reports[i]) == 0)
-            text = toystore_report(http_node(exchange->http), what);
+        if (strcmp(name, reports[i]) == 0)
+            text = toystore_report(http_node(exchange->http), name);
     if (text)
         reply_text(exchange, 200, "application/json", slice_str(text));
     else

@@ -1,6 +1,4 @@
-/* credentials: finds the certificate and the key that the server speaks HTTPS with.
- *
- * Enters from http.c, before the server listens. */
+/* credentials: loads or generates the certificate and key for HTTPS. */
 #include "http/exchange.h"
 
 #include "base/text.h"
@@ -16,7 +14,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* ---- the cluster's own ---- */
+/* ---- certificates derived from the cluster secret ---- */
 
 static void add_name(struct buf *names, const char *kind, const char *name)
 {
@@ -113,7 +111,7 @@ static bool issue(const struct authority *authority, const char *names, char **r
 }
 
 /* One certificate from each authority in the ca.crt of `toystore secret --client`. */
-static bool make(const char *secret, const char *names, struct credentials *ret)
+static bool issue_both(const char *secret, const char *names, struct credentials *ret)
 {
     struct authority browsers = {0}, members = {0};
     bool good = browser_authority_new(secret, &browsers) &&
@@ -125,9 +123,9 @@ static bool make(const char *secret, const char *names, struct credentials *ret)
     return good;
 }
 
-/* ---- one from a file ---- */
+/* ---- a certificate from a file ---- */
 
-/* Nobody is there to be asked for the passphrase of a key. */
+/* Refuses an encrypted key, because a server cannot prompt for its passphrase. */
 static int no_passphrase(char *buffer, int size, int writes, void *arg)
 {
     (void)buffer;
@@ -144,12 +142,12 @@ static int check_pair(struct credentials *credentials, char *reason, size_t reas
     EVP_PKEY *key = PEM_read_bio_PrivateKey(first, NULL, no_passphrase, NULL);
     X509 *certificate = PEM_read_bio_X509(second, NULL, no_passphrase, NULL);
     bool both = key && certificate;
-    bool fit = both && X509_check_private_key(certificate, key) == 1;
+    bool matches = both && X509_check_private_key(certificate, key) == 1;
     BIO_free(first);
     BIO_free(second);
     EVP_PKEY_free(key);
     credentials->names = certificate;
-    if (fit)
+    if (matches)
         return 0;
     snprintf(
         reason, reason_size, "%s",
@@ -175,14 +173,14 @@ static int read_file(const char *file, struct credentials *ret, char *error, siz
 int credentials_find(const char *file, const struct secrets *secrets, const char *host,
                      struct credentials *ret, char *error, size_t error_size)
 {
-    bool alone = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+    bool loopback = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
     if (file)
         return read_file(file, ret, error, error_size);
-    if (secrets == NULL || alone)
+    if (secrets == NULL || loopback)
         return 0;
     struct buf names = {0};
     ret->address_error = own_names(host, &names);
-    bool made = make(secrets->texts[0], (const char *)buf_slice(&names).data, ret);
+    bool made = issue_both(secrets->texts[0], (const char *)buf_slice(&names).data, ret);
     buf_free(&names);
     if (!made)
         snprintf(error, error_size,

@@ -1,17 +1,17 @@
-/* escape: %XX in addresses and in the fields of forms. */
+/* escape: percent-encoding (%XX) in URLs and form fields. */
 #ifndef TOYSTORE_FS_HTTP_ESCAPE_H
 #define TOYSTORE_FS_HTTP_ESCAPE_H
 
 #include "base/buf.h"
 
-/* Appends the text with each %XX decoded; a + stands for `plus`: a space in forms, else itself.
- * False: one of them is malformed. */
+/* Appends the text with each %XX decoded, and each + replaced by `plus` (a space in forms,
+ * otherwise '+'). Returns false if an escape is malformed. */
 bool escape_decode(struct slice text, char plus, struct buf *out);
-/* Decodes a path, or a name or a value of a query, in place; the new length. A text that is
- * malformed, or that would have a NUL byte, becomes empty: cut off at the NUL, it would name
- * another file. */
+/* Decodes a path, or a query's name or value, in place, and returns the new length. A text that is
+ * malformed or would contain a NUL byte becomes empty: cut off at the NUL, it would name another
+ * file. */
 size_t escape_decode_text(char *text);
-/* Appends a name as a part of an address. */
+/* Appends `name`, percent-encoded as one component of a URL. */
 void escape_encode(struct slice name, struct buf *out);
 
 #endif

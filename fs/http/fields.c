@@ -16,7 +16,7 @@ static void take_field(struct fields *fields, struct slice name, struct slice va
     buf_append(is_key ? &fields->key : &fields->value, value.data, value.size);
 }
 
-/* What stands before the mark, which goes, too. False: the text has no such mark. */
+/* Takes the text before `mark`, and skips the mark. Returns false if there is no such mark. */
 static bool take_before(struct slice *text, struct slice mark, struct slice *ret)
 {
     const uint8_t *at =
@@ -55,7 +55,7 @@ static void take_pairs(struct fields *fields, struct slice body)
 
 /* ---- multipart/form-data ---- */
 
-/* A line of a part's headers: does it name the field? */
+/* If `line` is a Content-Disposition header with a name, returns true and that name. */
 static bool names_field(struct slice line, struct slice *ret)
 {
     static const char disposition[] = "Content-Disposition:";
@@ -64,7 +64,7 @@ static bool names_field(struct slice line, struct slice *ret)
            header_parameter(line, "name", ret);
 }
 
-/* The lines of its headers, an empty one, and the value. A part without a name is no field. */
+/* Parses one part: header lines, an empty line, and the value. A part without a name is ignored. */
 static bool take_part(struct fields *fields, struct slice part)
 {
     struct slice line, name;
@@ -79,8 +79,8 @@ static bool take_part(struct fields *fields, struct slice part)
     return true;
 }
 
-/* In front of each part stands a line with the boundary; behind the last one, with two hyphens
- * more. False: something of that is missing. */
+/* Parses a multipart body. A boundary line precedes each part, and one with two more hyphens
+ * follows the last. Returns false if the body is malformed. */
 static bool take_parts(struct fields *fields, struct slice boundary, struct slice body)
 {
     uint8_t bytes[4 + BOUNDARY_MAX] = "\r\n--";

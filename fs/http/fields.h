@@ -1,5 +1,5 @@
-/* fields: `key` and `value` of a form, as a browser or curl sends it. Bytes in, fields out: nothing
- * here knows the request. */
+/* fields: parses the fields `key` and `value` of a form, as a browser or curl sends it. The parser
+ * depends only on the bytes, not on the request. */
 #ifndef TOYSTORE_FS_HTTP_FIELDS_H
 #define TOYSTORE_FS_HTTP_FIELDS_H
 
@@ -8,7 +8,7 @@
 struct fields {
     struct buf key, value;
     bool has_key, has_value;
-    bool malformed; /* also when one of them is given twice: which is meant? */
+    bool malformed; /* also set if either field is given twice */
 };
 
 /* `type` is the header Content-Type. Other fields are ignored. */

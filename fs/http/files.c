@@ -3,7 +3,7 @@
  * directory cannot reach another. */
 #include "http/exchange.h"
 
-/* ---- what is asked for ---- */
+/* ---- paths ---- */
 
 const char *files_content_type(const char *path)
 {
@@ -38,7 +38,7 @@ const char *files_content_type(const char *path)
     return "application/octet-stream";
 }
 
-/* What no file can be called; and what only the store itself may touch. 0, or an error. */
+/* Returns 0, or a negative errno for an invalid path or one reserved for the store. */
 static int check_path(const char *path)
 {
     static const char reserved[] = ".toystore";
@@ -85,18 +85,18 @@ void files_serve(struct exchange *exchange)
 {
     size_t size = strlen(exchange->path);
     bool directory = size == 0 || exchange->path[size - 1] == '/';
-    bool looks = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
+    bool reads = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
     int error = check_path(exchange->path);
     if (error < 0)
         reply_error(exchange, error);
     else if (exchange->method == HTTP_OTHER || exchange->method == HTTP_POST) {
         reply_problem(exchange, 405, "the method must be GET, HEAD, PUT or DELETE");
         reply_header(exchange, "Allow", "GET, HEAD, PUT, DELETE");
-    } else if (directory && looks) {
+    } else if (directory && reads) {
         listing_serve(exchange);
     } else if (directory) {
         reply_problem(exchange, 400, "the name of a file cannot end with a slash");
-    } else if (looks) {
+    } else if (reads) {
         download_serve(exchange);
     } else {
         upload_serve(exchange);

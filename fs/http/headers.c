@@ -32,7 +32,7 @@ static struct slice trim(struct slice text)
     return text;
 }
 
-/* What stands before the separator, which goes, too; or all of it. */
+/* Takes the trimmed text before the separator, and skips the separator. Without one, takes all. */
 static struct slice take_until(struct slice *text, char separator)
 {
     const uint8_t *end = text->size > 0 ? memchr(text->data, separator, text->size) : NULL;
@@ -41,7 +41,7 @@ static struct slice take_until(struct slice *text, char separator)
     return trim(taken);
 }
 
-/* In any case of its letters. */
+/* Ignores case. */
 static bool begins_with(struct slice text, const char *word)
 {
     size_t size = strlen(word);
@@ -53,7 +53,7 @@ static bool is_word(struct slice text, const char *word)
     return text.size == strlen(word) && begins_with(text, word);
 }
 
-/* Digits; a number that is too large becomes the largest. */
+/* Takes a decimal number, saturating at UINT64_MAX. */
 static bool take_number(struct slice *text, uint64_t *ret)
 {
     uint64_t number = 0;
@@ -78,7 +78,7 @@ bool number_read(struct slice text, uint64_t *ret)
 
 /* ---- Range ---- */
 
-/* A-B, A- or -N. */
+/* Parses one range: A-B, A- or -N. */
 static enum range_wants read_part(struct slice text, uint64_t size, struct range *ret)
 {
     uint64_t first, last = UINT64_MAX;
@@ -164,13 +164,13 @@ static int hex_of(uint8_t c)
     return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* What tag_write has written, but for the quotes. */
+/* Parses the output of tag_write(), without its quotes. */
 static bool read_version(struct slice text, struct toystore_op *ret)
 {
     struct toystore_op version = {.sequence = 0};
     size_t session_size = 2 * sizeof version.session, at = 0;
     if (text.size < session_size + 2 || text.size > session_size + 17 ||
-        text.data[session_size + 1] == '0') /* 0 is no version: it would stand for any */
+        text.data[session_size + 1] == '0') /* sequence 0 would match any version */
         return false;
     for (; at < text.size; at++) {
         int digit = hex_of(text.data[at]);
@@ -185,7 +185,7 @@ static bool read_version(struct slice text, struct toystore_op *ret)
     return true;
 }
 
-/* A version without quotes is taken, too: scripts strip them. */
+/* Also accepts a version without quotes, because scripts strip them. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret)
 {
     struct toystore_op version = {.sequence = 0};
@@ -245,7 +245,7 @@ bool date_read(struct slice header, int64_t *ret_seconds)
     return false;
 }
 
-/* ---- who asks whom ---- */
+/* ---- target, host, origin and password ---- */
 
 bool target_read(const char **target, struct slice *ret_authority)
 {
@@ -336,7 +336,7 @@ bool header_is(struct slice header, const char *type)
     return is_word(take_until(&header, ';'), type);
 }
 
-/* The text up to the quote that closes it, which goes, too. False: none does. */
+/* Takes the text before the closing quote, and skips that quote. Returns false if there is none. */
 static bool take_quoted(struct slice *text, struct slice *ret)
 {
     size_t size = 0;

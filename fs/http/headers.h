@@ -1,5 +1,5 @@
-/* headers: what the headers of a request say, by RFC 9110. Text in, meaning out: nothing here knows
- * the request, and no text is longer than it says. */
+/* headers: parsers for request headers (RFC 9110). They depend only on the text, not on the
+ * request, and never read beyond the size of a slice. */
 #ifndef TOYSTORE_FS_HTTP_HEADERS_H
 #define TOYSTORE_FS_HTTP_HEADERS_H
 
@@ -15,28 +15,29 @@ struct range {
 enum range_wants {
     RANGE_WHOLE, /* the header is malformed, has another unit, or wants several parts: ignore it */
     RANGE_PART,
-    RANGE_NOTHING /* the file has none of the bytes that are wanted: 416 */
+    RANGE_NOTHING /* the file has none of the requested bytes: 416 */
 };
-/* `size` is the file's. Writes *ret for RANGE_PART alone; its count is never 0 then. */
+/* Parses a Range header for a file of `size` bytes. Sets *ret only for RANGE_PART, and then to a
+ * non-empty range. */
 enum range_wants range_read(struct slice header, uint64_t size, struct range *ret);
 
 /* ---- ETag, If-Match, If-None-Match ---- */
 
 enum { TAG_SIZE = 64 };
-/* The tag of a version, quotes and all. */
+/* Formats the entity tag of a version, including its quotes. */
 void tag_write(const struct toystore_op *version, char ret[TAG_SIZE]);
-/* Does the header list the tag, or `*`? A weak tag of the list counts where `weakly`. */
+/* Returns true if the header lists `tag` or is `*`. A weak tag matches only with `weakly`. */
 bool tags_have(struct slice header, struct slice tag, bool weakly);
 
 enum tags_name {
-    TAGS_MALFORMED, /* or they name several versions */
+    TAGS_MALFORMED, /* or the tags name several versions */
     TAGS_VERSION,
-    TAGS_STRANGE /* no version of any file has one of these tags */
+    TAGS_STRANGE /* no tag can be the version of any file */
 };
-/* The one version that may stand there. Writes *ret for TAGS_VERSION alone. */
+/* Extracts the single version that the header's tags name. Sets *ret only for TAGS_VERSION. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret);
 
-/* Is the header `*`, a list of tags, or one version without its quotes? */
+/* Returns true if the header is `*`, a list of tags, or one version without its quotes. */
 bool tags_well_formed(struct slice header);
 
 /* ---- Last-Modified, If-Modified-Since, If-Unmodified-Since ---- */
@@ -54,23 +55,26 @@ bool target_read(const char **target, struct slice *ret_authority);
 /* ---- Host, Origin, Authorization ---- */
 
 enum { HOST_SIZE = 256 };
-/* HOST[:PORT] without the port, and without the brackets of an IPv6 address. False: malformed. */
+/* Extracts the host from HOST[:PORT], without the brackets of an IPv6 address. Returns false if the
+ * header is malformed. */
 bool host_read(struct slice header, char ret[HOST_SIZE]);
-/* SCHEME://HOST[:PORT]: is that the server which `host`, the header Host, names? */
+/* Returns true if the Origin header, SCHEME://HOST[:PORT], names the same server as the Host header
+ * `host`. */
 bool origin_is(struct slice header, struct slice host);
-/* Appends the password of the scheme Basic. False: there is none. */
+/* Appends the user name and password of Basic authentication. Returns false if there are none. */
 bool password_read(struct slice header, struct buf *ret_name, struct buf *ret_password);
 
 /* ---- Content-Type, Content-Disposition ---- */
 
-/* `multipart/form-data; boundary="x"` has the type multipart/form-data, in any case. */
+/* Compares the header's type with `type`, ignoring case and parameters. */
 bool header_is(struct slice header, const char *type);
-/* And the parameter boundary: without its quotes, escapes as they are. False: it has none. */
+/* Finds a parameter, such as `boundary`, and gives its value without quotes but with escapes
+ * unchanged. Returns false if it is missing. */
 bool header_parameter(struct slice header, const char *name, struct slice *ret);
 
 /* ---- the query ---- */
 
-/* A decimal number of 64 bits, and nothing else. */
+/* Parses a 64-bit decimal number, which must be the whole text. */
 bool number_read(struct slice text, uint64_t *ret);
 
 #endif

@@ -1,7 +1,5 @@
-/* http: libmicrohttpd on the node's loop: its descriptor is watched, its time-outs are timers, and
- * a request that waits for the node is suspended.
- *
- * Enters from the loop; leaves to the file that serves the request. */
+/* http: runs libmicrohttpd on the node's loop. The loop watches its descriptor and runs its
+ * timeouts as timers. A request that waits for the node is suspended. */
 #include "http/exchange.h"
 
 #include "http/clients.h"
@@ -26,14 +24,14 @@ enum { IDLE_VFS_MAX = 32, QUORUM_TIMEOUT_MS = 5000 };
 struct http {
     struct toystore *node;
     struct store_face face;
-    struct fs_memory memory; /* of all transfers */
+    struct fs_memory memory; /* shared by all transfers */
     struct vfs *idle[IDLE_VFS_MAX];
     size_t idle_count;
     struct MHD_Daemon *daemon;
     struct admission admission;
     uint64_t timer;
     struct clients clients;
-    bool closed; /* a connection, in the present run */
+    bool closed; /* a connection was closed in the current run */
     struct list exchanges;
 };
 
@@ -62,11 +60,11 @@ static void run(void *arg)
     http->timer = 0;
     http->closed = false;
     MHD_run(http->daemon);
-    unsigned look_ms = clients_look(&http->clients, toystore_now_ns());
+    unsigned check_ms = clients_look(&http->clients, toystore_now_ns());
     if (http->closed)
         run_after(http, 0);
     else if (MHD_get_timeout(http->daemon, &ms) == MHD_YES)
-        run_after(http, (unsigned)min_u64(ms, look_ms));
+        run_after(http, (unsigned)min_u64(ms, check_ms));
 }
 
 /* At its limit of connections libmicrohttpd stops listening. It listens again at the beginning of
@@ -89,7 +87,7 @@ static struct client *client_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-static void ready(void *arg, int fd)
+static void on_readable(void *arg, int fd)
 {
     (void)fd;
     run(arg);
@@ -236,13 +234,13 @@ static struct exchange *exchange_new(struct http *http, struct MHD_Connection *c
     if (absolute || host)
         exchange->host = base_string(absolute ? authority : slice_str(host));
     const char *length = exchange_header(exchange, "Content-Length");
-    if (exchange_header(exchange, "Transfer-Encoding") == NULL) /* else the length is void */
+    if (exchange_header(exchange, "Transfer-Encoding") == NULL) /* which overrides the length */
         exchange->body_size = length ? strtoull(length, NULL, 10) : 0;
     return exchange;
 }
 
-/* All that libmicrohttpd decodes. */
-static bool knows_coding(const struct exchange *exchange)
+/* Returns true if libmicrohttpd can decode the body's transfer coding. */
+static bool supports_coding(const struct exchange *exchange)
 {
     const char *coding = exchange_header(exchange, "Transfer-Encoding");
     return coding == NULL || strcasecmp(coding, "chunked") == 0;
@@ -257,8 +255,8 @@ static bool has_one_host(const struct exchange *exchange, const char *version)
     return lines == 1 || (lines == 0 && strcmp(version, MHD_HTTP_VERSION_1_0) == 0);
 }
 
-/* Waits or goes on. */
-static enum MHD_Result go_on(struct exchange *exchange)
+/* Suspends the connection if the exchange is waiting. */
+static enum MHD_Result suspend_if_waiting(struct exchange *exchange)
 {
     if (exchange->waits) {
         exchange->suspended = true;
@@ -267,12 +265,12 @@ static enum MHD_Result go_on(struct exchange *exchange)
     return MHD_YES;
 }
 
-/* Gives the response, when there is one: libmicrohttpd takes it before the body or after it, and
- * closes the connection when it comes in between. */
-static enum MHD_Result answer(struct exchange *exchange)
+/* Queues the response if it is ready. libmicrohttpd accepts a response before or after the body,
+ * but closes the connection if it gets one in between. */
+static enum MHD_Result queue_response(struct exchange *exchange)
 {
     if (exchange->response == NULL || exchange->answered || exchange->waits)
-        return go_on(exchange);
+        return suspend_if_waiting(exchange);
     exchange->answered = true;
     return MHD_queue_response(exchange->connection, exchange->status, exchange->response);
 }
@@ -282,13 +280,13 @@ static bool begins(const char *path, const char *with)
     return strncmp(path, with, strlen(with)) == 0;
 }
 
-/* The same files once more, for programs that copy whole trees. */
+/* Serves HTTP_TREE, the read-only view for programs that copy whole trees. */
 static void serve_tree(struct exchange *exchange, size_t prefix)
 {
-    bool looks = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
+    bool reads = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
     exchange->tree = true;
     memmove(exchange->path, exchange->path + prefix, strlen(exchange->path + prefix) + 1);
-    if (looks)
+    if (reads)
         files_serve(exchange);
     else
         reply_error(exchange, -EPERM);
@@ -321,13 +319,13 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
             reply_problem(exchange, 400, "the request must have exactly one Host header");
         else if (!admission_check(&http->admission, exchange))
             ;
-        else if (*url == '\0') /* see escape_decode_text */
+        else if (*url == '\0') /* see escape_decode_text() */
             reply_problem(exchange, 400, "the path contains a malformed %%XX escape or a NUL byte");
-        else if (!knows_coding(exchange))
+        else if (!supports_coding(exchange))
             reply_problem(exchange, 501, "only the Transfer-Encoding chunked is supported");
         else
             files_begin(exchange);
-        return answer(exchange);
+        return queue_response(exchange);
     }
     if (*upload_size > 0) {
         if (exchange->body.size < PIECE_MAX || exchange->response) {
@@ -337,9 +335,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
             if (exchange->streams)
                 upload_body(exchange);
         } else {
-            exchange->body_waits = exchange->waits = true; /* libmicrohttpd brings it again */
+            exchange->body_waits = exchange->waits = true; /* libmicrohttpd delivers it again */
         }
-        return go_on(exchange);
+        return suspend_if_waiting(exchange);
     }
     if (!exchange->body_ended) {
         exchange->body_ended = true;
@@ -348,7 +346,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
         else if (exchange->response == NULL)
             serve(exchange);
     }
-    return answer(exchange);
+    return queue_response(exchange);
 }
 
 static void on_ended(void *cls, struct MHD_Connection *connection, void **state,
@@ -366,15 +364,15 @@ static void on_ended(void *cls, struct MHD_Connection *connection, void **state,
     exchange_free(exchange);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 void reply_header(struct exchange *exchange, const char *name, const char *value)
 {
     MHD_add_response_header(exchange->response, name, value);
 }
 
-/* What is stored cannot act in this server's name, whoever has put it there. */
-static void add_usual(struct exchange *exchange, const char *type)
+/* Adds the content type, and headers that keep stored content from acting as this origin. */
+static void add_common_headers(struct exchange *exchange, const char *type)
 {
     reply_header(exchange, "Content-Type", type);
     reply_header(exchange, "X-Content-Type-Options", "nosniff");
@@ -391,7 +389,7 @@ void reply_text(struct exchange *exchange, unsigned status, const char *type, st
     exchange->status = status;
     exchange->response =
         MHD_create_response_from_buffer(text.size, data.memory, MHD_RESPMEM_MUST_COPY);
-    add_usual(exchange, type);
+    add_common_headers(exchange, type);
     reply_header(exchange, "Cache-Control", "no-store");
 }
 
@@ -410,7 +408,7 @@ void reply_problem(struct exchange *exchange, unsigned status, const char *forma
 static const struct {
     int error;
     unsigned status;
-    const char *text; /* NULL: the words of the vfs */
+    const char *text; /* NULL: use the message of the vfs */
 } error_rows[] = {
     {-ENOENT, 404, "no file or directory has this name"},
     {-EISDIR, 409, "this is a directory; its URL ends with a slash"},
@@ -448,7 +446,7 @@ void reply_failure(struct exchange *exchange, const struct vfs_result *result)
     reply_with_reason(exchange, result->error, result->why);
 }
 
-/* ---- beginning ---- */
+/* ---- start-up ---- */
 
 /* [ADDR:]PORT */
 static int parse_address(const char *text, struct sockaddr_storage *ret, char *host,
@@ -561,7 +559,7 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
         return status;
     }
     const union MHD_DaemonInfo *info = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD);
-    toystore_watch(node, info->epoll_fd, ready, http);
+    toystore_watch(node, info->epoll_fd, on_readable, http);
     run_after(http, 0);
     *ret = http;
     return 0;
@@ -570,9 +568,9 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
 int http_start_by(struct toystore *node, const struct options_more *options, struct http **ret,
                   char *error, size_t error_size)
 {
-    bool usual = options->secret_file == NULL && access(SECRET_FILE, R_OK) == 0;
+    bool use_default = options->secret_file == NULL && access(SECRET_FILE, R_OK) == 0;
     struct http_config config = {.address = options->http,
-                                 .secret_file = usual ? SECRET_FILE : options->secret_file,
+                                 .secret_file = use_default ? SECRET_FILE : options->secret_file,
                                  .certificate = options->http_cert};
     return http_start(node, &config, ret, error, error_size);
 }
@@ -585,7 +583,7 @@ void http_free(struct http *http)
     LIST_EACH(link, &http->exchanges)
     {
         struct exchange *exchange = container_of(link, struct exchange, link);
-        if (exchange->suspended) /* else libmicrohttpd does not stop */
+        if (exchange->suspended) /* libmicrohttpd cannot stop otherwise */
             MHD_resume_connection(exchange->connection);
         exchange->suspended = false;
     }

@@ -1,6 +1,6 @@
-/* listing: a directory: as JSON for programs, a thousand entries at a time; as a page for browsers,
- * and as a plain one below .toystore/tree/ for programs that copy whole trees, with all entries, by
- * name. */
+/* listing: directory listings. Programs get JSON, a thousand entries at a time. Browsers get an
+ * HTML page, and programs that copy whole trees a plain one below .toystore/tree/. Both pages have
+ * all entries, sorted by name. */
 #include "http/escape.h"
 #include "http/exchange.h"
 #include "http/headers.h"
@@ -105,7 +105,7 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* Digits from here on, without the zeros that stand first. */
+/* Skips leading zeros, and returns the number of digits that follow. */
 static size_t take_number(const char **text)
 {
     size_t size = 0;
@@ -115,7 +115,7 @@ static size_t take_number(const char **text)
     return size;
 }
 
-/* As people look for names: small and capital letters together, and 9 before 10. */
+/* Compares rows in natural order: ignoring case, and with 9 before 10. */
 static int by_name(const void *left, const void *right)
 {
     const struct row *first = left, *second = right;
@@ -157,16 +157,17 @@ void listing_free(struct rows *rows)
     free(rows);
 }
 
-/* ---- as a page: names are text, whatever stands in them ---- */
+/* ---- as HTML: names are always escaped ---- */
 
 static void add(struct buf *out, const char *text)
 {
     buf_append(out, text, strlen(text));
 }
 
-/* Characters that turn the direction of text, or end a line, would make one name look like another:
- * they are shown by their numbers. How many bytes: 0, it is none of these. */
-static size_t is_hidden(const char *text, unsigned *ret_number)
+/* If `text` starts with a control character, a bidirectional control or a line separator, returns
+ * its size in bytes and gives its code point; otherwise returns 0. Such characters could disguise
+ * one name as another, so they are shown as code points. */
+static size_t hidden_char_size(const char *text, unsigned *ret_number)
 {
     const uint8_t *c = (const uint8_t *)text;
     if (c[0] < 0x20 || c[0] == 0x7f) {
@@ -177,9 +178,9 @@ static size_t is_hidden(const char *text, unsigned *ret_number)
         return 0;
     *ret_number = 0x2000 | (c[1] & 0x3fu) << 6 | (c[2] & 0x3fu);
     bool marks = *ret_number == 0x200e || *ret_number == 0x200f;
-    bool turns = *ret_number >= 0x2028 && *ret_number <= 0x202e;
+    bool overrides = *ret_number >= 0x2028 && *ret_number <= 0x202e;
     bool isolates = *ret_number >= 0x2066 && *ret_number <= 0x2069;
-    return marks || turns || isolates ? 3 : 0;
+    return marks || overrides || isolates ? 3 : 0;
 }
 
 static void add_text(struct buf *out, const char *text)
@@ -187,7 +188,7 @@ static void add_text(struct buf *out, const char *text)
     char number[24];
     unsigned hidden;
     for (size_t size; *text; text += size) {
-        size = is_hidden(text, &hidden);
+        size = hidden_char_size(text, &hidden);
         if (size > 0)
             snprintf(number, sizeof number, "[U+%04X]", hidden);
         else if (strchr("<>&\"'", *text))
@@ -252,8 +253,8 @@ static void add_row(struct buf *out, const struct row *row)
     add(out, "\n");
 }
 
-/* Each directory above leads there. */
-static void add_path(struct buf *out, const char *path)
+/* Appends breadcrumbs: a link to each directory of the path. */
+static void add_breadcrumbs(struct buf *out, const char *path)
 {
     char *copy = base_string(slice_str(path)), *rest = copy, *name;
     size_t below = 0;
@@ -272,7 +273,7 @@ static void add_path(struct buf *out, const char *path)
     free(copy);
 }
 
-/* What stands before the mark; *template goes on behind it. */
+/* Appends the template up to `mark`, and advances *template past the mark. */
 static void add_until(struct buf *out, struct slice *template, const char *mark)
 {
     const uint8_t *at = memmem(template->data, template->size, mark, strlen(mark));
@@ -291,7 +292,7 @@ static void reply_page(struct exchange *exchange, const struct rows *rows)
     add(&out, "/");
     add_text(&out, exchange->path);
     add_until(&out, &template, "@path@");
-    add_path(&out, exchange->path);
+    add_breadcrumbs(&out, exchange->path);
     add_until(&out, &template, "@entries@\n");
     for (size_t i = 0; i < rows->count; i++)
         add_row(&out, &rows->rows[i]);
@@ -305,8 +306,8 @@ static void reply_page(struct exchange *exchange, const struct rows *rows)
     buf_free(&out);
 }
 
-/* Links to the entries, and no other: who copies a tree follows each. HTTP has no symbolic links.
- */
+/* Replies with links to the entries and no other links, because a mirroring program follows all of
+ * them. Symbolic links are omitted, since HTTP does not serve them. */
 static void reply_tree(struct exchange *exchange, const struct rows *rows)
 {
     struct buf out = {0};
@@ -335,7 +336,7 @@ static void rows_on_listed(void *arg, const struct vfs_result *result)
     if (!exchange_returned(exchange))
         return;
     struct rows *rows = exchange->rows;
-    if (result->error < 0) { /* half of a directory would pass for all of it */
+    if (result->error < 0) { /* a partial listing would look complete */
         reply_failure(exchange, result);
         exchange_wake(exchange);
         return;
@@ -359,10 +360,10 @@ static void list_all(struct exchange *exchange, uint64_t after)
     list_page(exchange, after, rows_on_listed);
 }
 
-/* ---- which of them ---- */
+/* ---- choosing the format ---- */
 
-/* What the cluster is like, live. */
-static void reply_front(struct exchange *exchange)
+/* Replies with the live dashboard of the cluster. */
+static void reply_dashboard(struct exchange *exchange)
 {
     char policy[600];
     reply_text(exchange, 200, "text/html; charset=utf-8", slice_of(http_page, http_page_size));
@@ -387,7 +388,7 @@ void listing_serve(struct exchange *exchange)
         return;
     }
     if (size == 0 && wants_page(exchange) && !lists && !exchange->tree) {
-        reply_front(exchange);
+        reply_dashboard(exchange);
         return;
     }
     exchange->path[size - (size > 0)] = '\0'; /* without the slash */

@@ -1,7 +1,6 @@
-/* renewal: the passwords that are taken, and the certificate that is shown, are those of files that
- * change while the server runs: the cluster gets another secret, a certificate is renewed.
- *
- * Enters from http.c at the begin and with each request, and from GnuTLS with each connection. */
+/* renewal: reloads the passwords and the certificate when their files change, because the cluster
+ * secret is rotated or a certificate is renewed. Requests and new TLS connections trigger the
+ * check, at most once per second. */
 #include "http/exchange.h"
 
 #include "node_thread.h"
@@ -9,13 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LOOK_NS = 1000000000, CHAIN_MAX = 16 };
+enum { CHECK_NS = 1000000000, CHAIN_MAX = 16 };
 
 static struct admission *serving;
 
-/* While the cluster gets another secret, clients may have the password of either. */
-static int take_passwords(struct admission *admission, const struct secrets *secrets, char *error,
-                          size_t error_size)
+/* Derives the passwords of all secrets: during a rotation, clients may have the old or the new
+ * one. */
+static int derive_passwords(struct admission *admission, const struct secrets *secrets, char *error,
+                            size_t error_size)
 {
     for (unsigned i = 0; i < secrets->count; i++) {
         char *password = secret_password(secrets->texts[i]);
@@ -51,7 +51,7 @@ static int read_all(struct admission *admission, char *error, size_t error_size)
         node_say(admission->node, 1, line);
     }
     if (status == 0 && secret)
-        status = take_passwords(admission, &secrets, error, error_size);
+        status = derive_passwords(admission, &secrets, error, error_size);
     return status;
 }
 
@@ -65,7 +65,7 @@ static void free_keys(struct admission *admission)
     admission->password_count = 0;
 }
 
-/* Looks at both, whatever is found of the first. */
+/* Checks both files without short-circuiting, so that the recorded state of each is updated. */
 static bool has_changed(struct admission *admission)
 {
     bool secret =
@@ -90,7 +90,7 @@ void admission_renew(struct admission *admission)
 {
     uint64_t now_ns = toystore_now_ns();
     char error[500], line[600];
-    if (now_ns - admission->looked_ns < LOOK_NS)
+    if (now_ns - admission->looked_ns < CHECK_NS)
         return;
     admission->looked_ns = now_ns;
     if (!has_changed(admission))
@@ -129,7 +129,7 @@ static bool client_verifies_ed25519(gnutls_session_t session)
     return false;
 }
 
-/* GnuTLS frees what it is given when the connection ends. */
+/* GnuTLS frees the returned chain and key when the connection ends. */
 int admission_certificate(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
                           gnutls_pcert_st **ret_chain, unsigned *ret_count,
                           gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count,

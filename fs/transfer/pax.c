@@ -34,7 +34,7 @@ static void number_record(struct buf *records, const char *key, uint64_t number)
     record(records, key, slice_str(text));
 }
 
-/* Before 1970 the fraction counts back, too: -0.25 is 250 ms before it. */
+/* Before 1970 the fraction is negative too: -0.25 is 250 ms before the epoch. */
 static void time_record(struct buf *records, const char *key, struct timespec time)
 {
     char text[40];
@@ -46,7 +46,7 @@ static void time_record(struct buf *records, const char *key, struct timespec ti
     record(records, key, slice_str(text));
 }
 
-/* A key ends at the first "=", so that GNU tar writes this, and "%", as %3D and %25. */
+/* A key ends at the first "=", so GNU tar escapes "=" and "%" as %3D and %25. */
 void pax_xattr(struct buf *records, const char *name, struct slice value)
 {
     struct buf key = {0};
@@ -72,7 +72,7 @@ static uint64_t largest(size_t size)
     return (UINT64_C(1) << (3 * (size - 1))) - 1;
 }
 
-/* False: the number is larger than the field, which then has the largest one. */
+/* Writes an octal field. If the number is too large, writes the maximum and returns false. */
 static bool octal(char *field, size_t size, uint64_t number)
 {
     char text[24];
@@ -81,7 +81,7 @@ static bool octal(char *field, size_t size, uint64_t number)
     return number <= largest(size);
 }
 
-/* False: the text is longer than the field, which then has the beginning of it. */
+/* Writes a text field. If the text is too long, truncates it and returns false. */
 static bool text(char *field, size_t size, const char *value)
 {
     size_t length = strlen(value);
@@ -134,7 +134,7 @@ static void append_records(struct buf *out, const struct buf *records)
 
 /* ---- holes: GNU tar's sparse format 1.0 ---- */
 
-/* How many pieces there are, then offset and size of each, a line for each number. */
+/* Appends the sparse map: the number of pieces, then the offset and size of each, one per line. */
 static void append_map(struct buf *map, const struct pax_entry *entry)
 {
     char line[48];
@@ -146,7 +146,7 @@ static void append_map(struct buf *map, const struct pax_entry *entry)
     fill_block(map);
 }
 
-/* A program that does not know the format makes a file whose name says so. */
+/* A reader that does not know the sparse format extracts the file as GNUSparseFile.0/NAME. */
 static void name_sparse(struct header *header, struct buf *records, const struct pax_entry *entry)
 {
     const char *slash = strrchr(entry->path, '/');
