@@ -1,4 +1,5 @@
-/* ask_times: how long requests take that are asked of this node, counted since it has started. */
+/* ask_times: latency histograms and failure counts of the requests that entered at this node since
+ * it started. */
 #include "core/ask/ask_priv.h"
 
 static const char *const kind_names[ASK_KINDS] = {"get", "put", "list", "sync"};
@@ -14,7 +15,7 @@ struct timed {
 
 void times_init(struct asks *asks)
 {
-    /* Those of the embedding API and those of clients, each of which are so many at most. */
+    /* Up to CALLS_MAX requests from the embedding API, and as many from clients. */
     pool_init(&asks->timed, sizeof(struct timed), 2 * CALLS_MAX);
 }
 
@@ -23,7 +24,7 @@ void times_free(struct asks *asks)
     pool_free(&asks->timed);
 }
 
-/* ASK_KINDS: waits for something else than an answer. */
+/* Returns the histogram for a request type, or ASK_KINDS if the type is not measured. */
 static enum ask_kind kind_of(enum toystore_request_type type)
 {
     switch (type) {
@@ -44,7 +45,8 @@ static enum ask_kind kind_of(enum toystore_request_type type)
     }
 }
 
-/* For want of owners or of what they need; not what the asker had wrong, or is told to ask anew. */
+/* Whether the request failed for lack of replicas or resources. The caller's own errors, and
+ * statuses that ask it to retry, do not count. */
 static bool has_failed(enum toystore_status status)
 {
     switch (status) {
@@ -62,7 +64,8 @@ static bool has_failed(enum toystore_status status)
     }
 }
 
-static void done(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void request_on_done(struct core *core, uint64_t handle,
+                            const struct toystore_result *result)
 {
     struct asks *asks = core->asks;
     struct timed timed = *(struct timed *)pool_get(&asks->timed, handle);
@@ -85,7 +88,7 @@ void ask_any(struct core *core, const struct toystore_request *request,
     struct timed *timed = kind < ASK_KINDS ? pool_new(&core->asks->timed, &own) : NULL;
     if (timed) {
         *timed = (struct timed){done_fn, handle, core->now_us, kind};
-        done_fn = done;
+        done_fn = request_on_done;
         handle = own;
     }
     if (request->simple)

@@ -1,17 +1,15 @@
-/* raw_walk: from a path to a key, one directory after the other: where one was renamed, its entries
- * stand below a prefix that its record names (PROTOCOL 11). A put makes directories that are
- * missing, each by an exclusive put; nothing can be put below a file.
- *
- * Enters from: raw.c. Leaves to: ask.c. */
+/* raw_walk: resolves a path to a key, one directory at a time, because the entries of a renamed
+ * directory are stored under a prefix that its record names (PROTOCOL 11). A put creates each
+ * missing directory with an exclusive put, and fails if a component is a file. */
 #include "core/ask/raw.h"
 
 #include <sys/stat.h>
 
 enum { MOVING_PAUSE_MS = 20, DIRECTORY_MODE = S_IFDIR | 0755 };
 
-/* ---- on the way ---- */
+/* ---- path components ---- */
 
-static struct slice joined(struct arena *arena, struct slice prefix, struct slice name)
+static struct slice join_key(struct arena *arena, struct slice prefix, struct slice name)
 {
     size_t head = prefix.size ? prefix.size + 1 : 0;
     uint8_t *key = arena_alloc(arena, head + name.size + 1);
@@ -23,7 +21,7 @@ static struct slice joined(struct arena *arena, struct slice prefix, struct slic
     return slice_of(key, head + name.size);
 }
 
-/* The next component of the path; behind it: raw->walked. */
+/* Returns the path component after raw->walked, and the offset of its end in *ret_end. */
 static struct slice component(const struct raw *raw, size_t *ret_end)
 {
     size_t start = raw->walked ? raw->walked + 1 : 0, end = start;
@@ -33,23 +31,24 @@ static struct slice component(const struct raw *raw, size_t *ret_end)
     return slice_of(raw->path.data + start, end - start);
 }
 
-/* The path as far as the component that is looked at. */
-static struct slice way(const struct raw *raw)
+/* Returns the path up to and including the current component. */
+static struct slice current_path(const struct raw *raw)
 {
     size_t end;
     component(raw, &end);
     return slice_of(raw->path.data, end);
 }
 
-/* A listing is of the last component's entries; all else of that one itself. */
-static void go_on(struct core *core, struct raw *raw)
+/* Resolves the next component, or starts the request once its key is known. A listing also resolves
+ * the last component, because it needs that directory's prefix. */
+static void walk_continue(struct core *core, struct raw *raw)
 {
     struct toystore_request *request = &raw->request;
     size_t end;
     struct slice name = component(raw, &end);
     bool lists = request->type == TOYSTORE_LIST;
     if (!lists && end == raw->path.size) {
-        request->key = slice_to_public(joined(&raw->arena, raw->prefix, name));
+        request->key = slice_to_public(join_key(&raw->arena, raw->prefix, name));
         bool deletes = request->type == TOYSTORE_PUT && request->change == TOYSTORE_DELETE;
         raw_move(core, raw, deletes ? RAW_LOOK : raw_inherits(raw) ? RAW_FILES : RAW_DO);
     } else if (lists && raw->walked == raw->path.size) {
@@ -60,9 +59,9 @@ static void go_on(struct core *core, struct raw *raw)
     }
 }
 
-/* Where the entries of the directory stand that was just looked at. */
-static struct slice entries_of(struct raw *raw, const struct toystore_attributes *attributes,
-                               struct slice value)
+/* Returns the key prefix of the entries of the directory that was just read. */
+static struct slice entries_prefix(struct raw *raw, const struct toystore_attributes *attributes,
+                                   struct slice value)
 {
     struct op_id file = op_from_public(attributes->file);
     struct buf out = {0};
@@ -72,47 +71,47 @@ static struct slice entries_of(struct raw *raw, const struct toystore_attributes
     return entries;
 }
 
-static void made(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void mkdir_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
     bool again = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT;
     raw->made_above = raw->made_above || result->status == TOYSTORE_OK;
     if (again)
-        raw_move(core, raw, RAW_WALK); /* its record says where its entries stand */
+        raw_move(core, raw, RAW_WALK); /* read its record to learn the prefix */
     else
-        raw_fail_above(core, raw, way(raw), result->status, RAW_UNMADE);
+        raw_fail_above(core, raw, current_path(raw), result->status, RAW_UNMADE);
 }
 
-static struct toystore_attributes fresh_directory(struct core *core)
+static struct toystore_attributes new_directory_attributes(struct core *core)
 {
     int64_t now_ns = (int64_t)core_hybrid_us(core) * 1000;
     return (struct toystore_attributes){
         .mode = DIRECTORY_MODE, .atime_ns = now_ns, .mtime_ns = now_ns, .ctime_ns = now_ns};
 }
 
-static void make(struct core *core, struct raw *raw)
+static void make_directory(struct core *core, struct raw *raw)
 {
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = slice_to_public(raw->above),
                                        .condition = TOYSTORE_IF_ABSENT,
                                        .kind = TOYSTORE_DIRECTORY,
-                                       .attributes = fresh_directory(core),
+                                       .attributes = new_directory_attributes(core),
                                        .exclusive = true,
                                        .durable = raw->request.durable,
                                        .deadline_ms = raw_left_ms(core, raw)};
-    ask(core, &request, &raw->session, made, raw->op.handle);
+    ask(core, &request, &raw->session, mkdir_on_put, raw->op.handle);
 }
 
-/* What a name on the way shows. */
-static void take(struct core *core, struct raw *raw, unsigned kind,
-                 const struct toystore_attributes *attributes, struct slice value,
-                 struct slice extra)
+/* Handles the entry found for the current component: descends into it, creates it, or fails. */
+static void walk_entry(struct core *core, struct raw *raw, unsigned kind,
+                       const struct toystore_attributes *attributes, struct slice value,
+                       struct slice extra)
 {
     bool puts = raw->request.type == TOYSTORE_PUT && raw->request.change == TOYSTORE_SET_VALUE;
     bool lists = raw->request.type == TOYSTORE_LIST;
     if (kind == TOYSTORE_DIRECTORY) {
         component(raw, &raw->walked);
-        raw->prefix = entries_of(raw, attributes, value);
+        raw->prefix = entries_prefix(raw, attributes, value);
         struct raw_directory *directory = arena_alloc(&raw->arena, sizeof *directory);
         *directory = (struct raw_directory){.parent = raw->directory,
                                             .key = raw->above,
@@ -122,35 +121,35 @@ static void take(struct core *core, struct raw *raw, unsigned kind,
                                             .is_new = raw->made_above};
         raw->made_above = false;
         raw->directory = directory;
-        go_on(core, raw);
+        walk_continue(core, raw);
     } else if (kind == TOYSTORE_TOMBSTONE && raw_inherits(raw)) {
         raw_move(core, raw, RAW_FILES);
     } else if (kind == TOYSTORE_TOMBSTONE && puts) {
-        make(core, raw);
+        make_directory(core, raw);
     } else if (kind == TOYSTORE_TOMBSTONE || (!puts && !lists)) {
         raw_fail(core, raw, TOYSTORE_NOT_FOUND, "");
-    } else if (way(raw).size == raw->path.size) { /* of a listing */
+    } else if (current_path(raw).size == raw->path.size) { /* the last component of a listing */
         raw_fail(core, raw, TOYSTORE_NOT_DIRECTORY, "the key is not a directory");
     } else {
-        raw_fail_above(core, raw, way(raw), TOYSTORE_NOT_DIRECTORY, "is no directory");
+        raw_fail_above(core, raw, current_path(raw), TOYSTORE_NOT_DIRECTORY, "is no directory");
     }
 }
 
-static void seen(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void walk_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    const struct toystore_version *there =
+    const struct toystore_version *version =
         result->status == TOYSTORE_OK ? &result->versions[0] : NULL;
-    if (!there && result->status != TOYSTORE_NOT_FOUND) {
-        raw_fail_above(core, raw, way(raw), result->status, "could not be read");
-    } else if (!there) {
-        take(core, raw, TOYSTORE_TOMBSTONE, NULL, slice_of(NULL, 0), slice_of(NULL, 0));
-    } else if ((there->attributes.flags & TOYSTORE_FLAG_MOVING) == 0) {
-        take(core, raw, there->kind, &there->attributes, slice_public(there->value),
-             slice_public(there->extra));
+    if (!version && result->status != TOYSTORE_NOT_FOUND) {
+        raw_fail_above(core, raw, current_path(raw), result->status, "could not be read");
+    } else if (!version) {
+        walk_entry(core, raw, TOYSTORE_TOMBSTONE, NULL, slice_of(NULL, 0), slice_of(NULL, 0));
+    } else if ((version->attributes.flags & TOYSTORE_FLAG_MOVING) == 0) {
+        walk_entry(core, raw, version->kind, &version->attributes, slice_public(version->value),
+                   slice_public(version->extra));
     } else {
-        raw->mark = there->op;
-        raw->mark_value = arena_copy(&raw->arena, slice_public(there->value));
+        raw->mark = version->op;
+        raw->mark_value = arena_copy(&raw->arena, slice_public(version->value));
         raw_move(core, raw, RAW_OTHER);
     }
 }
@@ -159,11 +158,11 @@ void raw_walk(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
     size_t end;
-    raw->above = joined(&raw->arena, raw->prefix, component(raw, &end));
-    struct toystore_request look = {.type = TOYSTORE_GET,
-                                    .key = slice_to_public(raw->above),
-                                    .deadline_ms = raw_left_ms(core, raw)};
-    ask(core, &look, &raw->session, seen, raw->op.handle);
+    raw->above = join_key(&raw->arena, raw->prefix, component(raw, &end));
+    struct toystore_request get = {.type = TOYSTORE_GET,
+                                   .key = slice_to_public(raw->above),
+                                   .deadline_ms = raw_left_ms(core, raw)};
+    ask(core, &get, &raw->session, walk_on_get, raw->op.handle);
 }
 
 bool raw_walk_begin(struct core *core, struct raw *raw)
@@ -176,19 +175,21 @@ bool raw_walk_begin(struct core *core, struct raw *raw)
     return true;
 }
 
-/* ---- a rename is under way there: fs/entries/marks.h has the marks ---- */
+/* ---- a component is being renamed; fs/entries/marks.h describes the intent records ---- */
 
-static void take_standing(struct core *core, struct raw *raw, struct slice bytes)
+static void walk_encoded_entry(struct core *core, struct raw *raw, struct slice bytes)
 {
     struct standing standing;
     if (standing_decode(bytes, &standing))
-        take(core, raw, standing.kind, &standing.attributes, standing.value, standing.extra);
+        walk_entry(core, raw, standing.kind, &standing.attributes, standing.value, standing.extra);
     else
         raw_fail(core, raw, TOYSTORE_IO, "a rename that is under way cannot be read");
 }
 
-/* A claim shows what it claims once the other end has decided so, until then what was there. */
-static void other_seen(struct core *core, uint64_t handle, const struct toystore_result *result)
+/* Resolves a claim: to the incoming entry if the other end has committed the rename, otherwise to
+ * the previous entry. */
+static void walk_on_other_end(struct core *core, uint64_t handle,
+                              const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
     struct moving moving, other;
@@ -197,12 +198,12 @@ static void other_seen(struct core *core, uint64_t handle, const struct toystore
         raw_fail(core, raw, result->status, "a rename that is under way cannot be read");
         return;
     }
-    bool counts = result->status == TOYSTORE_OK &&
-                  (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING) &&
-                  moving_decode(slice_public(result->versions[0].value), &other) &&
-                  other.state == MOVING_DONE && op_id_equal(&other.claim, &mark);
+    bool committed = result->status == TOYSTORE_OK &&
+                     (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING) &&
+                     moving_decode(slice_public(result->versions[0].value), &other) &&
+                     other.state == MOVING_DONE && op_id_equal(&other.claim, &mark);
     if (moving_decode(raw->mark_value, &moving))
-        take_standing(core, raw, counts ? moving.comes : moving.here);
+        walk_encoded_entry(core, raw, committed ? moving.comes : moving.here);
 }
 
 void raw_other(struct core *core, struct operation *operation)
@@ -214,30 +215,31 @@ void raw_other(struct core *core, struct operation *operation)
         return;
     }
     if (moving.state != MOVING_CLAIM) {
-        take_standing(core, raw, moving.state == MOVING_DONE ? moving.comes : moving.here);
+        walk_encoded_entry(core, raw, moving.state == MOVING_DONE ? moving.comes : moving.here);
         return;
     }
-    struct toystore_request look = {.type = TOYSTORE_GET,
-                                    .key = slice_to_public(moving.other),
-                                    .deadline_ms = raw_left_ms(core, raw)};
-    ask(core, &look, &raw->session, other_seen, raw->op.handle);
+    struct toystore_request get = {.type = TOYSTORE_GET,
+                                   .key = slice_to_public(moving.other),
+                                   .deadline_ms = raw_left_ms(core, raw)};
+    ask(core, &get, &raw->session, walk_on_other_end, raw->op.handle);
 }
 
-/* The key itself: who renames is about to end, or a mount that looks at the name cleans up. */
-static void paused(struct core *core, struct timer *timer)
+/* Retries when the key itself was being renamed. The rename is about to finish, or a mount that
+ * reads the name will clean it up. */
+static void pause_on_timer(struct core *core, struct timer *timer)
 {
     struct raw *raw = raw_find(core, timer->handle);
     if (raw_left_ms(core, raw) <= 2 * MOVING_PAUSE_MS)
         raw_fail(core, raw, TOYSTORE_BUSY, "the name is being renamed");
     else
-        go_on(core, raw);
+        walk_continue(core, raw);
 }
 
 void raw_pause(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
     raw->pause.handle = raw->op.handle;
-    timer_set_after_ms(core, &raw->pause, MOVING_PAUSE_MS, paused);
+    timer_set_after_ms(core, &raw->pause, MOVING_PAUSE_MS, pause_on_timer);
 }
 
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version)
