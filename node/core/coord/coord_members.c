@@ -1,15 +1,13 @@
-/* coord_members: questions that go to all storing members of the newest layout.
+/* coord_members: requests that go to all storage nodes of the newest layout.
  *
- * How much can the cluster hold, for statfs? What they say of their disks is added up and shared by
- * N copies; who does not answer counts with what it said last, so that nothing shrinks when a node
- * dies.
+ * ROOM returns the cluster's size and free space for statfs: the sum over all disks, divided by the
+ * replication factor. A node that does not answer counts with its last report, so the totals do not
+ * shrink when a node dies.
  *
- * Has a process ended, so that nothing is taken from it any more? One member that says so knows it.
+ * ENDED checks whether a session has ended, so that its operations are no longer accepted. One
+ * positive reply is enough (retire_asked.c).
  *
- * What do others change in these directories? Each member tells that from now on.
- *
- * Enters from: ask.c. Leaves to: ROOM (here, at each member), the disk; ENDED (retire_asked.c);
- * FOLLOW (lease/follow.c). */
+ * FOLLOW subscribes to changes in a set of directories (lease/follow.c). */
 #include "core/coord/coord_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
@@ -17,26 +15,26 @@
 
 #include <stdlib.h>
 
-/* Who has asked. */
+/* The caller's callback. */
 struct coord_members {
     ask_done_fn *done;
     uint64_t done_handle;
 };
 
-struct room_serve {
+struct space_request {
     struct rpc_origin origin;
 };
 
-static void members_answer(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void members_finish(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct coord_members *members = pool_get(&core->coord->members, handle);
     members->done(core, members->done_handle, result);
     pool_delete(&core->coord->members, handle);
 }
 
-/* One of which nothing is known counts as the others do. */
-static void room_told(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                      size_t count)
+/* Adds up the disks. A node whose disk size is unknown counts as the average of the others. */
+static void space_on_replies(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                             size_t count)
 {
     struct toystore_result result = {.status = TOYSTORE_UNAVAILABLE, .message = ""};
     uint64_t size = 0, free_bytes = 0, known = 0;
@@ -57,23 +55,23 @@ static void room_told(struct core *core, uint64_t handle, const struct rpc_answe
         result.room_size = size / known * count / copies;
         result.room_free = free_bytes / known * count / copies;
     }
-    members_answer(core, handle, &result);
+    members_finish(core, handle, &result);
 }
 
-static void ended_told(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                       size_t count)
+static void ended_on_replies(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                             size_t count)
 {
     struct toystore_result result = {.status = TOYSTORE_UNAVAILABLE, .message = ""};
     struct ended_reply reply;
     for (size_t i = 0; i < count && result.status != TOYSTORE_OK; i++)
         if (answers[i].status == TOYSTORE_OK && ended_reply_decode(answers[i].result, &reply))
             result.status = reply.status == TOYSTORE_OK ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
-    members_answer(core, handle, &result);
+    members_finish(core, handle, &result);
 }
 
-/* Who has not answered is asked again when the others are. */
-static void follow_told(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                        size_t count)
+/* Succeeds if any node accepted the subscription. The next renewal retries the others. */
+static void subscribe_on_replies(struct core *core, uint64_t handle,
+                                 const struct rpc_answer *answers, size_t count)
 {
     struct toystore_result result = {.status = TOYSTORE_UNAVAILABLE, .message = ""};
     struct follow_reply reply;
@@ -84,7 +82,7 @@ static void follow_told(struct core *core, uint64_t handle, const struct rpc_ans
         if (result.status != TOYSTORE_OK)
             result.status = (enum toystore_status)reply.status;
     }
-    members_answer(core, handle, &result);
+    members_finish(core, handle, &result);
 }
 
 static struct blob *pack_follow(const struct toystore_request *request)
@@ -116,22 +114,23 @@ void coord_members(struct core *core, const struct toystore_request *request, as
     node_id *ids = layout_ids(view_newest(core), &count);
     if (request->type == TOYSTORE_ROOM)
         members_call(core, ids, count, METHOD_ROOM, RPC_PARAMS(room_request, {.asker = core->id}),
-                     REPLICA_TIMEOUT_MS, room_told, own);
+                     REPLICA_TIMEOUT_MS, space_on_replies, own);
     else if (request->type == TOYSTORE_FOLLOW)
         members_call(core, ids, count, METHOD_FOLLOW, pack_follow(request), REPLICA_TIMEOUT_MS,
-                     follow_told, own);
+                     subscribe_on_replies, own);
     else
         members_call(core, ids, count, METHOD_ENDED,
                      RPC_PARAMS(ended_request, {.session = op_from_public(request->op).session}),
-                     REPLICA_TIMEOUT_MS, ended_told, own);
+                     REPLICA_TIMEOUT_MS, ended_on_replies, own);
     free(ids);
 }
 
-/* ---- at a member ---- */
+/* ---- at a storage node ---- */
 
-static void on_room(struct core *core, const struct core_event *event, struct resume resume)
+static void space_on_disk_result(struct core *core, const struct core_event *event,
+                                 struct resume resume)
 {
-    struct room_serve *serve = pool_get(&core->coord->room_serves, resume.handle);
+    struct space_request *serve = pool_get(&core->coord->room_serves, resume.handle);
     enum toystore_status status = event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO;
     RPC_REPLY(core, &serve->origin, room_reply,
               {.status = status, .size = event->room_size, .free = event->room_free});
@@ -141,19 +140,19 @@ static void on_room(struct core *core, const struct core_event *event, struct re
 void room_handle(struct core *core, const struct rpc_request *request)
 {
     pool_handle handle;
-    struct room_serve *serve = pool_new(&core->coord->room_serves, &handle);
+    struct space_request *serve = pool_new(&core->coord->room_serves, &handle);
     if (serve == NULL) {
         rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
         return;
     }
     serve->origin = request->origin;
-    disk_room(core, resume_to(on_room, handle, 0));
+    disk_room(core, resume_to(space_on_disk_result, handle, 0));
 }
 
 void coord_members_init(struct coord *coord)
 {
     pool_init(&coord->members, sizeof(struct coord_members), COORD_OPS_MAX);
-    pool_init(&coord->room_serves, sizeof(struct room_serve), COORD_OPS_MAX);
+    pool_init(&coord->room_serves, sizeof(struct space_request), COORD_OPS_MAX);
 }
 
 void coord_members_free_all(struct coord *coord)

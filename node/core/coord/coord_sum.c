@@ -1,8 +1,6 @@
-/* coord_sum: how much stands below a directory (PROTOCOL 14). It is counted each time and kept
- * nowhere, so no crash can make it wrong: level by level, one owner counting for each partition,
- * this node itself where it can.
- *
- * Enters from: ask.c. Leaves to: SUM at the members, then coord_sum_walk.c. */
+/* coord_sum: recursive usage of a directory (PROTOCOL 14). The usage is counted on each request and
+ * never stored, so no crash can make it wrong. The tree is read level by level. One replica counts
+ * for each partition, this node itself where possible. */
 #include "core/coord/coord_sum.h"
 #include "core/members/protocol.h"
 #include "core/view/view.h"
@@ -14,13 +12,13 @@ enum { SUM_AGAIN_MS = 100 };
 #define STATE(name) SUM_##name
 #define TO(name)    (1u << SUM_##name)
 
-static void sum_who(struct core *core, struct operation *operation);
+static void sum_select_members(struct core *core, struct operation *operation);
 static void sum_pause(struct core *core, struct operation *operation);
 static void sum_end(struct core *core, struct operation *operation);
 
 #define SUM_STATES(S)                                                                              \
     S(NEW, NULL, TO(WHO))                                                                          \
-    S(WHO, sum_who, TO(WALK) | TO(PAUSE) | TO(DONE))                                               \
+    S(WHO, sum_select_members, TO(WALK) | TO(PAUSE) | TO(DONE))                                    \
     S(WALK, sum_walk, TO(FILES) | TO(PAUSE) | TO(DONE))                                            \
     S(FILES, sum_files, TO(PAUSE) | TO(DONE))                                                      \
     S(PAUSE, sum_pause, TO(WHO) | TO(DONE))                                                        \
@@ -43,7 +41,7 @@ void *sum_add(void *items, size_t *count, size_t *capacity, size_t size)
     return items;
 }
 
-/* ---- the end ---- */
+/* ---- completion ---- */
 
 static void member_free(struct sum_member *member)
 {
@@ -51,7 +49,7 @@ static void member_free(struct sum_member *member)
     free(member->files);
 }
 
-static void forget_members(struct coord_sum *sum)
+static void clear_members(struct coord_sum *sum)
 {
     for (size_t i = 0; i < sum->member_count; i++)
         member_free(&sum->members[i]);
@@ -60,10 +58,10 @@ static void forget_members(struct coord_sum *sum)
     sum->member_count = 0;
 }
 
-/* Of an attempt. */
-static void forget_found(struct coord_sum *sum)
+/* Frees the state of the current attempt. */
+static void clear_attempt(struct coord_sum *sum)
 {
-    forget_members(sum);
+    clear_members(sum);
     for (size_t i = 0; i < sum->question_count; i++)
         blob_unref(&sum->questions[i].after_name);
     for (size_t i = 0; i < SUM_DRAWERS; i++) {
@@ -88,7 +86,7 @@ static void forget_found(struct coord_sum *sum)
 
 static void sum_free(struct coord_sum *sum)
 {
-    forget_found(sum);
+    clear_attempt(sum);
     blob_unref(&sum->key);
 }
 
@@ -99,8 +97,9 @@ static int line_compare(const void *a, const void *b)
     return order ? order : slice_compare(one->name, other->name);
 }
 
-/* The first line is what stands in none of the others, and those are directories, too. */
-static void encode(struct coord_sum *sum, struct buf *out)
+/* Encodes the totals and the largest lines. Line 0 covers the entries outside all subdirectories;
+ * every other line is a subdirectory and adds one to the directory count. */
+static void encode_result(struct coord_sum *sum, struct buf *out)
 {
     struct sums sums = {.directories = sum->line_count - 1};
     struct buf lines = {0};
@@ -132,7 +131,7 @@ static void sum_end(struct core *core, struct operation *operation)
     timer_cancel(core, &sum->deadline);
     if (!sum->op.answered) {
         struct buf value = {0};
-        encode(sum, &value);
+        encode_result(sum, &value);
         struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
                                            .value = slice_to_public(buf_slice(&value))};
         struct toystore_result result = {
@@ -160,9 +159,9 @@ static void on_deadline(struct core *core, struct timer *timer)
              "some of it has no owner that answers and has all of it");
 }
 
-/* ---- again ---- */
+/* ---- retries ---- */
 
-static void again(struct core *core, struct timer *timer)
+static void pause_on_timer(struct core *core, struct timer *timer)
 {
     sum_move(core, pool_get(&core->coord->sums, timer->handle), SUM_WHO);
 }
@@ -170,9 +169,9 @@ static void again(struct core *core, struct timer *timer)
 static void sum_pause(struct core *core, struct operation *operation)
 {
     struct coord_sum *sum = sum_of(operation);
-    forget_found(sum);
+    clear_attempt(sum);
     sum->attempt++;
-    timer_set_after_ms(core, &sum->timer, SUM_AGAIN_MS, again);
+    timer_set_after_ms(core, &sum->timer, SUM_AGAIN_MS, pause_on_timer);
 }
 
 void sum_again(struct core *core, struct coord_sum *sum)
@@ -192,7 +191,7 @@ void sum_refused(struct core *core, struct coord_sum *sum, const struct rpc_answ
     sum_again(core, sum);
 }
 
-/* ---- questions ---- */
+/* ---- requests to members ---- */
 
 struct sum_question *sum_question_new(struct coord_sum *sum)
 {
@@ -227,7 +226,7 @@ struct coord_sum *sum_answered(struct core *core, uint64_t handle, uint64_t inde
     return sum;
 }
 
-/* ---- who counts ---- */
+/* ---- choosing the members that count ---- */
 
 static size_t common_bits(struct slice a, const struct blob *b)
 {
@@ -237,26 +236,29 @@ static size_t common_bits(struct slice a, const struct blob *b)
     return count;
 }
 
-/* Takes from `left` what it can count. */
-static void choose(struct coord_sum *sum, node_id id, struct slice can, struct blob *left)
+/* Assigns to member `id` the partitions that are in both bitmaps, and clears them in
+ * `unassigned`. */
+static void assign_partitions(struct coord_sum *sum, node_id id, struct slice offered,
+                              struct blob *unassigned)
 {
     struct sum_member *member = &sum->members[sum->member_count++];
-    *member = (struct sum_member){.id = id, .partitions = blob_new(left->size)};
-    for (size_t i = 0; i < left->size; i++) {
-        member->partitions->data[i] = i < can.size ? left->data[i] & can.data[i] : 0;
-        left->data[i] &= (uint8_t)~member->partitions->data[i];
+    *member = (struct sum_member){.id = id, .partitions = blob_new(unassigned->size)};
+    for (size_t i = 0; i < unassigned->size; i++) {
+        member->partitions->data[i] = i < offered.size ? unassigned->data[i] & offered.data[i] : 0;
+        unassigned->data[i] &= (uint8_t)~member->partitions->data[i];
     }
 }
 
-/* Few of them: each one reads the index of all partitions. False: they cannot count all. */
-static bool choose_all(struct core *core, struct coord_sum *sum, const struct rpc_answer *answers,
-                       size_t count)
+/* Assigns the partitions to as few members as a greedy choice finds, because each member reads the
+ * index of all partitions. Returns false if some partition is left without a member. */
+static bool assign_all_partitions(struct core *core, struct coord_sum *sum,
+                                  const struct rpc_answer *answers, size_t count)
 {
     uint32_t partitions = view_partition_count(core);
-    struct blob *left = blob_new((partitions + 7) / 8);
-    memset(left->data, 0, left->size);
+    struct blob *unassigned = blob_new((partitions + 7) / 8);
+    memset(unassigned->data, 0, unassigned->size);
     for (uint32_t p = 0; p < partitions; p++)
-        left->data[p / 8] |= (uint8_t)(1u << (p % 8));
+        unassigned->data[p / 8] |= (uint8_t)(1u << (p % 8));
     sum->members = base_alloc(count * sizeof *sum->members);
     size_t most;
     do {
@@ -265,22 +267,22 @@ static bool choose_all(struct core *core, struct coord_sum *sum, const struct rp
         most = 0;
         for (size_t i = 0; i < count; i++) {
             if (answers[i].status != TOYSTORE_OK || !sum_reply_decode(answers[i].result, &reply) ||
-                reply.status != TOYSTORE_OK || common_bits(reply.partitions, left) <= most)
+                reply.status != TOYSTORE_OK || common_bits(reply.partitions, unassigned) <= most)
                 continue;
-            most = common_bits(reply.partitions, left);
+            most = common_bits(reply.partitions, unassigned);
             best = reply;
             id = answers[i].from;
         }
         if (most > 0)
-            choose(sum, id, best.partitions, left);
+            assign_partitions(sum, id, best.partitions, unassigned);
     } while (most > 0);
-    bool all = common_bits(blob_slice(left), left) == 0;
-    blob_unref(&left);
+    bool all = common_bits(blob_slice(unassigned), unassigned) == 0;
+    blob_unref(&unassigned);
     return all;
 }
 
-static void ask_who(struct core *core, struct coord_sum *sum, const node_id *ids, size_t count,
-                    members_done_fn *done)
+static void query_partitions(struct core *core, struct coord_sum *sum, const node_id *ids,
+                             size_t count, members_done_fn *done)
 {
     const struct view view = view_of(core, 0);
     members_call(
@@ -289,26 +291,26 @@ static void ask_who(struct core *core, struct coord_sum *sum, const node_id *ids
         REPLICA_TIMEOUT_MS, done, sum->op.handle);
 }
 
-static void known(struct core *core, struct coord_sum *sum)
+static void start_walk(struct core *core, struct coord_sum *sum)
 {
     sum->question_count = SUM_QUESTIONS_MAX * sum->member_count;
     sum->questions = base_alloc(sum->question_count * sizeof *sum->questions);
     sum_move(core, sum, SUM_WALK);
 }
 
-static void all_told(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                     size_t count)
+static void select_on_all_replies(struct core *core, uint64_t handle,
+                                  const struct rpc_answer *answers, size_t count)
 {
     struct coord_sum *sum = pool_get(&core->coord->sums, handle);
     if (sum == NULL)
         return;
-    if (choose_all(core, sum, answers, count))
-        known(core, sum);
+    if (assign_all_partitions(core, sum, answers, count))
+        start_walk(core, sum);
     else
         sum_again(core, sum);
 }
 
-static void ask_all(struct core *core, struct coord_sum *sum)
+static void query_all_members(struct core *core, struct coord_sum *sum)
 {
     size_t count, kept = 0;
     node_id *ids = view_everybody(core, &count);
@@ -316,36 +318,36 @@ static void ask_all(struct core *core, struct coord_sum *sum)
         if (rpc_reachable(core, ids[i]))
             ids[kept++] = ids[i];
     if (kept > 0)
-        ask_who(core, sum, ids, kept, all_told);
+        query_partitions(core, sum, ids, kept, select_on_all_replies);
     else
         sum_again(core, sum);
     free(ids);
 }
 
-static void self_told(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                      size_t count)
+static void select_on_own_reply(struct core *core, uint64_t handle,
+                                const struct rpc_answer *answers, size_t count)
 {
     struct coord_sum *sum = pool_get(&core->coord->sums, handle);
     if (sum == NULL)
         return;
-    if (choose_all(core, sum, answers, count)) {
-        known(core, sum);
+    if (assign_all_partitions(core, sum, answers, count)) {
+        start_walk(core, sum);
         return;
     }
-    forget_members(sum);
-    ask_all(core, sum);
+    clear_members(sum);
+    query_all_members(core, sum);
 }
 
-static void sum_who(struct core *core, struct operation *operation)
+static void sum_select_members(struct core *core, struct operation *operation)
 {
     struct coord_sum *sum = sum_of(operation);
     if (core->config.storing)
-        ask_who(core, sum, &core->id, 1, self_told);
+        query_partitions(core, sum, &core->id, 1, select_on_own_reply);
     else
-        ask_all(core, sum);
+        query_all_members(core, sum);
 }
 
-/* ---- the door ---- */
+/* ---- entry point ---- */
 
 void coord_sum(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                uint64_t handle)

@@ -1,60 +1,59 @@
-/* coord_sum: one count of what stands below a directory, shared by coord_sum.c (who is asked, and
- * the answer), coord_sum_walk.c (directories), coord_sum_look.c (names that only a get can tell)
- * and coord_sum_files.c (files with a file record). */
+/* coord_sum: the state of one directory usage count. It is shared by coord_sum.c (member selection
+ * and the result), coord_sum_walk.c (directories), coord_sum_look.c (entries that need a get) and
+ * coord_sum_files.c (files with a file record). */
 #ifndef TOYSTORE_CORE_COORD_SUM_H
 #define TOYSTORE_CORE_COORD_SUM_H
 
 #include "core/coord/coord_priv.h"
 
 enum {
-    SUMS_MAX = 64,                   /* counts under way */
-    SUM_PREFIXES_MAX = 1000,         /* directories in one question, */
-    SUM_PREFIX_BYTES_MAX = 1 << 20,  /* bytes of their names */
-    SUM_FILES_MAX = 4096,            /* and files in one */
-    SUM_QUESTIONS_MAX = 8,           /* under way, to each member */
-    SUM_LOOKS_MAX = 64,              /* names that are looked at together */
-    SUM_DRAWERS = 1024,              /* of files */
-    SUM_LINES_MAX = 8192,            /* directories that an answer tells of */
-    SUM_DIRECTORIES_MAX = 32 << 20,  /* in one tree, */
-    SUM_RECORDS_MAX = 256 << 20,     /* and files with a file record */
-    SUM_TIMEOUT_MS = 10000,          /* one question */
-    SUM_DEADLINE_MS = 10 * 60 * 1000 /* where the caller says none */
+    SUMS_MAX = 64,                   /* concurrent counts */
+    SUM_PREFIXES_MAX = 1000,         /* directories in one request */
+    SUM_PREFIX_BYTES_MAX = 1 << 20,  /* bytes of their prefixes */
+    SUM_FILES_MAX = 4096,            /* files in one request */
+    SUM_QUESTIONS_MAX = 8,           /* pending requests per member */
+    SUM_LOOKS_MAX = 64,              /* concurrent gets */
+    SUM_DRAWERS = 1024,              /* buckets of files */
+    SUM_LINES_MAX = 8192,            /* subdirectories in a result */
+    SUM_DIRECTORIES_MAX = 32 << 20,  /* directories in one tree */
+    SUM_RECORDS_MAX = 256 << 20,     /* files with a file record in one tree */
+    SUM_TIMEOUT_MS = 10000,          /* for one request */
+    SUM_DEADLINE_MS = 10 * 60 * 1000 /* default for the whole count */
 };
 
 struct sum_file {
     struct op_id file;
-    uint64_t cookie; /* of its record, by which the index has it */
+    uint64_t cookie; /* the position of its file record in the listing index */
     uint32_t line;
 };
 
-/* Who counts for a part of the partitions. */
+/* A member that counts for a subset of the partitions. */
 struct sum_member {
     node_id id;
     struct blob *partitions; /* a bitmap */
-    struct sum_file *files;  /* that it is asked for, in the order of the index */
+    struct sum_file *files;  /* files to request from it, in index order */
     size_t file_count, file_capacity, file_asked;
 };
 
-/* A directory that is to be read, or was. */
+/* A directory to read, and the result line to which it contributes. */
 struct sum_place {
     struct slice prefix; /* in the arena */
     uint32_t line;
 };
 
-/* A directory that the answer tells of, with all below it; the first: what stands in none of them.
- */
+/* A result line: one subdirectory with everything below it. Line 0 covers the other entries. */
 struct sum_line {
     struct slice name;
     uint64_t bytes, files, directories;
 };
 
-/* Files that stand close together in the index. */
+/* A bucket of files that are close together in the index. */
 struct sum_drawer {
     struct sum_file *files;
     size_t count, capacity;
 };
 
-/* A question to one member: directories [at, to), or of its files. */
+/* A request to one member, for the range [at, to) of the directories or of the member's files. */
 struct sum_question {
     bool open;
     size_t member, at, to;
@@ -84,11 +83,11 @@ struct coord_sum {
     struct sum_question *questions;
     size_t question_count, open;
 
-    struct sum_place *looks; /* names, by their keys */
+    struct sum_place *looks; /* keys of the entries that need a get */
     size_t look_count, look_capacity, look_asked, looks_open;
 
     struct sum_drawer drawers[SUM_DRAWERS];
-    size_t drawer, record_count; /* those before it were opened */
+    size_t drawer, record_count; /* drawer: the next bucket to distribute */
 };
 
 enum { SUM_NEW, SUM_WHO, SUM_WALK, SUM_FILES, SUM_PAUSE, SUM_DONE };
@@ -100,27 +99,30 @@ static inline struct coord_sum *sum_of(struct operation *operation)
 
 /* coord_sum.c: */
 void sum_move(struct core *core, struct coord_sum *sum, unsigned state);
-/* It cannot be said; or all of it is asked again, in a while. */
+/* sum_fail() ends the count with an error. sum_again() restarts it after a pause. */
 void sum_fail(struct core *core, struct coord_sum *sum, enum toystore_status status,
               const char *message);
 void sum_again(struct core *core, struct coord_sum *sum);
-/* A free one. */
+/* Returns a free request slot, or NULL if all are in use. */
 struct sum_question *sum_question_new(struct coord_sum *sum);
 void sum_question_end(struct coord_sum *sum, struct sum_question *question);
-/* Names the question to who answers. NULL: that was of an earlier attempt. */
+/* sum_index() returns the RPC index that identifies a request. sum_answered() maps it back to the
+ * count and the request, or returns NULL if the reply belongs to an earlier attempt or state. */
 uint64_t sum_index(const struct coord_sum *sum, const struct sum_question *question);
 struct coord_sum *sum_answered(struct core *core, uint64_t handle, uint64_t index, unsigned state,
                                struct sum_question **ret_question);
-/* What is no answer to a count: asked again, or the view is taken over before. */
+/* Handles a failed request: adopts the member's view if the reply was STALE, and restarts the
+ * count. */
 void sum_refused(struct core *core, struct coord_sum *sum, const struct rpc_answer *answer,
                  uint32_t status, uint32_t oldest, uint32_t newest);
-/* One more in an array of `size` each. */
+/* Appends a zeroed item of `size` bytes to a growable array, and returns the array. */
 void *sum_add(void *items, size_t *count, size_t *capacity, size_t size);
 
 /* coord_sum_walk.c: */
 void sum_walk(struct core *core, struct operation *operation);
 void sum_walk_on(struct core *core, struct coord_sum *sum);
-/* The directory whose entries stand there, in this line; one that is new, below the first. */
+/* Queues the directory with this prefix for reading, unless it was seen before, and counts it in
+ * `line`. If `line` is 0, the directory gets a new line called `name`. */
 void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line,
                        struct slice name);
 void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line);

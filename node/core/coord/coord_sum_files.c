@@ -1,8 +1,6 @@
-/* coord_sum_files: what files with a file record take, each counted once, however many names it
- * has, where the first of them was found. Their records are asked for in the order of the index: so
- * an owner reads it in runs.
- *
- * Enters from: coord_sum_walk.c. Leaves to: STORED at the members (repair/stored_serve.c). */
+/* coord_sum_files: adds the sizes of files with a file record to a usage count. A file with several
+ * hard links is counted once, in the first line that contains it. The records are requested in
+ * index order, so that a replica reads them sequentially (repair/stored_serve.c). */
 #include "core/coord/coord_sum.h"
 #include "core/view/view.h"
 #include "rules/listing.h"
@@ -17,7 +15,7 @@ static int file_compare(const void *a, const void *b)
     return order ? order : compare_u64(one->line, other->line);
 }
 
-static void drop_doubles(struct sum_drawer *drawer)
+static void remove_duplicates(struct sum_drawer *drawer)
 {
     size_t kept = 0;
     qsort(drawer->files, drawer->count, sizeof *drawer->files, file_compare);
@@ -27,7 +25,8 @@ static void drop_doubles(struct sum_drawer *drawer)
     drawer->count = kept;
 }
 
-static size_t counted_by(struct core *core, const struct coord_sum *sum, const struct op_id *file)
+static size_t member_for_file(struct core *core, const struct coord_sum *sum,
+                              const struct op_id *file)
 {
     char text[PART_KEY_SIZE_MAX];
     uint32_t p = view_partition_of(core, slice_public(key_part(text, KEY_FILES, file, NULL)));
@@ -38,12 +37,13 @@ static size_t counted_by(struct core *core, const struct coord_sum *sum, const s
     return m;
 }
 
-static void open_drawer(struct core *core, struct coord_sum *sum)
+static void distribute_bucket(struct core *core, struct coord_sum *sum)
 {
     struct sum_drawer *drawer = &sum->drawers[sum->drawer++];
-    drop_doubles(drawer);
+    remove_duplicates(drawer);
     for (size_t i = 0; i < drawer->count; i++) {
-        struct sum_member *member = &sum->members[counted_by(core, sum, &drawer->files[i].file)];
+        struct sum_member *member =
+            &sum->members[member_for_file(core, sum, &drawer->files[i].file)];
         member->files = sum_add(member->files, &member->file_count, &member->file_capacity,
                                 sizeof *member->files);
         member->files[member->file_count - 1] = drawer->files[i];
@@ -52,10 +52,10 @@ static void open_drawer(struct core *core, struct coord_sum *sum)
     *drawer = (struct sum_drawer){0};
 }
 
-static void go_on(struct core *core, struct coord_sum *sum);
+static void request_sizes(struct core *core, struct coord_sum *sum);
 
-static void on_stored(struct core *core, uint64_t handle, uint64_t index,
-                      const struct rpc_answer *answer)
+static void sizes_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                           const struct rpc_answer *answer)
 {
     struct sum_question *question;
     struct stored_reply reply = {0};
@@ -77,11 +77,11 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
         line->bytes += stored_blocks(size);
     }
     sum_question_end(sum, question);
-    go_on(core, sum);
+    request_sizes(core, sum);
 }
 
-static void ask_member(struct core *core, struct coord_sum *sum, size_t index,
-                       struct sum_question *question)
+static void send_request(struct core *core, struct coord_sum *sum, size_t index,
+                         struct sum_question *question)
 {
     struct sum_member *member = &sum->members[index];
     const struct view view = view_of(core, 0);
@@ -97,24 +97,24 @@ static void ask_member(struct core *core, struct coord_sum *sum, size_t index,
              RPC_PARAMS(stored_request, {.layout_oldest = view.oldest,
                                          .layout_newest = view.newest,
                                          .files = {count, buf_slice(&files)}}),
-             SUM_TIMEOUT_MS, on_stored, sum->op.handle, sum_index(sum, question));
+             SUM_TIMEOUT_MS, sizes_on_reply, sum->op.handle, sum_index(sum, question));
     buf_free(&files);
 }
 
-static void go_on(struct core *core, struct coord_sum *sum)
+static void request_sizes(struct core *core, struct coord_sum *sum)
 {
     for (size_t m = 0; m < sum->member_count; m++)
         for (;;) {
             const struct sum_member *member = &sum->members[m];
             while (member->file_count - member->file_asked < SUM_FILES_MAX &&
                    sum->drawer < SUM_DRAWERS)
-                open_drawer(core, sum);
+                distribute_bucket(core, sum);
             if (member->file_asked == member->file_count)
                 break;
             struct sum_question *question = sum_question_new(sum);
             if (question == NULL)
                 return;
-            ask_member(core, sum, m, question);
+            send_request(core, sum, m, question);
         }
     if (sum->open == 0)
         sum_move(core, sum, SUM_DONE);
@@ -122,5 +122,5 @@ static void go_on(struct core *core, struct coord_sum *sum)
 
 void sum_files(struct core *core, struct operation *operation)
 {
-    go_on(core, sum_of(operation));
+    request_sizes(core, sum_of(operation));
 }

@@ -1,23 +1,21 @@
-/* coord_sum_walk: reads a tree level by level: many directories in one question. Each prefix is
- * read once: a directory that is renamed meanwhile does not count twice.
- *
- * Enters from: coord_sum.c. Leaves to: SUM at the members (repair/sum_serve.c), coord_sum_look.c
- * for names that only a get can tell, then coord_sum_files.c. */
+/* coord_sum_walk: reads a tree level by level, with many directories in each request
+ * (repair/sum_serve.c). Each prefix is read once, so a directory that is renamed during the count
+ * is not counted twice. */
 #include "core/coord/coord_sum.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
 
-/* ---- what was found ---- */
+/* ---- results ---- */
 
 void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line, struct slice name)
 {
     struct hash128 hash = hash128(prefix);
-    struct slice word = slice_of(hash.bytes, sizeof hash.bytes);
-    if (map_get(&sum->visited, word) != NULL)
+    struct slice hash_key = slice_of(hash.bytes, sizeof hash.bytes);
+    if (map_get(&sum->visited, hash_key) != NULL)
         return;
-    map_put(&sum->visited, word, sum);
-    if (line == 0) { /* it is told of, or is the one that was asked for */
+    map_put(&sum->visited, hash_key, sum);
+    if (line == 0) { /* the root of the count, or one of its subdirectories */
         sum->lines = sum_add(sum->lines, &sum->line_count, &sum->line_capacity, sizeof *sum->lines);
         line = (uint32_t)(sum->line_count - 1);
         sum->lines[line].name = arena_copy(&sum->arena, name);
@@ -41,22 +39,22 @@ void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t li
     sum->record_count++;
 }
 
-static bool take_directories(struct coord_sum *sum, const struct sum_place *place,
-                             const struct wire_list *list)
+static bool add_directories(struct coord_sum *sum, const struct sum_place *place,
+                            const struct wire_list *list)
 {
     struct cursor cursor = cursor_of(list->items);
-    struct slice above = place->prefix;
+    struct slice parent_prefix = place->prefix;
     uint32_t line = place->line;
     for (uint32_t i = 0; i < list->count; i++) {
         struct sum_directory directory;
         if (!sum_directory_read(&cursor, &directory))
             return false;
         if (directory.flags & (TOYSTORE_FLAG_MOVING | TOYSTORE_FLAG_PREFIX)) {
-            sum_look_add(sum, above, directory.name, line);
+            sum_look_add(sum, parent_prefix, directory.name, line);
             continue;
         }
         struct buf key = {0}, prefix = {0};
-        key_join(&key, above, directory.name);
+        key_join(&key, parent_prefix, directory.name);
         key_entries(&prefix, buf_slice(&key), directory.flags, &directory.file, slice_of(NULL, 0));
         sum_directory_add(sum, buf_slice(&prefix), line, directory.name);
         buf_free(&key);
@@ -65,8 +63,8 @@ static bool take_directories(struct coord_sum *sum, const struct sum_place *plac
     return true;
 }
 
-static bool take_item(struct coord_sum *sum, const struct sum_question *question,
-                      const struct sum_item *item)
+static bool add_item(struct coord_sum *sum, const struct sum_question *question,
+                     const struct sum_item *item)
 {
     if (item->at >= question->to - question->at)
         return false;
@@ -80,20 +78,20 @@ static bool take_item(struct coord_sum *sum, const struct sum_question *question
             return false;
         sum_record_add(sum, &file, place.line);
     }
-    return take_directories(sum, &place, &item->directories);
+    return add_directories(sum, &place, &item->directories);
 }
 
-static bool take_reply(struct coord_sum *sum, struct sum_question *question,
-                       const struct sum_reply *reply)
+static bool add_reply(struct coord_sum *sum, struct sum_question *question,
+                      const struct sum_reply *reply)
 {
     struct cursor cursor = cursor_of(reply->items.items);
     for (uint32_t i = 0; i < reply->items.count; i++) {
         struct sum_item item;
-        if (!sum_item_read(&cursor, &item) || !take_item(sum, question, &item))
+        if (!sum_item_read(&cursor, &item) || !add_item(sum, question, &item))
             return false;
     }
-    bool goes_on = reply->done > 0 || reply->after > 0;
-    if (!goes_on || reply->done > question->to - question->at)
+    bool made_progress = reply->done > 0 || reply->after > 0;
+    if (!made_progress || reply->done > question->to - question->at)
         return false;
     question->at += reply->done;
     question->after = reply->after;
@@ -102,12 +100,12 @@ static bool take_reply(struct coord_sum *sum, struct sum_question *question,
     return true;
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-static void ask_question(struct core *core, struct coord_sum *sum, struct sum_question *question);
+static void send_request(struct core *core, struct coord_sum *sum, struct sum_question *question);
 
-static void on_summed(struct core *core, uint64_t handle, uint64_t index,
-                      const struct rpc_answer *answer)
+static void walk_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                          const struct rpc_answer *answer)
 {
     struct sum_question *question;
     struct sum_reply reply = {0};
@@ -115,18 +113,18 @@ static void on_summed(struct core *core, uint64_t handle, uint64_t index,
     if (sum == NULL)
         return;
     if (answer->status != TOYSTORE_OK || !sum_reply_decode(answer->result, &reply) ||
-        reply.status != TOYSTORE_OK || !take_reply(sum, question, &reply)) {
+        reply.status != TOYSTORE_OK || !add_reply(sum, question, &reply)) {
         sum_refused(core, sum, answer, reply.status, reply.layout_oldest, reply.layout_newest);
         return;
     }
     if (question->at < question->to)
-        ask_question(core, sum, question);
+        send_request(core, sum, question);
     else
         sum_question_end(sum, question);
     sum_walk_on(core, sum);
 }
 
-static void ask_question(struct core *core, struct coord_sum *sum, struct sum_question *question)
+static void send_request(struct core *core, struct coord_sum *sum, struct sum_question *question)
 {
     const struct sum_member *member = &sum->members[question->member];
     const struct view view = view_of(core, 0);
@@ -141,12 +139,12 @@ static void ask_question(struct core *core, struct coord_sum *sum, struct sum_qu
         .after = question->after};
     if (question->after_name)
         ask.after_name = blob_slice(question->after_name);
-    rpc_call(core, member->id, METHOD_SUM, rpc_pack_sum_request(&ask), SUM_TIMEOUT_MS, on_summed,
-             sum->op.handle, sum_index(sum, question));
+    rpc_call(core, member->id, METHOD_SUM, rpc_pack_sum_request(&ask), SUM_TIMEOUT_MS,
+             walk_on_reply, sum->op.handle, sum_index(sum, question));
     buf_free(&prefixes);
 }
 
-/* As many directories as one question holds. */
+/* Returns the end of the range of queued directories that fits into one request. */
 static size_t batch_end(const struct coord_sum *sum)
 {
     size_t end = sum->place_asked, bytes = 0;
@@ -163,7 +161,7 @@ void sum_walk_on(struct core *core, struct coord_sum *sum)
                  "more directories or files than one count may find");
         return;
     }
-    /* Few wait for more to be found: a question costs the same for a thousand. */
+    /* While requests are pending, send only full batches: a small one costs as much. */
     while (sum->place_asked < sum->place_count &&
            (sum->open == 0 || (sum->place_count - sum->place_asked >= SUM_PREFIXES_MAX &&
                                sum->open + sum->member_count <= sum->question_count))) {
@@ -173,7 +171,7 @@ void sum_walk_on(struct core *core, struct coord_sum *sum)
             question->member = m;
             question->at = sum->place_asked;
             question->to = end;
-            ask_question(core, sum, question);
+            send_request(core, sum, question);
         }
         sum->place_asked = end;
     }

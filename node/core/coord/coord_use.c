@@ -1,8 +1,6 @@
-/* coord_use: a mount tells who counts for a quota what it has added and removed, and hears how much
- * is used (PROTOCOL 15).
- *
- * Enters from: ask.c. Leaves to: USE at the first member that can be reached of those that would
- * own the quota's name (quota/counter.c). */
+/* coord_use: forwards a mount's report of added and removed data to the quota's counter, and
+ * returns the current usage (PROTOCOL 15). The counter is the first reachable replica of the
+ * quota's name (quota/counter.c). */
 #include "core/coord/coord_priv.h"
 #include "core/coord/quorum_call.h"
 #include "core/members/protocol.h"
@@ -15,8 +13,8 @@ struct coord_use {
     uint64_t done_handle;
 };
 
-static void use_told(struct core *core, uint64_t handle, uint64_t index,
-                     const struct rpc_answer *answer)
+static void use_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                         const struct rpc_answer *answer)
 {
     struct coord_use use = *(struct coord_use *)pool_get(&core->coord->uses, handle);
     struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
@@ -52,7 +50,7 @@ void coord_use(struct core *core, const struct toystore_request *request, ask_do
     }
     *use = (struct coord_use){done, handle};
     rpc_call(core, electorate.members[__builtin_ctz(first)], METHOD_USE,
-             blob_copy(slice_public(request->value)), USE_TIMEOUT_MS, use_told, own, 0);
+             blob_copy(slice_public(request->value)), USE_TIMEOUT_MS, use_on_reply, own, 0);
 }
 
 void coord_use_init(struct coord *coord)

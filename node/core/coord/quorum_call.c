@@ -1,6 +1,4 @@
-/* quorum_call: see quorum_call.h.
- *
- * Enters from: the coordinators of this room. Leaves to: the members, and back. */
+/* quorum_call: attempts, requests and retries of a quorum operation; see quorum_call.h. */
 #include "core/coord/quorum_call.h"
 
 #include "core/members/members.h"
@@ -14,7 +12,7 @@ static struct quorum_call *call_of(struct operation *operation)
     return container_of(operation, struct quorum_call, op);
 }
 
-/* ---- from beginning to end ---- */
+/* ---- lifetime ---- */
 
 void *quorum_new(struct core *core, struct pool *pool, const struct quorum_kind *kind,
                  struct slice key, unsigned deadline_ms)
@@ -91,7 +89,7 @@ void quorum_free_all(struct pool *pool)
     pool_free(pool);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 void quorum_begin(struct core *core, struct quorum_call *call)
 {
@@ -138,22 +136,22 @@ unsigned quorum_patience_ms(const struct core *core, const struct quorum_call *c
     return (unsigned)most;
 }
 
-/* Owners that have failed, or could not be asked when the question was. */
-static uint32_t absent(const struct quorum_call *call)
+/* Returns the replicas that have failed the current request or were not sent it. */
+static uint32_t absent_replicas(const struct quorum_call *call)
 {
-    uint32_t owners = 0;
+    uint32_t replicas = 0;
     for (unsigned i = 0; i < call->tally.electorate.layout_count; i++)
-        owners |= call->tally.electorate.layouts[i].mask;
-    return owners & (call->failed | ~call->asked);
+        replicas |= call->tally.electorate.layouts[i].mask;
+    return replicas & (call->failed | ~call->asked);
 }
 
-static void ask_absent(struct core *core, struct timer *timer)
+static void wait_on_timer(struct core *core, struct timer *timer)
 {
     struct quorum_call *call = container_of(timer, struct quorum_call, timer);
     if (call->question != call->waiting || call->op.answered)
         return;
-    uint32_t again =
-        absent(call) & electorate_reachable(core, call->partition, &call->tally.electorate);
+    uint32_t again = absent_replicas(call) &
+                     electorate_reachable(core, call->partition, &call->tally.electorate);
     call->asked &= ~again;
     call->failed &= ~again;
     quorum_ask(core, call, again);
@@ -162,10 +160,10 @@ static void ask_absent(struct core *core, struct timer *timer)
 
 void quorum_wait(struct core *core, struct quorum_call *call)
 {
-    if (!call->durable || absent(call) == 0)
+    if (!call->durable || absent_replicas(call) == 0)
         return;
     call->waiting = call->question;
-    timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, ask_absent);
+    timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, wait_on_timer);
 }
 
 void quorum_tell(struct core *core, const struct quorum_call *call, uint32_t members,
@@ -182,12 +180,12 @@ uint32_t quorum_fallbacks(struct core *core, struct quorum_call *call)
     struct electorate *electorate = &call->tally.electorate;
     node_id ranked[ELECTORATE_MAX + QUORUM_FALLBACKS_MAX];
     size_t count = layout_rank(view_newest(core), call->partition, ranked, ARRAY_COUNT(ranked));
-    uint32_t owners = electorate_all(electorate);
+    uint32_t replicas = electorate_all(electorate);
     size_t most = min_size(electorate->member_count + QUORUM_FALLBACKS_MAX, ELECTORATE_MAX);
     for (size_t i = 0; i < count && electorate->member_count < most; i++)
         if (electorate_index(electorate, ranked[i]) < 0 && rpc_reachable(core, ranked[i]))
             electorate->members[electorate->member_count++] = ranked[i];
-    return electorate_all(electorate) & ~owners;
+    return electorate_all(electorate) & ~replicas;
 }
 
 uint32_t electorate_reachable(const struct core *core, uint32_t partition,
@@ -200,8 +198,8 @@ uint32_t electorate_reachable(const struct core *core, uint32_t partition,
     return mask;
 }
 
-/* 0 up to half a millisecond, and one more each time that it is twice as far. */
-static unsigned far_class(const struct core *core, node_id id)
+/* Returns 0 for a round trip below 0.5 ms, and one more for each doubling. */
+static unsigned distance_class(const struct core *core, node_id id)
 {
     uint64_t half_ms = members_distance_us(core, id) / 500;
     return half_ms == 0 ? 0 : 64 - (unsigned)__builtin_clzll(half_ms);
@@ -213,7 +211,7 @@ uint32_t electorate_nearest(const struct core *core, const struct electorate *el
     uint32_t nearest = 0;
     unsigned least = UINT_MAX;
     for (uint32_t left = mask; left != 0; left &= left - 1) {
-        unsigned class = far_class(core, electorate->members[__builtin_ctz(left)]);
+        unsigned class = distance_class(core, electorate->members[__builtin_ctz(left)]);
         if (class < least)
             nearest = left & -left;
         least = class < least ? class : least;
@@ -239,10 +237,10 @@ void quorum_hint(struct core *core, const struct quorum_call *call, uint32_t mem
     batch_free(&batch);
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
-static void read_answer(enum wire_method method, const struct rpc_answer *answer,
-                        struct replica_reply *ret)
+static void decode_reply(enum wire_method method, const struct rpc_answer *answer,
+                         struct replica_reply *ret)
 {
     *ret = (struct replica_reply){.status = TOYSTORE_UNAVAILABLE};
     if (answer->status != TOYSTORE_OK)
@@ -253,7 +251,7 @@ static void read_answer(enum wire_method method, const struct rpc_answer *answer
         ret->status = TOYSTORE_INVALID;
 }
 
-static bool may_take_view(const struct operation *operation)
+static bool may_adopt_view(const struct operation *operation)
 {
     return operation->table->states[operation->state].next & 1u << QUORUM_STALE;
 }
@@ -264,7 +262,7 @@ void *quorum_heard(struct core *core, struct pool *pool, uint64_t handle, uint64
     struct quorum_call *call = pool_get(pool, handle);
     if (!call || index >> 8 != call->question)
         return NULL;
-    read_answer(call->method, answer, ret_reply);
+    decode_reply(call->method, answer, ret_reply);
     snapshot_clock_observe(core, ret_reply->view.marks);
     if (ret_reply->status == TOYSTORE_OK)
         call->good |= 1u << quorum_member(index);
@@ -272,7 +270,7 @@ void *quorum_heard(struct core *core, struct pool *pool, uint64_t handle, uint64
         call->failed |= 1u << quorum_member(index);
     if (ret_reply->status == TOYSTORE_MUTE)
         view_note_mute(core, call->partition, answer->from);
-    if (ret_reply->status == TOYSTORE_STALE && may_take_view(&call->op)) {
+    if (ret_reply->status == TOYSTORE_STALE && may_adopt_view(&call->op)) {
         call->newer = ret_reply->view;
         call->newer_from = answer->from;
         operation_move(core, &call->op, QUORUM_STALE);
