@@ -1,8 +1,6 @@
-/* follow: who wants to be told of changes in which directory, in memory alone: who asks does so
- * again and again. Changes of one turn leave together.
- *
- * Enters from replica.c, once a change is stored, and with FOLLOW; leaves to CHANGED at the
- * followers, and there to whoever has called toystore_on_change. */
+/* follow: change subscriptions by directory. They are kept only in memory, because subscribers
+ * renew them regularly. The changes of one loop iteration go to each subscriber in one CHANGED
+ * message, which the subscriber passes to its toystore_on_change() callback. */
 #include "core/lease/follow.h"
 
 #include "base/map.h"
@@ -15,103 +13,103 @@
 #include <stdlib.h>
 
 enum {
-    FOLLOWS_MAX = 1 << 18, /* of all directories together */
-    FOLLOW_TERM_MS = 60000,
-    TIDY_MS = 5000,
-    CHANGED_SIZE_MAX = 256 << 10 /* bytes for one follower in one turn; the rest it misses */
+    SUBSCRIPTIONS_MAX = 1 << 18, /* over all directories */
+    SUBSCRIPTION_TERM_MS = 60000,
+    EXPIRE_INTERVAL_MS = 5000,
+    CHANGED_SIZE_MAX = 256 << 10 /* bytes per subscriber and loop iteration; the rest is dropped */
 };
 
-/* One member that follows one directory. */
-struct follow {
-    struct list link;   /* in follows->by_age */
-    struct list beside; /* in directory->follows */
+/* One member's subscription to one directory. */
+struct subscription {
+    struct list link;           /* in follows->by_age */
+    struct list directory_link; /* in directory->follows */
     struct directory *directory;
-    struct follower *follower;
+    struct subscriber *subscriber;
     uint64_t until_us;
 };
 
 struct directory {
     struct list follows;
-    struct slice key; /* behind it */
+    struct slice key; /* stored after the struct */
 };
 
-/* A member, and what it is to be told next. */
-struct follower {
-    struct list link; /* in follows->to_tell, while there is something */
+/* A subscribing member and its unsent changes. */
+struct subscriber {
+    struct list link; /* in follows->to_notify while it has unsent changes */
     node_id node;
     struct session session;
-    size_t count; /* of its follows */
-    bool missed;  /* it could not be told of something */
+    size_t count; /* its subscriptions */
+    bool missed;  /* a notification may have been lost */
     struct wire_list changes;
     struct buf items;
 };
 
 struct follows {
     struct map directories; /* key -> struct directory */
-    struct map followers;   /* node -> struct follower */
-    struct list by_age, to_tell;
+    struct map subscribers; /* node -> struct subscriber */
+    struct list by_age, to_notify;
     size_t count;
-    struct timer tidy, tell;
+    struct timer expire, notify;
 };
 
 struct follows *follows_new(void)
 {
     struct follows *follows = base_alloc(sizeof *follows);
     list_init(&follows->by_age);
-    list_init(&follows->to_tell);
+    list_init(&follows->to_notify);
     return follows;
 }
 
-static void follower_free(struct follows *follows, struct follower *follower)
+static void subscriber_free(struct follows *follows, struct subscriber *subscriber)
 {
-    if (list_linked(&follower->link))
-        list_remove(&follower->link);
-    map_remove(&follows->followers, slice_of(&follower->node, sizeof follower->node));
-    buf_free(&follower->items);
-    free(follower);
+    if (list_linked(&subscriber->link))
+        list_remove(&subscriber->link);
+    map_remove(&follows->subscribers, slice_of(&subscriber->node, sizeof subscriber->node));
+    buf_free(&subscriber->items);
+    free(subscriber);
 }
 
-static void follow_free(struct follows *follows, struct follow *follow)
+static void subscription_free(struct follows *follows, struct subscription *subscription)
 {
-    struct directory *directory = follow->directory;
-    list_remove(&follow->link);
-    list_remove(&follow->beside);
+    struct directory *directory = subscription->directory;
+    list_remove(&subscription->link);
+    list_remove(&subscription->directory_link);
     follows->count--;
-    if (--follow->follower->count == 0)
-        follower_free(follows, follow->follower);
+    if (--subscription->subscriber->count == 0)
+        subscriber_free(follows, subscription->subscriber);
     if (list_empty(&directory->follows)) {
         map_remove(&follows->directories, directory->key);
         free(directory);
     }
-    free(follow);
+    free(subscription);
 }
 
 void follows_free(struct follows *follows)
 {
     LIST_EACH(link, &follows->by_age)
-    follow_free(follows, container_of(link, struct follow, link));
+    subscription_free(follows, container_of(link, struct subscription, link));
     map_free(&follows->directories);
-    map_free(&follows->followers);
+    map_free(&follows->subscribers);
     free(follows);
 }
 
-/* ---- who follows ---- */
+/* ---- subscriptions ---- */
 
-static void tidy(struct core *core, struct timer *timer)
+static void expire(struct core *core, struct timer *timer)
 {
     struct follows *follows = core->follows;
     LIST_EACH(link, &follows->by_age)
     {
-        struct follow *follow = container_of(link, struct follow, link);
-        if (follow->until_us > core->now_us)
+        struct subscription *subscription = container_of(link, struct subscription, link);
+        if (subscription->until_us > core->now_us)
             break;
-        follow_free(follows, follow);
+        subscription_free(follows, subscription);
     }
     if (follows->count > 0)
-        timer_set_after_ms(core, timer, TIDY_MS, tidy);
+        timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
 }
 
-static struct directory *directory_of(struct follows *follows, struct slice key)
+static struct directory *directory_get(struct follows *follows, struct slice key)
 {
     struct directory *directory = map_get(&follows->directories, key);
     if (directory != NULL)
@@ -126,106 +124,111 @@ static struct directory *directory_of(struct follows *follows, struct slice key)
     return directory;
 }
 
-static struct follower *follower_of(struct follows *follows, node_id node)
+static struct subscriber *subscriber_get(struct follows *follows, node_id node)
 {
     struct slice key = slice_of(&node, sizeof node);
-    struct follower *follower = map_get(&follows->followers, key);
-    if (follower != NULL)
-        return follower;
-    follower = base_alloc(sizeof *follower);
-    follower->node = node;
-    follower->missed = true; /* this process may have forgotten it */
-    map_put(&follows->followers, key, follower);
-    return follower;
+    struct subscriber *subscriber = map_get(&follows->subscribers, key);
+    if (subscriber != NULL)
+        return subscriber;
+    subscriber = base_alloc(sizeof *subscriber);
+    subscriber->node = node;
+    subscriber->missed = true; /* an earlier subscription may have been lost */
+    map_put(&follows->subscribers, key, subscriber);
+    return subscriber;
 }
 
-static struct follow *follow_of(const struct directory *directory, const struct follower *follower)
+static struct subscription *subscription_find(const struct directory *directory,
+                                              const struct subscriber *subscriber)
 {
     LIST_EACH(link, &directory->follows)
     {
-        struct follow *follow = container_of(link, struct follow, beside);
-        if (follow->follower == follower)
-            return follow;
+        struct subscription *subscription = container_of(link, struct subscription, directory_link);
+        if (subscription->subscriber == subscriber)
+            return subscription;
     }
     return NULL;
 }
 
-static void add(struct core *core, struct slice key, node_id node, const struct session *session)
+static void subscribe(struct core *core, struct slice key, node_id node,
+                      const struct session *session)
 {
     struct follows *follows = core->follows;
-    struct directory *directory = directory_of(follows, key);
-    struct follower *follower = follower_of(follows, node);
-    struct follow *follow = follow_of(directory, follower);
-    follower->session = *session;
-    if (follow != NULL) {
-        list_remove(&follow->link);
+    struct directory *directory = directory_get(follows, key);
+    struct subscriber *subscriber = subscriber_get(follows, node);
+    struct subscription *subscription = subscription_find(directory, subscriber);
+    subscriber->session = *session;
+    if (subscription != NULL) {
+        list_remove(&subscription->link);
     } else {
-        follow = base_alloc(sizeof *follow);
-        follow->directory = directory;
-        follow->follower = follower;
-        list_push_back(&directory->follows, &follow->beside);
-        follower->count++;
+        subscription = base_alloc(sizeof *subscription);
+        subscription->directory = directory;
+        subscription->subscriber = subscriber;
+        list_push_back(&directory->follows, &subscription->directory_link);
+        subscriber->count++;
         if (follows->count++ == 0)
-            timer_set_after_ms(core, &follows->tidy, TIDY_MS, tidy);
+            timer_set_after_ms(core, &follows->expire, EXPIRE_INTERVAL_MS, expire);
     }
-    follow->until_us = core->now_us + FOLLOW_TERM_MS * 1000;
-    list_push_back(&follows->by_age, &follow->link);
+    subscription->until_us = core->now_us + SUBSCRIPTION_TERM_MS * 1000;
+    list_push_back(&follows->by_age, &subscription->link);
 }
 
 void follow_handle(struct core *core, const struct rpc_request *request)
 {
-    struct follow_request follow;
-    if (!follow_request_decode(request->params, &follow)) {
+    struct follow_request subscription;
+    if (!follow_request_decode(request->params, &subscription)) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "Follow");
         return;
     }
     bool own = request->origin.conn == 0;
     node_id from = own ? core->id : request->from;
-    struct cursor cursor = cursor_of(follow.directories.items);
+    struct cursor cursor = cursor_of(subscription.directories.items);
     enum toystore_status status = TOYSTORE_OK;
-    for (uint32_t i = 0; i < follow.directories.count && status == TOYSTORE_OK; i++) {
+    for (uint32_t i = 0; i < subscription.directories.count && status == TOYSTORE_OK; i++) {
         struct slice key;
         if (!wire_get_BYTES(&cursor, &key) || key.size > TOYSTORE_KEY_SIZE_MAX)
             status = TOYSTORE_INVALID;
-        else if (core->follows->count >= FOLLOWS_MAX)
+        else if (core->follows->count >= SUBSCRIPTIONS_MAX)
             status = TOYSTORE_BUSY;
         else
-            add(core, key, from, own ? &core->session : &request->session);
+            subscribe(core, key, from, own ? &core->session : &request->session);
     }
-    struct follower *follower = map_get(&core->follows->followers, slice_of(&from, sizeof from));
+    struct subscriber *subscriber =
+        map_get(&core->follows->subscribers, slice_of(&from, sizeof from));
     RPC_REPLY(core, &request->origin, follow_reply,
-              {.status = status, .missed = follower == NULL || follower->missed});
-    if (follower != NULL)
-        follower->missed = false;
+              {.status = status, .missed = subscriber == NULL || subscriber->missed});
+    if (subscriber != NULL)
+        subscriber->missed = false;
 }
 
-/* ---- telling them ---- */
+/* ---- notifications ---- */
 
-static void told(struct core *core, uint64_t node, uint64_t index, const struct rpc_answer *answer)
+static void notify_on_reply(struct core *core, uint64_t node, uint64_t index,
+                            const struct rpc_answer *answer)
 {
     (void)index;
-    struct follower *follower = map_get(&core->follows->followers, slice_of(&node, sizeof node));
-    if (answer->status != TOYSTORE_OK && follower != NULL)
-        follower->missed = true;
+    struct subscriber *subscriber =
+        map_get(&core->follows->subscribers, slice_of(&node, sizeof node));
+    if (answer->status != TOYSTORE_OK && subscriber != NULL)
+        subscriber->missed = true;
 }
 
-static void tell(struct core *core, struct timer *timer)
+static void notify(struct core *core, struct timer *timer)
 {
     (void)timer;
     struct list *link;
-    while ((link = list_pop_front(&core->follows->to_tell)) != NULL) {
-        struct follower *follower = container_of(link, struct follower, link);
-        follower->changes.items = buf_slice(&follower->items);
-        rpc_call(core, follower->node, METHOD_CHANGED,
-                 RPC_PARAMS(changed_request, {.changes = follower->changes}), TELL_TIMEOUT_MS, told,
-                 follower->node, 0);
-        buf_free(&follower->items);
-        follower->changes = (struct wire_list){0};
+    while ((link = list_pop_front(&core->follows->to_notify)) != NULL) {
+        struct subscriber *subscriber = container_of(link, struct subscriber, link);
+        subscriber->changes.items = buf_slice(&subscriber->items);
+        rpc_call(core, subscriber->node, METHOD_CHANGED,
+                 RPC_PARAMS(changed_request, {.changes = subscriber->changes}), TELL_TIMEOUT_MS,
+                 notify_on_reply, subscriber->node, 0);
+        buf_free(&subscriber->items);
+        subscriber->changes = (struct wire_list){0};
     }
 }
 
-/* Who has made the change knows of it. */
-static void note(struct core *core, const struct changed_item *item)
+/* Queues a change for the subscribers of its directory, except the session that made it. */
+static void queue_change(struct core *core, const struct changed_item *item)
 {
     struct follows *follows = core->follows;
     const struct directory *directory = map_get(&follows->directories, key_parent(item->key));
@@ -233,22 +236,23 @@ static void note(struct core *core, const struct changed_item *item)
         return;
     LIST_EACH(link, &directory->follows)
     {
-        struct follower *follower = container_of(link, struct follow, beside)->follower;
-        if (session_compare(&follower->session, &item->op.session) == 0)
+        struct subscriber *subscriber =
+            container_of(link, struct subscription, directory_link)->subscriber;
+        if (session_compare(&subscriber->session, &item->op.session) == 0)
             continue;
-        if (follower->items.size > CHANGED_SIZE_MAX || !members_alive(core, follower->node)) {
-            follower->missed = true;
+        if (subscriber->items.size > CHANGED_SIZE_MAX || !members_alive(core, subscriber->node)) {
+            subscriber->missed = true;
             continue;
         }
-        changed_item_encode(&follower->items, item);
-        if (follower->changes.count++ == 0)
-            list_push_back(&follows->to_tell, &follower->link);
-        timer_set(core, &follows->tell, core->now_us, tell);
+        changed_item_encode(&subscriber->items, item);
+        if (subscriber->changes.count++ == 0)
+            list_push_back(&follows->to_notify, &subscriber->link);
+        timer_set(core, &follows->notify, core->now_us, notify);
     }
 }
 
-/* What is shown of the record first, or the tombstone; NULL: nothing ever stood there. */
-static const struct version *shown(const struct record *record)
+/* Returns the record's first visible version or its tombstone, or NULL if it has neither. */
+static const struct version *current_version(const struct record *record)
 {
     struct visible visible;
     record_visible(record, &visible);
@@ -267,16 +271,16 @@ static bool file_differs(const struct toystore_attributes *a, const struct toyst
 /* Reports the change of a file record under each name that it lists. A name in doubt may be about
  * to come or go, which is reported for the name itself. It may also stay in doubt for minutes, as
  * the first name of a file does after link(2); so a change of the file is reported under it too. */
-static void note_names(struct core *core, struct changed_item *item, struct slice record,
-                       bool changed)
+static void queue_file_change(struct core *core, struct changed_item *item, struct slice record,
+                              bool changed)
 {
     struct file_pieces pieces;
     if (file_pieces_open(record, &pieces) != 0)
         return;
-    bool all = changed || pieces.sure_count == 0; /* or an older version does not say which */
+    bool all = changed || pieces.sure_count == 0; /* or an older format does not mark them */
     for (uint32_t i = 0; i < (all ? pieces.name_count : pieces.sure_count); i++)
         if (file_name_take(&pieces.names, &item->key) == 0)
-            note(core, item);
+            queue_change(core, item);
 }
 
 void follow_changed(struct core *core, struct slice key, struct slice before,
@@ -289,9 +293,9 @@ void follow_changed(struct core *core, struct slice key, struct slice before,
         return;
     struct arena arena = {0};
     struct record record = {0};
-    const struct version *is = shown(now), *was = NULL;
+    const struct version *is = current_version(now), *was = NULL;
     if (before.size > 0 && record_decode(&arena, before, &record) == 0)
-        was = shown(&record);
+        was = current_version(&record);
     if (was == NULL)
         was = &none;
     if (is != NULL && !op_id_equal(&is->op, &was->op)) {
@@ -302,14 +306,15 @@ void follow_changed(struct core *core, struct slice key, struct slice before,
                                     .kind = was->kind,
                                     .attributes = was->attributes};
         if (!file)
-            note(core, &item);
-        else if (was != &none && is->kind != TOYSTORE_TOMBSTONE) /* else its names tell */
-            note_names(core, &item, was->value, file_differs(&was->attributes, &is->attributes));
+            queue_change(core, &item);
+        else if (was != &none && is->kind != TOYSTORE_TOMBSTONE) /* else its names report it */
+            queue_file_change(core, &item, was->value,
+                              file_differs(&was->attributes, &is->attributes));
     }
     arena_free(&arena);
 }
 
-/* ---- at a follower ---- */
+/* ---- at a subscriber ---- */
 
 void follow_handle_changed(struct core *core, const struct rpc_request *request)
 {

@@ -1,5 +1,5 @@
-/* follow: mounts on which somebody watches a directory are told what others have changed there,
- * soon after (PROTOCOL 13). A word that is lost is not said again. */
+/* follow: change notification. A mount that watches a directory is notified of other sessions'
+ * changes in it shortly after they happen (PROTOCOL 13). A lost notification is not resent. */
 #ifndef TOYSTORE_CORE_FOLLOW_H
 #define TOYSTORE_CORE_FOLLOW_H
 
@@ -9,8 +9,8 @@ struct follows;
 struct follows *follows_new(void);
 void follows_free(struct follows *follows);
 
-/* At an owner: an operation on behalf of somebody has changed the key's record. `before`: as it was
- * stored. */
+/* Notifies the subscribers after an operation has changed the key's record at this replica.
+ * `before` is the previous record as it was stored. */
 void follow_changed(struct core *core, struct slice key, struct slice before,
                     const struct record *now);
 

@@ -1,8 +1,5 @@
-/* grant: the leases that this owner has given out (PROTOCOL 10), in memory alone: who has forgotten
- * them in a restart changes nothing for one term.
- *
- * Enters from replica_request.c (a get asks for one) and replica_wait.c (a key is about to change);
- * leaves to RECALL at the holders. */
+/* grant: the leases that this replica has granted (PROTOCOL 10). They are kept only in memory, so
+ * after a restart the replica changes nothing for one lease term. */
 #include "core/lease/grant.h"
 
 #include "base/map.h"
@@ -15,43 +12,43 @@
 #include <stdlib.h>
 
 enum {
-    GRANTS_MAX = 1 << 18, /* of all keys together; beyond that nobody gets one */
-    HOLDERS_MAX = 64,     /* of one key */
-    TIDY_MS = 1000,
-    RECALL_MS = 1000 /* of one that only watches */
+    GRANTS_MAX = 1 << 18, /* over all keys; further leases are refused */
+    HOLDERS_MAX = 64,     /* per key */
+    EXPIRE_INTERVAL_MS = 1000,
+    RECALL_MS = 1000 /* timeout of a recall to a watcher */
 };
 
-/* One member that was shown one key. */
+/* One member's lease on one key. */
 struct grant {
-    struct list link;    /* in grants->by_age: the term that ends first comes first */
-    struct list beside;  /* in shown->holders */
-    struct shown *shown; /* the key */
+    struct list link;        /* in grants->by_age, earliest expiry first */
+    struct list holder_link; /* in leased->holders */
+    struct leased *leased;   /* the key */
     node_id node;
     struct session session;
-    uint64_t asker; /* the session's newest op when it asked last; NO_WRITER: of several sessions */
+    uint64_t asker; /* the session's newest op at its last request; NO_WRITER: several sessions */
     uint64_t until_us;
-    bool watches; /* it answers nothing from memory: nobody waits until it has heard */
+    bool watches; /* a watcher caches nothing, so no change waits for its reply */
 };
 #define NO_WRITER UINT64_MAX
 
-struct shown {
+struct leased {
     struct list holders;
     size_t count;
-    unsigned changing; /* names of the directory that wait for being changed */
+    unsigned changing; /* pending changes of entries in this directory */
     struct slice key;  /* owned */
 };
 
 struct grants {
-    struct map shown; /* key -> struct shown */
+    struct map leased; /* key -> struct leased */
     struct list by_age;
     size_t count;
-    uint64_t until_us;        /* of the last one that was granted */
-    uint64_t barred_until_us; /* see grants_barred_until */
-    uint64_t linger_until_us; /* leases granted before the newest layout was known */
-    uint32_t layout;          /* that one */
-    bool known;               /* the disk says that there may be leases after a restart */
-    bool noting;
-    struct timer tidy;
+    uint64_t until_us;        /* expiry of the last lease granted */
+    uint64_t barred_until_us; /* see grants_barred_until() */
+    uint64_t linger_until_us; /* expiry of the leases granted before the newest layout was known */
+    uint32_t layout;          /* the number of that layout */
+    bool known;               /* META_GRANTS is on disk, so a restart waits for one term */
+    bool storing_marker;
+    struct timer expire;
 };
 
 struct grants *grants_new(void)
@@ -61,38 +58,38 @@ struct grants *grants_new(void)
     return grants;
 }
 
-static void forget_unused(struct grants *grants, struct shown *shown)
+static void free_if_unused(struct grants *grants, struct leased *leased)
 {
-    if (shown->count > 0 || shown->changing > 0)
+    if (leased->count > 0 || leased->changing > 0)
         return;
-    map_remove(&grants->shown, shown->key);
-    free(shown);
+    map_remove(&grants->leased, leased->key);
+    free(leased);
 }
 
 static void grant_free(struct grants *grants, struct grant *grant)
 {
-    struct shown *shown = grant->shown;
+    struct leased *leased = grant->leased;
     list_remove(&grant->link);
-    list_remove(&grant->beside);
+    list_remove(&grant->holder_link);
     free(grant);
     grants->count--;
-    shown->count--;
-    forget_unused(grants, shown);
+    leased->count--;
+    free_if_unused(grants, leased);
 }
 
 void grants_free(struct grants *grants)
 {
-    MAP_EACH(entry, &grants->shown)
-    ((struct shown *)entry->value)->changing = 1; /* it goes with the others */
+    MAP_EACH(entry, &grants->leased)
+    ((struct leased *)entry->value)->changing = 1; /* keeps the map unchanged */
     LIST_EACH(link, &grants->by_age)
     grant_free(grants, container_of(link, struct grant, link));
-    MAP_EACH(entry, &grants->shown)
+    MAP_EACH(entry, &grants->leased)
     free(entry->value);
-    map_free(&grants->shown);
+    map_free(&grants->leased);
     free(grants);
 }
 
-static void tidy(struct core *core, struct timer *timer)
+static void expire(struct core *core, struct timer *timer)
 {
     struct grants *grants = core->grants;
     LIST_EACH(link, &grants->by_age)
@@ -103,10 +100,10 @@ static void tidy(struct core *core, struct timer *timer)
         grant_free(grants, grant);
     }
     if (grants->count > 0)
-        timer_set_after_ms(core, timer, TIDY_MS, tidy);
+        timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
 }
 
-/* ---- what outlives a restart ---- */
+/* ---- restarts and layout changes ---- */
 
 void grants_restore(struct core *core)
 {
@@ -119,21 +116,22 @@ void grants_start(struct core *core)
         core->grants->barred_until_us = core->now_us + LEASE_TERM_MS * 1000;
 }
 
-static void noted(struct core *core, const struct core_event *event, struct resume resume)
+static void marker_on_commit(struct core *core, const struct core_event *event,
+                             struct resume resume)
 {
     (void)resume;
-    core->grants->noting = false;
-    core->grants->known = event->status == 0; /* else with the next one who asks */
+    core->grants->storing_marker = false;
+    core->grants->known = event->status == 0; /* on failure, the next lease request retries */
 }
 
-static void note(struct core *core)
+static void store_marker(struct core *core)
 {
-    if (core->grants->noting)
+    if (core->grants->storing_marker)
         return;
     struct batch batch = {0};
-    core->grants->noting = true;
+    core->grants->storing_marker = true;
     batch_put(&batch, TOYSTORE_META, slice_str(META_GRANTS), slice_str("1"));
-    disk_commit(core, &batch, true, resume_to(noted, 0, 0));
+    disk_commit(core, &batch, true, resume_to(marker_on_commit, 0, 0));
 }
 
 uint64_t grants_barred_until(const struct core *core)
@@ -177,26 +175,26 @@ struct slice names_key(struct names_key *to, struct slice directory)
     return slice_of(to->bytes, directory.size + 1);
 }
 
-static struct shown *shown_at(struct grants *grants, struct slice key)
+static struct leased *leased_get(struct grants *grants, struct slice key)
 {
-    struct shown *shown = map_get(&grants->shown, key);
-    if (shown != NULL)
-        return shown;
-    shown = base_alloc(sizeof *shown + key.size);
-    uint8_t *bytes = (uint8_t *)(shown + 1);
+    struct leased *leased = map_get(&grants->leased, key);
+    if (leased != NULL)
+        return leased;
+    leased = base_alloc(sizeof *leased + key.size);
+    uint8_t *bytes = (uint8_t *)(leased + 1);
     if (key.size > 0)
         memcpy(bytes, key.data, key.size);
-    shown->key = slice_of(bytes, key.size);
-    list_init(&shown->holders);
-    map_put(&grants->shown, key, shown);
-    return shown;
+    leased->key = slice_of(bytes, key.size);
+    list_init(&leased->holders);
+    map_put(&grants->leased, key, leased);
+    return leased;
 }
 
 void grants_changing(struct core *core, struct slice key)
 {
     struct names_key all;
     if (key.size > 0)
-        shown_at(core->grants, names_key(&all, key_parent(key)))->changing++;
+        leased_get(core->grants, names_key(&all, key_parent(key)))->changing++;
 }
 
 void grants_changed(struct core *core, struct slice key)
@@ -204,25 +202,25 @@ void grants_changed(struct core *core, struct slice key)
     struct names_key all;
     if (key.size == 0)
         return;
-    struct shown *shown = map_get(&core->grants->shown, names_key(&all, key_parent(key)));
-    shown->changing--;
-    forget_unused(core->grants, shown);
+    struct leased *leased = map_get(&core->grants->leased, names_key(&all, key_parent(key)));
+    leased->changing--;
+    free_if_unused(core->grants, leased);
 }
 
-static struct grant *grant_of(const struct shown *shown, node_id node)
+static struct grant *grant_find(const struct leased *leased, node_id node)
 {
-    LIST_EACH(link, &shown->holders)
+    LIST_EACH(link, &leased->holders)
     {
-        struct grant *grant = container_of(link, struct grant, beside);
+        struct grant *grant = container_of(link, struct grant, holder_link);
         if (grant->node == node)
             return grant;
     }
     return NULL;
 }
 
-/* What an old get of a session says must not count as newer than what was asked after it: of two
- * sessions of one member nobody here knows the order. */
-static void note_asker(struct grant *grant, const struct op_id *asker)
+/* Records the highest sequence at which the holder requested the lease, so that a delayed get
+ * cannot lower it. Requests from two sessions of one member cannot be ordered. */
+static void update_sequence(struct grant *grant, const struct op_id *asker)
 {
     if (session_compare(&grant->session, &asker->session) != 0)
         grant->asker = NO_WRITER;
@@ -235,24 +233,24 @@ static bool grant(struct core *core, struct slice key, node_id from, const struc
 {
     struct grants *grants = core->grants;
     if (!rpc_reachable(core, from) || grants->count >= GRANTS_MAX)
-        return false; /* it could not be told: each change would wait for the end of the term */
-    struct shown *shown = shown_at(grants, key);
-    if (shown->changing > 0)
+        return false; /* without a recall, each change would wait for the end of the term */
+    struct leased *leased = leased_get(grants, key);
+    if (leased->changing > 0)
         return false;
-    struct grant *grant = grant_of(shown, from);
+    struct grant *grant = grant_find(leased, from);
     if (grant != NULL) {
         list_remove(&grant->link);
-        note_asker(grant, asker);
+        update_sequence(grant, asker);
         grant->watches = grant->watches && watches;
-    } else if (shown->count < HOLDERS_MAX) {
+    } else if (leased->count < HOLDERS_MAX) {
         grant = base_alloc(sizeof *grant);
-        *grant = (struct grant){.shown = shown, .node = from, .session = asker->session};
+        *grant = (struct grant){.leased = leased, .node = from, .session = asker->session};
         grant->watches = watches;
         grant->asker = asker->sequence;
-        list_push_back(&shown->holders, &grant->beside);
-        shown->count++;
+        list_push_back(&leased->holders, &grant->holder_link);
+        leased->count++;
         if (grants->count++ == 0)
-            timer_set_after_ms(core, &grants->tidy, TIDY_MS, tidy);
+            timer_set_after_ms(core, &grants->expire, EXPIRE_INTERVAL_MS, expire);
     } else {
         return false;
     }
@@ -266,7 +264,7 @@ static bool grant(struct core *core, struct slice key, node_id from, const struc
 bool grant_lease(struct core *core, struct slice key, node_id from, const struct op_id *asker)
 {
     if (from != core->id && !core->grants->known) {
-        note(core);
+        store_marker(core);
         return false;
     }
     return grant(core, key, from, asker, false);
@@ -279,16 +277,17 @@ bool grant_watch(struct core *core, struct slice key, node_id from, const struct
 
 /* ---- recalling ---- */
 
-/* Who has left answers nothing any more, and says so before it ends. */
+/* Whether the holder has left. A member stops using its cache before it announces that. */
 static bool has_left(const struct core *core, const struct grant *grant)
 {
     const struct member *member = members_find(core, grant->node);
     return member != NULL && member->state == TOYSTORE_LEFT;
 }
 
-/* A session drops what it was shown of a key when it begins a put of it, and what it was shown
- * later carries a higher number: then there is nobody to tell. */
-static bool knows(const struct core *core, const struct grant *grant, const struct op_id *writer)
+/* Whether the holder is the writer and needs no recall. A session drops a key from its cache when
+ * it begins a put of that key, and any lease that it requests later has a higher sequence. */
+static bool writer_has_invalidated(const struct core *core, const struct grant *grant,
+                                   const struct op_id *writer)
 {
     (void)core;
     return writer->sequence != 0 && session_compare(&grant->session, &writer->session) == 0 &&
@@ -298,29 +297,29 @@ static bool knows(const struct core *core, const struct grant *grant, const stru
 struct recall {
     struct core *core;
     const struct op_id *writer;
-    rpc_done_fn *answered;
+    rpc_done_fn *on_reply;
     uint64_t handle, until_us;
-    size_t told;
+    size_t sent;
 };
 
-/* Tells those that were shown `what`, and forgets them: of a directory only once they have
- * answered, since another name in it may be about to change, too. Who makes the change itself need
- * not be told, and goes on: it knows what it has made. */
-static void recall(struct recall *recall, struct slice what)
+/* Recalls and frees the leases on `key`. A directory lease is freed only when its holder has
+ * replied, because another entry of the directory may be about to change too. The writer's own
+ * lease is not recalled and stays valid, because the writer knows what it wrote. */
+static void recall(struct recall *recall, struct slice key)
 {
-    bool names = what.size > 0 && what.data[what.size - 1] == '/';
+    bool names = key.size > 0 && key.data[key.size - 1] == '/';
     struct core *core = recall->core;
-    struct shown *shown = map_get(&core->grants->shown, what);
-    if (shown == NULL)
+    struct leased *leased = map_get(&core->grants->leased, key);
+    if (leased == NULL)
         return;
-    struct blob *params = RPC_PARAMS(recall_request, {.key = what});
-    shown->changing++; /* it stays until the end */
-    LIST_EACH(link, &shown->holders)
+    struct blob *params = RPC_PARAMS(recall_request, {.key = key});
+    leased->changing++; /* keeps grant_free() from freeing it */
+    LIST_EACH(link, &leased->holders)
     {
-        struct grant *grant = container_of(link, struct grant, beside);
+        struct grant *grant = container_of(link, struct grant, holder_link);
         bool over = grant->until_us <= core->now_us || has_left(core, grant);
-        bool makes_it = !over && knows(core, grant, recall->writer);
-        if (makes_it)
+        bool is_writer = !over && writer_has_invalidated(core, grant, recall->writer);
+        if (is_writer)
             continue;
         if (!over && grant->watches) {
             rpc_call(core, grant->node, METHOD_RECALL, blob_ref(params), RECALL_MS, NULL, 0, 0);
@@ -328,34 +327,34 @@ static void recall(struct recall *recall, struct slice what)
             uint64_t ms = (grant->until_us - core->now_us) / 1000 + 1;
             recall->until_us = max_u64(recall->until_us, grant->until_us);
             rpc_call(core, grant->node, METHOD_RECALL, blob_ref(params), (unsigned)ms,
-                     recall->answered, recall->handle, names);
-            recall->told++;
+                     recall->on_reply, recall->handle, names);
+            recall->sent++;
         }
         if (over || !names)
             grant_free(core->grants, grant);
     }
-    shown->changing--;
-    forget_unused(core->grants, shown);
+    leased->changing--;
+    free_if_unused(core->grants, leased);
     blob_unref(&params);
 }
 
 void grant_told(struct core *core, struct slice key, node_id holder)
 {
     struct names_key all;
-    const struct shown *shown = map_get(&core->grants->shown, names_key(&all, key_parent(key)));
-    struct grant *grant = shown != NULL ? grant_of(shown, holder) : NULL;
+    const struct leased *leased = map_get(&core->grants->leased, names_key(&all, key_parent(key)));
+    struct grant *grant = leased != NULL ? grant_find(leased, holder) : NULL;
     if (grant != NULL)
         grant_free(core->grants, grant);
 }
 
 size_t grant_recall(struct core *core, struct slice key, const struct op_id *writer,
-                    rpc_done_fn *answered, uint64_t handle, uint64_t *ret_until_us)
+                    rpc_done_fn *on_reply, uint64_t handle, uint64_t *ret_until_us)
 {
-    struct recall calls = {core, writer, answered, handle, 0, 0};
+    struct recall calls = {core, writer, on_reply, handle, 0, 0};
     struct names_key all;
     recall(&calls, key);
     if (key.size > 0)
         recall(&calls, names_key(&all, key_parent(key)));
     *ret_until_us = calls.until_us;
-    return calls.told;
+    return calls.sent;
 }

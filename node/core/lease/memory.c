@@ -1,10 +1,8 @@
-/* memory: what this node was shown under leases, and answers gets from (PROTOCOL 10).
+/* memory: the cache of records that this node has read under leases (PROTOCOL 10).
  *
- * Whatever may end a lease counts in a slot that the key shares with others: a get whose slot has
- * changed since it asked brings none. So a recall that overtakes the answer is not lost, and
- * nothing is kept of keys that are merely asked for.
- *
- * Enters from coord_get.c and ask_put.c, and with RECALL from the owners. */
+ * Every event that may end a lease increments a counter in the key's hash slot. A get whose slot
+ * has changed since it was sent caches nothing. A recall that overtakes the reply is therefore not
+ * lost, and pending gets need no per-key state. */
 #include "core/lease/memory.h"
 #include "core/lease/grant.h"
 #include "core/lease/names.h"
@@ -25,38 +23,38 @@
 enum {
     SLOTS = 4096,
     BYTES_MAX = 32 << 20,
-    /* From the asking, by this node's clock: it may run slower than the owner's, each by a
-     * twentieth. */
-    MEMORY_TERM_MS = LEASE_TERM_MS * 9 / 10,
-    RENEWED_MS = MEMORY_TERM_MS * 2 / 3, /* what is in use then is asked for again, */
-    IN_USE = 4,                          /* which is what was answered so often */
-    TIDY_MS = 1000
+    /* Counted from the request by this node's clock. That clock may be 5% slow, and the replica's
+     * 5% fast. */
+    CACHE_TERM_MS = LEASE_TERM_MS * 9 / 10,
+    RENEW_AFTER_MS = CACHE_TERM_MS * 2 / 3, /* age at which a lease is renewed, */
+    RENEW_HITS_MIN = 4,                     /* if it has had this many hits */
+    EXPIRE_INTERVAL_MS = 1000
 };
 
-struct kept {
+struct cached {
     struct list link; /* in memory->by_age */
     struct memory_ask ask;
     struct slice key; /* owned */
     struct slice record;
     struct blob *frame;
-    unsigned answers;
+    unsigned hits;
 };
 
 struct slot {
     uint32_t changes;
-    uint32_t puts; /* of this node, under way */
+    uint32_t puts; /* pending puts from this node */
 };
 
 struct memory {
-    struct map kept; /* key -> struct kept */
+    struct map cached; /* key -> struct cached */
     struct list by_age;
     size_t bytes;
     struct list puts;    /* struct memory_put */
-    uint64_t unsure;     /* the last op that may still be applied, or an op after it */
+    uint64_t unsure;     /* no op after this sequence has an unknown outcome */
     struct list watches; /* struct memory_watch */
-    uint64_t answers, recalls;
+    uint64_t hits, recalls;
     struct slot slots[SLOTS];
-    struct timer tidy;
+    struct timer expire;
 };
 
 struct memory *memory_new(void)
@@ -68,47 +66,47 @@ struct memory *memory_new(void)
     return memory;
 }
 
-static size_t size_of(const struct kept *kept)
+static size_t size_of(const struct cached *cached)
 {
-    return sizeof *kept + kept->key.size + kept->frame->size;
+    return sizeof *cached + cached->key.size + cached->frame->size;
 }
 
-static void forget(struct memory *memory, struct kept *kept)
+static void evict(struct memory *memory, struct cached *cached)
 {
-    if (kept == NULL)
+    if (cached == NULL)
         return;
-    memory->bytes -= size_of(kept);
-    list_remove(&kept->link);
-    map_remove(&memory->kept, kept->key);
-    blob_unref(&kept->frame);
-    free(kept);
+    memory->bytes -= size_of(cached);
+    list_remove(&cached->link);
+    map_remove(&memory->cached, cached->key);
+    blob_unref(&cached->frame);
+    free(cached);
 }
 
 void memory_free(struct memory *memory)
 {
     LIST_EACH(link, &memory->by_age)
-    forget(memory, container_of(link, struct kept, link));
-    map_free(&memory->kept);
+    evict(memory, container_of(link, struct cached, link));
+    map_free(&memory->cached);
     free(memory);
 }
 
-/* What is over, and the oldest where it is too much. */
-static void drop_old(const struct core *core, struct memory *memory)
+/* Evicts expired records, and the oldest ones while the cache exceeds BYTES_MAX. */
+static void evict_old(const struct core *core, struct memory *memory)
 {
     LIST_EACH(link, &memory->by_age)
     {
-        struct kept *kept = container_of(link, struct kept, link);
-        if (memory_holds(core, &kept->ask) && memory->bytes <= BYTES_MAX)
+        struct cached *cached = container_of(link, struct cached, link);
+        if (memory_holds(core, &cached->ask) && memory->bytes <= BYTES_MAX)
             return;
-        forget(memory, kept);
+        evict(memory, cached);
     }
 }
 
-static void tidy(struct core *core, struct timer *timer)
+static void expire(struct core *core, struct timer *timer)
 {
-    drop_old(core, core->memory);
+    evict_old(core, core->memory);
     if (core->memory->bytes > 0)
-        timer_set_after_ms(core, timer, TIDY_MS, tidy);
+        timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
 }
 
 static struct slot *slot_of(const struct core *core, struct slice key)
@@ -118,24 +116,26 @@ static struct slot *slot_of(const struct core *core, struct slice key)
 
 /* ---- gets ---- */
 
-/* Else the owners of a later layout may know nobody who was granted one. */
-static bool reads_meet(const struct core *core)
+/* Whether any two read quorums overlap. Otherwise the replicas of a later layout might know none of
+ * the lease holders. */
+static bool read_quorums_overlap(const struct core *core)
 {
-    struct electorate electorate; /* all partitions' are alike */
+    struct electorate electorate; /* the same for all partitions */
     electorate_init(&electorate, view_oldest(core), view_newest(core), 0, 0, 0);
     return electorate_reads_meet(&electorate);
 }
 
 bool memory_watches(const struct core *core)
 {
-    return protocol_allows(core, PROTOCOL_WATCHES) && !core->config.asks_always && reads_meet(core);
+    return protocol_allows(core, PROTOCOL_WATCHES) && !core->config.asks_always &&
+           read_quorums_overlap(core);
 }
 
-/* Everybody must know what a lease is; keys that are written once need none. */
+/* All members must support leases. Immutable keys need none. */
 bool memory_asks(const struct core *core, struct slice key)
 {
     return protocol_allows(core, PROTOCOL_LEASES) && !core->config.asks_always &&
-           !key_is_immutable(key) && !key_is_durable(key) && reads_meet(core) &&
+           !key_is_immutable(key) && !key_is_durable(key) && read_quorums_overlap(core) &&
            !(key_has_prefix(key, KEY_LOCKS) && protocol_allows(core, PROTOCOL_WATCHES));
 }
 
@@ -149,10 +149,10 @@ bool memory_unchanged(const struct core *core, struct slice key, const struct me
     return slot_of(core, key)->changes == ask->changes;
 }
 
-/* Once this node has told the others that it leaves, nobody tells it anything (grant.c). */
+/* A node that has announced that it leaves gets no more recalls (grant.c). */
 bool memory_holds(const struct core *core, const struct memory_ask *ask)
 {
-    return ask->asked_us + MEMORY_TERM_MS * 1000 > core->now_us && !core->config.asks_always &&
+    return ask->asked_us + CACHE_TERM_MS * 1000 > core->now_us && !core->config.asks_always &&
            !core->clean_marked;
 }
 
@@ -164,61 +164,62 @@ void memory_keep(struct core *core, struct slice key, const struct memory_ask *a
     if (!memory_unchanged(core, key, ask) || slot_of(core, key)->puts > 0 ||
         !memory_holds(core, &from))
         return;
-    forget(memory, map_get(&memory->kept, key));
-    struct kept *kept = base_alloc(sizeof *kept + key.size);
-    uint8_t *bytes = (uint8_t *)(kept + 1);
+    evict(memory, map_get(&memory->cached, key));
+    struct cached *cached = base_alloc(sizeof *cached + key.size);
+    uint8_t *bytes = (uint8_t *)(cached + 1);
     if (key.size > 0)
         memcpy(bytes, key.data, key.size);
-    *kept = (struct kept){.key = slice_of(bytes, key.size), .record = record};
-    kept->ask = from;
-    kept->frame = blob_ref(frame);
-    map_put(&memory->kept, key, kept);
-    list_push_back(&memory->by_age, &kept->link);
+    *cached = (struct cached){.key = slice_of(bytes, key.size), .record = record};
+    cached->ask = from;
+    cached->frame = blob_ref(frame);
+    map_put(&memory->cached, key, cached);
+    list_push_back(&memory->by_age, &cached->link);
     if (memory->bytes == 0)
-        timer_set_after_ms(core, &memory->tidy, TIDY_MS, tidy);
-    memory->bytes += size_of(kept);
-    drop_old(core, memory);
+        timer_set_after_ms(core, &memory->expire, EXPIRE_INTERVAL_MS, expire);
+    memory->bytes += size_of(cached);
+    evict_old(core, memory);
 }
 
-static const struct kept *known(const struct core *core, struct slice key)
+static const struct cached *find_valid(const struct core *core, struct slice key)
 {
-    const struct kept *kept = map_get(&core->memory->kept, key);
-    return kept != NULL && !kept->ask.watches && memory_holds(core, &kept->ask) ? kept : NULL;
+    const struct cached *cached = map_get(&core->memory->cached, key);
+    return cached != NULL && !cached->ask.watches && memory_holds(core, &cached->ask) ? cached
+                                                                                      : NULL;
 }
 
 bool memory_knows(const struct core *core, struct slice key)
 {
-    return known(core, key) != NULL;
+    return find_valid(core, key) != NULL;
 }
 
 bool memory_shows(const struct core *core, struct slice key, struct slice *ret_record)
 {
-    const struct kept *kept = known(core, key);
-    if (kept != NULL)
-        *ret_record = kept->record;
-    return kept != NULL;
+    const struct cached *cached = find_valid(core, key);
+    if (cached != NULL)
+        *ret_record = cached->record;
+    return cached != NULL;
 }
 
 bool memory_answers(struct core *core, struct slice key)
 {
-    struct kept *kept = map_get(&core->memory->kept, key);
-    core->memory->answers++;
-    if (kept == NULL || kept->answers == UINT_MAX)
+    struct cached *cached = map_get(&core->memory->cached, key);
+    core->memory->hits++;
+    if (cached == NULL || cached->hits == UINT_MAX)
         return false;
-    bool renews =
-        ++kept->answers >= IN_USE && core->now_us - kept->ask.asked_us >= RENEWED_MS * 1000;
+    bool renews = ++cached->hits >= RENEW_HITS_MIN &&
+                  core->now_us - cached->ask.asked_us >= RENEW_AFTER_MS * 1000;
     if (renews)
-        kept->answers = UINT_MAX;
+        cached->hits = UINT_MAX;
     return renews;
 }
 
-/* ---- what ends a lease ---- */
+/* ---- invalidation ---- */
 
-static void change(struct core *core, struct slice key)
+static void invalidate(struct core *core, struct slice key)
 {
     struct slot *slot = slot_of(core, key);
     slot->changes++;
-    forget(core->memory, map_get(&core->memory->kept, key));
+    evict(core->memory, map_get(&core->memory->cached, key));
     LIST_EACH(link, &core->memory->watches)
     {
         struct memory_watch *watch = container_of(link, struct memory_watch, link);
@@ -229,8 +230,9 @@ static void change(struct core *core, struct slice key)
 
 uint64_t memory_until(const struct core *core, struct slice key)
 {
-    const struct kept *kept = map_get(&core->memory->kept, key);
-    return kept && memory_holds(core, &kept->ask) ? kept->ask.asked_us + MEMORY_TERM_MS * 1000 : 0;
+    const struct cached *cached = map_get(&core->memory->cached, key);
+    return cached && memory_holds(core, &cached->ask) ? cached->ask.asked_us + CACHE_TERM_MS * 1000
+                                                      : 0;
 }
 
 void memory_watch(struct core *core, struct slice key, struct memory_watch *watch)
@@ -250,14 +252,14 @@ void memory_put_begins(struct core *core, struct memory_put *put, struct slice k
     put->key = key;
     put->after = after;
     list_push_back(&core->memory->puts, &put->link);
-    const struct kept *kept = known(core, key);
-    put->held = kept != NULL && slot_of(core, key)->puts == 0;
+    const struct cached *cached = find_valid(core, key);
+    put->held = cached != NULL && slot_of(core, key)->puts == 0;
     if (put->held) {
-        put->ask = kept->ask;
-        put->stood = kept->record;
-        put->frame = blob_ref(kept->frame);
+        put->ask = cached->ask;
+        put->stood = cached->record;
+        put->frame = blob_ref(cached->frame);
     }
-    change(core, key);
+    invalidate(core, key);
     slot_of(core, key)->puts++;
     put->ask.changes = slot_of(core, key)->changes;
     put->listing = names_put_begins(core, key);
@@ -298,15 +300,15 @@ bool memory_put_stood(const struct core *core, const struct memory_put *put, str
     return true;
 }
 
-/* Another owner may still be changing it: who asked before this does not know. */
+/* Another replica may still be applying the put, so gets sent before now must not be cached. */
 void memory_put_ends(struct core *core, struct memory_put *put, bool sure, struct blob *record)
 {
     list_remove(&put->link);
     if (!sure)
         core->memory->unsure = core->sequence;
-    /* Its lease goes on, if nobody has changed it since. */
+    /* The lease stays valid if no other session has changed the key. */
     bool keeps = put->held && record != NULL && memory_unchanged(core, put->key, &put->ask);
-    change(core, put->key);
+    invalidate(core, put->key);
     slot_of(core, put->key)->puts--;
     put->ask.changes = slot_of(core, put->key)->changes;
     if (keeps)
@@ -335,7 +337,7 @@ void memory_handle_recall(struct core *core, const struct rpc_request *request)
         return;
     }
     core->memory->recalls++;
-    change(core, recall.key);
+    invalidate(core, recall.key);
     if (recall.key.size > 0 && recall.key.data[recall.key.size - 1] == '/')
         names_forget(core, slice_of(recall.key.data, recall.key.size - 1));
     RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});
@@ -346,7 +348,7 @@ void memory_handle_recall(struct core *core, const struct rpc_request *request)
 void memory_report(const struct core *core, struct json *json)
 {
     const struct memory *memory = core->memory;
-    json_u64(json, "leases_held", memory->kept.count);
-    json_u64(json, "lease_answers", memory->answers);
+    json_u64(json, "leases_held", memory->cached.count);
+    json_u64(json, "lease_answers", memory->hits);
     json_u64(json, "lease_recalls", memory->recalls);
 }

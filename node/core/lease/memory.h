@@ -1,5 +1,5 @@
-/* memory: at who asks: what it was shown lately, and may answer again without asking, since every
- * owner that showed it says so before it changes (PROTOCOL 10). */
+/* memory: the requesting node's cache of records. A cached record can answer gets because every
+ * replica that returned it recalls its lease before the key changes (PROTOCOL 10). */
 #ifndef TOYSTORE_CORE_MEMORY_H
 #define TOYSTORE_CORE_MEMORY_H
 
@@ -9,35 +9,36 @@ struct memory;
 struct memory *memory_new(void);
 void memory_free(struct memory *memory);
 
-/* A get that asks for leases, from its asking on. */
+/* The state of a lease request, captured when its get is sent. */
 struct memory_ask {
     uint64_t asked_us;
-    uint32_t changes; /* of the key's slot by then */
-    bool watches;     /* it wants to hear of changes, and answers nothing from memory */
+    uint32_t changes; /* the counter of the key's slot at that time */
+    bool watches;     /* only wants notifications; the record answers no gets */
 };
 
-/* Does everybody know what it is to watch a key? */
+/* Whether a get may watch a key now. All members must support watches. */
 bool memory_watches(const struct core *core);
-/* May a get of the key ask for leases now? Of records of locks nobody does: each of their puts
- * would wait for them. */
+/* Whether a get of the key may request leases now. Lock records are not leased, because each of
+ * their puts would wait for the recalls. */
 bool memory_asks(const struct core *core, struct slice key);
 void memory_ask(struct core *core, struct slice key, struct memory_ask *ret_ask);
-/* Has nothing changed since that would end what it brings? */
+/* Whether nothing that would invalidate the key has happened since the request. */
 bool memory_unchanged(const struct core *core, struct slice key, const struct memory_ask *ask);
-/* Does it hold, as far as time goes, and may it be answered from? */
+/* Whether the lease has not expired and this node may use its cache. Does not check for recalls. */
 bool memory_holds(const struct core *core, const struct memory_ask *ask);
-/* A quorum of owners showed this very record (encoded, empty: none; it lies in `frame`) and granted
- * a lease. Dropped when the key has been recalled, or written here, since the asking. */
+/* Caches a record that a quorum of replicas returned with a lease. `record` is encoded, lies in
+ * `frame`, and is empty for an absent key. Does nothing if the key was recalled, or written by this
+ * node, since the request. */
 void memory_keep(struct core *core, struct slice key, const struct memory_ask *ask,
                  struct slice record, struct blob *frame);
-/* Is it certain what the key's owners show? Else they must be asked. */
+/* Whether the key's record is cached under a valid lease. */
 bool memory_knows(const struct core *core, struct slice key);
-/* That, for an answer. Borrowed until the next event. */
+/* Like memory_knows(), and also returns the record, which is borrowed until the next event. */
 bool memory_shows(const struct core *core, struct slice key, struct slice *ret_record);
-/* Until then a change of it is told; 0: nobody would tell. */
+/* Returns the time until which this node is notified of a change of the key, or 0 if it is not. */
 uint64_t memory_until(const struct core *core, struct slice key);
-/* Somebody waits until that is over: `timer` fires at once when the key is recalled, or written
- * here, and may do so when another one is. */
+/* A waiter for a change of a key. `timer` fires at once when the key is recalled or written by this
+ * node, and may also fire for other keys. */
 struct memory_watch {
     struct list link;
     struct timer *timer;
@@ -45,38 +46,37 @@ struct memory_watch {
     const void *slot;
 };
 void memory_watch(struct core *core, struct slice key, struct memory_watch *watch);
-void memory_unwatch(struct memory_watch *watch); /* it may have ended */
-/* Counts an answer that nobody was asked for. True: the key is in use, and its term ends soon; it
- * is to be asked for again now, so that nobody has to wait. */
+void memory_unwatch(struct memory_watch *watch); /* harmless if not watching */
+/* Counts a cache hit. Returns true if the key is in frequent use and its lease expires soon. The
+ * caller should then renew the lease, so that no later get has to wait. */
 bool memory_answers(struct core *core, struct slice key);
 
-/* A put of this node's own is under way: it decides itself what the key is. */
+/* A pending put from this node. The key is not cached while it runs. */
 struct memory_put {
     struct list link;
     struct slice key;
-    uint64_t after;   /* every name that the op gets has a higher sequence */
-    uint64_t listing; /* of its directory, when it began (names.h) */
-    bool touches;     /* it only raises times */
-    bool held;        /* what stood there was known: */
+    uint64_t after;   /* every op id that the put gets has a higher sequence */
+    uint64_t listing; /* the id of its directory's cached listing when it began (names.h) */
+    bool touches;     /* it only advances timestamps */
+    bool held;        /* the previous record was cached, and is in `stood` */
     struct slice stood;
-    struct blob *frame; /* in which that lies */
+    struct blob *frame; /* contains `stood` */
     struct memory_ask ask;
 };
 void memory_put_begins(struct core *core, struct memory_put *put, struct slice key, uint64_t after);
-/* What was known of what stood there, in a record without more; its value is there only where the
- * put `held` that. False: nothing was. */
+/* Returns the key's record from before the put, or false if it is unknown. Unless put->held is set,
+ * the record comes from the directory cache and has no value. */
 bool memory_put_stood(const struct core *core, const struct memory_put *put, struct arena *arena,
                       struct record *ret);
-/* The only put of the key that is under way only raises times, and all else is as certain as it was
- * before; NULL: it is not so. */
+/* Returns the key's only pending put if that put only advances timestamps and the previous record
+ * is still under a valid lease. Otherwise returns NULL. */
 const struct memory_put *memory_touched(const struct core *core, struct slice key);
-/* `sure`: it is done; else it may still be, and be told to others only. `record`, encoded: what it
- * has made of what was known; may be NULL. */
+/* Ends a put. `sure` is false if the put may still be applied, in which case only other members get
+ * a recall. `record` is the encoded result of applying it to the cached record, or NULL. */
 void memory_put_ends(struct core *core, struct memory_put *put, bool sure, struct blob *record);
-/* Those that are under way. */
+/* Returns the list of pending puts. */
 struct list *memory_puts(const struct core *core);
-/* Of all ops of this session with a higher sequence it is known what has become of them, or they
- * are under way. */
+/* Returns a sequence such that each later op of this session is pending or has a known outcome. */
 uint64_t memory_sure_after(const struct core *core);
 
 struct json;

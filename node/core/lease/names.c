@@ -1,11 +1,8 @@
-/* names: the directories that were listed lately, with what stands in them; of a large one a
- * stretch in the order of the cookies, which is that of whoever walks through it.
+/* names: the cache of recently listed directories and their entries. For a large directory it holds
+ * one range in cookie order, which is the order in which a tree walk visits the entries.
  *
- * What this node puts itself is not told by the owners. When that has ended it knows what it has
- * put.
- *
- * Enters from coord_get.c, coord_list.c and ask_put.c, and with RECALL from the owners (memory.c).
- */
+ * Replicas do not recall a lease for this node's own puts. Each such put updates the cache when it
+ * ends. */
 #include "core/lease/names.h"
 #include "core/lease/grant.h"
 #include "core/lease/memory.h"
@@ -19,22 +16,22 @@
 
 enum {
     DIRECTORIES_MAX = 4096,
-    ENTRIES_ALL_MAX = 1 << 16, /* of all directories, some 250 bytes each */
-    ENTRIES_MIN = 64,          /* a page that is worth asking for */
-    ENTRIES_A_GET = 32,        /* cost hardly more than to ask for one name */
-    ENTRIES_TRIED = 4096,      /* then they must have saved as much as they cost */
-    COUNTERS = 1024,           /* of names looked for; directories share them */
-    REST_MS = 1000,            /* where others change things, too */
-    REFUSED_MS = 100,
-    TIDY_MS = 1000
+    TOTAL_ENTRIES_MAX = 1 << 16, /* over all directories, about 250 bytes each */
+    ENTRIES_MIN = 64,            /* the smallest page worth prefetching */
+    ENTRIES_PER_GET = 32,        /* this many entries cost little more than one get */
+    TRIAL_ENTRIES = 4096,        /* beyond this, cache hits must pay for the prefetching */
+    COUNTERS = 1024,             /* lookup statistics; directories share them by hash */
+    RECALL_BACKOFF_MS = 1000,    /* no caching after another session's change */
+    REFUSAL_BACKOFF_MS = 100,
+    EXPIRE_INTERVAL_MS = 1000
 };
 
 struct entry {
-    bool certain; /* the owners show this */
-    bool put;     /* by this node since: whatever a page says of it may be older */
-    bool clean;   /* it was certain before the put that is under way, */
-    bool absent;  /* and that nothing stood there */
-    bool mixed;   /* there were several at once */
+    bool certain;     /* the entry matches the replicas */
+    bool put;         /* written by this node, so a listing page may be older */
+    bool was_certain; /* it was certain before the pending put */
+    bool absent;      /* the name was absent before the pending put */
+    bool concurrent;  /* several puts have overlapped */
     unsigned puts;
     uint8_t kind;
     struct op_id op;
@@ -47,31 +44,31 @@ struct directory {
     struct memory_ask ask;
     struct op_id asker;
     uint64_t listing;
-    uint64_t from, upto; /* all with these cookies are here; less than upto */
-    bool reading;        /* the next page is on its way */
-    bool granted;        /* all owners that matter have granted a lease, with the first page */
+    uint64_t from, upto; /* all entries with cookies in [from, upto) are cached */
+    bool reading;        /* a request for the next page is pending */
+    bool granted;        /* all required replicas granted a lease with the first page */
     struct map entries;  /* name -> struct entry */
 };
 
-/* What happened in a directory within a term. */
-struct use {
-    size_t asked, known; /* names looked for, and those for which nobody had to be asked */
-    size_t read;         /* entries */
+/* Statistics of a directory for one lease term. */
+struct term_stats {
+    size_t lookups, known; /* all lookups, and those that were cache hits */
+    size_t read;           /* entries read by listings */
 };
 
 struct counter {
-    uint64_t since_us, rest_until_us;
-    struct use now, before;
-    bool many; /* it has more than a page of names */
+    uint64_t since_us, backoff_until_us;
+    struct term_stats now, before;
+    bool is_large; /* it has more than one page of entries */
 };
 
 struct names {
     struct map directories; /* key -> struct directory */
     struct list order;
-    size_t entries;    /* of all */
-    uint64_t listings; /* so far */
+    size_t entries;    /* over all directories */
+    uint64_t listings; /* the last listing id */
     struct counter counters[COUNTERS];
-    struct timer tidy;
+    struct timer expire;
 };
 
 struct names *names_new(void)
@@ -100,31 +97,31 @@ void names_free(struct names *names)
     free(names);
 }
 
-/* Drops what is over, and the oldest where it is too much. */
-static void drop_old(const struct core *core)
+/* Evicts expired directories, and the oldest ones while the cache exceeds its limits. */
+static void evict_old(const struct core *core)
 {
     struct names *names = core->names;
     LIST_EACH(link, &names->order)
     {
         struct directory *oldest = container_of(link, struct directory, link);
-        if (names->directories.count <= DIRECTORIES_MAX && names->entries <= ENTRIES_ALL_MAX &&
+        if (names->directories.count <= DIRECTORIES_MAX && names->entries <= TOTAL_ENTRIES_MAX &&
             memory_holds(core, &oldest->ask))
             return;
         directory_free(names, oldest);
     }
 }
 
-static void tidy(struct core *core, struct timer *timer)
+static void expire(struct core *core, struct timer *timer)
 {
-    drop_old(core);
+    evict_old(core);
     if (core->names->directories.count > 0)
-        timer_set_after_ms(core, timer, TIDY_MS, tidy);
+        timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
 }
 
-/* ---- what is certain ---- */
+/* ---- lookups ---- */
 
-/* The key's directory, if its lease holds. */
-static const struct directory *held(const struct core *core, struct slice key)
+/* Returns the key's cached directory if its lease is valid, or NULL. */
+static const struct directory *leased_directory(const struct core *core, struct slice key)
 {
     const struct directory *directory =
         key.size > 0 ? map_get(&core->names->directories, key_parent(key)) : NULL;
@@ -134,7 +131,7 @@ static const struct directory *held(const struct core *core, struct slice key)
 
 bool names_holds(const struct core *core, struct slice key)
 {
-    return held(core, key) != NULL;
+    return leased_directory(core, key) != NULL;
 }
 
 static bool covers(const struct directory *directory, struct slice key)
@@ -145,14 +142,14 @@ static bool covers(const struct directory *directory, struct slice key)
 
 bool names_lack(const struct core *core, struct slice key)
 {
-    const struct directory *directory = held(core, key);
+    const struct directory *directory = leased_directory(core, key);
     return directory != NULL && covers(directory, key) &&
            map_get(&directory->entries, key_name(key)) == NULL;
 }
 
 bool names_show(const struct core *core, struct slice key, struct listing *ret)
 {
-    const struct directory *directory = held(core, key);
+    const struct directory *directory = leased_directory(core, key);
     const struct entry *entry =
         directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
     if (entry == NULL || !entry->certain)
@@ -201,7 +198,7 @@ struct listing *names_list(const struct core *core, struct slice directory, uint
     return entries;
 }
 
-/* ---- what is worth asking for ---- */
+/* ---- prefetch decisions ---- */
 
 static struct counter *counter_of(const struct core *core, struct slice directory)
 {
@@ -213,20 +210,21 @@ void names_asked(struct core *core, struct slice key, bool known)
     struct counter *counter = counter_of(core, key_parent(key));
     uint64_t terms = (core->now_us - counter->since_us) / (LEASE_TERM_MS * 1000);
     if (terms > 0) {
-        counter->before = terms == 1 ? counter->now : (struct use){0};
-        counter->now = (struct use){0};
+        counter->before = terms == 1 ? counter->now : (struct term_stats){0};
+        counter->now = (struct term_stats){0};
         counter->since_us = core->now_us;
     }
-    counter->now.asked++;
+    counter->now.lookups++;
     counter->now.known += known;
 }
 
-static size_t worth(const struct counter *counter)
+static size_t prefetch_budget(const struct counter *counter)
 {
-    const struct use *now = &counter->now, *before = &counter->before;
+    const struct term_stats *now = &counter->now, *before = &counter->before;
     size_t read = now->read + before->read;
-    size_t gets = read < ENTRIES_TRIED ? now->asked + before->asked : now->known + before->known;
-    size_t entries = gets * ENTRIES_A_GET;
+    size_t gets =
+        read < TRIAL_ENTRIES ? now->lookups + before->lookups : now->known + before->known;
+    size_t entries = gets * ENTRIES_PER_GET;
     return entries >= read + max_size(ENTRIES_MIN, read / 2) ? entries - read : 0;
 }
 
@@ -235,8 +233,9 @@ size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_aft
     const struct counter *counter = counter_of(core, key_parent(key));
     const struct directory *known = map_get(&core->names->directories, key_parent(key));
     uint64_t cookie = key_cookie(key_name(key));
-    *ret_after = counter->many ? cookie - 1 : 0;
-    /* A listing with a quorum of its own takes no lease, so each of its gets would ask for another. */
+    *ret_after = counter->is_large ? cookie - 1 : 0;
+    /* A listing with a quorum of its own takes no lease, so each of its gets would ask for another.
+     */
     if (core->config.read_quorum_given)
         return 0;
     if (known != NULL && memory_holds(core, &known->ask)) {
@@ -244,13 +243,15 @@ size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_aft
             return 0;
         *ret_after = cookie >= known->upto ? known->upto - 1 : 0;
     }
-    return core->now_us < counter->rest_until_us ? 0 : min_size(worth(counter), LIST_ENTRIES_MAX);
+    return core->now_us < counter->backoff_until_us
+               ? 0
+               : min_size(prefetch_budget(counter), LIST_ENTRIES_MAX);
 }
 
-/* ---- a listing ---- */
+/* ---- filling the cache ---- */
 
-static struct entry *entry_of(const struct core *core, struct directory *directory,
-                              struct slice name)
+static struct entry *entry_get(const struct core *core, struct directory *directory,
+                               struct slice name)
 {
     struct entry *entry = map_get(&directory->entries, name);
     if (entry != NULL)
@@ -261,7 +262,7 @@ static struct entry *entry_of(const struct core *core, struct directory *directo
     return entry;
 }
 
-static uint64_t begin(struct core *core, struct slice key, uint64_t after)
+static uint64_t listing_begin(struct core *core, struct slice key, uint64_t after)
 {
     struct names *names = core->names;
     struct names_key all;
@@ -278,14 +279,14 @@ static uint64_t begin(struct core *core, struct slice key, uint64_t after)
     directory->asker = (struct op_id){core->session, memory_sure_after(core)};
     memory_ask(core, names_key(&all, key), &directory->ask);
     if (names->directories.count == 0)
-        timer_set_after_ms(core, &names->tidy, TIDY_MS, tidy);
+        timer_set_after_ms(core, &names->expire, EXPIRE_INTERVAL_MS, expire);
     map_put(&names->directories, key, directory);
     list_push_back(&names->order, &directory->link);
     LIST_EACH(link, memory_puts(core))
     {
         struct slice put = container_of(link, struct memory_put, link)->key;
         if (put.size > 0 && slice_equal(key_parent(put), key))
-            entry_of(core, directory, key_name(put))->put = true;
+            entry_get(core, directory, key_name(put))->put = true;
     }
     return directory->listing = ++names->listings;
 }
@@ -293,20 +294,20 @@ static uint64_t begin(struct core *core, struct slice key, uint64_t after)
 uint64_t names_page(struct core *core, struct slice directory, uint64_t after)
 {
     if (key_is_internal(directory) || !memory_asks(core, directory) ||
-        core->now_us < counter_of(core, directory)->rest_until_us)
+        core->now_us < counter_of(core, directory)->backoff_until_us)
         return 0;
     struct directory *known = map_get(&core->names->directories, directory);
     bool holds = known != NULL && memory_holds(core, &known->ask);
     if (after == 0 || !holds || after + 1 < known->from || after + 1 > known->upto)
-        return begin(core, directory, after);
+        return listing_begin(core, directory, after);
     if (known->reading)
         return 0;
     known->reading = true;
     return known->listing;
 }
 
-/* NULL: it brings nothing any more. */
-static struct directory *listed(const struct core *core, uint64_t listing, struct slice key)
+/* Returns the cached directory that `listing` fills, or NULL if it was evicted or replaced. */
+static struct directory *listing_find(const struct core *core, uint64_t listing, struct slice key)
 {
     struct directory *directory = listing != 0 ? map_get(&core->names->directories, key) : NULL;
     return directory != NULL && directory->listing == listing ? directory : NULL;
@@ -314,31 +315,31 @@ static struct directory *listed(const struct core *core, uint64_t listing, struc
 
 struct op_id names_asker(const struct core *core, uint64_t listing, struct slice directory)
 {
-    const struct directory *known = listed(core, listing, directory);
+    const struct directory *known = listing_find(core, listing, directory);
     return known != NULL ? known->asker : (struct op_id){core->session, core->sequence};
 }
 
-static void rest(struct core *core, struct slice directory, unsigned ms)
+static void back_off(struct core *core, struct slice directory, unsigned ms)
 {
     struct directory *known = map_get(&core->names->directories, directory);
-    counter_of(core, directory)->rest_until_us = core->now_us + ms * 1000ull;
+    counter_of(core, directory)->backoff_until_us = core->now_us + ms * 1000ull;
     if (known != NULL)
         directory_free(core->names, known);
 }
 
 void names_refused(struct core *core, uint64_t listing, struct slice directory)
 {
-    if (listed(core, listing, directory) != NULL)
-        rest(core, directory, REFUSED_MS);
+    if (listing_find(core, listing, directory) != NULL)
+        back_off(core, directory, REFUSAL_BACKOFF_MS);
 }
 
 void names_seen(struct core *core, uint64_t listing, struct slice directory,
                 const struct listing *entry, bool certain)
 {
-    struct directory *known = listed(core, listing, directory);
+    struct directory *known = listing_find(core, listing, directory);
     if (known == NULL)
         return;
-    struct entry *to = entry_of(core, known, entry->name);
+    struct entry *to = entry_get(core, known, entry->name);
     counter_of(core, directory)->now.read++;
     if (!to->put)
         *to = (struct entry){.certain = certain,
@@ -349,18 +350,18 @@ void names_seen(struct core *core, uint64_t listing, struct slice directory,
 
 void names_read(struct core *core, uint64_t listing, struct slice directory, uint64_t upto)
 {
-    struct directory *known = listed(core, listing, directory);
+    struct directory *known = listing_find(core, listing, directory);
     if (known == NULL)
         return;
     known->granted = true;
     known->upto = max_u64(known->upto, upto);
     known->reading = false;
-    counter_of(core, directory)->many =
+    counter_of(core, directory)->is_large =
         known->from > 0 || known->upto < UINT64_MAX || known->entries.count > LIST_ENTRIES_MAX;
-    drop_old(core);
+    evict_old(core);
 }
 
-/* ---- what ends it ---- */
+/* ---- invalidation ---- */
 
 uint64_t names_put_begins(struct core *core, struct slice key)
 {
@@ -369,10 +370,10 @@ uint64_t names_put_begins(struct core *core, struct slice key)
     if (directory == NULL)
         return 0;
     bool absent = covers(directory, key) && map_get(&directory->entries, key_name(key)) == NULL;
-    struct entry *entry = entry_of(core, directory, key_name(key));
+    struct entry *entry = entry_get(core, directory, key_name(key));
     entry->absent = absent;
-    entry->clean = absent || entry->certain;
-    entry->mixed = entry->mixed || entry->puts > 0;
+    entry->was_certain = absent || entry->certain;
+    entry->concurrent = entry->concurrent || entry->puts > 0;
     entry->certain = false;
     entry->put = true;
     entry->puts++;
@@ -383,33 +384,33 @@ bool names_put_stood(const struct core *core, uint64_t listing, struct slice key
                      struct listing *ret)
 {
     const struct directory *directory =
-        listing != 0 ? listed(core, listing, key_parent(key)) : NULL;
+        listing != 0 ? listing_find(core, listing, key_parent(key)) : NULL;
     const struct entry *entry =
         directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
-    if (entry == NULL || !entry->clean || entry->absent || entry->mixed)
+    if (entry == NULL || !entry->was_certain || entry->absent || entry->concurrent)
         return false;
     *ret = (struct listing){.kind = entry->kind, .op = entry->op, .attributes = entry->attributes};
     return true;
 }
 
-/* Whoever has changed it since has recalled the lease: this is then another listing, or none. */
+/* A change by another session would have recalled the lease, so `listing` would no longer match. */
 void names_put_ends(struct core *core, uint64_t listing, struct slice key,
                     const struct listing *entry, bool all)
 {
-    const struct directory *directory = listed(core, listing, key_parent(key));
+    const struct directory *directory = listing_find(core, listing, key_parent(key));
     struct entry *to = directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
     if (to == NULL || --to->puts > 0)
         return;
-    if (entry != NULL && !to->mixed && (to->clean || all)) {
+    if (entry != NULL && !to->concurrent && (to->was_certain || all)) {
         to->certain = true;
         to->kind = entry->kind;
         to->op = entry->op;
         to->attributes = entry->attributes;
     }
-    to->mixed = to->clean = false;
+    to->concurrent = to->was_certain = false;
 }
 
 void names_forget(struct core *core, struct slice directory)
 {
-    rest(core, directory, REST_MS);
+    back_off(core, directory, RECALL_BACKOFF_MS);
 }
