@@ -1,20 +1,20 @@
-/* level: the protocol version that holds for the whole cluster: what it allows to be stored, all
- * members understand.
+/* level: negotiation of the cluster's active protocol version. All members understand the data that
+ * the active version allows to be stored (wire/allows.def).
  *
- * While a member speaks a newer version than that, it asks all others what they speak and let in.
- * Once all that it knows speak V, it refuses for ever whoever speaks less: "all" are the members,
- * mounts included, and whoever is connected to one of them. Once everybody refuses these, V holds
- * for the cluster; who knows that tells it with each Hello.
+ * While a member supports a newer version than the active one, it polls the others for the versions
+ * that they support and accept. Once every process that it knows supports V, it permanently rejects
+ * peers below V. These processes are the members, mounts included, and their *guests*: the
+ * non-members connected to them. Once all members reject such peers, V is active, and a member that
+ * knows this announces it in each Hello.
  *
- * So a process that speaks less was let in by a member that knows it, and goes on letting its kind
- * in until it has gone. A member that is away holds this up, unless it has said before that it
- * refuses them. What members say of themselves is on their disks by then, in a form that an older
- * toystore does not read. One that was asleep meanwhile has to learn V before anything is taken
- * from it (hello_outdated).
+ * An older process is therefore always known to the member that accepted it, and that member keeps
+ * accepting its version until it has gone. A member that is down blocks the upgrade, unless it has
+ * already reported that it rejects older peers. A member reports this only after storing it, in a
+ * format that an older toystore refuses to read. A member that missed the upgrade must learn V
+ * before its requests are accepted (hello_outdated).
  *
- * What a version allows stands in wire/allows.def.
- *
- * No layout is chosen for this: every owner would take each of its partitions anew. */
+ * The version is not part of the layout, because a new layout makes every replica catch up on all
+ * of its partitions. */
 #ifndef TOYSTORE_CORE_LEVEL_H
 #define TOYSTORE_CORE_LEVEL_H
 
@@ -25,11 +25,11 @@ struct levels;
 struct levels *levels_new(void);
 void levels_free(struct levels *levels);
 void level_start(struct core *core);
-/* PROTOCOL. */
+/* Serves METHOD_PROTOCOL. */
 void level_handle(struct core *core, const struct rpc_request *request);
-/* WANT: there is nothing to do, this node agrees on all versions by itself. */
+/* Serves METHOD_WANT. It only replies, because this node activates all versions automatically. */
 void level_handle_want(struct core *core, const struct rpc_request *request);
-/* Parts of "status": the version, and who holds up the next one. */
+/* Adds the active version, and the processes that block the next one, to "status". */
 void level_report(const struct core *core, struct json *json);
 
 #endif
