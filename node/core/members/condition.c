@@ -1,15 +1,14 @@
-/* condition: what storing members say of themselves for people to know, who see it in every node's
- * reports: how much room their disks have.
- * Enters from swim.c with every datagram; each carries its sender's. */
+/* condition: the disk size and free space of each storage node, for every node's reports. Each
+ * gossip datagram carries the values of its sender. */
 #include "core/members/members_priv.h"
 
-/* Less than this share of a disk, or than these bytes, is no room for another file. */
+/* A disk is full when its free space is below both 1/FULL_SHARE of its size and FULL_BYTES. */
 enum { FULL_SHARE = 64, FULL_BYTES = 64 << 20 };
 
 void condition_heard(struct condition *known, const struct condition *said)
 {
     uint64_t least = min_u64(said->disk_size / FULL_SHARE, FULL_BYTES);
-    /* Compaction takes some and gives it back: that alone changes nothing. */
+    /* Hysteresis, so that the temporary space of a compaction does not toggle the flag. */
     bool full = said->disk_free < (known->disk_full ? 2 * least : least);
     *known = *said;
     known->disk_full = full;

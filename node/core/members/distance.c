@@ -1,15 +1,13 @@
-/* distance: how far the other members are, by the pings that they have answered, and how far a
- * storing member is from most of the others, as it says in its gossip. A much farther one is asked
- * last and leads nothing that a nearer owner can lead (view_first): else one site far away slows
- * everybody.
- *
- * Enters from swim_probe.c; asked by coordinators and by who asks them. */
+/* distance: round-trip times to the other members, measured by pings, and the distance of a storage
+ * node from most of the others, which it gossips. A distant replica is contacted last and leads no
+ * partition that a nearer one can lead (view_first()). Otherwise one remote site would slow down
+ * all. */
 #include "core/members/members_priv.h"
 #include "core/members/protocol.h"
 
 enum { FAR_US = 3000, FAR_MIN = 2 };
 
-/* A ping that found this node or the other one busy says nothing of the way between them. */
+/* Uses the minimum of the recent pings, because a slower one only shows that a node was busy. */
 uint64_t members_distance_us(const struct core *core, node_id id)
 {
     const struct member_entry *m = id == core->id ? NULL : members_get(core, id);
@@ -25,11 +23,12 @@ unsigned members_far(const struct core *core, node_id id)
     return member != NULL && protocol_allows(core, PROTOCOL_FAR) ? member->far : 0;
 }
 
-/* What it has said it takes back only when it is a third nearer. */
-static bool is_far_from_most(const struct core *core, unsigned step)
+/* Whether most other live storage nodes are beyond the limit of distance `level`. Once this node
+ * has announced that level, the limit is a third lower, as hysteresis. */
+static bool is_far_from_most(const struct core *core, unsigned level)
 {
-    uint64_t limit_us = (uint64_t)FAR_US << (step - FAR_MIN);
-    if (core->self.far >= step)
+    uint64_t limit_us = (uint64_t)FAR_US << (level - FAR_MIN);
+    if (core->self.far >= level)
         limit_us -= limit_us / 3;
     size_t others = 0, far = 0;
     for (size_t i = 1; i < core->members->count; i++) {
@@ -46,9 +45,9 @@ bool distance_heard(struct core *core, struct member_entry *m, uint64_t trip_us)
 {
     m->trips_us[m->trip_count++ % TRIPS_KEPT] = trip_us;
     uint8_t far = 0;
-    for (uint8_t step = FAR_MIN;
-         step <= FAR_MAX && core->config.storing && is_far_from_most(core, step); step++)
-        far = step;
+    for (uint8_t level = FAR_MIN;
+         level <= FAR_MAX && core->config.storing && is_far_from_most(core, level); level++)
+        far = level;
     bool changed = far != core->self.far;
     core->self.far = far;
     return changed;

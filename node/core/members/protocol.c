@@ -1,7 +1,5 @@
-/* protocol: the protocol versions that this node lets in and has agreed on, in memory and, with its
- * identity, on the disk.
- *
- * Enters from rpc_hello.c and level.c, which hear of them, and from boot; leaves to the disk. */
+/* protocol: the lowest protocol version that this node accepts and the cluster's active version.
+ * Both are kept in memory and stored with the node's identity. */
 #include "core/members/protocol.h"
 #include "core/members/identity.h"
 
@@ -19,38 +17,39 @@ void protocol_restore(struct core *core, uint32_t lets_in, uint32_t agreed)
     protocol->agreed = protocol->agreed_coming = (uint32_t)max_u64(agreed, 1);
 }
 
-static void note(struct core *core);
+static void store_versions(struct core *core);
 
-static void note_again(struct core *core, struct timer *timer)
+static void store_on_retry_timer(struct core *core, struct timer *timer)
 {
     (void)timer;
-    note(core);
+    store_versions(core);
 }
 
-static void noted(struct core *core, const struct core_event *event, struct resume resume)
+static void store_on_commit(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct protocol *protocol = &core->protocol;
-    if (disk_again(core, event->status, &protocol->again, note_again))
+    if (disk_again(core, event->status, &protocol->again, store_on_retry_timer))
         return;
     protocol->noting = false;
     if (event->status != 0)
-        return; /* this node ends, and has told nobody */
+        return; /* the node is stopping, and has not announced the versions */
     bool agreed = resume.index > protocol->agreed;
     protocol->lets_in_noted = (uint32_t)resume.handle;
     protocol->agreed = (uint32_t)resume.index;
     if (agreed)
         core_log(core, LOG_INFO, "cluster protocol version is now %u", protocol->agreed);
     if (protocol->lets_in != protocol->lets_in_noted || protocol->agreed_coming != protocol->agreed)
-        note(core);
+        store_versions(core);
 }
 
-static void note(struct core *core)
+static void store_versions(struct core *core)
 {
     struct protocol *protocol = &core->protocol;
     struct batch batch = {0};
     protocol->noting = true;
     identity_put(core, &batch);
-    disk_commit(core, &batch, true, resume_to(noted, protocol->lets_in, protocol->agreed_coming));
+    disk_commit(core, &batch, true,
+                resume_to(store_on_commit, protocol->lets_in, protocol->agreed_coming));
 }
 
 bool protocol_let_in(struct core *core, uint32_t version)
@@ -60,7 +59,7 @@ bool protocol_let_in(struct core *core, uint32_t version)
         return false;
     protocol->lets_in = version;
     if (!protocol->noting)
-        note(core);
+        store_versions(core);
     return true;
 }
 
@@ -71,6 +70,6 @@ bool protocol_agreed(struct core *core, uint32_t version)
         return false;
     protocol->agreed_coming = version;
     if (!protocol_let_in(core, version) && !protocol->noting)
-        note(core);
+        store_versions(core);
     return true;
 }
