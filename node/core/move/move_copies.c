@@ -1,8 +1,7 @@
-/* move_copies: how many copies of each key there are to be (PROTOCOL 7 choose). The layout says how
- * many there are; `.toystore/config/copies` how many are wanted, where somebody has said so. Who
- * proposes layouts asks for it every few seconds. What he was told counts for the layout after the
- * one that was the newest when he asked: so nobody goes back to an older wish.
- * Enters from move_choose.c and move_change.c; leaves to ask(). */
+/* move_copies: changes of the replication factor (PROTOCOL 7). The layout has the current factor,
+ * and `.toystore/config/copies` the requested one, if it was ever set. The node that proposes
+ * layouts reads that key every few seconds. The value applies only to the successor of the layout
+ * that was newest at the read, so that no proposer returns to an older setting. */
 #include "core/ask/ask.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
@@ -53,13 +52,13 @@ struct copies move_copies_next(const struct core *core, size_t member_count)
     layout_majorities(move->copies, member_count, &w, &r);
     if (move->copies != now->n)
         return (struct copies){move->copies, w, r};
-    next.w = (uint32_t)max_u64(now->w, w); /* members have come since */
+    next.w = (uint32_t)max_u64(now->w, w); /* members may have joined since */
     return next;
 }
 
-/* ---- what is wanted ---- */
+/* ---- reading the setting ---- */
 
-static void looked(struct core *core, uint64_t layout, const struct toystore_result *result)
+static void setting_on_get(struct core *core, uint64_t layout, const struct toystore_result *result)
 {
     struct move *move = core->move;
     struct copies_setting setting;
@@ -85,12 +84,12 @@ void move_copies_look(struct core *core)
     move->asking = true;
     struct toystore_request get = {
         .type = TOYSTORE_GET, .key = slice_to_public(slice_str(KEY_COPIES)), .strict = 1};
-    coord_get(core, &get, looked, newest->number);
+    coord_get(core, &get, setting_on_get, newest->number);
 }
 
-/* ---- to want something else ---- */
+/* ---- changing the setting ---- */
 
-static bool read_copies(struct slice word, uint32_t *ret)
+static bool parse_copies(struct slice word, uint32_t *ret)
 {
     *ret = 0;
     for (size_t i = 0; i < word.size && *ret <= REPLICAS_MAX; i++) {
@@ -107,7 +106,7 @@ enum toystore_status move_copies_judge(const struct core *core, struct slice wor
     const struct layout *newest = view_newest(core);
     uint32_t copies;
     message[0] = 0;
-    if (!read_copies(word, &copies)) {
+    if (!parse_copies(word, &copies)) {
         snprintf(message, message_size, "copies must be between 1 and %d", REPLICAS_MAX);
         return TOYSTORE_INVALID;
     }
