@@ -1,8 +1,7 @@
-/* counter: see counter.h. It counts as `toystore du` does: again and again near the limit, with a
- * twentieth of its time, so that what a mount that died has deleted is missed soon; else once a
- * minute. One that nobody has asked for a minute is forgotten.
- *
- * Enters from: core.c. Leaves to: coord_sum.c, and back to the mounts. */
+/* counter: counts a quota's directory as `toystore du` does; see counter.h. Near the limit it
+ * recounts continuously, for a twentieth of the time, so that deletions by a mount that died are
+ * noticed soon. Otherwise it recounts once a minute. A counter that gets no report for 90 s is
+ * freed. */
 #include "core/quota/counter.h"
 #include "core/coord/coord.h"
 #include "core/state/state.h"
@@ -12,11 +11,11 @@
 
 enum {
     COUNTERS_MAX = 4096,
-    WAITING_MAX = 256, /* mounts that wait for the first number */
-    NEAR_MS = 2000,    /* the pause behind a count near the limit, at least, */
-    FAR_MS = 60000,    /* and elsewhere */
-    PAUSE_TIMES = 20,  /* what the count took */
-    FORGET_MS = 90000,
+    WAITING_MAX = 256,          /* mounts that wait for the first count */
+    NEAR_LIMIT_PAUSE_MS = 2000, /* minimum pause after a count near the limit */
+    NORMAL_PAUSE_MS = 60000,    /* minimum pause otherwise */
+    PAUSE_FACTOR = 20,          /* a pause is also at least this multiple of the count's duration */
+    IDLE_TIMEOUT_MS = 90000,
     DEADLINE_MS = 600000
 };
 
@@ -25,9 +24,9 @@ struct counter {
     struct blob *key, *prefix;
     uint64_t limits[QUOTA_KINDS];
     struct quota_use use;
-    struct timer timer; /* the next count */
-    uint64_t due_us;    /* when that is */
-    uint64_t began_us, heard_us;
+    struct timer timer; /* starts the next count */
+    uint64_t due_us;    /* when the timer fires */
+    uint64_t began_us, last_report_us;
     uint64_t not_before_us;
     struct rpc_origin waiting[WAITING_MAX];
     size_t waiting_count;
@@ -63,7 +62,7 @@ void counters_free(struct counters *counters)
 
 /* ---- counting ---- */
 
-static bool is_near(const struct counter *counter)
+static bool is_near_limit(const struct counter *counter)
 {
     for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
         if (counter->limits[k] != 0 &&
@@ -88,16 +87,17 @@ static void reply_all(struct core *core, struct counter *counter)
     counter->waiting_count = 0;
 }
 
-static void due(struct core *core, struct timer *timer);
+static void counter_on_timer(struct core *core, struct timer *timer);
 
 static void set_due(struct core *core, struct counter *counter, uint64_t at_us)
 {
     counter->due_us = max_u64(at_us, core->now_us);
     counter->timer.handle = counter->handle;
-    timer_set(core, &counter->timer, counter->due_us, due);
+    timer_set(core, &counter->timer, counter->due_us, counter_on_timer);
 }
 
-static void counted(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void count_on_result(struct core *core, uint64_t handle,
+                            const struct toystore_result *result)
 {
     struct counter *counter = pool_get(&core->counters->all, handle);
     struct sums sums;
@@ -109,13 +109,14 @@ static void counted(struct core *core, uint64_t handle, const struct toystore_re
     counter->use.counting = false;
     reply_all(core, counter);
     counter->not_before_us =
-        core->now_us + max_u64(PAUSE_TIMES * took_us, NEAR_MS * UINT64_C(1000));
+        core->now_us + max_u64(PAUSE_FACTOR * took_us, NEAR_LIMIT_PAUSE_MS * UINT64_C(1000));
     set_due(core, counter,
-            is_near(counter) ? counter->not_before_us
-                             : max_u64(counter->not_before_us, core->now_us + FAR_MS * 1000ull));
+            is_near_limit(counter)
+                ? counter->not_before_us
+                : max_u64(counter->not_before_us, core->now_us + NORMAL_PAUSE_MS * 1000ull));
 }
 
-static void count(struct core *core, struct counter *counter)
+static void count_start(struct core *core, struct counter *counter)
 {
     struct toystore_request request = {.type = TOYSTORE_SUM,
                                        .key = slice_to_public(blob_slice(counter->prefix)),
@@ -123,14 +124,14 @@ static void count(struct core *core, struct counter *counter)
     counter->began_us = core->now_us;
     timer_cancel(core, &counter->timer);
     quota_begin(&counter->use);
-    coord_sum(core, &request, counted, counter->handle);
+    coord_sum(core, &request, count_on_result, counter->handle);
 }
 
-static void due(struct core *core, struct timer *timer)
+static void counter_on_timer(struct core *core, struct timer *timer)
 {
     struct counter *counter = pool_get(&core->counters->all, timer->handle);
-    if (core->now_us < counter->heard_us + FORGET_MS * 1000ull) {
-        count(core, counter);
+    if (core->now_us < counter->last_report_us + IDLE_TIMEOUT_MS * 1000ull) {
+        count_start(core, counter);
         return;
     }
     map_remove(&core->counters->by_key, blob_slice(counter->key));
@@ -138,47 +139,48 @@ static void due(struct core *core, struct timer *timer)
     pool_delete(&core->counters->all, counter->handle);
 }
 
-/* ---- what mounts tell ---- */
+/* ---- reports from mounts ---- */
 
-static struct counter *find(struct core *core, const struct use_request *ask)
+static struct counter *counter_get(struct core *core, const struct use_request *report)
 {
     struct counters *counters = core->counters;
-    struct counter *counter = map_get(&counters->by_key, ask->quota);
+    struct counter *counter = map_get(&counters->by_key, report->quota);
     pool_handle handle;
     if (counter != NULL || (counter = pool_new(&counters->all, &handle)) == NULL)
         return counter;
     counter->handle = handle;
-    counter->key = blob_copy(ask->quota);
-    counter->prefix = blob_copy(ask->prefix);
-    map_put(&counters->by_key, ask->quota, counter);
+    counter->key = blob_copy(report->quota);
+    counter->prefix = blob_copy(report->prefix);
+    map_put(&counters->by_key, report->quota, counter);
     return counter;
 }
 
 void counter_handle(struct core *core, const struct rpc_request *request)
 {
-    struct use_request ask;
-    if (!use_request_decode(request->params, &ask)) {
+    struct use_request report;
+    if (!use_request_decode(request->params, &report)) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "Use");
         return;
     }
-    struct counter *counter = find(core, &ask);
+    struct counter *counter = counter_get(core, &report);
     if (counter == NULL || core->stopping) {
         rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many quotas in use");
         return;
     }
-    const struct quota_change change = {.added = {ask.added_bytes, ask.added_files},
-                                        .removed = {ask.removed_bytes, ask.removed_files}};
-    counter->heard_us = core->now_us;
-    counter->limits[QUOTA_BYTES] = ask.limit_bytes;
-    counter->limits[QUOTA_FILES] = ask.limit_files;
-    quota_told(&counter->use, &ask.teller, &change);
-    if (ask.moved)
+    const struct quota_change change = {.added = {report.added_bytes, report.added_files},
+                                        .removed = {report.removed_bytes, report.removed_files}};
+    counter->last_report_us = core->now_us;
+    counter->limits[QUOTA_BYTES] = report.limit_bytes;
+    counter->limits[QUOTA_FILES] = report.limit_files;
+    quota_told(&counter->use, &report.teller, &change);
+    if (report.moved)
         quota_moved(&counter->use);
-    if (!counter->use.counting && is_near(counter) && counter->not_before_us <= core->now_us)
-        count(core, counter);
-    else if (!counter->use.counting && is_near(counter) && counter->due_us > counter->not_before_us)
+    if (!counter->use.counting && is_near_limit(counter) && counter->not_before_us <= core->now_us)
+        count_start(core, counter);
+    else if (!counter->use.counting && is_near_limit(counter) &&
+             counter->due_us > counter->not_before_us)
         set_due(core, counter, counter->not_before_us);
-    /* Who asks for the first time waits for a number: short jobs would creep over the limit. */
+    /* Delay the reply until the first count ends, or short jobs would creep over the limit. */
     if (!counter->use.known && counter->use.counting && counter->waiting_count < WAITING_MAX)
         counter->waiting[counter->waiting_count++] = request->origin;
     else

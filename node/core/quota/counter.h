@@ -1,5 +1,5 @@
-/* counter: one member counts for each quota (PROTOCOL 15): the first that can be reached of those
- * that would own its name. What it knows is in memory alone: another one counts anew. */
+/* counter: tracks the usage of a quota (PROTOCOL 15), on the first reachable replica of the quota's
+ * name. The state is only in memory; a node that takes over counts again. */
 #ifndef TOYSTORE_CORE_COUNTER_H
 #define TOYSTORE_CORE_COUNTER_H
 
@@ -8,7 +8,7 @@
 struct counters;
 struct counters *counters_new(void);
 void counters_free(struct counters *counters);
-/* USE. */
+/* Serves METHOD_USE. */
 void counter_handle(struct core *core, const struct rpc_request *request);
 
 #endif
