@@ -1,8 +1,7 @@
-/* hint_parcel: hints that are read together and sent with their keys' current records, several in a
- * message. What the owner acknowledges is taken out (PROTOCOL 6). An owner sends its record, a
- * fallback the sloppy puts alone. What hash trees have already found equal is taken out unsent.
- * Enters from hint_deliver.c; leaves to the key's queue (the record), rpc (TRANSFER), coord_settle
- * (what was refused), and back by hint_pump. */
+/* hint_parcel: hinted handoff in batches (PROTOCOL 6). A parcel is a batch of hints for one
+ * replica. The current records of their keys are read together and sent, several per message, and
+ * each acknowledged hint is removed. A replica sends its whole record, and a fallback node only the
+ * sloppy puts. A hint is removed unsent if anti-entropy has already found the partition equal. */
 #include "core/coord/coord.h"
 #include "core/coord/lead.h"
 #include "core/repair/entropy.h"
@@ -14,10 +13,10 @@
 
 enum {
     NO_MESSAGE = UINT16_MAX,
-    PIECE_SIZE = 64 << 10 /* what the time of a parcel is measured by, beyond the first */
+    PIECE_SIZE = 64 << 10 /* a parcel's duration is measured per this many bytes */
 };
 
-/* ---- the end of a hint, and of a parcel ---- */
+/* ---- finishing hints and parcels ---- */
 
 static void parcel_unref(struct core *core, struct hint_parcel *parcel)
 {
@@ -45,23 +44,23 @@ static void hint_parcel_free(struct hint_parcel *parcel)
     }
 }
 
-static void clear(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
-                  struct batch *batch)
+static void remove_hint(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
+                        struct batch *batch)
 {
     hint_remove(core, parcel->lane->owner, blob_slice(send->key), batch);
-    parcel->lane->found--; /* at the end of the pass: what stays */
+    parcel->lane->found--; /* after the pass, this counts the remaining hints */
 }
 
-static void clear_now(struct core *core, struct hint_parcel *parcel, struct hint_send *send)
+static void remove_hint_now(struct core *core, struct hint_parcel *parcel, struct hint_send *send)
 {
     struct batch batch = {0};
-    clear(core, parcel, send, &batch);
+    remove_hint(core, parcel, send, &batch);
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
-/* ---- what the owner made of it ---- */
+/* ---- results from the replica ---- */
 
-/* A fallback keeps its copy only as long as somebody misses it. */
+/* Drops a fallback node's copy if it is unchanged and no other hint needs it. */
 static void drop_work(struct core *core, struct replica_work *work)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, work->handle);
@@ -70,28 +69,28 @@ static void drop_work(struct core *core, struct replica_work *work)
                  !replica_from_owner(core, work->key, core->id);
 }
 
-static void drop_done(struct core *core, struct replica_work *work)
+static void drop_on_done(struct core *core, struct replica_work *work)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, work->handle);
     send_end(core, parcel, &parcel->sends[work->index]);
 }
 
-static void acknowledged(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
-                         struct batch *batch)
+static void handle_ack(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
+                       struct batch *batch)
 {
     if (!send->again)
-        clear(core, parcel, send, batch);
+        remove_hint(core, parcel, send, batch);
     if (!send->again && send->fallback)
-        replica_run_raw(core, blob_slice(send->key), drop_work, drop_done, parcel->handle,
+        replica_run_raw(core, blob_slice(send->key), drop_work, drop_on_done, parcel->handle,
                         (uint64_t)(send - parcel->sends));
     else
         send_end(core, parcel, send);
 }
 
-static void refused_settled(struct core *core, uint64_t handle, uint64_t index,
-                            enum toystore_status status)
+static void refusal_on_settled(struct core *core, uint64_t handle, uint64_t index,
+                               enum toystore_status status)
 {
-    (void)status; /* whether it was settled or not: the hint stays, and is sent again */
+    (void)status; /* the hint stays in either case, and is sent again */
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, handle);
     if (parcel != NULL)
         send_end(core, parcel, &parcel->sends[index]);
@@ -105,36 +104,37 @@ static void log_malformed(struct core *core, const struct hint_parcel *parcel,
              (const char *)blob_slice(send->key).data, (unsigned long long)parcel->lane->owner->id);
 }
 
-static void judge(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
-                  enum toystore_status status, struct batch *batch)
+static void handle_result(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
+                          enum toystore_status status, struct batch *batch)
 {
     switch (status) {
     case TOYSTORE_OK:
-        acknowledged(core, parcel, send, batch);
+        handle_ack(core, parcel, send, batch);
         return;
     case TOYSTORE_REFUSED:
-        coord_settle(core, blob_slice(send->key), refused_settled, parcel->handle,
+        coord_settle(core, blob_slice(send->key), refusal_on_settled, parcel->handle,
                      (uint64_t)(send - parcel->sends));
         return;
-    case TOYSTORE_UNKNOWN: /* its copy is damaged: it takes the key from others first */
+    case TOYSTORE_UNKNOWN: /* its copy is corrupt: it first repairs the key from other replicas */
         break;
     case TOYSTORE_INVALID:
         log_malformed(core, parcel, send);
         break;
-    default: /* silent, stale, busy, mute, full: not now */
+    default: /* timeout, stale, busy, recovering or full: retry later */
         parcel->lane->stop = true;
         break;
     }
     send_end(core, parcel, send);
 }
 
-/* ---- a message ---- */
+/* ---- messages ---- */
 
 static void message_send(struct core *core, struct hint_parcel *parcel, unsigned first,
-                         unsigned most);
+                         unsigned max_count);
 
-/* The next of the message's hints from `i` on, or the parcel's count. */
-static unsigned next_of(const struct hint_parcel *parcel, unsigned i, uint64_t message)
+/* Returns the index of the message's next hint at or after `i`, or parcel->count if there is
+ * none. */
+static unsigned next_in_message(const struct hint_parcel *parcel, unsigned i, uint64_t message)
 {
     while (i < parcel->count &&
            (parcel->sends[i].key == NULL || parcel->sends[i].message != message))
@@ -142,26 +142,28 @@ static unsigned next_of(const struct hint_parcel *parcel, unsigned i, uint64_t m
     return i;
 }
 
-/* Whoever cannot read one of several refuses them all: each by itself, then. */
-static bool send_apart(struct core *core, struct hint_parcel *parcel, unsigned first)
+/* Resends each hint of a message separately, because a receiver that cannot decode one record
+ * rejects them all. Returns false if the message had only one. */
+static bool resend_separately(struct core *core, struct hint_parcel *parcel, unsigned first)
 {
-    if (next_of(parcel, first + 1, first) == parcel->count)
+    if (next_in_message(parcel, first + 1, first) == parcel->count)
         return false;
-    for (unsigned i = first; i < parcel->count; i = next_of(parcel, i + 1, first))
+    for (unsigned i = first; i < parcel->count; i = next_in_message(parcel, i + 1, first))
         message_send(core, parcel, i, 1);
     return true;
 }
 
-static void adopted(struct core *core, uint64_t handle)
+static void view_on_adopted(struct core *core, uint64_t handle)
 {
     (void)core;
     (void)handle;
 }
 
-/* What holds for all of them; OK: each has a result. */
-static enum toystore_status read_answer(struct core *core, const struct hint_parcel *parcel,
-                                        unsigned first, const struct rpc_answer *answer,
-                                        struct transfer_reply *ret)
+/* Decodes the reply and returns the status of the whole message. With OK, each record has its own
+ * result. */
+static enum toystore_status decode_reply(struct core *core, const struct hint_parcel *parcel,
+                                         unsigned first, const struct rpc_answer *answer,
+                                         struct transfer_reply *ret)
 {
     *ret = (struct transfer_reply){0};
     if (answer->status != TOYSTORE_OK)
@@ -170,12 +172,13 @@ static enum toystore_status read_answer(struct core *core, const struct hint_par
         return TOYSTORE_INVALID;
     if (ret->status == TOYSTORE_STALE)
         view_adopt(core, parcel->sends[first].partition, &ret->view, parcel->lane->owner->id,
-                   REPLICA_TIMEOUT_MS, adopted, 0);
+                   REPLICA_TIMEOUT_MS, view_on_adopted, 0);
     return ret->status;
 }
 
-/* Times can be compared where as much was sent: of full parcels, by the piece. */
-static void message_over(struct core *core, struct hint_parcel *parcel)
+/* Reports the parcel's duration to the pacer after its last message. To keep the times comparable,
+ * a parcel of small hints counts only if it is full, and the time is divided by the size. */
+static void message_finish(struct core *core, struct hint_parcel *parcel)
 {
     struct hint_lane *lane = parcel->lane;
     if (--parcel->messages > 0 || (lane->size == HINT_SMALL && parcel->count < HINT_PARCEL_MAX))
@@ -184,22 +187,23 @@ static void message_over(struct core *core, struct hint_parcel *parcel)
               (core->now_us - parcel->sent_us) / (1 + parcel->bytes / PIECE_SIZE), HINT_WINDOW);
 }
 
-static void answered(struct core *core, uint64_t handle, uint64_t first,
-                     const struct rpc_answer *answer)
+static void message_on_reply(struct core *core, uint64_t handle, uint64_t first,
+                             const struct rpc_answer *answer)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, handle);
     struct transfer_reply reply;
     struct batch batch = {0};
-    enum toystore_status status = read_answer(core, parcel, (unsigned)first, answer, &reply);
+    enum toystore_status status = decode_reply(core, parcel, (unsigned)first, answer, &reply);
     struct cursor results = cursor_of(reply.results.items);
-    parcel->open++; /* it stays until all are looked at */
-    message_over(core, parcel);
-    if (status != TOYSTORE_INVALID || !send_apart(core, parcel, (unsigned)first)) {
-        for (unsigned i = (unsigned)first; i < parcel->count; i = next_of(parcel, i + 1, first)) {
+    parcel->open++; /* keeps the parcel alive during the loop */
+    message_finish(core, parcel);
+    if (status != TOYSTORE_INVALID || !resend_separately(core, parcel, (unsigned)first)) {
+        for (unsigned i = (unsigned)first; i < parcel->count;
+             i = next_in_message(parcel, i + 1, first)) {
             uint32_t result = status;
             if (status == TOYSTORE_OK && !wire_get_U32(&results, &result))
                 result = TOYSTORE_INVALID;
-            judge(core, parcel, &parcel->sends[i], result, &batch);
+            handle_result(core, parcel, &parcel->sends[i], result, &batch);
         }
     }
     if (batch.count > 0)
@@ -207,14 +211,15 @@ static void answered(struct core *core, uint64_t handle, uint64_t first,
     parcel_unref(core, parcel);
 }
 
-/* The hints from `first` on that can go together, `most` of them. */
+/* Sends, in one message, up to `max_count` hints from `first` on that share its partition and
+ * role. */
 static void message_send(struct core *core, struct hint_parcel *parcel, unsigned first,
-                         unsigned most)
+                         unsigned max_count)
 {
     const struct hint_send *head = &parcel->sends[first];
     struct buf items = {0};
     uint32_t count = 0;
-    for (unsigned i = first; i < parcel->count && count < most; i++) {
+    for (unsigned i = first; i < parcel->count && count < max_count; i++) {
         struct hint_send *send = &parcel->sends[i];
         if (send->record == NULL || (i != first && send->message != NO_MESSAGE))
             continue;
@@ -230,17 +235,17 @@ static void message_send(struct core *core, struct hint_parcel *parcel, unsigned
         RPC_PARAMS(transfer_request, {.view = view_of(core, head->partition),
                                       .partition = head->partition,
                                       .reason = TRANSFER_HINT,
-                                      .durable = head->fallback, /* ours goes for it */
+                                      .durable = head->fallback, /* our copy is dropped next */
                                       .records = {count, buf_slice(&items)}});
     buf_free(&items);
     parcel->messages++;
-    rpc_call(core, parcel->lane->owner->id, METHOD_TRANSFER, params, SYNC_TIMEOUT_MS, answered,
-             parcel->handle, first);
+    rpc_call(core, parcel->lane->owner->id, METHOD_TRANSFER, params, SYNC_TIMEOUT_MS,
+             message_on_reply, parcel->handle, first);
 }
 
 /* ---- reading ---- */
 
-static void all_read(struct core *core, struct hint_parcel *parcel)
+static void send_all(struct core *core, struct hint_parcel *parcel)
 {
     parcel->sent_us = core->now_us;
     for (unsigned i = 0; i < parcel->count; i++)
@@ -248,18 +253,20 @@ static void all_read(struct core *core, struct hint_parcel *parcel)
             message_send(core, parcel, i, HINT_PARCEL_MAX);
 }
 
-/* A sloppy put whose owner is none any more goes to those that are (PROTOCOL 6). */
-static void move_on(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
-                    const struct electorate *owners)
+/* Replaces the hint for a node that is no longer a replica with hints for the current replicas
+ * (PROTOCOL 6). */
+static void redirect_hint(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
+                          const struct electorate *owners)
 {
     struct batch batch = {0};
     for (unsigned i = 0; i < owners->member_count; i++)
         hint_add(core, &batch, owners->members[i], blob_slice(send->key));
-    clear(core, parcel, send, &batch);
+    remove_hint(core, parcel, send, &batch);
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
-/* What this hint is worth sending: all that an owner has, the sloppy puts of a fallback. */
+/* Returns the whole record if `whole` is set, and otherwise only its sloppy puts. Returns NULL if
+ * there is nothing to send. */
 static struct blob *payload_of(struct replica_work *work, bool whole)
 {
     struct record record;
@@ -273,8 +280,8 @@ static struct blob *payload_of(struct replica_work *work, bool whole)
     return sloppy.size > 0 ? buf_take(&sloppy) : NULL;
 }
 
-/* What is known to be chosen is taken below a promise: the owner may have promised a leader that
- * came after the put (PROTOCOL 3). */
+/* Whether the register is known to be chosen. The receiver then accepts it even below its promise,
+ * which it may have given to a leader that came after the put (PROTOCOL 3). */
 static bool known_chosen(struct core *core, struct replica_work *work)
 {
     struct record record;
@@ -291,8 +298,8 @@ static void read_work(struct core *core, struct replica_work *work)
     (void)work;
 }
 
-/* Large values wait for their own pass, and are read once more then. */
-static bool is_misplaced(struct hint_lane *lane, const struct replica_work *work)
+/* Leaves a large value to the pass for large values, which reads it again. Returns true if so. */
+static bool defer_if_large(struct hint_lane *lane, const struct replica_work *work)
 {
     if (lane->size == HINT_LARGE || work->entry.record.size <= HINT_SMALL_SIZE)
         return false;
@@ -301,33 +308,34 @@ static bool is_misplaced(struct hint_lane *lane, const struct replica_work *work
     return true;
 }
 
-/* Does it travel? Otherwise what is to be done about it was done. */
-static bool take_record(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
-                        struct replica_work *work)
+/* Attaches the record to the hint and returns true if it is to be sent. Otherwise the hint has been
+ * removed, redirected or left for later. */
+static bool prepare_send(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
+                         struct replica_work *work)
 {
     struct hint_lane *lane = parcel->lane;
     struct electorate electorate;
     uint32_t layout = view_layout_of_key(work->key);
     if (layout != 0 && layout <= view_of(core, send->partition).newest) {
-        clear_now(core, parcel, send); /* nobody asks for it any more */
+        remove_hint_now(core, parcel, send); /* that layout's key is no longer needed */
         return false;
     }
     view_electorate_key(core, work->key, 0, 0, &electorate);
     bool own = electorate_index(&electorate, core->id) >= 0;
-    bool theirs = electorate_index(&electorate, lane->owner->id) >= 0;
+    bool target_is_replica = electorate_index(&electorate, lane->owner->id) >= 0;
     if (work->status != 0 || work->damaged) {
-        if (work->damaged && !own) /* and it will not be mended: this node owns it no more */
-            clear_now(core, parcel, send);
+        if (work->damaged && !own) /* a non-replica never repairs it */
+            remove_hint_now(core, parcel, send);
         return false;
     }
-    if (own && theirs && is_misplaced(lane, work))
+    if (own && target_is_replica && defer_if_large(lane, work))
         return false;
     struct blob *record = payload_of(work, own || key_is_immutable(work->key));
-    if (record == NULL || (own && !theirs)) {
+    if (record == NULL || (own && !target_is_replica)) {
         if (!send->again)
-            clear_now(core, parcel, send);
-    } else if (!theirs) {
-        move_on(core, parcel, send, &electorate);
+            remove_hint_now(core, parcel, send);
+    } else if (!target_is_replica) {
+        redirect_hint(core, parcel, send, &electorate);
     } else if (!rpc_reachable(core, lane->owner->id)) {
         lane->stop = !lane->sweep;
     } else {
@@ -341,20 +349,21 @@ static bool take_record(struct core *core, struct hint_parcel *parcel, struct hi
     return false;
 }
 
-static void read_done(struct core *core, struct replica_work *work)
+static void read_on_done(struct core *core, struct replica_work *work)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, work->handle);
     struct hint_send *send = &parcel->sends[work->index];
-    bool travels = take_record(core, parcel, send, work);
+    bool is_sent = prepare_send(core, parcel, send, work);
     if (--parcel->reading == 0)
-        all_read(core, parcel);
-    if (!travels)
+        send_all(core, parcel);
+    if (!is_sent)
         send_end(core, parcel, send);
 }
 
-/* ---- a parcel ---- */
+/* ---- starting a parcel ---- */
 
-/* The owner has had just what this node has now. */
+/* Whether anti-entropy has found that the replica already has this node's data for the
+ * partition. */
 static bool known_equal(struct core *core, const struct hint_lane *lane,
                         const struct hint_send *send)
 {
@@ -362,18 +371,18 @@ static bool known_equal(struct core *core, const struct hint_lane *lane,
            entropy_equal(core, send->partition, lane->owner->id);
 }
 
-static void fill(struct core *core, struct hint_parcel *parcel)
+static void parcel_fill(struct core *core, struct hint_parcel *parcel)
 {
     struct hint_lane *lane = parcel->lane;
-    unsigned most = lane->size == HINT_LARGE ? HINT_LARGE_PARCEL : HINT_PARCEL_MAX;
+    unsigned max_count = lane->size == HINT_LARGE ? HINT_LARGE_PARCEL : HINT_PARCEL_MAX;
     struct batch batch = {0};
-    while (lane->queue_first < lane->queue_count && parcel->count < most) {
+    while (lane->queue_first < lane->queue_count && parcel->count < max_count) {
         struct hint_key *next = &lane->queue[lane->queue_first++];
         struct hint_send *send = &parcel->sends[parcel->count];
         *send = (struct hint_send){next->name, next->partition, .message = NO_MESSAGE};
         next->name = NULL;
         if (known_equal(core, lane, send)) {
-            clear(core, parcel, send, &batch);
+            remove_hint(core, parcel, send, &batch);
             blob_unref(&send->key);
         } else {
             parcel->count++;
@@ -391,7 +400,7 @@ bool hint_parcel_start(struct core *core, struct hint_lane *lane)
         return false;
     parcel->handle = handle;
     parcel->lane = lane;
-    fill(core, parcel);
+    parcel_fill(core, parcel);
     if (parcel->count == 0) {
         pool_delete(&core->hints->parcels, handle);
         return true;
@@ -400,7 +409,7 @@ bool hint_parcel_start(struct core *core, struct hint_lane *lane)
     lane->open++;
     parcel->open = parcel->reading = parcel->count;
     for (unsigned i = 0; i < parcel->count; i++)
-        replica_run_raw(core, blob_slice(parcel->sends[i].key), read_work, read_done, handle, i);
+        replica_run_raw(core, blob_slice(parcel->sends[i].key), read_work, read_on_done, handle, i);
     return true;
 }
 

@@ -1,8 +1,7 @@
-/* stored_serve: STORED at a member: what files take, from the index of their records. (What a
- * name's entry says is of the time when the name was put.) They come in the order of the index:
- * where many of a run are asked for it is read in one piece, else by itself.
- *
- * Enters from: core.c. Leaves to: scans of TOYSTORE_LISTING, then the reply. */
+/* stored_serve: serves METHOD_STORED, which returns the sizes of files from the listing index of
+ * their file records. The size in a directory entry is not used, because it dates from the entry's
+ * put. The files are requested in index order. Each scan is longer if many of its entries were
+ * wanted, and shrinks to a single entry if few were. */
 #include "core/coord/coord_priv.h"
 #include "core/repair/sum_serve.h"
 #include "core/view/view.h"
@@ -11,7 +10,7 @@
 enum {
     SERVES_MAX = 1024,
     RUN_MAX = 1000,
-    RUN_DENSE = 8, /* one of so many entries is asked for: so it is cheaper in one piece */
+    RUN_DENSE = 8, /* scans grow while at least one in this many entries is wanted */
     FILES_MAX = 1 << 16
 };
 
@@ -19,11 +18,11 @@ struct stored_serve {
     struct rpc_origin origin;
     struct blob *frame; /* of the request */
     struct cursor cursor;
-    uint32_t left;       /* files, after the one that is looked for */
-    struct buf key, end; /* its entry's key, and where all end */
+    uint32_t left;       /* files after the current one */
+    struct buf key, end; /* the current file's index key, and the end of the range */
     struct buf sizes;
     uint32_t size_count;
-    size_t run; /* entries that are read at once */
+    size_t run; /* entries per scan */
 };
 
 static struct slice files_directory(void)
@@ -63,7 +62,7 @@ void stored_serves_free(struct pool *pool)
     pool_free(pool);
 }
 
-static void stored_end(struct core *core, pool_handle handle, enum toystore_status status)
+static void serve_finish(struct core *core, pool_handle handle, enum toystore_status status)
 {
     struct stored_serve *serve = pool_get(&core->sum_serves->stored, handle);
     reply(core, &serve->origin, status,
@@ -72,7 +71,7 @@ static void stored_end(struct core *core, pool_handle handle, enum toystore_stat
     pool_delete(&core->sum_serves->stored, handle);
 }
 
-/* False: that was the last one. */
+/* Advances to the next requested file. Returns false if there is none. */
 static bool next_file(struct stored_serve *serve)
 {
     struct op_id file;
@@ -86,8 +85,9 @@ static bool next_file(struct stored_serve *serve)
     return true;
 }
 
-/* Holes take nothing: a record says in `rdev` how many bytes of its file they are. */
-static uint64_t size_of(const struct listing *listing)
+/* Returns the file's size without its holes, whose bytes the record stores in `rdev`. Returns
+ * UINT64_MAX for a deleted file. */
+static uint64_t allocated_size(const struct listing *listing)
 {
     const struct toystore_attributes *attributes = &listing->attributes;
     if (listing->kind == TOYSTORE_TOMBSTONE)
@@ -101,9 +101,9 @@ static void add_size(struct stored_serve *serve, uint64_t size)
     serve->size_count++;
 }
 
-static void read_on(struct core *core, const struct stored_serve *serve, pool_handle handle);
+static void scan_next(struct core *core, const struct stored_serve *serve, pool_handle handle);
 
-static void run_read(struct core *core, const struct core_event *event, struct resume resume)
+static void scan_on_result(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct stored_serve *serve = pool_get(&core->sum_serves->stored, resume.handle);
     size_t at = 0, found = 0;
@@ -114,27 +114,27 @@ static void run_read(struct core *core, const struct core_event *event, struct r
                (order = slice_compare(event->pairs[at].key, buf_slice(&serve->key))) < 0)
             at++;
         if (at == event->pair_count && event->more)
-            break; /* it may be behind these */
+            break; /* the file may follow these entries */
         struct listing listing;
-        bool there = at < event->pair_count && order == 0 &&
-                     listing_decode(event->pairs[at].key, event->pairs[at].value, &listing);
-        add_size(serve, there ? size_of(&listing) : UINT64_MAX);
+        bool exists = at < event->pair_count && order == 0 &&
+                      listing_decode(event->pairs[at].key, event->pairs[at].value, &listing);
+        add_size(serve, exists ? allocated_size(&listing) : UINT64_MAX);
         found++;
         left = next_file(serve);
     }
     if (event->status != 0 || !left) {
-        stored_end(core, resume.handle, event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO);
+        serve_finish(core, resume.handle, event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO);
         return;
     }
     serve->run = found * RUN_DENSE >= serve->run ? min_size(2 * serve->run, RUN_MAX)
                                                  : max_size(serve->run / 2, 1);
-    read_on(core, serve, resume.handle);
+    scan_next(core, serve, resume.handle);
 }
 
-static void read_on(struct core *core, const struct stored_serve *serve, pool_handle handle)
+static void scan_next(struct core *core, const struct stored_serve *serve, pool_handle handle)
 {
     disk_scan(core, TOYSTORE_LISTING, buf_slice(&serve->key), buf_slice(&serve->end), serve->run,
-              resume_to(run_read, handle, 0));
+              resume_to(scan_on_result, handle, 0));
 }
 
 void stored_handle(struct core *core, const struct rpc_request *request)
@@ -149,10 +149,10 @@ void stored_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not in a cluster yet");
         return;
     }
-    struct view theirs = view_of(core, 0);
-    theirs.oldest = ask.layout_oldest;
-    theirs.newest = ask.layout_newest;
-    enum admit admit = view_admit(core, 0, &theirs, request);
+    struct view request_view = view_of(core, 0);
+    request_view.oldest = ask.layout_oldest;
+    request_view.newest = ask.layout_newest;
+    enum admit admit = view_admit(core, 0, &request_view, request);
     if (admit == ADMIT_PARKED)
         return;
     if (admit == ADMIT_STALE) {
@@ -172,7 +172,7 @@ void stored_handle(struct core *core, const struct rpc_request *request)
                                    .run = 1};
     key_listing(&serve->end, files_directory(), UINT64_MAX, slice_of(NULL, 0));
     if (next_file(serve))
-        read_on(core, serve, handle);
+        scan_next(core, serve, handle);
     else
-        stored_end(core, handle, TOYSTORE_OK);
+        serve_finish(core, handle, TOYSTORE_OK);
 }

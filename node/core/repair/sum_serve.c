@@ -1,8 +1,6 @@
-/* sum_serve: SUM at a member: it reads its listing index, a thousand entries at a time, so that
- * others work in between. Small files are added up; of directories and of files with a file record
- * it says the names.
- *
- * Enters from: core.c. Leaves to: scans of TOYSTORE_LISTING, then the reply. */
+/* sum_serve: serves METHOD_SUM from the listing index. It scans 1,000 entries at a time, so that
+ * other work can run in between. The reply has the totals of inline files, and lists the
+ * directories and the files with a file record. */
 #include "core/repair/sum_serve.h"
 #include "core/coord/coord_priv.h"
 #include "core/repair/entropy.h"
@@ -14,18 +12,18 @@
 enum {
     SERVES_MAX = 1024,
     SCAN_MAX = 1000,
-    ENTRIES_MAX = 1 << 17, /* in one reply, */
-    BYTES_MAX = 1 << 20    /* or so many bytes of it */
+    ENTRIES_MAX = 1 << 17, /* per reply */
+    BYTES_MAX = 1 << 20    /* per reply */
 };
 
 struct sum_serve {
     struct rpc_origin origin;
     struct blob *frame; /* of the request */
     struct sum_request ask;
-    bool all; /* partitions count */
+    bool all_partitions; /* the request covers every partition */
     struct cursor cursor;
     uint32_t at;
-    struct slice prefix; /* that is being read */
+    struct slice prefix; /* the directory being read */
     size_t entries;
     struct sum_item item;
     struct buf directories, records, items;
@@ -39,7 +37,7 @@ bool sum_counts(struct core *core, uint32_t partition)
            state->held.layout >= view_oldest(core)->number && !entropy_behind(core, partition);
 }
 
-static bool is_asked(const struct sum_request *ask, uint32_t partition)
+static bool is_requested(const struct sum_request *ask, uint32_t partition)
 {
     size_t byte = partition / 8;
     return byte < ask->partitions.size && (ask->partitions.data[byte] >> (partition % 8) & 1);
@@ -92,10 +90,10 @@ static void add_entry(struct core *core, struct sum_serve *serve, const struct l
     struct op_id file = op_from_public(listing->attributes.file);
     if (listing->kind == TOYSTORE_TOMBSTONE)
         return;
-    if (!serve->all) {
+    if (!serve->all_partitions) {
         struct buf key = {0};
         key_join(&key, serve->prefix, listing->name);
-        bool counts = is_asked(&serve->ask, view_partition_of(core, buf_slice(&key)));
+        bool counts = is_requested(&serve->ask, view_partition_of(core, buf_slice(&key)));
         buf_free(&key);
         if (!counts)
             return;
@@ -117,7 +115,7 @@ static void add_entry(struct core *core, struct sum_serve *serve, const struct l
     }
 }
 
-static void close_item(struct sum_serve *serve)
+static void finish_item(struct sum_serve *serve)
 {
     serve->item.at = serve->at;
     serve->item.directories.items = buf_slice(&serve->directories);
@@ -136,7 +134,7 @@ static bool is_full(const struct sum_serve *serve)
            serve->items.size + serve->directories.size + serve->records.size >= BYTES_MAX;
 }
 
-/* ---- directories, one after the other ---- */
+/* ---- scanning the directories in turn ---- */
 
 static void serve_scan(struct core *core, struct sum_serve *serve, pool_handle handle,
                        uint64_t after, struct slice after_name);
@@ -153,7 +151,7 @@ static void serve_next(struct core *core, struct sum_serve *serve, pool_handle h
                    serve->at == 0 ? serve->ask.after_name : slice_of(NULL, 0));
 }
 
-static void scanned(struct core *core, const struct core_event *event, struct resume resume)
+static void scan_on_result(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct sum_serve *serve = pool_get(&core->sum_serves->sums, resume.handle);
     struct listing listing = {0}, last = {0};
@@ -169,14 +167,14 @@ static void scanned(struct core *core, const struct core_event *event, struct re
     } else if (event->more && !is_full(serve)) {
         serve_scan(core, serve, resume.handle, last.cookie, last.name);
     } else if (event->more) {
-        close_item(serve);
+        finish_item(serve);
         serve_end(core, resume.handle,
                   &(struct sum_reply){.status = TOYSTORE_OK,
                                       .done = serve->at,
                                       .after = last.cookie,
                                       .after_name = last.name});
     } else {
-        close_item(serve);
+        finish_item(serve);
         serve->at++;
         serve_next(core, serve, resume.handle);
     }
@@ -191,12 +189,12 @@ static void serve_scan(struct core *core, struct sum_serve *serve, pool_handle h
         buf_append(&from, "", 1); /* after that name */
     key_listing(&to, serve->prefix, UINT64_MAX, slice_of(NULL, 0));
     disk_scan(core, TOYSTORE_LISTING, buf_slice(&from), buf_slice(&to), SCAN_MAX,
-              resume_to(scanned, handle, 0));
+              resume_to(scan_on_result, handle, 0));
     buf_free(&from);
     buf_free(&to);
 }
 
-/* ---- the door ---- */
+/* ---- entry point ---- */
 
 static void reply_plain(struct core *core, const struct rpc_request *request,
                         enum toystore_status status, struct slice partitions)
@@ -209,7 +207,8 @@ static void reply_plain(struct core *core, const struct rpc_request *request,
                .partitions = partitions});
 }
 
-/* Whoever asks chooses by this who counts what. */
+/* Replies with the bitmap of the partitions that this node can count. The coordinator assigns the
+ * partitions by these bitmaps. */
 static void reply_partitions(struct core *core, const struct rpc_request *request)
 {
     uint32_t count = view_partition_count(core);
@@ -234,10 +233,10 @@ void sum_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not in a cluster yet");
         return;
     }
-    struct view theirs = view_of(core, 0);
-    theirs.oldest = ask.layout_oldest;
-    theirs.newest = ask.layout_newest;
-    enum admit admit = view_admit(core, 0, &theirs, request);
+    struct view request_view = view_of(core, 0);
+    request_view.oldest = ask.layout_oldest;
+    request_view.newest = ask.layout_newest;
+    enum admit admit = view_admit(core, 0, &request_view, request);
     if (admit == ADMIT_PARKED)
         return;
     if (admit == ADMIT_STALE) {
@@ -248,13 +247,13 @@ void sum_handle(struct core *core, const struct rpc_request *request)
         reply_partitions(core, request);
         return;
     }
-    bool all = true;
+    bool all_partitions = true;
     for (uint32_t p = 0; p < view_partition_count(core); p++) {
-        if (is_asked(&ask, p) && !sum_counts(core, p)) {
+        if (is_requested(&ask, p) && !sum_counts(core, p)) {
             reply_plain(core, request, TOYSTORE_MUTE, slice_of(NULL, 0));
             return;
         }
-        all = all && is_asked(&ask, p);
+        all_partitions = all_partitions && is_requested(&ask, p);
     }
     struct sum_serve *serve = pool_new(&core->sum_serves->sums, &handle);
     if (serve == NULL) {
@@ -265,7 +264,7 @@ void sum_handle(struct core *core, const struct rpc_request *request)
     *serve = (struct sum_serve){.origin = request->origin,
                                 .frame = blob_ref(request->frame),
                                 .ask = ask,
-                                .all = all,
+                                .all_partitions = all_partitions,
                                 .cursor = cursor_of(ask.prefixes.items)};
     serve_next(core, serve, handle);
 }

@@ -1,4 +1,4 @@
-/* sum_serve: what a member says of the partitions that it counts for others (PROTOCOL 14). */
+/* sum_serve: a replica's side of directory usage counts (PROTOCOL 14). */
 #ifndef TOYSTORE_CORE_SUM_SERVE_H
 #define TOYSTORE_CORE_SUM_SERVE_H
 
@@ -15,7 +15,7 @@ void sum_serves_free(struct sum_serves *serves);
 void stored_serves_init(struct pool *pool);
 void stored_serves_free(struct pool *pool);
 
-/* Has this node all of the partition, as far as it can know? */
+/* Whether this node is a replica of the partition and, as far as it knows, has all of its data. */
 bool sum_counts(struct core *core, uint32_t partition);
 
 void sum_handle(struct core *core, const struct rpc_request *request);
