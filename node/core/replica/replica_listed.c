@@ -1,8 +1,7 @@
-/* replica_listed: a damaged copy that nobody else has. The directory's index still tells its kind,
- * its attributes and which version it was; so it can be removed, replaced and moved onto, and what
- * has no value, a directory above all, is whole again.
- *
- * Enters from replica.c when the copy was found damaged; goes on in replica_wait.c. */
+/* replica_listed: recovers a corrupt record that has no other replica. The listing index still has
+ * its kind, attributes and version, so the key can be deleted, replaced or renamed onto. A record
+ * that needs no value, typically a directory, is restored completely. The operation then continues
+ * in replica_wait.c. */
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/key.h"
@@ -22,20 +21,21 @@ static void index_key(struct buf *out, struct slice key)
     key_listing(out, key_parent(key), key_cookie(name), name);
 }
 
-/* ---- whole again ---- */
+/* ---- restoring the record ---- */
 
-static void mend(struct core *core, struct replica_work *work)
+static void repair_work(struct core *core, struct replica_work *work)
 {
     (void)core;
     work->write = replica_op_of(work)->restored;
 }
 
-static void mended(struct core *core, struct replica_work *work)
+static void repair_on_done(struct core *core, struct replica_work *work)
 {
-    (void)core, (void)work; /* if it could not be written, the next one who reads it tries again */
+    (void)core, (void)work; /* if the write failed, the next read tries again */
 }
 
-/* Where entries stand that have moved is in the value. */
+/* Whether the index entry describes the whole record. A directory with its own prefix, or a rename
+ * intent record, also needs its value. */
 static bool has_no_value(const struct listing *listing)
 {
     const uint32_t moved = TOYSTORE_FLAG_PREFIX | TOYSTORE_FLAG_MOVING;
@@ -44,7 +44,8 @@ static bool has_no_value(const struct listing *listing)
             (listing->kind == TOYSTORE_DIRECTORY && (listing->attributes.flags & moved) == 0));
 }
 
-static void take(struct core *core, struct replica_op *op, const struct listing *listing)
+static void restore_from_listing(struct core *core, struct replica_op *op,
+                                 const struct listing *listing)
 {
     struct replica_work *work = &op->work;
     struct record record = {.has_register = true, .reg.ballot = listing->ballot};
@@ -65,13 +66,13 @@ static void take(struct core *core, struct replica_op *op, const struct listing 
     work->damaged = false;
     work->record = record;
     work->entry = (struct entry){.settled = true, .record = work->listed};
-    if (op->work_fn != mend)
-        replica_run(core, work->key, mend, mended, 0, 0);
+    if (op->work_fn != repair_work)
+        replica_run(core, work->key, repair_work, repair_on_done, 0, 0);
 }
 
-/* ---- asking the index ---- */
+/* ---- reading the index ---- */
 
-static void loaded(struct core *core, const struct core_event *event, struct resume resume)
+static void index_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
     struct listing listing;
@@ -80,7 +81,7 @@ static void loaded(struct core *core, const struct core_event *event, struct res
     if (event->status == 0 &&
         listing_decode(buf_slice(&index), blob_slice(event->bytes), &listing) && !listing.sloppy &&
         !ballot_none(&listing.ballot))
-        take(core, op, &listing);
+        restore_from_listing(core, op, &listing);
     buf_free(&index);
     replica_tell(core, op);
 }
@@ -92,7 +93,7 @@ bool replica_ask_index(struct core *core, struct replica_op *op)
         return false;
     struct buf index = {0};
     index_key(&index, key);
-    disk_load(core, TOYSTORE_LISTING, buf_slice(&index), resume_to(loaded, op->handle, 0));
+    disk_load(core, TOYSTORE_LISTING, buf_slice(&index), resume_to(index_on_loaded, op->handle, 0));
     buf_free(&index);
     return true;
 }
