@@ -1,7 +1,6 @@
-/* damage: which files the copies belong to that were found damaged here and are not whole yet. The
- * hash trees know the tokens of these copies; each is followed to its key, and from a part of a
- * file to the file's record, which has its names. Enters from trouble.c, which looks from time to
- * time; leaves to the disk and to ask.c. */
+/* damage: finds the files to which this node's unrepaired corrupt copies belong. The Merkle trees
+ * have the tokens of these copies. Each token is resolved to its key, and the key of a chunk or
+ * extent page to the file record, which lists the file's names. */
 #include "core/report/damage.h"
 #include "core/report/paths.h"
 
@@ -15,13 +14,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { DAMAGE_LOOKED_MAX = 64 /* copies that are followed at a time */ };
+enum { TOKENS_MAX = 64 /* copies resolved in one round */ };
 
 struct damage {
-    struct hash128 tokens[DAMAGE_LOOKED_MAX]; /* of the last round, or the one under way */
+    struct hash128 tokens[TOKENS_MAX]; /* of the current or last round */
     size_t count, at;
     bool busy;
-    struct damaged_files found, told;
+    struct damaged_files found, published;
 };
 
 struct damage *damage_new(void)
@@ -39,38 +38,38 @@ static void files_free(struct damaged_files *files)
 void damage_free(struct damage *damage)
 {
     files_free(&damage->found);
-    files_free(&damage->told);
+    files_free(&damage->published);
     free(damage);
 }
 
 const struct damaged_files *damage_files(const struct core *core)
 {
-    return &core->reports->damage->told;
+    return &core->reports->damage->published;
 }
 
-/* ---- a copy after the other ---- */
+/* ---- resolving one copy at a time ---- */
 
-static void next(struct core *core);
+static void resolve_next(struct core *core);
 
-static void add(struct core *core, struct slice name)
+static void add_name(struct core *core, struct slice name)
 {
     struct damaged_files *files = &core->reports->damage->found;
     char *text = base_string(name);
     for (size_t i = 0; i < files->count; i++)
         if (strcmp(files->names[i], text) == 0 || files->count == DAMAGED_FILES_MAX) {
-            free(text); /* another part of the same file, or one too many */
+            free(text); /* another part of the same file, or the list is full */
             return;
         }
     files->names[files->count++] = text;
 }
 
-/* .toystore/files/FILEID of a part's key; or the key itself. */
-static struct slice record_of(struct slice key, char text[sizeof KEY_FILES + OP_TEXT_SIZE])
+/* Returns .toystore/files/FILEID for the key of a chunk or extent page, and any other key as is. */
+static struct slice file_record_key(struct slice key, char text[sizeof KEY_FILES + OP_TEXT_SIZE])
 {
-    static const char *const rooms[] = {KEY_CHUNKS, KEY_PAGES};
-    for (size_t i = 0; i < ARRAY_COUNT(rooms); i++) {
-        size_t size = strlen(rooms[i]);
-        if (!key_has_prefix(key, rooms[i]) || key.size < size + OP_TEXT_SIZE)
+    static const char *const prefixes[] = {KEY_CHUNKS, KEY_PAGES};
+    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++) {
+        size_t size = strlen(prefixes[i]);
+        if (!key_has_prefix(key, prefixes[i]) || key.size < size + OP_TEXT_SIZE)
             continue;
         snprintf(text, sizeof KEY_FILES + OP_TEXT_SIZE, "%s%.*s", KEY_FILES, (int)OP_TEXT_SIZE,
                  (const char *)key.data + size);
@@ -79,7 +78,7 @@ static struct slice record_of(struct slice key, char text[sizeof KEY_FILES + OP_
     return key;
 }
 
-static void record_read(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void record_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct arena arena = {0};
     struct file_names names = {.count = 0};
@@ -92,59 +91,59 @@ static void record_read(struct core *core, uint64_t handle, const struct toystor
     while (at < names.count && file_name_is_bucket(names.items[at].key))
         at++;
     if (at < names.count)
-        add(core, names.items[at].key);
-    else if (result->status != TOYSTORE_NOT_FOUND) /* else a part that nobody needs any more */
-        add(core, slice_str(DAMAGED_UNNAMED));
+        add_name(core, names.items[at].key);
+    else if (result->status != TOYSTORE_NOT_FOUND) /* NOT_FOUND: an orphaned part */
+        add_name(core, slice_str(DAMAGED_UNNAMED));
     arena_free(&arena);
-    next(core);
+    resolve_next(core);
 }
 
-static void token_read(struct core *core, const struct core_event *event, struct resume resume)
+static void token_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct hash128 digest;
     struct slice key;
     char text[sizeof KEY_FILES + OP_TEXT_SIZE];
     (void)resume;
     if (event->status != 0 || !token_decode(blob_slice(event->bytes), &digest, &key)) {
-        next(core); /* it is whole, or gone, by now */
+        resolve_next(core); /* repaired or deleted in the meantime */
         return;
     }
-    struct slice record = record_of(key, text);
+    struct slice record = file_record_key(key, text);
     if (!key_has_prefix(record, KEY_FILES)) {
-        add(core, key);
-        next(core);
+        add_name(core, key);
+        resolve_next(core);
         return;
     }
     struct toystore_request request = {.type = TOYSTORE_GET, .key = {record.data, record.size}};
-    ask(core, &request, NULL, record_read, 0);
+    ask(core, &request, NULL, record_on_get, 0);
 }
 
-static void tell(struct core *core)
+static void publish_on_paths(struct core *core)
 {
     struct damage *damage = core->reports->damage;
-    files_free(&damage->told);
-    damage->told = damage->found;
+    files_free(&damage->published);
+    damage->published = damage->found;
     damage->found.count = 0;
     damage->busy = false;
 }
 
-static void next(struct core *core)
+static void resolve_next(struct core *core)
 {
     struct damage *damage = core->reports->damage;
     if (damage->at == damage->count) {
-        paths_find(core, damage->found.names, damage->found.count, tell);
+        paths_find(core, damage->found.names, damage->found.count, publish_on_paths);
         return;
     }
     const struct hash128 *token = &damage->tokens[damage->at++];
     disk_load(core, TOYSTORE_TOKENS, slice_of(token->bytes, sizeof token->bytes),
-              resume_to(token_read, 0, 0));
+              resume_to(token_on_loaded, 0, 0));
 }
 
 void damage_look(struct core *core)
 {
     struct damage *damage = core->reports->damage;
-    struct hash128 tokens[DAMAGE_LOOKED_MAX];
-    size_t count = tree_marks(core, tokens, DAMAGE_LOOKED_MAX);
+    struct hash128 tokens[TOKENS_MAX];
+    size_t count = tree_marks(core, tokens, TOKENS_MAX);
     bool same =
         count == damage->count && memcmp(tokens, damage->tokens, count * sizeof *tokens) == 0;
     if (damage->busy || same || !core->ready)
@@ -153,5 +152,5 @@ void damage_look(struct core *core)
     damage->count = count;
     damage->at = 0;
     damage->busy = true;
-    next(core);
+    resolve_next(core);
 }

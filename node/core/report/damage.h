@@ -1,4 +1,4 @@
-/* damage: the files whose copy at this node is damaged. */
+/* damage: the list of files of which this node has a corrupt copy. */
 #ifndef TOYSTORE_CORE_DAMAGE_H
 #define TOYSTORE_CORE_DAMAGE_H
 
@@ -6,7 +6,7 @@
 
 enum { DAMAGED_FILES_MAX = 16 };
 
-/* Instead of a name. */
+/* Listed in place of a name that cannot be determined. */
 #define DAMAGED_UNNAMED "a file whose record cannot be read"
 
 struct damaged_files {
@@ -16,9 +16,9 @@ struct damaged_files {
 
 struct damage *damage_new(void);
 void damage_free(struct damage *damage);
-/* Finds them anew, behind the call. */
+/* Starts to update the list in the background, if the set of corrupt copies has changed. */
 void damage_look(struct core *core);
-/* As they were found last; those behind the last one are not listed. */
+/* Returns the result of the last update, which has at most DAMAGED_FILES_MAX names. */
 const struct damaged_files *damage_files(const struct core *core);
 
 #endif

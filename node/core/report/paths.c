@@ -1,7 +1,6 @@
-/* paths: keys as the paths that people know. Entries of a directory stand below its id (PROTOCOL
- * 11), and nothing says where that directory is: so the tree is walked from the root, a directory
- * after the other, until all that are wanted have been seen. Enters from damage.c; leaves to ask.c.
- */
+/* paths: translates keys to the paths that users know. A directory's entries are stored under its
+ * id (PROTOCOL 11), and nothing reliably maps that id to a path. The tree is therefore walked from
+ * the root, one directory at a time, until all keys are resolved. */
 #include "core/report/paths.h"
 
 #include "core/ask/ask.h"
@@ -15,10 +14,10 @@
 enum { DIRECTORIES_MAX = 100000 };
 
 struct paths {
-    char **keys; /* the caller's: those that stand below an id become paths */
+    char **keys; /* the caller's; keys under a directory id are replaced with paths */
     size_t key_count;
     void (*done)(struct core *core);
-    char **directories; /* paths still to be listed, the first ones already freed */
+    char **directories; /* queue of paths to list; those before `first` are freed */
     size_t first, count, capacity;
     uint64_t after;
 };
@@ -28,7 +27,7 @@ struct paths *paths_new(void)
     return base_alloc(sizeof(struct paths));
 }
 
-static void forget(struct paths *paths)
+static void search_clear(struct paths *paths)
 {
     while (paths->first < paths->count)
         free(paths->directories[paths->first++]);
@@ -38,16 +37,16 @@ static void forget(struct paths *paths)
 
 void paths_free(struct paths *paths)
 {
-    forget(paths);
+    search_clear(paths);
     free(paths);
 }
 
-static bool is_wanted(const char *key)
+static bool is_unresolved(const char *key)
 {
     return key_has_prefix(slice_str(key), KEY_DIRS);
 }
 
-static char *joined(const char *directory, struct slice name)
+static char *join_path(const char *directory, struct slice name)
 {
     size_t size = strlen(directory) + 1 + name.size + 1;
     char *path = base_alloc(size);
@@ -56,23 +55,23 @@ static char *joined(const char *directory, struct slice name)
     return path;
 }
 
-/* The directory with this id stands at `path`: so do the keys below it. */
-static void place(struct paths *paths, const char *path, const struct op_id *id)
+/* Replaces the keys under directory `id` with paths under `path`. */
+static void resolve_keys(struct paths *paths, const char *path, const struct op_id *id)
 {
     char text[OP_TEXT_SIZE + 1];
     size_t head = strlen(KEY_DIRS) + OP_TEXT_SIZE;
     op_text(text, id);
     for (size_t i = 0; i < paths->key_count; i++) {
         char *key = paths->keys[i];
-        if (!is_wanted(key) || strlen(key) <= head + 1 ||
+        if (!is_unresolved(key) || strlen(key) <= head + 1 ||
             memcmp(key + strlen(KEY_DIRS), text, OP_TEXT_SIZE) != 0)
             continue;
-        paths->keys[i] = joined(path, slice_str(key + head + 1));
+        paths->keys[i] = join_path(path, slice_str(key + head + 1));
         free(key);
     }
 }
 
-static void add(struct paths *paths, char *path)
+static void queue_directory(struct paths *paths, char *path)
 {
     if (paths->count == paths->capacity) {
         paths->capacity = paths->capacity ? 2 * paths->capacity : 64;
@@ -82,9 +81,10 @@ static void add(struct paths *paths, char *path)
     paths->directories[paths->count++] = path;
 }
 
-static void next(struct core *core);
+static void list_next(struct core *core);
 
-static void listed(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void search_on_listed(struct core *core, uint64_t handle,
+                             const struct toystore_result *result)
 {
     struct paths *paths = core->reports->paths;
     const char *directory = paths->directories[paths->first];
@@ -95,26 +95,26 @@ static void listed(struct core *core, uint64_t handle, const struct toystore_res
         if (entry->kind != TOYSTORE_DIRECTORY || paths->count == DIRECTORIES_MAX)
             continue;
         struct op_id file = op_from_public(entry->attributes.file), op = op_from_public(entry->op);
-        char *path = joined(directory, slice_of(entry->name.data, entry->name.size));
-        place(paths, path, file.sequence != 0 ? &file : &op);
-        add(paths, path);
+        char *path = join_path(directory, slice_of(entry->name.data, entry->name.size));
+        resolve_keys(paths, path, file.sequence != 0 ? &file : &op);
+        queue_directory(paths, path);
     }
     if (result->status != TOYSTORE_OK || !result->more || result->entry_count == 0) {
         free(paths->directories[paths->first++]);
         paths->after = 0;
     }
-    next(core);
+    list_next(core);
 }
 
-static void next(struct core *core)
+static void list_next(struct core *core)
 {
     struct paths *paths = core->reports->paths;
-    bool wanted = false;
+    bool unresolved = false;
     for (size_t i = 0; i < paths->key_count; i++)
-        wanted = wanted || is_wanted(paths->keys[i]);
-    if (!wanted || paths->first == paths->count || core->stopping) {
+        unresolved = unresolved || is_unresolved(paths->keys[i]);
+    if (!unresolved || paths->first == paths->count || core->stopping) {
         void (*done)(struct core *) = paths->done;
-        forget(paths);
+        search_clear(paths);
         done(core);
         return;
     }
@@ -123,7 +123,7 @@ static void next(struct core *core)
                                        .simple = true,
                                        .key = {directory, strlen(directory)},
                                        .after = paths->after};
-    ask_any(core, &request, &(struct session){{0}}, listed, 0);
+    ask_any(core, &request, &(struct session){{0}}, search_on_listed, 0);
 }
 
 void paths_find(struct core *core, char **keys, size_t count, void (*done)(struct core *core))
@@ -131,6 +131,6 @@ void paths_find(struct core *core, char **keys, size_t count, void (*done)(struc
     struct paths *paths = core->reports->paths;
     assert(paths->done == NULL);
     *paths = (struct paths){.keys = keys, .key_count = count, .done = done};
-    add(paths, base_string(slice_str("")));
-    next(core);
+    queue_directory(paths, base_string(slice_str("")));
+    list_next(core);
 }

@@ -1,4 +1,4 @@
-/* paths: keys as the paths that people know. */
+/* paths: translates keys to the paths that users know. */
 #ifndef TOYSTORE_CORE_PATHS_H
 #define TOYSTORE_CORE_PATHS_H
 
@@ -6,8 +6,8 @@
 
 struct paths *paths_new(void);
 void paths_free(struct paths *paths);
-/* Replaces each key that stands below the id of a directory by its path, where that is found. One
- * search at a time; `done` may be called at once. */
+/* Replaces each key under a directory id with its path, if the directory is found. Only one search
+ * may run at a time. `done` may be called before this function returns. */
 void paths_find(struct core *core, char **keys, size_t count, void (*done)(struct core *core));
 
 #endif

@@ -1,25 +1,25 @@
-/* trouble: what is the matter in the cluster and what helps, as this node sees it. The
- * one list of it: `status`, the log, the page, health and metrics show what stands here. */
+/* trouble: the cluster's health warnings and their remedies, as this node sees them. This one list
+ * feeds `status`, the log, the dashboard, the health endpoint and the metrics. */
 #ifndef TOYSTORE_CORE_TROUBLE_H
 #define TOYSTORE_CORE_TROUBLE_H
 
 #include "core/state/state.h"
 
 struct trouble {
-    const char *what; /* a word for programs */
-    node_id member;   /* whose */
-    bool holds;       /* what else waits cannot end before this is mended */
-    bool ends;        /* by itself, so that one may wait for it */
-    char text[600];   /* one line for people: what is the matter, and what to type */
+    const char *what; /* machine-readable identifier */
+    node_id member;   /* the affected member, or 0 */
+    bool holds;       /* blocks other pending work until it is fixed */
+    bool ends;        /* resolves itself, so a caller may wait for it */
+    char text[600];   /* one line for people: the problem and the command that fixes it */
 };
 
 typedef void trouble_fn(void *arg, const struct trouble *trouble);
 void troubles_tell(struct core *core, trouble_fn *tell, void *arg);
 
-/* Looks from time to time, and logs what is new. Only a storing member does. */
+/* Starts the periodic check, which logs new warnings. Does nothing on a client. */
 void troubles_start(struct core *core);
-void troubles_soon(struct core *core); /* a copy was found damaged */
-/* What EVENT_ROOM tells of this node's disk. */
+void troubles_soon(struct core *core); /* checks early, after a corrupt copy was found */
+/* Records the state of this node's disk from an EVENT_ROOM, and logs new warnings. */
 void troubles_measured(struct core *core, const struct core_event *event);
 
 struct json;
