@@ -1,20 +1,22 @@
-/* retire_asked: somebody waits for what a process has left, as for its locks: has that ended, so
- * that nothing is taken from it any more?
+/* retire_asked: serves METHOD_ENDED. A node that waits for a process's resources, such as its
+ * locks, uses it to learn whether the session is retired, so that none of its operations is
+ * accepted.
  *
- * A client that is dead is retired in any case. The session of a storing member, whose process may
- * be started again at any time, is retired only when somebody asks here, after it has been dead for
- * as long as a client. Enters with ENDED; leaves to retire_propose.c. */
+ * A dead client's session is always retired. A storage node may be restarted at any time, so its
+ * session is retired only on this request, after it has been dead for as long as a client must
+ * be. */
 #include "core/members/members.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 
-static uint64_t patience_us(const struct core *core)
+static uint64_t retire_delay_us(const struct core *core)
 {
     return max_u64(core->config.probe_interval_ms, 10) * 1000 * RETIRE_ASKED_PROBES;
 }
 
-/* The member whose process has, or had, the session; NULL: none that is known. */
-static const struct member *owner_of(const struct core *core, const struct session *session)
+/* Returns the member whose process has or had the session, or NULL if none is known. */
+static const struct member *member_of_session(const struct core *core,
+                                              const struct session *session)
 {
     for (size_t i = 0; i < members_count(core); i++)
         if (session_compare(&members_at(core, i)->session, session) == 0)
@@ -22,13 +24,14 @@ static const struct member *owner_of(const struct core *core, const struct sessi
     return NULL;
 }
 
-/* Since when somebody has asked, again and again, and no member was known that has it. */
-static uint64_t asked_since(struct core *core, const struct session *session)
+/* Records a request about a session of no known member, and returns the time since which such
+ * requests have arrived without a long gap. */
+static uint64_t requested_since(struct core *core, const struct session *session)
 {
     struct retire_asked *asked = core->retire->asked, *oldest = asked;
     for (size_t i = 0; i < RETIRE_ASKED_MAX; i++) {
-        bool still = core->now_us - asked[i].last_us < patience_us(core) / 4;
-        if (still && session_compare(&asked[i].session, session) == 0) {
+        bool is_recent = core->now_us - asked[i].last_us < retire_delay_us(core) / 4;
+        if (is_recent && session_compare(&asked[i].session, session) == 0) {
             asked[i].last_us = core->now_us;
             return asked[i].since_us;
         }
@@ -46,15 +49,15 @@ void retire_handle_ended(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Ended");
         return;
     }
-    bool over = retire_in_force(core, &in.session);
-    const struct member *owner = over ? NULL : owner_of(core, &in.session);
+    bool ended = retire_in_force(core, &in.session);
+    const struct member *owner = ended ? NULL : member_of_session(core, &in.session);
     bool alive = owner && members_alive(core, owner->id);
-    if (!over && !alive) {
-        uint64_t since_us = owner ? owner->state_since_us : asked_since(core, &in.session);
-        if (core->now_us - since_us >= patience_us(core))
+    if (!ended && !alive) {
+        uint64_t since_us = owner ? owner->state_since_us : requested_since(core, &in.session);
+        if (core->now_us - since_us >= retire_delay_us(core))
             core->hooks->session_over(core, &in.session,
                                       owner ? owner->name : "an earlier process");
     }
     RPC_REPLY(core, &request->origin, ended_reply,
-              {.status = over ? TOYSTORE_OK : TOYSTORE_NOT_FOUND});
+              {.status = ended ? TOYSTORE_OK : TOYSTORE_NOT_FOUND});
 }
