@@ -1,16 +1,15 @@
-/* members_call: one question to several members, as quorum_call asks the owners of a key.
- *
- * Enters from whoever asks all members; leaves to rpc.c, and back. */
+/* members_call: sends one request to several members, and calls back once with all of their
+ * replies. */
 #include <stdlib.h>
 
 #include "core/rpc/rpc_priv.h"
 
-enum { MEMBERS_CALLS_MAX = 1 << 20 }; /* those who ask have limits of their own */
+enum { MEMBERS_CALLS_MAX = 1 << 20 }; /* the callers have their own limits */
 
 struct members_call {
     members_done_fn *done;
     uint64_t handle;
-    size_t open, count;
+    size_t pending, count;
     struct rpc_answer *answers;
 };
 
@@ -21,15 +20,15 @@ static void call_free(struct members_call *call)
     free(call->answers);
 }
 
-static void answered(struct core *core, uint64_t own, uint64_t index,
-                     const struct rpc_answer *answer)
+static void call_on_reply(struct core *core, uint64_t own, uint64_t index,
+                          const struct rpc_answer *answer)
 {
     struct members_call *call = pool_get(&core->rpc->members_calls, own);
     node_id from = call->answers[index].from;
     call->answers[index] = *answer;
     call->answers[index].from = from;
     blob_ref(answer->frame);
-    if (--call->open > 0)
+    if (--call->pending > 0)
         return;
     call->done(core, call->handle, call->answers, call->count);
     call_free(call);
@@ -46,7 +45,7 @@ void members_call(struct core *core, const node_id *members, size_t count, enum 
     call->answers = base_alloc(count * sizeof *call->answers);
     for (size_t i = 0; i < count; i++) {
         call->answers[i].from = members[i];
-        rpc_call(core, members[i], method, blob_ref(params), timeout_ms, answered, own, i);
+        rpc_call(core, members[i], method, blob_ref(params), timeout_ms, call_on_reply, own, i);
     }
     blob_unref(&params);
 }

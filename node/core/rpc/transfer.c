@@ -1,12 +1,10 @@
-/* transfer: see transfer.h.
- *
- * Enters from whoever sends records; leaves to rpc.c. */
+/* transfer: encoding and decoding for Transfer requests of one record; see transfer.h. */
 #include "core/rpc/transfer.h"
 
 #include "wire/pack.h"
 
-/* The records are the last field: an empty list of them is one byte, and makes room for one item,
- * which is so encoded where it stays. */
+/* The records are the last field, and an empty list takes one byte. Replacing that byte with the
+ * header of a one-item list lets the caller encode the item in place. */
 void transfer_pack_head(struct buf *out, struct transfer_request head)
 {
     head.records = (struct wire_list){0};

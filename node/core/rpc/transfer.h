@@ -1,17 +1,18 @@
-/* transfer: records on their way to a member, and what became of one there. */
+/* transfer: helpers for sending one record to a member and reading the result. */
 #ifndef TOYSTORE_CORE_TRANSFER_H
 #define TOYSTORE_CORE_TRANSFER_H
 
 #include "core/rpc/rpc.h"
 
-/* `head` without its records; one item follows. */
+/* Encodes `head` without its records. The caller must append exactly one item. */
 void transfer_pack_head(struct buf *out, struct transfer_request head);
-/* A Transfer of one record. */
+/* Returns the parameters of a Transfer of one record. */
 struct blob *transfer_pack(struct transfer_request head, const struct transfer_item *item);
 
-/* The answer to that, as if the record had been the request. False: it cannot be read. */
+/* Decodes the reply to such a Transfer, with the record's result as the status. Returns false if
+ * the reply is malformed. */
 bool transfer_result(struct slice result, struct replica_reply *ret);
-/* Its status alone. */
+/* Like transfer_result(), but returns only the status, which may also be that of a failed RPC. */
 enum toystore_status transfer_status(const struct rpc_answer *answer);
 
 #endif
