@@ -5,7 +5,7 @@
 #include "wire/messages.h"
 
 enum {
-    /* Of the values in one record, where a copy has failed; the rest is for the other fields. */
+    /* Limit for the values in one record when a copy has failed. The rest is for other fields. */
     INLINE_BYTES_MAX = RECORD_SIZE_MAX - 64 * 1024,
     /* Puts that follow each other this closely may all have missed their quorum: a round that
      * comes later finds the earlier one sealed, and deals with it first. */
@@ -42,7 +42,7 @@ static uint64_t stamp(const struct past_rules *rules, const struct record *base,
 
 /* ---- reading ---- */
 
-/* For a time at which the register, if there is one, was already current. */
+/* Finds the version that was visible at a time when the register, if any, was already current. */
 static enum past_sight current_at(struct arena *arena, const struct record *record, uint64_t at_us,
                                   const struct version **ret_version)
 {
@@ -139,7 +139,7 @@ static void leave_out_value(struct past *past, enum past_how how)
 }
 
 /* An absence needs no entry if no older entry precedes it. */
-static bool says_nothing(const struct past *past, size_t older_count)
+static bool is_redundant(const struct past *past, size_t older_count)
 {
     return older_count == 0 && past->how != PAST_GAP && past->version.kind == TOYSTORE_TOMBSTONE;
 }
@@ -153,9 +153,10 @@ bool past_is_needed(const struct past_rules *rules, const struct reg *reg, size_
            !is_forgotten(rules, past, end_us);
 }
 
-/* Only a node that cannot read the settings gets here. The oldest entries are those of listed
- * snapshots, so the gap is made among the newest. */
-static size_t make_room(struct past *list, size_t count)
+/* Cuts the list to PAST_VERSIONS_MAX entries and returns the new count. Only a node that cannot
+ * read the settings exceeds it. The oldest entries belong to listed snapshots, so the gap is made
+ * among the newest. */
+static size_t limit_count(struct past *list, size_t count)
 {
     if (count <= PAST_VERSIONS_MAX)
         return count;
@@ -165,7 +166,7 @@ static size_t make_room(struct past *list, size_t count)
     return PAST_VERSIONS_MAX;
 }
 
-/* Makes the entries that snapshots need the history of `reg`, whose stamp is set. */
+/* Sets the history of `reg` to the entries that snapshots need. Its stamp must be set. */
 static void keep_needed(const struct past_rules *rules, struct past *list, size_t count,
                         struct reg *reg)
 {
@@ -175,11 +176,11 @@ static void keep_needed(const struct past_rules *rules, struct past *list, size_
         if (is_forgotten(rules, &list[i], end_us))
             list[i] = entry_without_value(list[i].since_us, PAST_WHOLE);
         if (retention_needs(rules->plan, list[i].since_us, end_us, NULL) &&
-            !says_nothing(&list[i], kept))
+            !is_redundant(&list[i], kept))
             list[kept++] = list[i];
     }
     reg->past = list;
-    reg->past_count = make_room(list, kept);
+    reg->past_count = limit_count(list, kept);
 }
 
 static struct past *copy_list(struct arena *arena, const struct reg *reg, size_t more)
@@ -198,7 +199,7 @@ void past_let_go(struct arena *arena, const struct past_rules *rules, struct reg
 
 /* ---- a put ---- */
 
-/* The next time after `after_us` at which a sloppy put changes what the record shows. */
+/* Returns the next time after `after_us` at which a sloppy put changes the visible version. */
 static uint64_t next_change_us(const struct record *base, uint64_t after_us)
 {
     uint64_t next_us = UINT64_MAX;
@@ -227,7 +228,8 @@ static struct past entry_at(struct arena *arena, const struct past_rules *rules,
     return past;
 }
 
-/* The history of `base`, followed by what `base` has shown until the stamp of `reg`. */
+/* Gives `reg` the history of `base`, followed by the versions that were visible in `base` until the
+ * stamp of `reg`. Returns that list. */
 static struct past *inherit(struct arena *arena, const struct past_rules *rules,
                             const struct record *base, struct reg *reg)
 {
@@ -275,7 +277,8 @@ static const struct past_copy *copy_of(const struct past_rules *rules, const str
     return NULL;
 }
 
-/* A sloppy put can have several entries, which share one copy. */
+/* Describes the copy to store for list[first]. A sloppy put can have several entries, which share
+ * one copy. */
 static struct past_copy wanted_copy(const struct past *list, size_t count, size_t first)
 {
     size_t last = count - 1;
@@ -298,7 +301,8 @@ static void refer_to_copy(struct arena *arena, struct past *past, const struct p
     buf_free(&name);
 }
 
-/* Every put of a live register carries its whole history, so large values move to copies. */
+/* Moves large values to copies, because every put of a live register carries its whole history.
+ * Returns false if the copy *ret_copy must be stored first. */
 static bool move_to_copies(struct arena *arena, const struct past_rules *rules, struct past *list,
                            const struct reg *reg, struct past_copy *ret_copy)
 {

@@ -60,7 +60,7 @@ enum past_sight {
     PAST_COPIED,  /* *ret_version, whose value and extra are in a copy */
     PAST_UNKNOWN  /* the version is lost */
 };
-/* What the snapshot at the logical time `at_us` shows of the record. */
+/* Finds the version of the record that the snapshot at the logical time `at_us` shows. */
 enum past_sight past_at(struct arena *arena, const struct past_rules *rules,
                         const struct record *record, uint64_t at_us,
                         const struct version **ret_version);

@@ -1,4 +1,4 @@
-/* quota: see quota.h. */
+/* quota: usage accounting between counts; see quota.h. */
 #include "rules/quota.h"
 
 void quota_begin(struct quota_use *use)
@@ -20,21 +20,22 @@ void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS])
     use->known = !use->spoilt;
 }
 
-/* Has it told anything since the count ended? Then what it tells now is of after that. */
-static bool has_told(struct quota_use *use, const struct session *teller)
+/* Records a report from the session, and returns whether it has reported before since the last
+ * count ended. If so, its new report covers only changes after that count. */
+static bool note_reporter(struct quota_use *use, const struct session *reporter)
 {
     for (size_t i = 0; i < use->teller_count; i++)
-        if (session_compare(&use->tellers[i], teller) == 0)
+        if (session_compare(&use->tellers[i], reporter) == 0)
             return true;
     if (use->teller_count < QUOTA_TELLERS_MAX)
-        use->tellers[use->teller_count++] = *teller;
+        use->tellers[use->teller_count++] = *reporter;
     return false;
 }
 
-void quota_told(struct quota_use *use, const struct session *teller,
+void quota_told(struct quota_use *use, const struct session *reporter,
                 const struct quota_change *change)
 {
-    bool counts = has_told(use, teller);
+    bool counts = note_reporter(use, reporter);
     for (int k = 0; k < QUOTA_KINDS; k++) {
         if (counts)
             use->since.added[k] += change->added[k];

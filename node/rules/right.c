@@ -7,8 +7,8 @@ static bool is_plain(uint8_t byte)
     return byte > ' ' && byte < 0x7f && byte != ':' && byte != '%';
 }
 
-/* A key of a user's: whole names with one slash between them. */
-static bool is_place(struct slice key)
+/* Whether the key is a valid, unreserved path that is short enough for a scope. */
+static bool is_user_key(struct slice key)
 {
     char error[160];
     return key.size <= RIGHT_BELOW_MAX && key_check(key, error, sizeof error) == TOYSTORE_OK &&
@@ -18,7 +18,7 @@ static bool is_place(struct slice key)
 bool right_name(bool writes, struct slice below, struct buf *ret)
 {
     static const char digits[] = "0123456789ABCDEF";
-    if (!is_place(below) || (writes && below.size == 0))
+    if (!is_user_key(below) || (writes && below.size == 0))
         return false;
     buf_append(ret, writes ? "w/" : "r/", 2);
     for (size_t i = 0; i < below.size; i++) {
@@ -60,10 +60,10 @@ bool right_read(struct slice name, struct right *ret)
             return false;
         ret->below[ret->size++] = byte;
     }
-    return is_place(slice_of(ret->below, ret->size)) && (ret->size != 0 || !ret->writes);
+    return is_user_key(slice_of(ret->below, ret->size)) && (ret->size != 0 || !ret->writes);
 }
 
-/* `..` and the like are refused behind every door; here they lead nowhere, too. */
+/* Every entry point rejects keys with `..` and the like. They are denied here as well. */
 bool right_allows(const struct right *right, bool writes, struct slice key)
 {
     char error[160];

@@ -1,7 +1,7 @@
-/* right: what somebody may do who has no secret of the cluster, but a password or a certificate for
- * one directory, or for reading alone. All of it stands in a name, which the password or the
- * certificate is made for: r/photos may read below photos, w/photos may write there too, r/ may
- * read everything. */
+/* right: the access scope of a client that has no cluster secret, but a password or certificate
+ * that is read-only or limited to one directory. The credential is issued for a name that encodes
+ * the whole scope: r/photos may read below photos, w/photos may also write there, and r/ may read
+ * everything. */
 #ifndef TOYSTORE_RULES_RIGHT_H
 #define TOYSTORE_RULES_RIGHT_H
 
@@ -11,17 +11,18 @@ enum { RIGHT_BELOW_MAX = 1000, RIGHT_NAME_MAX = 2 + 3 * RIGHT_BELOW_MAX };
 
 struct right {
     bool writes;
-    uint16_t size;                  /* 0: everywhere */
-    uint8_t below[RIGHT_BELOW_MAX]; /* a key */
+    uint16_t size;                  /* length of `below`; 0: the whole tree */
+    uint8_t below[RIGHT_BELOW_MAX]; /* the directory's key */
 };
 
-/* The name that says it: bytes that are no plain ASCII, and those that end a user's name in HTTP,
- * as %XX. False: nobody can be given this; to write everywhere takes the secret. */
+/* Appends the scope's name to `ret`. Bytes other than visible ASCII, '%', and ':' (which ends a
+ * user name in HTTP) are written as %XX. Returns false for an invalid scope; write access to the
+ * whole tree requires the secret. */
 bool right_name(bool writes, struct slice below, struct buf *ret);
-/* What the name says. False: it is none of these. */
+/* Parses a scope name. Returns false if it is invalid. */
 bool right_read(struct slice name, struct right *ret);
-/* May he read what stands under the key, or change it? Of the directory itself he changes nothing.
- */
+/* Whether the scope permits reading the key or, with `writes`, changing it. The scope's directory
+ * itself can only be read. */
 bool right_allows(const struct right *right, bool writes, struct slice key);
 
 #endif
