@@ -55,7 +55,7 @@ static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *
     return good;
 }
 
-/* Ed25519 has its own hash. */
+/* Ed25519 hashes the message itself, so only ECDSA needs a digest. */
 static bool sign(X509 *certificate, EVP_PKEY *key)
 {
     return X509_sign(certificate, key, EVP_PKEY_is_a(key, "EC") ? EVP_sha256() : NULL) > 0;
@@ -63,7 +63,8 @@ static bool sign(X509 *certificate, EVP_PKEY *key)
 
 /* ---- authorities ---- */
 
-/* The first bytes of `tag` go into the name, which then tells those of two secrets apart. */
+/* Fills in and self-signs an authority's certificate. The first bytes of `tag` go into the name, to
+ * distinguish the authorities of different secrets. */
 static bool fill_authority(struct authority *authority, const char *title, const uint8_t *tag,
                            const uint8_t *serial)
 {
@@ -141,8 +142,8 @@ static EVP_PKEY *p256_key_from_seed(const uint8_t seed[P256_SEED_SIZE])
     return key;
 }
 
-/* Name and key follow from the secret. The serial number is random: ECDSA signatures differ each
- * time, and NSS refuses two different certificates with the same issuer and number. */
+/* The name and key are derived from the secret. The serial number is random: ECDSA signatures
+ * differ each time, and NSS refuses two different certificates with the same issuer and number. */
 bool browser_authority_new(const char *secret, struct authority *ret)
 {
     static const char title[] = "toystore https";
@@ -201,23 +202,24 @@ char *certificate_right(const X509 *certificate)
     return right;
 }
 
-/* ---- what they give ---- */
+/* ---- issued certificates ---- */
 
-/* Who calls in another language may want to see the name that it has dialed. */
-static void name_host(const char *host, char *ret, size_t size)
+/* Includes the host, because a TLS client in another language may verify the name that it
+ * dialed. */
+static void format_alt_names(const char *host, char *ret, size_t size)
 {
     uint8_t address[16];
     bool number = inet_pton(AF_INET, host, address) == 1 || inet_pton(AF_INET6, host, address) == 1;
     snprintf(ret, size, "DNS:toystore,%s:%.255s", number ? "IP" : "DNS", host);
 }
 
-static bool fill_own(const struct own_certificate *own, const struct authority *authority,
-                     enum authority_kind kind, const char *names)
+static bool fill_certificate(const struct own_certificate *own, const struct authority *authority,
+                             enum authority_kind kind, const char *names)
 {
     X509 *certificate = own->certificate, *issuer = authority->certificate;
     bool member = kind == AUTHORITY_MEMBERS;
     uint8_t serial[SERIAL_SIZE];
-    char secret[64]; /* random bytes, whatever their form */
+    char secret[64]; /* used only as random bytes */
     if (secret_new(secret, sizeof secret) < 0)
         return false;
     memcpy(serial, secret, sizeof serial);
@@ -237,11 +239,11 @@ static bool fill_own(const struct own_certificate *own, const struct authority *
            sign(certificate, authority->key);
 }
 
-static bool make_own(const struct authority *authority, enum authority_kind kind, const char *names,
-                     EVP_PKEY *key, struct own_certificate *ret)
+static bool issue_certificate(const struct authority *authority, enum authority_kind kind,
+                              const char *names, EVP_PKEY *key, struct own_certificate *ret)
 {
     *ret = (struct own_certificate){.key = key, .certificate = X509_new()};
-    if (ret->key && ret->certificate && fill_own(ret, authority, kind, names))
+    if (ret->key && ret->certificate && fill_certificate(ret, authority, kind, names))
         return true;
     own_certificate_free(ret);
     return false;
@@ -252,15 +254,15 @@ bool own_certificate_new(const struct authority *authority, enum authority_kind 
 {
     char names[400];
     bool right = kind == AUTHORITY_RIGHTS;
-    name_host(right ? "" : host_or_right, names, sizeof names);
-    return make_own(authority, kind, right ? host_or_right : names,
-                    EVP_PKEY_Q_keygen(NULL, NULL, "ED25519"), ret);
+    format_alt_names(right ? "" : host_or_right, names, sizeof names);
+    return issue_certificate(authority, kind, right ? host_or_right : names,
+                             EVP_PKEY_Q_keygen(NULL, NULL, "ED25519"), ret);
 }
 
 bool browser_certificate_new(const struct authority *authority, const char *names,
                              struct own_certificate *ret)
 {
-    return make_own(authority, AUTHORITY_MEMBERS, names, EVP_EC_gen("P-256"), ret);
+    return issue_certificate(authority, AUTHORITY_MEMBERS, names, EVP_EC_gen("P-256"), ret);
 }
 
 void own_certificate_free(struct own_certificate *own)

@@ -1,8 +1,8 @@
-/* certificate: the cluster's authorities, whose keys follow from the secret, and the certificates
- * that they give: to members, which each process makes for itself at its start; to clients, which
- * have no secret, and are never members; and to clients with a right (rules/right.h), whom an older
- * node would take for one of the others if they had the same authority. None of them ends: validity
- * does not hang on clocks. */
+/* certificate: the cluster's certificate authorities, whose keys are derived from the secret, and
+ * the certificates that they issue. Each process issues its own member certificate at startup.
+ * Client certificates are for callers that have no secret and are never members. Clients with a
+ * limited scope (rules/right.h) have a separate authority, because an older node would otherwise
+ * give them full access. No certificate expires, so validity does not depend on clocks. */
 #ifndef TOYSTORE_SECRET_CERTIFICATE_H
 #define TOYSTORE_SECRET_CERTIFICATE_H
 
@@ -23,8 +23,8 @@ bool authority_new(const char *secret, enum authority_kind kind, struct authorit
 bool browser_authority_new(const char *secret, struct authority *ret);
 void authority_free(struct authority *authority);
 
-/* A new key, and its certificate; of a member it names the address that it is reached at, of a
- * client with a right that one. */
+/* A new key and its certificate. A member's certificate names its address, and a limited client's
+ * names its scope. */
 struct own_certificate {
     EVP_PKEY *key;
     X509 *certificate;
@@ -41,9 +41,9 @@ void own_certificate_free(struct own_certificate *own);
  * authority for browsers comes first, because they import only one certificate from a file. */
 bool authorities_write(FILE *file, const struct secrets *secrets);
 
-/* Who gave it? Of one that was found to be from one of them. */
+/* Returns the authority that issued a certificate. The certificate must already be verified. */
 enum authority_kind certificate_kind(const X509 *certificate);
-/* The right that it was given for; a string to be freed. */
+/* Returns the name of the certificate's scope. The caller frees the string. */
 char *certificate_right(const X509 *certificate);
 
 #endif

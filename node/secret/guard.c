@@ -10,7 +10,7 @@ static bool trust(SSL_CTX *context, const struct authority *authority)
     return X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority->certificate) == 1;
 }
 
-/* Members are let in, and clients; only members answer. */
+/* Trusts members and clients on incoming connections, but only members on outgoing ones. */
 static bool trust_all(struct guard *guard)
 {
     bool good = true;
@@ -27,7 +27,7 @@ static bool trust_all(struct guard *guard)
     return good;
 }
 
-static bool use_own(struct guard *guard, const char *host)
+static bool use_own_certificate(struct guard *guard, const char *host)
 {
     struct authority members;
     struct own_certificate own = {0};
@@ -42,7 +42,7 @@ static bool use_own(struct guard *guard, const char *host)
     return good;
 }
 
-/* Nothing of a connection is kept for the next one, and no clock is asked. */
+/* Creates a TLS 1.3 context without session resumption or checks of validity periods. */
 static SSL_CTX *context_new(const SSL_METHOD *method)
 {
     SSL_CTX *context = SSL_CTX_new(method);
@@ -68,7 +68,7 @@ struct guard *guard_new(const struct secrets *secrets, const char *host, char *e
     guard->secrets = *secrets;
     guard->accepts = context_new(TLS_server_method());
     guard->calls = context_new(TLS_client_method());
-    if (guard->accepts && guard->calls && trust_all(guard) && use_own(guard, host) &&
+    if (guard->accepts && guard->calls && trust_all(guard) && use_own_certificate(guard, host) &&
         seal_init(guard))
         return guard;
     snprintf(error, error_size,

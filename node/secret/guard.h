@@ -1,5 +1,5 @@
-/* guard: what a process needs so that nobody without the secret gets in, or can read on the way:
- * its own certificate, whom it accepts, and the keys of datagrams. */
+/* guard: a process's credentials for authentication and encryption: its own certificate, the
+ * authorities that it trusts, and the keys for datagrams. */
 #ifndef TOYSTORE_SECRET_GUARD_H
 #define TOYSTORE_SECRET_GUARD_H
 
@@ -8,11 +8,12 @@
 
 struct guard;
 
-/* `host`: the address that it is found at. NULL: this OpenSSL cannot do it, and `error` says so. */
+/* Creates the credentials for a process that is reached at `host`. Returns NULL, with a message in
+ * `error`, if OpenSSL lacks a required algorithm. */
 struct guard *guard_new(const struct secrets *secrets, const char *host, char *error,
                         size_t error_size);
 void guard_free(struct guard *guard);
-/* Who has no secret is let in, too, and may be all that answers. */
+/* Whether peers without a secret are also accepted, as callers and as servers. */
 bool guard_is_open(const struct guard *guard);
 
 /* ---- tls.c: connections, TLS 1.3 with a certificate on both sides ---- */
@@ -21,23 +22,24 @@ struct tls;
 
 struct tls *tls_new(const struct guard *guard, bool accepts); /* NULL: no memory */
 void tls_free(struct tls *tls);
-/* Takes what has come off *bytes, and writes to `plain` what it says: so many bytes. 0: more must
- * come. -EBADMSG: it comes from somebody else. `answer` gets what is to be sent at once. */
+/* Consumes received data from *bytes and decrypts it into `plain`. Returns the number of plaintext
+ * bytes, 0 if more input is needed, or -EBADMSG if authentication fails. Data that must be sent to
+ * the peer at once is appended to `answer`. */
 ssize_t tls_read(struct tls *tls, struct slice *bytes, uint8_t *plain, size_t room,
                  struct buf *answer);
-/* Is there more of what has come, which could not be read yet for want of room? */
+/* Whether received data is left that did not fit into the buffer of tls_read(). */
 bool tls_holds(const struct tls *tls);
-/* Appends to `bytes` what is to be sent instead. False: the connection is broken. */
+/* Encrypts `plain` and appends the result to `bytes`. Returns false if the connection is broken. */
 bool tls_write(struct tls *tls, struct slice plain, struct buf *bytes);
-bool tls_ready(const struct tls *tls); /* both have shown who they are */
-/* Would the other one be let in by this guard, too? */
+bool tls_ready(const struct tls *tls); /* the handshake is complete */
+/* Whether `guard` would also accept the peer's certificate. */
 bool tls_is_trusted(const struct tls *tls, const struct guard *guard);
-/* The other one has a client's certificate, and no secret. */
+/* Whether the peer has a client certificate, and therefore no secret. */
 bool tls_is_client(const struct tls *tls);
-/* The name of the right that his certificate is for (rules/right.h), a string to be freed; NULL: it
- * is not limited so. */
+/* Returns the name of the peer's scope (rules/right.h), which the caller frees, or NULL if its
+ * certificate is not limited. */
 char *tls_right(const struct tls *tls);
-/* Is this how a connection begins? */
+/* Whether `bytes` looks like the start of a TLS handshake. */
 static inline bool tls_begins(struct slice bytes)
 {
     return bytes.size > 0 && bytes.data[0] == 0x16;
@@ -47,9 +49,11 @@ static inline bool tls_begins(struct slice bytes)
 
 enum { SEAL_OVERHEAD = 41 };
 
-/* `ret` has room for the datagram and the overhead. The size; 0: it failed. */
+/* Encrypts a datagram into `ret`, which needs SEAL_OVERHEAD more bytes than the datagram. Returns
+ * the size, or 0 on failure. */
 size_t seal(struct guard *guard, struct slice datagram, uint8_t *ret);
-/* `ret` has room for `sealed`. -EBADMSG: nobody of this cluster has sent it. */
+/* Decrypts a datagram into `ret`, which needs sealed.size bytes. Returns the size, or -EBADMSG if
+ * no accepted secret authenticates it. */
 ssize_t unseal(const struct guard *guard, struct slice sealed, uint8_t *ret);
 bool is_sealed(struct slice datagram);
 

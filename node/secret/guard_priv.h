@@ -1,4 +1,4 @@
-/* guard_priv: for the files of this room. */
+/* guard_priv: the definition of struct guard, private to this module. */
 #ifndef TOYSTORE_SECRET_GUARD_PRIV_H
 #define TOYSTORE_SECRET_GUARD_PRIV_H
 
@@ -11,9 +11,9 @@ enum { SEAL_SALT_SIZE = 16, SEAL_KEY_SIZE = 16 };
 struct guard {
     struct secrets secrets;
     SSL_CTX *accepts, *calls;
-    uint8_t salt[SEAL_SALT_SIZE]; /* of this process: no two seal with the same key */
+    uint8_t salt[SEAL_SALT_SIZE]; /* random, so that no two processes encrypt with the same key */
     uint8_t key[SEAL_KEY_SIZE];
-    uint64_t sealed; /* datagrams so far */
+    uint64_t sealed; /* datagrams encrypted so far */
 };
 
 bool seal_init(struct guard *guard);

@@ -1,22 +1,21 @@
-/* seal: datagrams that only who has the secret can make or read. Each process has a key of its own,
- * which follows from the secret and a salt that is sent along, and counts what it has sealed: so no
- * two datagrams have the same key and number.
+/* seal: authenticated encryption of datagrams. Each process derives its own key from the secret and
+ * a salt that it sends along, and numbers its datagrams, so no key and nonce are used twice.
  *
  *     0xc1 | salt, 16 | number, 8 | the datagram, encrypted | tag, 16
  *
- * A datagram that is repeated, soon or years later, says what was true once: gossip goes by numbers
- * that only grow, and takes it for what it is. */
+ * Replays are harmless, even years later: gossip is ordered by numbers that only grow, so an old
+ * datagram is recognized as outdated. */
 #include "secret/guard_priv.h"
 
 #include <openssl/evp.h>
 #include <sys/random.h>
 
-enum { MARK = 0xc1, NUMBER_SIZE = 8, TAG_SIZE = 16, NONCE_SIZE = 12 };
+enum { MAGIC = 0xc1, NUMBER_SIZE = 8, TAG_SIZE = 16, NONCE_SIZE = 12 };
 enum { HEAD_SIZE = 1 + SEAL_SALT_SIZE + NUMBER_SIZE };
 
 static_assert(SEAL_OVERHEAD == HEAD_SIZE + TAG_SIZE, "guard.h says it");
 
-static bool key_of(const char *secret, const uint8_t *salt, uint8_t *ret)
+static bool derive_key(const char *secret, const uint8_t *salt, uint8_t *ret)
 {
     return secret_derive(secret, "toystore gossip", slice_of(salt, SEAL_SALT_SIZE), ret,
                          SEAL_KEY_SIZE);
@@ -25,7 +24,7 @@ static bool key_of(const char *secret, const uint8_t *salt, uint8_t *ret)
 bool seal_init(struct guard *guard)
 {
     return getrandom(guard->salt, sizeof guard->salt, 0) == sizeof guard->salt &&
-           key_of(guard->secrets.texts[0], guard->salt, guard->key);
+           derive_key(guard->secrets.texts[0], guard->salt, guard->key);
 }
 
 static void nonce_of(const uint8_t *head, uint8_t ret[NONCE_SIZE])
@@ -39,7 +38,7 @@ size_t seal(struct guard *guard, struct slice datagram, uint8_t *ret)
     uint8_t nonce[NONCE_SIZE], *body = ret + HEAD_SIZE;
     uint64_t number = ++guard->sealed;
     int size = 0, rest = 0;
-    ret[0] = MARK;
+    ret[0] = MAGIC;
     memcpy(ret + 1, guard->salt, SEAL_SALT_SIZE);
     for (unsigned i = 0; i < NUMBER_SIZE; i++)
         ret[1 + SEAL_SALT_SIZE + i] = (uint8_t)(number >> 8 * i);
@@ -57,7 +56,7 @@ size_t seal(struct guard *guard, struct slice datagram, uint8_t *ret)
 
 bool is_sealed(struct slice datagram)
 {
-    return datagram.size >= SEAL_OVERHEAD && datagram.data[0] == MARK;
+    return datagram.size >= SEAL_OVERHEAD && datagram.data[0] == MAGIC;
 }
 
 static bool unseal_with(const uint8_t *key, struct slice sealed, uint8_t *ret)
@@ -83,7 +82,8 @@ ssize_t unseal(const struct guard *guard, struct slice sealed, uint8_t *ret)
     if (!is_sealed(sealed))
         return -EBADMSG;
     for (unsigned i = 0; i < guard->secrets.count; i++)
-        if (key_of(guard->secrets.texts[i], sealed.data + 1, key) && unseal_with(key, sealed, ret))
+        if (derive_key(guard->secrets.texts[i], sealed.data + 1, key) &&
+            unseal_with(key, sealed, ret))
             return (ssize_t)(sealed.size - SEAL_OVERHEAD);
     return -EBADMSG;
 }

@@ -12,7 +12,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
-static int take_line(struct secrets *secrets, const char *word, char *error, size_t error_size)
+static int parse_line(struct secrets *secrets, const char *word, char *error, size_t error_size)
 {
     size_t size = strlen(word);
     if (strcasecmp(word, "open") == 0) {
@@ -41,7 +41,7 @@ int secrets_parse(char *text, struct secrets *ret, char *error, size_t error_siz
     for (unsigned number = 1; (line = text_line(&text)) != NULL; number++) {
         char *word = base_string(slice_str(line));
         const char *value = text_value(word);
-        int status = *value ? take_line(ret, value, reason, sizeof reason) : 0;
+        int status = *value ? parse_line(ret, value, reason, sizeof reason) : 0;
         OPENSSL_cleanse(word, strlen(word));
         free(word);
         if (status < 0) {
@@ -55,7 +55,8 @@ int secrets_parse(char *text, struct secrets *ret, char *error, size_t error_siz
     return -EINVAL;
 }
 
-/* Of its group it may be: a service reads what root has written for it. */
+/* Rejects a file that others can access or its group can write. The group may read it, so that a
+ * service can use a file that root has written. */
 static int check_mode(const char *path, char *error, size_t error_size)
 {
     struct stat st;
@@ -87,8 +88,8 @@ int secrets_read(const char *path, struct secrets *ret, char *error, size_t erro
     return status;
 }
 
-/* Six bits of each byte. */
-static void spell(const uint8_t *bytes, size_t size, char *ret)
+/* Encodes the low six bits of each byte as one character. */
+static void encode_text(const uint8_t *bytes, size_t size, char *ret)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     for (size_t i = 0; i < size; i++)
@@ -101,7 +102,7 @@ int secret_new(char *ret, size_t size)
     uint8_t bytes[43]; /* 258 bits in all */
     if (size <= sizeof bytes || getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
         return -EIO;
-    spell(bytes, sizeof bytes, ret);
+    encode_text(bytes, sizeof bytes, ret);
     return 0;
 }
 
@@ -110,7 +111,7 @@ static OSSL_PARAM bytes_param(const char *name, struct slice bytes)
     union {
         const uint8_t *bytes;
         void *memory;
-    } data = {.bytes = bytes.data}; /* is only read */
+    } data = {.bytes = bytes.data}; /* OpenSSL only reads it */
     return OSSL_PARAM_construct_octet_string(name, data.memory, bytes.size);
 }
 
@@ -138,7 +139,7 @@ static char *derive_text(const char *secret, const char *purpose, struct slice s
     if (!secret_derive(secret, purpose, salt, bytes, sizeof bytes))
         return NULL;
     char *password = base_alloc(sizeof bytes + 1);
-    spell(bytes, sizeof bytes, password);
+    encode_text(bytes, sizeof bytes, password);
     return password;
 }
 

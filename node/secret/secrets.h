@@ -1,6 +1,6 @@
-/* secrets: the file that lets a process into its cluster. One secret a line: the first is the
- * process's own, all are accepted, so that it can be changed without a stop. A line `open` also
- * lets in who has none, for the time in which a running cluster gets its first. */
+/* secrets: the cluster secret file, with one secret per line. The process uses the first and
+ * accepts all of them, so a secret can be rotated without downtime. A line `open` also admits peers
+ * without a secret, for the time in which a running cluster gets its first one. */
 #ifndef TOYSTORE_SECRET_SECRETS_H
 #define TOYSTORE_SECRET_SECRETS_H
 
@@ -16,21 +16,21 @@ struct secrets {
     char texts[SECRETS_MAX][SECRET_SIZE_MAX + 1];
 };
 
-/* 0, or a negative errno with a message that says how to mend it. */
+/* Reads the file. Returns 0, or a negative errno with a message that names the remedy. */
 int secrets_read(const char *path, struct secrets *ret, char *error, size_t error_size);
-/* The same of the file's text, which is changed. */
+/* Like secrets_read(), for the file's contents. Modifies `text`. */
 int secrets_parse(char *text, struct secrets *ret, char *error, size_t error_size);
-/* A new one, drawn by the kernel. */
+/* Generates a secret from the kernel's random source. Returns 0 or -EIO. */
 int secret_new(char *ret, size_t size);
 
-/* The password of HTTP requests, a string to be freed; NULL: it failed. */
+/* Returns the password for HTTP requests, which the caller frees, or NULL on failure. */
 char *secret_password(const char *secret);
-/* From this one follow the passwords of rights (rules/right.h), each by its name: strings as above.
- */
+/* Derive the secret for limited scopes (rules/right.h), and from it the password for one scope
+ * name. Both return strings as secret_password() does. */
 char *secret_of_rights(const char *secret);
 char *right_password(const char *secret_of_rights, struct slice name);
-/* A key of so many bytes for one purpose: what is known of one says nothing of another, nor of the
- * secret. `salt` may be empty. */
+/* Derives a key of `size` bytes for one purpose with HKDF. The key reveals nothing about other keys
+ * or the secret. `salt` may be empty. */
 bool secret_derive(const char *secret, const char *purpose, struct slice salt, uint8_t *ret,
                    size_t size);
 

@@ -1,19 +1,18 @@
-/* tls: OpenSSL between bytes that have come and bytes that are to be sent; who moves them is no
- * matter of this file. */
+/* tls: TLS over memory buffers. The caller does all socket I/O. */
 #include "secret/certificate.h"
 #include "secret/guard_priv.h"
 
 #include <openssl/err.h>
 #include <stdlib.h>
 
-/* A key that has sealed so much is replaced, long before its cipher wants that. */
+/* A key is replaced after this many bytes, long before the cipher's limit. */
 static const uint64_t KEY_BYTES_MAX = 256 << 20;
 
 struct tls {
     SSL *ssl;
-    uint64_t sealed; /* bytes, with the present key */
+    uint64_t sealed; /* bytes encrypted with the current key */
     struct slice in; /* not read by OpenSSL yet */
-    struct buf *out; /* what it writes */
+    struct buf *out; /* receives OpenSSL's output */
     bool ready;
 };
 
@@ -66,7 +65,7 @@ static void pipe_make(void)
     pipe_method = method;
 }
 
-/* One for the process: connections may outlive their guard. */
+/* Returns the BIO method, which is global because connections may outlive their guard. */
 static const BIO_METHOD *pipe_get(void)
 {
     static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
@@ -100,8 +99,8 @@ void tls_free(struct tls *tls)
     free(tls);
 }
 
-/* 0: it waits for more. */
-static ssize_t outcome(const struct tls *tls, int result)
+/* Returns 0 if OpenSSL needs more input, and -EBADMSG for any other error. */
+static ssize_t read_error(const struct tls *tls, int result)
 {
     int error = SSL_get_error(tls->ssl, result);
     return error == SSL_ERROR_WANT_READ ? 0 : -EBADMSG;
@@ -122,12 +121,12 @@ ssize_t tls_read(struct tls *tls, struct slice *bytes, uint8_t *plain, size_t ro
     if (!tls->ready) {
         int result = SSL_do_handshake(tls->ssl);
         tls->ready = result == 1;
-        got = tls->ready ? 0 : outcome(tls, result);
+        got = tls->ready ? 0 : read_error(tls, result);
     }
     while (tls->ready && (size_t)got < room && tls_holds(tls)) {
         int result = SSL_read(tls->ssl, plain + got, (int)(room - (size_t)got));
         if (result <= 0) {
-            got = got > 0 ? got : outcome(tls, result);
+            got = got > 0 ? got : read_error(tls, result);
             break;
         }
         got += result;
@@ -140,7 +139,7 @@ bool tls_write(struct tls *tls, struct slice plain, struct buf *bytes)
 {
     tls->out = bytes;
     ERR_clear_error();
-    if ((tls->sealed += plain.size) > KEY_BYTES_MAX) { /* the other side's, too */
+    if ((tls->sealed += plain.size) > KEY_BYTES_MAX) { /* also updates the peer's key */
         tls->sealed = 0;
         SSL_key_update(tls->ssl, SSL_KEY_UPDATE_REQUESTED);
     }
@@ -161,14 +160,14 @@ bool tls_ready(const struct tls *tls)
 bool tls_is_trusted(const struct tls *tls, const struct guard *guard)
 {
     X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
-    X509_STORE_CTX *look = X509_STORE_CTX_new();
+    X509_STORE_CTX *verify = X509_STORE_CTX_new();
     bool good =
-        tls->ready && certificate && look &&
-        X509_STORE_CTX_init(look, SSL_CTX_get_cert_store(guard->accepts), certificate, NULL) == 1;
+        tls->ready && certificate && verify &&
+        X509_STORE_CTX_init(verify, SSL_CTX_get_cert_store(guard->accepts), certificate, NULL) == 1;
     if (good)
-        X509_STORE_CTX_set_flags(look, X509_V_FLAG_NO_CHECK_TIME);
-    good = good && X509_verify_cert(look) == 1;
-    X509_STORE_CTX_free(look);
+        X509_STORE_CTX_set_flags(verify, X509_V_FLAG_NO_CHECK_TIME);
+    good = good && X509_verify_cert(verify) == 1;
+    X509_STORE_CTX_free(verify);
     return good;
 }
 
