@@ -1,7 +1,7 @@
-/* file_names: a file record's names as a list, and the record with another list. */
+/* file_names: decodes, checks and re-encodes the list of names in a file record. */
 #include "wire/file_names.h"
 
-enum { NAMES_ROOM = 2, FLAGS_AT = 1, NAME_COUNT_AT = 2 };
+enum { SPARE_NAMES = 2, FLAGS_AT = 1, NAME_COUNT_AT = 2 };
 
 bool file_name_is_bucket(struct slice key)
 {
@@ -9,7 +9,7 @@ bool file_name_is_bucket(struct slice key)
     return key.size > size && memcmp(key.data, FILE_BUCKETS, size) == 0;
 }
 
-static void take_count(struct file_name *name)
+static void split_bucket_count(struct file_name *name)
 {
     uint32_t count = 0;
     name->key.size -= FILE_BUCKET_COUNT_SIZE;
@@ -26,15 +26,15 @@ int file_names_open(struct arena *arena, struct slice record, struct file_names 
     if (error < 0)
         return error;
     struct file_names names = {
-        .items = arena_alloc(arena, (pieces.name_count + NAMES_ROOM) * sizeof *names.items)};
+        .items = arena_alloc(arena, (pieces.name_count + SPARE_NAMES) * sizeof *names.items)};
     while (names.count < pieces.name_count) {
         struct file_name *name = &names.items[names.count];
         error = file_name_take(&pieces.names, &name->key);
-        assert(error == 0); /* file_pieces_open has seen them all */
+        assert(error == 0); /* file_pieces_open() has validated them */
         name->links = 1;
         if (pieces.buckets && file_name_is_bucket(name->key) &&
             name->key.size > strlen(FILE_BUCKETS) + FILE_BUCKET_COUNT_SIZE)
-            take_count(name);
+            split_bucket_count(name);
         name->sure = names.count++ < pieces.sure_count;
         name->found = name->sure ? NAME_TRUSTED : NAME_DOUBTED;
     }
@@ -52,18 +52,18 @@ struct file_name *file_names_find(const struct file_names *names, struct slice k
 
 int file_names_add(struct file_names *names, struct slice key)
 {
-    struct file_name *there = file_names_find(names, key);
+    struct file_name *existing = file_names_find(names, key);
     if (names->count == 1 && !names->told && !file_name_is_bucket(names->items[0].key))
-        names->items[0].sure = false; /* whoever removes an only name does not tell the record */
-    if (there) {
-        there->sure = false;
+        names->items[0].sure = false; /* unlinking an only name leaves the record unchanged */
+    if (existing) {
+        existing->sure = false;
         return 0;
     }
     size_t size = key.size;
     for (size_t i = 0; i < names->count; i++)
         size += names->items[i].key.size;
     bool full = names->count >= FILE_NAMES_MAX || size > FILE_NAMES_SIZE_MAX;
-    if (full && !file_name_is_bucket(key)) /* for these there is always room */
+    if (full && !file_name_is_bucket(key)) /* buckets are exempt from the limits */
         return -EMLINK;
     bool bucket = file_name_is_bucket(key);
     names->items[names->count++] =
@@ -71,7 +71,7 @@ int file_names_add(struct file_names *names, struct slice key)
     return 0;
 }
 
-static struct file_name *first(const struct file_names *names, enum file_name_found found)
+static struct file_name *first_with(const struct file_names *names, enum file_name_found found)
 {
     for (size_t i = 0; i < names->count; i++)
         if (names->items[i].found == found)
@@ -81,23 +81,24 @@ static struct file_name *first(const struct file_names *names, enum file_name_fo
 
 struct file_name *file_names_asked(const struct file_names *names)
 {
-    return first(names, NAME_ASKED);
+    return first_with(names, NAME_ASKED);
 }
 
 struct file_name *file_names_next(const struct file_names *names)
 {
-    struct file_name *doubted = first(names, NAME_DOUBTED);
+    struct file_name *doubted = first_with(names, NAME_DOUBTED);
     if (doubted)
         return doubted;
-    if (first(names, NAME_ASKED) || first(names, NAME_REFERS) || first(names, NAME_UNKNOWN))
+    if (first_with(names, NAME_ASKED) || first_with(names, NAME_REFERS) ||
+        first_with(names, NAME_UNKNOWN))
         return NULL;
-    for (size_t i = 0; i < names->count; i++) /* a name says more than a bucket */
+    for (size_t i = 0; i < names->count; i++) /* prefer a name to a bucket */
         if (names->items[i].found == NAME_TRUSTED && !file_name_is_bucket(names->items[i].key))
             return &names->items[i];
-    return first(names, NAME_TRUSTED);
+    return first_with(names, NAME_TRUSTED);
 }
 
-static bool refers_not(const struct file_name *name)
+static bool is_unlinked(const struct file_name *name)
 {
     return name->found == NAME_GONE || name->found == NAME_SMALL;
 }
@@ -109,13 +110,13 @@ void file_name_saw(struct file_name *name, const struct toystore_result *result,
     bool known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
     name->found = known && !result->sloppy ? NAME_GONE : NAME_UNKNOWN;
     name->shown = result->op;
-    if (name->shown.sequence == 0 && result->version_count > 0) /* sloppy puts alone */
+    if (name->shown.sequence == 0 && result->version_count > 0) /* only sloppy puts */
         name->shown = result->versions[0].op;
-    for (size_t i = 0; i < result->version_count && refers_not(name); i++) {
+    for (size_t i = 0; i < result->version_count && is_unlinked(name); i++) {
         const struct toystore_version *version = &result->versions[i];
         struct op_id referred = op_from_public(version->attributes.file);
         bool same = op_id_equal(&referred, &wanted);
-        if (version->attributes.flags & TOYSTORE_FLAG_MOVING) /* from here, or to here */
+        if (version->attributes.flags & TOYSTORE_FLAG_MOVING) /* a rename from or to this name */
             name->found = NAME_UNKNOWN;
         else if (same && (version->kind == TOYSTORE_REFERENCE || file_name_is_bucket(name->key)))
             name->found = NAME_REFERS;
@@ -128,7 +129,7 @@ size_t file_names_count(const struct file_names *names)
 {
     size_t count = 0;
     for (size_t i = 0; i < names->count; i++)
-        count += !refers_not(&names->items[i]);
+        count += !is_unlinked(&names->items[i]);
     return count;
 }
 
@@ -136,8 +137,8 @@ size_t file_names_links(const struct file_names *names)
 {
     size_t links = 0;
     for (size_t i = 0; i < names->count; i++)
-        links += refers_not(&names->items[i]) ? 0 : names->items[i].links;
-    return max_size(links, file_names_count(names) > 0); /* a bucket that is there has one */
+        links += is_unlinked(&names->items[i]) ? 0 : names->items[i].links;
+    return max_size(links, file_names_count(names) > 0); /* an existing bucket has at least one */
 }
 
 static void swap(struct file_name *a, struct file_name *b)
@@ -149,15 +150,15 @@ static void swap(struct file_name *a, struct file_name *b)
 
 bool file_names_settle(struct file_names *names, struct slice gone, bool quiet)
 {
-    bool deleted = file_names_count(names) == 0 && (quiet || !first(names, NAME_SMALL));
+    bool deleted = file_names_count(names) == 0 && (quiet || !first_with(names, NAME_SMALL));
     bool changed = false;
     size_t kept = 0;
     for (size_t i = 0; i < names->count; i++) {
         struct file_name *name = &names->items[i];
-        bool nothing = name->found == NAME_GONE || (quiet && name->found == NAME_SMALL);
-        if (nothing && (deleted || quiet || slice_equal(name->key, gone)))
+        bool is_dead = name->found == NAME_GONE || (quiet && name->found == NAME_SMALL);
+        if (is_dead && (deleted || quiet || slice_equal(name->key, gone)))
             continue;
-        bool sure = name->sure ? !nothing : quiet && name->found == NAME_REFERS;
+        bool sure = name->sure ? !is_dead : quiet && name->found == NAME_REFERS;
         changed = changed || sure != name->sure;
         name->sure = sure;
         swap(name, &names->items[kept++]);
@@ -179,8 +180,8 @@ unsigned file_names_flags(size_t count, size_t sure_count)
 static void put_name(struct buf *out, const struct file_name *name)
 {
     bool bucket = file_name_is_bucket(name->key);
-    size_t row = name->key.size + (bucket ? FILE_BUCKET_COUNT_SIZE : 0);
-    uint8_t size[2] = {(uint8_t)row, (uint8_t)(row >> 8)};
+    size_t field_size = name->key.size + (bucket ? FILE_BUCKET_COUNT_SIZE : 0);
+    uint8_t size[2] = {(uint8_t)field_size, (uint8_t)(field_size >> 8)};
     buf_append(out, size, sizeof size);
     buf_append(out, name->key.data, name->key.size);
     uint32_t count = name->links | (name->changed ? (uint32_t)FILE_BUCKET_CHANGED : 0);
@@ -190,7 +191,7 @@ static void put_name(struct buf *out, const struct file_name *name)
     }
 }
 
-/* Returns how many there were. */
+/* Encodes the names whose flag equals `sure`, and returns their number. */
 static size_t put_names(struct buf *out, const struct file_names *names, bool sure)
 {
     size_t count = 0;

@@ -1,6 +1,7 @@
-/* file_names: the names that a file record lists: which of them must be looked at to know whether
- * they refer to the file, and the record with the names that do. What is asked of the store is the
- * caller's: fs/chunks/links.c and fs/chunks/burial.c. */
+/* file_names: the hard links that a file record lists. This module decides which names must be read
+ * to check that they still refer to the file, and encodes the record with those that do. A name is
+ * *sure* if it needs no check, and otherwise *in doubt*. The callers do the reads and puts
+ * (fs/chunks/links.c, fs/chunks/burial.c). */
 #ifndef TOYSTORE_WIRE_FILE_NAMES_H
 #define TOYSTORE_WIRE_FILE_NAMES_H
 
@@ -11,65 +12,68 @@ enum {
 };
 
 enum file_name_found {
-    NAME_TRUSTED, /* sure, and no reason to look at it */
-    NAME_DOUBTED, /* to be looked at */
-    NAME_ASKED,   /* somebody is looking */
+    NAME_TRUSTED, /* sure, and not read */
+    NAME_DOUBTED, /* must be read */
+    NAME_ASKED,   /* a read is pending */
     NAME_REFERS,
-    NAME_SMALL,  /* the file itself is there, small still: whoever has given it this record puts the
-                    reference next. No name yet, but the record stays */
-    NAME_GONE,   /* nothing there refers to the file */
-    NAME_UNKNOWN /* it could not be looked at */
+    NAME_SMALL,  /* the inline file, in promotion: no link yet, but the record stays */
+    NAME_GONE,   /* the entry does not refer to the file */
+    NAME_UNKNOWN /* the read was inconclusive */
 };
 
-/* A bucket is another list of names of the same file, and one of the names that refer to it. Behind
- * its key the record says how many names it lists. */
+/* A bucket is an overflow list of the file's names, and is itself listed as one of its names. The
+ * record stores the number of the bucket's names after its key. */
 enum { FILE_BUCKET_COUNT_SIZE = 4, FILE_BUCKET_CHANGED = 1 << 30 };
 
 struct file_name {
     struct slice key;
-    uint32_t links; /* of a bucket: its names that are not in doubt; else 1 */
-    bool changed;   /* of a bucket: since somebody has counted them */
-    bool sure;      /* it refers to the file for certain: nobody is adding or removing it */
+    uint32_t links; /* for a bucket, its sure names; otherwise 1 */
+    bool changed;   /* for a bucket: modified since its names were counted */
+    bool sure;      /* it certainly refers to the file: no link or unlink is in progress */
     enum file_name_found found;
-    struct toystore_op shown; /* the version that the look has found; none: nothing at all */
+    struct toystore_op shown; /* the version that the read found; zero if none */
 };
 
 struct file_names {
     struct file_name *items; /* in the arena; keys borrow from the record */
     size_t count;
-    size_t forgotten; /* behind the others: those that the record lists no more */
-    bool told;        /* whoever removes an only name says so as well: in a bucket */
+    size_t forgotten; /* names that were dropped from the record; they follow the first `count` */
+    bool told;        /* removing the only name also updates this list, as in a bucket */
 };
 
 bool file_name_is_bucket(struct slice key);
 
-/* 0 or as file_pieces_open. There is room for two more names. */
+/* Decodes a record's names, with space for two more. Returns 0 or an error of
+ * file_pieces_open(). */
 int file_names_open(struct arena *arena, struct slice record, struct file_names *ret);
 struct file_name *file_names_find(const struct file_names *names, struct slice key);
-/* Lists the name, in doubt; of a file that had one name, that one is in doubt from now on as well.
- * At most twice. -EMLINK: there are too many. */
+/* Adds a name, in doubt. If the file had one name, that one is now in doubt too. Call this at most
+ * twice per list. Returns -EMLINK if there are too many names. */
 int file_names_add(struct file_names *names, struct slice key);
 
-/* The next name to be looked at; NULL: none now. Those in doubt come first, all of them at once.
- * The others are looked at one by one, until one is found that refers to the file. Once nobody is
- * looking and none comes any more the looks are over. */
+/* Returns the next name to read, or NULL if there is none now. All names in doubt come first, and
+ * may be read concurrently. The others are read one at a time, until one refers to the file. The
+ * check is complete when this returns NULL and no read is pending. */
 struct file_name *file_names_next(const struct file_names *names);
-struct file_name *file_names_asked(const struct file_names *names); /* one that is looked at now */
-/* What a look at the name has shown. */
+struct file_name *file_names_asked(const struct file_names *names); /* a name being read, or NULL */
+/* Sets name->found and name->shown from the result of reading the name. */
 void file_name_saw(struct file_name *name, const struct toystore_result *result,
                    const struct toystore_op *file);
-/* How many refer to the file, as far as is known: what could not be looked at is counted. */
+/* Returns the number of names that may refer to the file, including those that could not be
+ * read. */
 size_t file_names_count(const struct file_names *names);
-/* The same, and with those that buckets list: for st_nlink, and never to decide what can go. */
+/* Like file_names_count(), including the names in buckets. Use it for st_nlink, never to decide
+ * whether to delete. */
 size_t file_names_links(const struct file_names *names);
-/* After the looks: forgets `gone` when it does not refer to the file. With `quiet`, when nobody can
- * be adding or removing a name that was listed before, the others that do not as well, and those
- * that do are sure. When no name is left, all are forgotten. Whether the record must be put. */
+/* Updates the list after the reads, and returns whether the record must be put. Drops `gone` if it
+ * does not refer to the file. `quiet` means that no link or unlink of a listed name can be in
+ * progress: then all names that do not refer to the file are dropped, and those that do become
+ * sure. If no name refers to the file, all are dropped. */
 bool file_names_settle(struct file_names *names, struct slice gone, bool quiet);
 
-/* The record's flags for so many names, of which so many are not in doubt. */
+/* Returns the record's flags for `count` names, of which `sure_count` are sure. */
 unsigned file_names_flags(size_t count, size_t sure_count);
-/* The same record with these names; first those that are sure. */
+/* Encodes `record` with its names replaced by `names`, the sure ones first. */
 void file_names_encode(struct buf *out, struct slice record, const struct file_names *names);
 
 #endif
