@@ -1,4 +1,4 @@
-/* node_thread: a node of the embedding API, and calls to its own thread. */
+/* node_thread: the embedding API's node object, and calls into the node's thread. */
 #ifndef TOYSTORE_NODE_THREAD_H
 #define TOYSTORE_NODE_THREAD_H
 
@@ -14,14 +14,14 @@ struct fs;
 struct toystore {
     struct toystore *self; /* for the file layer's store_face */
     struct driver *driver;
-    struct fs *files; /* what deletes files that clients have taken the last name of, or NULL */
-    struct toystore_config log_config; /* log and log_arg alone */
+    struct fs *files; /* deletes a file whose last name a client has removed; may be NULL */
+    struct toystore_config log_config; /* only log and log_arg are set */
     pthread_t thread, runner;
     bool threaded;
     unsigned join_timeout_ms;
-    char *secret_file; /* that lets others in, absolute; NULL: none is wanted */
+    char *secret_file; /* absolute path; NULL: authentication is off */
     struct text_seen secret_seen;
-    bool secret_looks; /* a timer is set to look at it */
+    bool secret_looks; /* a timer is set to check the file for changes */
     unsigned keys_ms;  /* the age of this node's own keys */
 
     pthread_mutex_t mutex; /* guards what follows */
@@ -34,11 +34,11 @@ struct toystore {
     void *change_arg;
 };
 
-void node_say(struct toystore *node, int level, const char *line); /* to its log */
-/* Is this the node's own thread? */
+void node_say(struct toystore *node, int level, const char *line); /* writes to its log */
+/* Whether the caller runs on the node's thread. */
 bool node_here(struct toystore *node);
-/* Runs `call` on the node's thread and waits for it. Before and after the node runs there is no
- * such thread, and the caller's own is as good. */
+/* Runs `call` on the node's thread and waits for it. While the node is not running, `call` runs on
+ * the caller's thread. */
 void node_visit(struct toystore *node, void (*call)(void *arg), void *arg);
 
 #endif

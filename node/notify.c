@@ -1,4 +1,4 @@
-/* notify: one datagram for each thing that the service manager is told. */
+/* notify: sends each notification to the service manager as one datagram. */
 #include "notify.h"
 
 #include <errno.h>
@@ -21,8 +21,7 @@ bool notify_open(void)
         return false;
     manager.sun_family = AF_UNIX;
     memcpy(manager.sun_path, path, size + 1);
-    if (path[0] ==
-        '@') /* the name of an abstract socket begins with a NUL, and ends with its size */
+    if (path[0] == '@') /* abstract socket: a leading NUL, and no terminator */
         manager.sun_path[0] = '\0';
     manager_size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size + (path[0] == '/'));
     manager_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -34,7 +33,7 @@ void notify_send(const char *lines)
     int error = errno;
     if (manager_fd >= 0)
         sendto(manager_fd, lines, strlen(lines), MSG_NOSIGNAL, (const struct sockaddr *)&manager,
-               manager_size); /* when nobody listens any more, nobody misses it */
+               manager_size); /* errors are ignored: the manager may have gone */
     errno = error;
 }
 

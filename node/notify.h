@@ -1,11 +1,12 @@
-/* notify: tells the service manager that started this process how it is, by the protocol of
- * sd_notify(3): lines of NAME=value, in datagrams to the socket that $NOTIFY_SOCKET names. */
+/* notify: reports this process's state to its service manager with the sd_notify(3) protocol: lines
+ * of NAME=value, in datagrams to the socket that $NOTIFY_SOCKET names. */
 #ifndef TOYSTORE_NOTIFY_H
 #define TOYSTORE_NOTIFY_H
 
 #include <stdbool.h>
 
-/* Call it once, before the others. False: no service manager listens, and the others do nothing. */
+/* Call this once, before the other functions. Returns false if there is no service manager; the
+ * other functions then do nothing. */
 bool notify_open(void);
 /* Sends lines like "READY=1". Safe in a signal handler. */
 void notify_send(const char *lines);

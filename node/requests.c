@@ -1,32 +1,30 @@
-/* requests: those of the embedding API: from any thread to the node's, and the simple calls, which
- * wait for their answers.
- *
- * Enters from any program; leaves to io/driver.h. */
+/* requests: the request functions of the embedding API. toystore_submit() passes a request from any
+ * thread to the node's thread. The simple calls also wait for the result. */
 #include "node_thread.h"
 
 #include <stdlib.h>
 
-struct op_wish {
+struct new_op_call {
     struct driver *driver;
     struct op_id id;
 };
 
-static void make_op(void *arg)
+static void new_op_on_node_thread(void *arg)
 {
-    struct op_wish *wish = arg;
-    wish->id = core_op_new(driver_core(wish->driver));
+    struct new_op_call *call = arg;
+    call->id = core_op_new(driver_core(call->driver));
 }
 
-/* From the core: its session has one sequence, whoever asks. */
+/* Allocates the op id in the core, because all threads share the session's one sequence. */
 struct toystore_op toystore_op_new(struct toystore *node)
 {
-    struct op_wish wish = {.driver = node->driver};
-    node_visit(node, make_op, &wish);
-    return op_to_public(wish.id);
+    struct new_op_call call = {.driver = node->driver};
+    node_visit(node, new_op_on_node_thread, &call);
+    return op_to_public(call.id);
 }
 
-/* A request on its way from another thread to the node's. */
-struct courier {
+/* A copy of a request that another thread has posted to the node's thread. */
+struct posted {
     struct toystore *node;
     struct toystore_request request;
     toystore_done_fn *done;
@@ -40,52 +38,51 @@ static struct toystore_bytes copy_bytes(struct arena *arena, struct toystore_byt
     return (struct toystore_bytes){copy.data, copy.size};
 }
 
-static struct courier *courier_new(struct toystore *node, const struct toystore_request *request,
-                                   toystore_done_fn *done, void *arg)
+static struct posted *posted_new(struct toystore *node, const struct toystore_request *request,
+                                 toystore_done_fn *done, void *arg)
 {
-    struct courier *courier = base_alloc(sizeof *courier);
-    *courier = (struct courier){.node = node, .request = *request, .done = done, .arg = arg};
-    struct toystore_request *copy = &courier->request;
-    copy->key = copy_bytes(&courier->arena, request->key);
-    copy->value = copy_bytes(&courier->arena, request->value);
-    copy->extra = copy_bytes(&courier->arena, request->extra);
+    struct posted *posted = base_alloc(sizeof *posted);
+    *posted = (struct posted){.node = node, .request = *request, .done = done, .arg = arg};
+    struct toystore_request *copy = &posted->request;
+    copy->key = copy_bytes(&posted->arena, request->key);
+    copy->value = copy_bytes(&posted->arena, request->value);
+    copy->extra = copy_bytes(&posted->arena, request->extra);
     struct toystore_bytes match = {request->match, request->match_count * sizeof *request->match};
-    copy->match = copy_bytes(&courier->arena, match).data;
+    copy->match = copy_bytes(&posted->arena, match).data;
     struct toystore_bytes *keys =
-        arena_alloc(&courier->arena, request->key_count * sizeof(struct toystore_bytes));
+        arena_alloc(&posted->arena, request->key_count * sizeof(struct toystore_bytes));
     for (size_t i = 0; i < request->key_count; i++)
-        keys[i] = copy_bytes(&courier->arena, request->keys[i]);
+        keys[i] = copy_bytes(&posted->arena, request->keys[i]);
     copy->keys = keys;
     struct toystore_bytes ops = {request->key_ops, request->key_count * sizeof *request->key_ops};
     if (request->key_ops != NULL)
-        copy->key_ops = copy_bytes(&courier->arena, ops).data;
-    return courier;
+        copy->key_ops = copy_bytes(&posted->arena, ops).data;
+    return posted;
 }
 
-static void courier_free(struct courier *courier)
+static void posted_free(struct posted *posted)
 {
-    arena_free(&courier->arena);
-    free(courier);
+    arena_free(&posted->arena);
+    free(posted);
 }
 
-/* What the node refuses when it is too late to say so to the caller becomes a result. */
-static enum toystore_status refusal(int error)
+/* Translates an error of driver_submit() to a status, for callers that cannot be given an errno. */
+static enum toystore_status status_of_error(int error)
 {
     return error == -EINVAL  ? TOYSTORE_INVALID
            : error == -EBUSY ? TOYSTORE_BUSY
                              : TOYSTORE_STOPPING;
 }
 
-static void courier_arrives(void *arg)
+static void submit_on_node_thread(void *arg)
 {
-    struct courier *courier = arg;
-    int error =
-        driver_submit(courier->node->driver, &courier->request, courier->done, courier->arg);
+    struct posted *posted = arg;
+    int error = driver_submit(posted->node->driver, &posted->request, posted->done, posted->arg);
     if (error != 0) {
-        struct toystore_result result = {.status = refusal(error), .message = ""};
-        courier->done(courier->arg, &result);
+        struct toystore_result result = {.status = status_of_error(error), .message = ""};
+        posted->done(posted->arg, &result);
     }
-    courier_free(courier);
+    posted_free(posted);
 }
 
 int toystore_submit(struct toystore *node, const struct toystore_request *request,
@@ -93,10 +90,10 @@ int toystore_submit(struct toystore *node, const struct toystore_request *reques
 {
     if (node_here(node))
         return driver_submit(node->driver, request, done, arg);
-    struct courier *courier = courier_new(node, request, done, arg);
-    int error = driver_post(node->driver, courier_arrives, courier);
+    struct posted *posted = posted_new(node, request, done, arg);
+    int error = driver_post(node->driver, submit_on_node_thread, posted);
     if (error != 0)
-        courier_free(courier);
+        posted_free(posted);
     return error;
 }
 
@@ -110,7 +107,7 @@ struct simple {
     size_t size;
 };
 
-static void simple_done(void *arg, const struct toystore_result *result)
+static void simple_on_done(void *arg, const struct toystore_result *result)
 {
     struct simple *simple = arg;
     simple->status = result->status;
@@ -129,7 +126,8 @@ static void simple_done(void *arg, const struct toystore_result *result)
     pthread_mutex_unlock(&simple->node->mutex);
 }
 
-/* Waits for the answer; on the node's own thread it would never come. */
+/* Submits the request and waits for the result. Fails on the node's thread, which would
+ * deadlock. */
 static enum toystore_status simple_call(struct toystore *node,
                                         const struct toystore_request *request, char **ret_value,
                                         size_t *ret_size)
@@ -137,9 +135,9 @@ static enum toystore_status simple_call(struct toystore *node,
     struct simple simple = {.node = node};
     if (node_here(node))
         return TOYSTORE_INVALID;
-    int error = toystore_submit(node, request, simple_done, &simple);
+    int error = toystore_submit(node, request, simple_on_done, &simple);
     if (error != 0)
-        return refusal(error);
+        return status_of_error(error);
     pthread_mutex_lock(&node->mutex);
     while (!simple.done)
         pthread_cond_wait(&node->changed, &node->mutex);

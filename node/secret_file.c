@@ -1,7 +1,6 @@
-/* secret_file: what a node lets others in by, read again when its file has changed: so a cluster
- * gets another secret while all goes on. Each day the node gets new keys in any case.
- *
- * Enters from toystore_secret_file, then from a timer on the node's thread. */
+/* secret_file: loads the node's secrets, and reloads them when the file changes, so that a running
+ * cluster can rotate its secret. The node also generates new keys once a day. The checks run from a
+ * timer on the node's thread. */
 #include "node_thread.h"
 
 #include "secret/guard.h"
@@ -9,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LOOK_MS = 1000, KEYS_DAY_MS = 24 * 3600 * 1000 };
+enum { CHECK_INTERVAL_MS = 1000, KEY_LIFETIME_MS = 24 * 3600 * 1000 };
 
-static int take(struct toystore *node, unsigned *ret_count, char *error, size_t error_size)
+static int load_secrets(struct toystore *node, unsigned *ret_count, char *error, size_t error_size)
 {
     struct secrets secrets = {0};
     int status = secrets_read(node->secret_file, &secrets, error, error_size);
@@ -23,7 +22,7 @@ static int take(struct toystore *node, unsigned *ret_count, char *error, size_t 
     return status == 0 && guard == NULL ? -ENOTSUP : status;
 }
 
-static void look(void *arg)
+static void check_on_timer(void *arg)
 {
     struct toystore *node = arg;
     char error[600] = "", line[700];
@@ -32,12 +31,12 @@ static void look(void *arg)
     if (!node->secret_looks)
         return;
     bool changed = text_changed(node->secret_file, &node->secret_seen);
-    driver_after(node->driver, LOOK_MS, look, node);
-    node->keys_ms += LOOK_MS;
-    if (!changed && node->keys_ms < KEYS_DAY_MS)
+    driver_after(node->driver, CHECK_INTERVAL_MS, check_on_timer, node);
+    node->keys_ms += CHECK_INTERVAL_MS;
+    if (!changed && node->keys_ms < KEY_LIFETIME_MS)
         return;
     node->keys_ms = 0;
-    int status = take(node, &count, error, sizeof error);
+    int status = load_secrets(node, &count, error, sizeof error);
     if (status < 0)
         snprintf(line, sizeof line, "%s; the previous secrets stay in use", error);
     else
@@ -57,9 +56,9 @@ int toystore_secret_file(struct toystore *node, const char *file, char *error, s
         return 0;
     }
     text_changed(node->secret_file, &node->secret_seen);
-    int status = take(node, &count, error, error_size);
+    int status = load_secrets(node, &count, error, error_size);
     if (status == 0 && !node->secret_looks)
-        driver_after(node->driver, LOOK_MS, look, node);
+        driver_after(node->driver, CHECK_INTERVAL_MS, check_on_timer, node);
     node->secret_looks = node->secret_looks || status == 0;
     return status;
 }
