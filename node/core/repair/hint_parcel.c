@@ -75,8 +75,8 @@ static void drop_on_done(struct core *core, struct replica_work *work)
     send_end(core, parcel, &parcel->sends[work->index]);
 }
 
-static void handle_ack(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
-                       struct batch *batch)
+static void acknowledged(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
+                         struct batch *batch)
 {
     if (!send->again)
         remove_hint(core, parcel, send, batch);
@@ -109,7 +109,7 @@ static void handle_result(struct core *core, struct hint_parcel *parcel, struct 
 {
     switch (status) {
     case TOYSTORE_OK:
-        handle_ack(core, parcel, send, batch);
+        acknowledged(core, parcel, send, batch);
         return;
     case TOYSTORE_REFUSED:
         coord_settle(core, blob_slice(send->key), refusal_on_settled, parcel->handle,
