@@ -1,9 +1,8 @@
 /* caller: see mount/caller.h.
  *
- * The kernel tells us that a caller got a signal, but not which one. Most signals are caught or
- * ignored, and the program goes on: told EINTR, it would do again what happens all the same.
- *
- * Enters from mount/request.c; leaves to /proc. */
+ * FUSE reports that a caller got a signal, but not which one. Most signals are caught or ignored.
+ * After EINTR the program would then repeat an operation that takes effect anyway, so we check
+ * /proc for a fatal signal. */
 #include "mount/caller.h"
 #include "mount/proc.h"
 
@@ -16,14 +15,14 @@ static uint64_t bit_of(int signal)
     return (uint64_t)1 << (signal - 1);
 }
 
-/* Signals whose default action ends no process. */
-static uint64_t harmless(void)
+/* Returns the signals whose default action does not end the process. */
+static uint64_t nonfatal_signals(void)
 {
     return bit_of(SIGCHLD) | bit_of(SIGCONT) | bit_of(SIGURG) | bit_of(SIGWINCH) | bit_of(SIGSTOP) |
            bit_of(SIGTSTP) | bit_of(SIGTTIN) | bit_of(SIGTTOU);
 }
 
-/* The signals behind a name at the beginning of a line. */
+/* Returns the signal mask in the field `name` of /proc/PID/status. */
 static uint64_t signals_of(const char *status, const char *name)
 {
     const char *at = strstr(status, name);
@@ -33,9 +32,9 @@ static uint64_t signals_of(const char *status, const char *name)
 bool status_is_killed(const char *status)
 {
     uint64_t pending = signals_of(status, "\nSigPnd:") | signals_of(status, "\nShdPnd:");
-    uint64_t taken = signals_of(status, "\nSigBlk:") | signals_of(status, "\nSigIgn:") |
-                     signals_of(status, "\nSigCgt:");
-    return (pending & ~taken & ~harmless()) != 0;
+    uint64_t handled = signals_of(status, "\nSigBlk:") | signals_of(status, "\nSigIgn:") |
+                       signals_of(status, "\nSigCgt:");
+    return (pending & ~handled & ~nonfatal_signals()) != 0;
 }
 
 /* The number that follows `name` in /proc/THREAD/status, or 0. */

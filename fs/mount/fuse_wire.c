@@ -1,16 +1,14 @@
-/* fuse_wire: see mount/fuse_wire.h. The only file that knows the kernel's own structures.
- *
- * Enters from mount/session.c; leaves nowhere. */
+/* fuse_wire: see mount/fuse_wire.h. This is the only file that uses the kernel's FUSE
+ * structures. */
 #include "mount/fuse_wire.h"
 
 #include <fcntl.h>
 #include <linux/fuse.h>
 
-/* Bit 36 of the flags of INIT, since Linux 6.6: a file that is open with direct_io can be mapped.
- */
+/* Bit 36 of the INIT flags, since Linux 6.6: allows mmap of a file opened with direct_io. */
 enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
 
-/* The request's own structure behind the header; NULL: it is cut short. */
+/* Returns the body that follows the request's header; NULL if it is shorter than `wanted`. */
 static void *body_of(void *bytes, size_t size, size_t wanted)
 {
     return size >= sizeof(struct fuse_in_header) + wanted
@@ -18,7 +16,8 @@ static void *body_of(void *bytes, size_t size, size_t wanted)
                : NULL;
 }
 
-/* libfuse expects the name right behind the short form of the structure. */
+/* Converts an extended SETXATTR to the short form that libfuse expects. Returns the removed
+ * flags. */
 static uint32_t shorten_setxattr(void *bytes, size_t size)
 {
     struct fuse_setxattr_in *in = body_of(bytes, size, sizeof *in);
@@ -169,7 +168,7 @@ enum protocol_does protocol_does(void *bytes, size_t size)
 }
 
 /* PARALLEL_DIROPS: lookups in one directory do not wait for each other. HANDLE_KILLPRIV_V2:
- * requests say when set-id bits go; without it the kernel asks for security.capability at each
+ * requests say when to clear set-id bits; without it, the kernel reads security.capability at each
  * write. */
 void protocol_init_answer(const struct protocol *protocol, void *bytes, size_t size)
 {

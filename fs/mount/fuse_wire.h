@@ -1,35 +1,36 @@
-/* fuse_wire: what the kernel says and libfuse 3.14 keeps to itself, and what libfuse does not ask
- * the kernel for. Both are read and mended in the bytes, on their way through the device. */
+/* fuse_wire: FUSE features that libfuse 3.14 neither requests nor passes to its handlers. We read
+ * and patch the raw messages between the device and libfuse. */
 #ifndef TOYSTORE_FS_MOUNT_FUSE_WIRE_H
 #define TOYSTORE_FS_MOUNT_FUSE_WIRE_H
 
 #include "base/base.h"
 
 struct protocol {
-    bool long_setxattr; /* the kernel can say more with a SETXATTR */
+    bool long_setxattr; /* the kernel sends the extended form of SETXATTR */
 };
 
-/* What a request says beside what its handler is called with. */
+/* Properties of a request that libfuse does not pass to the handler. */
 struct protocol_extra {
-    bool tmpfile;       /* an O_TMPFILE, which libfuse is given as a CREATE */
+    bool tmpfile;       /* an O_TMPFILE, passed to libfuse as a CREATE */
     bool kills_set_id;  /* WRITE, SETATTR, OPEN, CREATE: as in struct fs_caller */
-    bool kills_set_gid; /* SETXATTR of an ACL: S_ISGID goes, the caller is not in that group */
+    bool kills_set_gid; /* SETXATTR of an ACL: clear S_ISGID, the caller is not in the group */
     bool opens, closes; /* OPEN or OPENDIR; FLUSH, RELEASE or RELEASEDIR */
     bool repeatable;    /* it changes nothing, so it may fail with EINTR and be sent again */
 };
 
-/* Before libfuse sees the request. */
+/* Parses a request, and patches it in place. Call this before libfuse gets the request. */
 struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, size_t size);
-/* Makes the answer that refuses a request with `error` (a positive errno). 0: it wants none. */
+/* protocol_refuse() builds the reply that fails a request with `error` (a positive errno). It
+ * returns the size, or 0 if the request takes no reply. */
 enum { PROTOCOL_REFUSAL_SIZE = 16 };
 size_t protocol_refuse(const void *bytes, size_t size, int error,
                        uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
-/* The node that the request is about; NULL: none, or it is one that ends what was begun before. */
+/* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */
 uint64_t *protocol_node(void *bytes, size_t size);
-/* Does the request change anything, or lock it? */
+/* Whether a request reads, changes or locks a file. */
 enum protocol_does { PROTOCOL_READS, PROTOCOL_CHANGES, PROTOCOL_LOCKS };
 enum protocol_does protocol_does(void *bytes, size_t size);
-/* The body of the answer to INIT. */
+/* Adds our feature flags to the body of the reply to INIT. */
 void protocol_init_answer(const struct protocol *protocol, void *bytes, size_t size);
 
 #endif

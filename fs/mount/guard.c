@@ -1,11 +1,9 @@
 /* guard: see mount/guard.h.
  *
- * A thread of mount/pages.c waits in the kernel for locks of programs, which wait for our answers.
- * When this process is killed meanwhile, nobody answers any more: the thread cannot end, and
- * /dev/fuse stays open as long as it waits, so the kernel does not notice that nobody is there. The
- * guard does not hold the device, and aborts the connection: then all who wait are told.
- *
- * Enters from mount/mount.toystore.c and mount/session.c; leaves to the kernel. */
+ * A thread of mount/pages.c can block in the kernel on a lock held by a program that waits for our
+ * reply. If this process is killed then, the reply never comes and the thread cannot exit.
+ * /dev/fuse stays open, so the kernel does not notice that the server is dead. The watchdog does
+ * not hold the device. It aborts the connection, which fails all waiting requests. */
 #include "mount/guard.h"
 #include "mount/syscalls.h"
 
@@ -19,13 +17,13 @@
 /* Not SIGTERM, which a service manager sends to each process of a service. */
 enum { SIGNAL_ENDED = SIGUSR1 };
 
-static int guard_pipe = -1;
-static pid_t guard;
+static int watchdog_pipe = -1;
+static pid_t watchdog_pid;
 
-/* ---- the guard ---- */
+/* ---- the watchdog process ---- */
 
-/* The file by which a connection is aborted. Where nobody has mounted its file system, root can
- * open it all the same. */
+/* Opens the connection's `abort` file. If fusectl is not mounted, root opens the file through a
+ * detached mount. */
 static int open_abort(unsigned device)
 {
     char path[100];
@@ -40,7 +38,7 @@ static int open_abort(unsigned device)
     return openat(connections, path, O_WRONLY);
 }
 
-_Noreturn static void watch(int from)
+_Noreturn static void watchdog_main(int pipe_fd)
 {
     unsigned device;
     int signal, file = -1;
@@ -51,7 +49,7 @@ _Noreturn static void watch(int from)
     sigaddset(&ended, SIGNAL_ENDED);
     prctl(PR_SET_PDEATHSIG, SIGNAL_ENDED);
     prctl(PR_SET_NAME, "toystore guard");
-    dup2(from, 0);
+    dup2(pipe_fd, 0);
     sys_close_range(1, ~0u, 0);
     if (chdir("/") == 0 && read(0, &device, sizeof device) == sizeof device)
         file = open_abort(device);
@@ -60,16 +58,16 @@ _Noreturn static void watch(int from)
     _exit(1);
 }
 
-/* ---- this process ---- */
+/* ---- the mount process ---- */
 
-static struct sigaction before[NSIG];
+static struct sigaction previous_actions[NSIG];
 
-/* The process does not end before its memory is written down, which waits for all threads. Then the
- * signal comes once more, and does what it would have done without this. */
-static void crashed(int signal)
+/* Signals the watchdog at a crash, because the process cannot exit before its core dump, which
+ * waits for all threads. Then raises the signal again with its previous action. */
+static void on_fatal_signal(int signal)
 {
-    kill(guard, SIGNAL_ENDED);
-    sigaction(signal, &before[signal], NULL);
+    kill(watchdog_pid, SIGNAL_ENDED);
+    sigaction(signal, &previous_actions[signal], NULL);
     raise(signal);
 }
 
@@ -79,21 +77,21 @@ int guard_begin(void)
     int fds[2];
     if (pipe2(fds, O_CLOEXEC) != 0)
         return -errno;
-    guard = fork();
-    if (guard == 0)
-        watch(fds[0]);
-    int error = guard < 0 ? -errno : 0;
+    watchdog_pid = fork();
+    if (watchdog_pid == 0)
+        watchdog_main(fds[0]);
+    int error = watchdog_pid < 0 ? -errno : 0;
     close(fds[0]);
-    guard_pipe = fds[1];
-    const struct sigaction action = {.sa_handler = crashed};
+    watchdog_pipe = fds[1];
+    const struct sigaction action = {.sa_handler = on_fatal_signal};
     for (size_t i = 0; i < ARRAY_COUNT(crashes) && error == 0; i++)
-        sigaction(crashes[i], &action, &before[crashes[i]]);
+        sigaction(crashes[i], &action, &previous_actions[crashes[i]]);
     return error;
 }
 
 void guard_watch(unsigned device)
 {
-    if (write(guard_pipe, &device, sizeof device) < 0)
-        return; /* the guard was killed: the mount works without it */
-    close(guard_pipe);
+    if (write(watchdog_pipe, &device, sizeof device) < 0)
+        return; /* the watchdog was killed: the mount works without it */
+    close(watchdog_pipe);
 }

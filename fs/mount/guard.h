@@ -1,13 +1,14 @@
-/* guard: a process of its own, which aborts the kernel's connection to this one when this one is
- * killed or crashes. */
+/* guard: a watchdog process that aborts the FUSE connection when the mount process is killed or
+ * crashes. */
 #ifndef TOYSTORE_FS_MOUNT_GUARD_H
 #define TOYSTORE_FS_MOUNT_GUARD_H
 
 #include "base/base.h"
 
-/* To be called by the main thread, before there are others. -errno: no process could be made. */
+/* Forks the watchdog. Call it on the main thread, before other threads exist. Returns 0 or
+ * -errno. */
 int guard_begin(void);
-/* `device`: the minor number of what is mounted now; the kernel calls the connection so, too. */
+/* Sends the watchdog the mount's minor device number, which is also the name of its connection. */
 void guard_watch(unsigned device);
 
 #endif

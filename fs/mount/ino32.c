@@ -4,7 +4,7 @@
 
 enum { SLOTS_FIRST = 1024, FIRST = 2 };
 
-/* Where it is, or would be. */
+/* Returns the slot that holds `large`, or the free slot where it belongs. */
 static size_t find(const struct ino32 *numbers, uint64_t large)
 {
     size_t mask = numbers->slot_count - 1;
@@ -14,7 +14,7 @@ static size_t find(const struct ino32 *numbers, uint64_t large)
     return at;
 }
 
-/* Half of the slots stay free. */
+/* Doubles the table. At least half of the slots stay free. */
 static void grow(struct ino32 *numbers)
 {
     free(numbers->slots);

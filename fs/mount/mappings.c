@@ -1,11 +1,8 @@
 /* mappings: see mount/mappings.h.
  *
- * No notice of FUSE has the kernel write pages back without forgetting all others of the file,
- * which takes long where a large database is mapped. But the kernel writes them back when somebody
- * closes the file, and waits until we have them. So each mapped file is opened once more, and
- * closed.
- *
- * Enters from mount/session.c, on a thread of mount/pages.c; leaves to the kernel. */
+ * No FUSE notification writes dirty pages back without also dropping the file's other pages, which
+ * is slow for a large mapped database. But close(2) writes them back and waits for our replies. So
+ * we open and close each mapped file, on a thread of mount/pages.c. */
 #include "mount/mappings.h"
 #include "mount/caller.h"
 #include "mount/proc.h"
@@ -17,29 +14,29 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { MAPS_BUFFER = 64 << 10 }; /* else it is read in steps of 1 KiB */
+enum { MAPS_BUFFER = 64 << 10 }; /* stdio would otherwise read 1 KiB at a time */
 
 /* A line of /proc/PID/maps. */
 struct mapping {
-    unsigned long first, behind; /* addresses */
-    char allowed[5];             /* "rw-s": changes are for the file; "rw-p": for the process */
-    unsigned major, minor;       /* of the device */
+    unsigned long first, end; /* addresses */
+    char permissions[5];      /* "rw-s": shared; "rw-p": private */
+    unsigned major, minor;    /* of the device */
     unsigned long long inode;
-    const char *path; /* in the line, with a newline behind it */
+    const char *path; /* points into the line; ends with a newline */
 };
 
 static bool parse(const char *line, struct mapping *ret)
 {
     int path = 0;
-    if (sscanf(line, "%lx-%lx %4s %*x %x:%x %llu %n", &ret->first, &ret->behind, ret->allowed,
+    if (sscanf(line, "%lx-%lx %4s %*x %x:%x %llu %n", &ret->first, &ret->end, ret->permissions,
                &ret->major, &ret->minor, &ret->inode, &path) != 6)
         return false;
     ret->path = line + path;
     return true;
 }
 
-/* For a mount that is not root's, which may not open the mapping itself. Something else may stand
- * at the name by now. */
+/* Opens the mapped file by its path, for a non-root mount, which may not open map_files. Returns -1
+ * if that fails or the path now names another file. */
 static int open_by_name(const struct mapping *mapping)
 {
     struct stat found;
@@ -57,7 +54,7 @@ static bool write_back(uint32_t process, const struct mapping *mapping)
 {
     char path[100];
     snprintf(path, sizeof path, "/proc/%u/map_files/%lx-%lx", process, mapping->first,
-             mapping->behind);
+             mapping->end);
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         file = open_by_name(mapping);
@@ -78,7 +75,7 @@ bool mappings_write_back(uint32_t process, unsigned device)
     setvbuf(maps, NULL, _IOFBF, MAPS_BUFFER);
     for (; getline(&line, &size, maps) > 0; lines++) {
         struct mapping mapping;
-        if (!parse(line, &mapping) || mapping.allowed[3] != 's' || mapping.major != 0 ||
+        if (!parse(line, &mapping) || mapping.permissions[3] != 's' || mapping.major != 0 ||
             mapping.minor != device || mapping.inode == last)
             continue;
         last = mapping.inode;

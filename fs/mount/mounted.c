@@ -1,6 +1,4 @@
-/* mounted: see mount/mounted.h.
- *
- * Enters from mount/session.c and mount/point.c; leaves to /proc. */
+/* mounted: see mount/mounted.h. */
 #include "mount/mounted.h"
 #include "mount/proc.h"
 
@@ -16,10 +14,10 @@
 struct mount_line {
     char root[PATH_MAX], where[PATH_MAX], options[MOUNTED_OPTIONS_SIZE / 2];
     unsigned minor;
-    const char *type; /* and what follows it */
+    const char *type; /* points to the type and the rest of the line */
 };
 
-/* Blanks and the like are written as octal. */
+/* Decodes mountinfo's octal escapes, such as that of a space, in place. */
 static void unescape(char *text)
 {
     char *to = text;
@@ -60,39 +58,39 @@ static void read_mounts(const char *process, void (*each)(void *arg, struct moun
 
 /* ---- one path ---- */
 
-struct wanted {
+struct mount_query {
     const char *path;
     unsigned device;
-    char *options; /* NULL: they are not wanted */
+    char *options; /* NULL: not wanted */
 };
 
-static void compare(void *arg, struct mount_line *mount)
+static void match_mount_point(void *arg, struct mount_line *mount)
 {
-    struct wanted *wanted = arg;
+    struct mount_query *wanted = arg;
     if (strcmp(mount->where, wanted->path) == 0) /* the last one is on top */
         wanted->device = strncmp(mount->type, "fuse.toystore ", 14) == 0 ? mount->minor : 0;
     if (strcmp(mount->where, wanted->path) == 0 &&
-        wanted->options) /* the file system's come last */
+        wanted->options) /* superblock options come last */
         snprintf(wanted->options, MOUNTED_OPTIONS_SIZE, "%s,%.500s", mount->options,
                  strrchr(mount->type, ' ') + 1);
 }
 
 unsigned mounts_device(const char *path)
 {
-    struct wanted wanted = {.path = path};
-    read_mounts("thread-self", compare, &wanted);
+    struct mount_query wanted = {.path = path};
+    read_mounts("thread-self", match_mount_point, &wanted);
     return wanted.device;
 }
 
 bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE])
 {
-    struct wanted wanted = {.path = path, .options = ret};
-    read_mounts("thread-self", compare, &wanted);
+    struct mount_query wanted = {.path = path, .options = ret};
+    read_mounts("thread-self", match_mount_point, &wanted);
     ret[strcspn(ret, "\n")] = 0;
     return wanted.device != 0;
 }
 
-struct wanted_part {
+struct subdir_query {
     const char *path, *source, *root;
     bool read_only, found;
 };
@@ -115,9 +113,9 @@ static bool same_path(const char *a, const char *b)
     }
 }
 
-static void compare_part(void *arg, struct mount_line *mount)
+static void match_subdir(void *arg, struct mount_line *mount)
 {
-    struct wanted_part *wanted = arg;
+    struct subdir_query *wanted = arg;
     char source[PATH_MAX];
     if (strcmp(mount->where, wanted->path) != 0)
         return;
@@ -132,14 +130,14 @@ static void compare_part(void *arg, struct mount_line *mount)
 
 bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only)
 {
-    struct wanted_part wanted = {path, source, root, read_only, false};
-    read_mounts("thread-self", compare_part, &wanted);
+    struct subdir_query wanted = {path, source, root, read_only, false};
+    read_mounts("thread-self", match_subdir, &wanted);
     return wanted.found;
 }
 
 /* ---- all names ---- */
 
-static void take_names(void *arg, struct mount_line *mount)
+static void collect_names(void *arg, struct mount_line *mount)
 {
     struct mounts_names *names = arg;
     char *rest = NULL;
@@ -179,7 +177,7 @@ bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns)
     if (names->read_ns == 0 || now_ns - names->read_ns > READ_AGAIN_NS) {
         names->read_ns = now_ns;
         map_free(&names->names);
-        read_all_mounts(take_names, NULL, names);
+        read_all_mounts(collect_names, NULL, names);
     }
     return map_get(&names->names, name) != NULL;
 }

@@ -1,28 +1,28 @@
-/* mounted: what the kernel has mounted, and where. */
+/* mounted: queries of the kernel's mount table, through /proc. */
 #ifndef TOYSTORE_FS_MOUNT_MOUNTED_H
 #define TOYSTORE_FS_MOUNT_MOUNTED_H
 
 #include "base/map.h"
 
-/* The toystore that is mounted at the path, by the minor number of its device; 0: none is. */
+/* Returns the minor device number of the toystore mounted at `path`; 0 if there is none. */
 unsigned mounts_device(const char *path);
 
 enum { MOUNTED_OPTIONS_SIZE = 1024 };
-/* The options that the kernel has for it, with commas between them. False: none is mounted there.
- */
+/* Gets the kernel's comma-separated options for the toystore at `path`. Returns false if there is
+ * none. */
 bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE]);
 
 /* True if the directory `root` of the store `source` is mounted at `path`, in that mode. */
 bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only);
 
-/* The names in the paths of all mount points, of each mount namespace that can be looked into.
- * Zeroed: not read yet. */
+/* A cache of the path components of all mount points, in every readable mount namespace. A zeroed
+ * struct has not been read yet. */
 struct mounts_names {
     struct map names;
     uint64_t read_ns;
 };
 
-/* May something be mounted on a file or directory of this name, or below it? */
+/* Returns true if a file or directory called `name` may have a mount on or below it. */
 bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns);
 void mounts_free(struct mounts_names *names);
 

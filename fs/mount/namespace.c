@@ -11,15 +11,15 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-struct visit {
+struct namespace_call {
     int namespace, result;
     void (*call)(void *arg);
     void *arg;
 };
 
-static void *visit(void *arg)
+static void *thread_main(void *arg)
 {
-    struct visit *self = arg;
+    struct namespace_call *self = arg;
     if (unshare(CLONE_FS) != 0 ||
         (self->namespace != NAMESPACE_OWN && setns(self->namespace, CLONE_NEWNS) != 0))
         self->result = -errno;
@@ -28,11 +28,11 @@ static void *visit(void *arg)
     return NULL;
 }
 
-static int run_apart(int namespace, void (*call)(void *arg), void *arg)
+static int run_on_new_thread(int namespace, void (*call)(void *arg), void *arg)
 {
-    struct visit self = {.namespace = namespace, .call = call, .arg = arg};
+    struct namespace_call self = {.namespace = namespace, .call = call, .arg = arg};
     pthread_t thread;
-    int error = pthread_create(&thread, NULL, visit, &self);
+    int error = pthread_create(&thread, NULL, thread_main, &self);
     if (error != 0)
         return -error;
     pthread_join(thread, NULL);
@@ -42,12 +42,12 @@ static int run_apart(int namespace, void (*call)(void *arg), void *arg)
 int mount_namespace_run(int namespace, void (*call)(void *arg), void *arg)
 {
     if (namespace != NAMESPACE_OWN)
-        return run_apart(namespace, call, arg);
+        return run_on_new_thread(namespace, call, arg);
     call(arg);
     return 0;
 }
 
-static void copy(void *arg)
+static void copy_current_namespace(void *arg)
 {
     int *ret = arg;
     *ret = -1;
@@ -59,11 +59,11 @@ static void copy(void *arg)
 
 int mount_namespace_copy(int namespace)
 {
-    int copied, result = run_apart(namespace, copy, &copied);
+    int copied, result = run_on_new_thread(namespace, copy_current_namespace, &copied);
     return result < 0 ? result : copied;
 }
 
-static void nothing(void *arg)
+static void do_nothing(void *arg)
 {
     (void)arg;
 }
@@ -74,7 +74,7 @@ int mount_namespace_open(const char *name, char *error, size_t error_size)
     bool process = name[0] != 0 && strspn(name, "0123456789") == strlen(name);
     snprintf(path, sizeof path, process ? "/proc/%s/ns/mnt" : "%s", name);
     int namespace = open(path, O_RDONLY | O_CLOEXEC);
-    int result = namespace < 0 ? -errno : mount_namespace_run(namespace, nothing, NULL);
+    int result = namespace < 0 ? -errno : mount_namespace_run(namespace, do_nothing, NULL);
     if (result == 0)
         return namespace;
     snprintf(error, error_size, "-N %.200s: cannot enter this mount namespace: %s", name,

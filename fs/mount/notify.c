@@ -1,7 +1,5 @@
-/* notify: see mount/notify.h. Brings together who watches (mount/watchers.c), what others change
- * there (news/news.h), and the calls by which the kernel hears of that (mount/replay.c).
- *
- * Enters from mount/session.c and mount/untrue.c; leaves to these. */
+/* notify: see mount/notify.h. Connects watch discovery (mount/watchers.c), the feed of remote
+ * changes (news/news.h) and the thread that replays them as system calls (mount/replay.c). */
 #include "mount/notify.h"
 #include "mount/replay.h"
 #include "mount/watchers.h"
@@ -19,14 +17,14 @@ struct notify {
     struct news *news;
     struct replay *replay;
     struct watchers *watchers;
-    bool busy, ending;     /* a step is being made; none is made any more */
-    pthread_mutex_t mutex; /* of `closed` */
+    bool busy, ending;     /* a step is being replayed; no more will be */
+    pthread_mutex_t mutex; /* protects `closed` */
     bool closed;
     bool warned_hidden;
     _Atomic(uint32_t) denied; /* the process for warn_denied() */
 };
 
-/* Nothing is posted once notify_close has returned. */
+/* Runs `call` on the node's thread. Nothing is posted once notify_close() has returned. */
 static int post(void *arg, void (*call)(void *call_arg), void *call_arg)
 {
     struct notify *notify = arg;
@@ -45,7 +43,7 @@ static void log_step(struct fs *fs, const struct news_step *step)
            to->directory ? to->directory : "", to->name ? to->name : "");
 }
 
-static void go_on(void *arg)
+static void replay_next_step(void *arg)
 {
     struct notify *notify = arg;
     struct news_step step;
@@ -57,7 +55,7 @@ static void go_on(void *arg)
     replay_make(notify->replay, &step);
 }
 
-static void step_over(void *arg, int fd)
+static void notify_on_step_done(void *arg, int fd)
 {
     struct notify *notify = arg;
     eventfd_t count;
@@ -67,47 +65,47 @@ static void step_over(void *arg, int fd)
                strerror(replay_error(notify->replay)));
     notify->busy = false;
     news_at_top(notify->news, replay_top(notify->replay));
-    go_on(notify);
+    replay_next_step(notify);
 }
 
-static void heard(void *arg, const struct toystore_changed *changed)
+static void notify_on_change(void *arg, const struct toystore_changed *changed)
 {
     struct notify *notify = arg;
     if (!notify->ending)
         news_heard(notify->news, changed);
 }
 
-/* ---- what is watched ---- */
+/* ---- watches ---- */
 
-struct found {
+struct watch_report {
     struct notify *notify;
     int64_t since_ns;
     size_t count;
     struct news_watch watches[];
 };
 
-static void take_found(void *arg)
+static void apply_watches(void *arg)
 {
-    struct found *found = arg;
-    struct notify *notify = found->notify;
+    struct watch_report *report = arg;
+    struct notify *notify = report->notify;
     if (!notify->ending)
-        news_watched(notify->news, found->watches, found->count, found->since_ns);
-    free(found);
+        news_watched(notify->news, report->watches, report->count, report->since_ns);
+    free(report);
 }
 
-static void watches_found(void *arg, const struct news_watch *watches, size_t count,
-                          int64_t since_ns)
+static void scan_on_watches(void *arg, const struct news_watch *watches, size_t count,
+                            int64_t since_ns)
 {
     struct notify *notify = arg;
-    struct found *found = base_alloc(sizeof *found + count * sizeof *watches);
-    *found = (struct found){.notify = notify, .since_ns = since_ns, .count = count};
+    struct watch_report *report = base_alloc(sizeof *report + count * sizeof *watches);
+    *report = (struct watch_report){.notify = notify, .since_ns = since_ns, .count = count};
     if (count > 0)
-        memcpy(found->watches, watches, count * sizeof *watches);
+        memcpy(report->watches, watches, count * sizeof *watches);
     int error;
-    while ((error = post(notify, take_found, found)) == -EBUSY)
+    while ((error = post(notify, apply_watches, report)) == -EBUSY)
         sched_yield();
     if (error != 0)
-        free(found);
+        free(report);
 }
 
 static void warn_denied(void *arg)
@@ -121,7 +119,7 @@ static void warn_denied(void *arg)
                           : "mount as root");
 }
 
-static void watches_denied(void *arg, uint32_t process)
+static void scan_on_denied(void *arg, uint32_t process)
 {
     struct notify *notify = arg;
     notify->denied = process;
@@ -146,24 +144,27 @@ struct replay *notify_replay(const struct notify *notify)
     return notify->replay;
 }
 
-/* ---- the beginning and the end ---- */
+/* ---- setup and teardown ---- */
 
 int notify_new(const struct notify_config *config, struct notify **ret_notify)
 {
     struct notify *notify = base_alloc(sizeof *notify);
     notify->config = *config;
     pthread_mutex_init(&notify->mutex, NULL);
-    const struct news_config news = {.fs = config->fs, .ready = go_on, .arg = notify};
+    const struct news_config news = {.fs = config->fs, .ready = replay_next_step, .arg = notify};
     const struct replay_config replay = {.mountpoint = config->mountpoint,
                                          .namespace = config->namespace,
                                          .is_part = config->is_part};
-    const struct watchers_config watchers = {
-        .device = config->device, .found = watches_found, .denied = watches_denied, .arg = notify};
+    const struct watchers_config watchers = {.device = config->device,
+                                             .found = scan_on_watches,
+                                             .denied = scan_on_denied,
+                                             .arg = notify};
     notify->news = news_new(&news);
     news_at_top(notify->news, config->is_part ? 0 : FS_ROOT);
     int error = replay_new(&replay, &notify->replay);
     if (error == 0)
-        error = toystore_watch(config->node, replay_over(notify->replay), step_over, notify);
+        error =
+            toystore_watch(config->node, replay_over(notify->replay), notify_on_step_done, notify);
     if (error == 0)
         error = watchers_new(&watchers, &notify->watchers);
     if (error < 0) {
@@ -172,7 +173,7 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
         notify_free(notify);
         return error;
     }
-    toystore_on_change(config->node, heard, notify);
+    toystore_on_change(config->node, notify_on_change, notify);
     *ret_notify = notify;
     return 0;
 }
@@ -198,7 +199,7 @@ void notify_free(struct notify *notify)
 {
     if (notify->replay)
         replay_free(notify->replay);
-    if (fs_idle(notify->config.fs)) /* else the process ends with what is under way */
+    if (fs_idle(notify->config.fs)) /* otherwise the process exits with requests in flight */
         news_free(notify->news);
     pthread_mutex_destroy(&notify->mutex);
     free(notify);

@@ -1,4 +1,5 @@
-/* notify: programs that watch files hear of what other machines change: -o notify. */
+/* notify: delivers changes from other machines to local inotify and fanotify watchers (-o
+ * notify). */
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_H
 
@@ -11,19 +12,19 @@ struct notify_config {
     struct toystore *node;
     struct fs *fs;
     const char *mountpoint;
-    int namespace;   /* that it is in: mount/namespace.h */
-    bool is_part;    /* not the root of the store stands there */
-    unsigned device; /* the minor number of what is mounted */
-    bool debug;      /* each step is logged */
+    int namespace;   /* the mount point's namespace; see mount/namespace.h */
+    bool is_part;    /* the mount shows a subdirectory (--root) */
+    unsigned device; /* the mount's minor device number */
+    bool debug;      /* log each step */
 };
 
-/* On the node's thread, or before it runs. -errno: there is no thread for it. */
+/* Call on the node's thread, or before it runs. Returns -errno if a thread cannot be started. */
 int notify_new(const struct notify_config *config, struct notify **ret_notify);
-/* A thread has looked for something: does it watch? `notify` may be NULL. */
+/* Notes that `thread` has looked up a file, and so may be adding a watch. `notify` may be NULL. */
 void notify_asked(struct notify *notify, uint32_t thread);
 struct replay *notify_replay(const struct notify *notify);
-void notify_end(struct notify *notify);   /* on the node's thread: nobody is told anything more */
-void notify_close(struct notify *notify); /* the node is about to be freed */
-void notify_free(struct notify *notify);  /* it has been, and the device is closed */
+void notify_end(struct notify *notify);   /* on the node's thread: stops delivering events */
+void notify_close(struct notify *notify); /* call before the node is freed */
+void notify_free(struct notify *notify);  /* call after that, and after closing the device */
 
 #endif

@@ -1,9 +1,7 @@
-/* pages: a queue, and one thread that works it off.
+/* pages: a queue of invalidations, and one worker thread.
  *
- * The kernel locks a page before it takes it away. A reader that holds the lock may be waiting for
- * an answer of ours, so the thread that answers would wait for itself if it told the kernel.
- *
- * Enters from mount/session.c; leaves to the kernel, by a hook. */
+ * The kernel locks a page before it drops it. A reader that holds the lock may be waiting for our
+ * reply, so invalidating from the thread that replies would deadlock. */
 #include "mount/pages.h"
 
 #include "base/list.h"
@@ -12,12 +10,12 @@
 #include <sched.h>
 #include <stdlib.h>
 
-struct drop {
+struct job {
     struct list link;
     uint64_t node, offset, size;
-    char *name;              /* to be forgotten, in the directory `node`; NULL: pages are */
-    void (*call)(void *arg); /* if set, nothing is forgotten: see pages_call() */
-    bool skip;               /* there is nothing to tell the kernel */
+    char *name;              /* dentry to drop in the directory `node`; NULL: drop pages */
+    void (*call)(void *arg); /* if set, run this instead: see pages_call() */
+    bool skip;               /* only post `done` */
     void (*done)(void *arg);
     void *arg;
 };
@@ -25,16 +23,16 @@ struct drop {
 struct pages {
     struct pages_config config;
     pthread_t thread;
-    pthread_mutex_t mutex; /* of all below */
+    pthread_mutex_t mutex; /* protects all below */
     pthread_cond_t changed;
-    struct list queue; /* of drops, oldest first */
-    bool dropping;     /* the first one has left the queue and is being worked on */
-    bool ending;       /* pages_end was called */
-    bool closed;       /* pages_close was called */
+    struct list queue; /* of jobs, oldest first */
+    bool dropping;     /* a job has left the queue and is in progress */
+    bool ending;       /* pages_end() was called */
+    bool closed;       /* pages_close() was called */
 };
 
-/* The next one to work on; NULL: the thread must end. */
-static struct drop *next(struct pages *pages)
+/* Waits for the next job. Returns NULL if the thread must end. */
+static struct job *next_job(struct pages *pages)
 {
     pthread_mutex_lock(&pages->mutex);
     pages->dropping = false;
@@ -43,47 +41,48 @@ static struct drop *next(struct pages *pages)
     struct list *link = pages->closed ? NULL : list_pop_front(&pages->queue);
     pages->dropping = link != NULL;
     pthread_mutex_unlock(&pages->mutex);
-    return link ? container_of(link, struct drop, link) : NULL;
+    return link ? container_of(link, struct job, link) : NULL;
 }
 
-/* With the mutex held, so that nothing is posted once pages_close has returned. */
-static bool tell_done(struct pages *pages, const struct drop *drop)
+/* Posts the job's `done`; returns false if that must be retried. Holds the mutex, so that nothing
+ * is posted once pages_close() has returned. */
+static bool post_done(struct pages *pages, const struct job *job)
 {
     int error = 0;
     pthread_mutex_lock(&pages->mutex);
-    if (drop->done && !pages->closed)
-        error = pages->config.post(pages->config.arg, drop->done, drop->arg);
+    if (job->done && !pages->closed)
+        error = pages->config.post(pages->config.arg, job->done, job->arg);
     pthread_mutex_unlock(&pages->mutex);
     return error != -EBUSY;
 }
 
-static void tell_kernel(const struct pages_config *config, const struct drop *drop)
+static void run_job(const struct pages_config *config, const struct job *job)
 {
-    if (drop->skip)
+    if (job->skip)
         return;
-    if (drop->call)
-        drop->call(drop->arg);
-    else if (drop->name)
-        config->forget(config->arg, drop->node, drop->name);
+    if (job->call)
+        job->call(job->arg);
+    else if (job->name)
+        config->forget(config->arg, job->node, job->name);
     else
-        config->drop(config->arg, drop->node, drop->offset, drop->size);
+        config->drop(config->arg, job->node, job->offset, job->size);
 }
 
-static void drop_free(struct drop *drop)
+static void job_free(struct job *job)
 {
-    free(drop->name);
-    free(drop);
+    free(job->name);
+    free(job);
 }
 
-static void *work(void *arg)
+static void *worker_main(void *arg)
 {
     struct pages *pages = arg;
-    struct drop *drop;
-    while ((drop = next(pages)) != NULL) {
-        tell_kernel(&pages->config, drop);
-        while (!tell_done(pages, drop))
+    struct job *job;
+    while ((job = next_job(pages)) != NULL) {
+        run_job(&pages->config, job);
+        while (!post_done(pages, job))
             sched_yield();
-        drop_free(drop);
+        job_free(job);
     }
     return NULL;
 }
@@ -95,7 +94,7 @@ int pages_new(const struct pages_config *config, struct pages **ret_pages)
     pthread_mutex_init(&pages->mutex, NULL);
     pthread_cond_init(&pages->changed, NULL);
     list_init(&pages->queue);
-    int error = pthread_create(&pages->thread, NULL, work, pages);
+    int error = pthread_create(&pages->thread, NULL, worker_main, pages);
     if (error == 0) {
         *ret_pages = pages;
         return 0;
@@ -106,11 +105,11 @@ int pages_new(const struct pages_config *config, struct pages **ret_pages)
     return -error;
 }
 
-static void enqueue(struct pages *pages, struct drop *drop)
+static void enqueue(struct pages *pages, struct job *job)
 {
     pthread_mutex_lock(&pages->mutex);
-    drop->skip |= pages->ending;
-    list_push_back(&pages->queue, &drop->link);
+    job->skip |= pages->ending;
+    list_push_back(&pages->queue, &job->link);
     pthread_cond_signal(&pages->changed);
     pthread_mutex_unlock(&pages->mutex);
 }
@@ -118,30 +117,30 @@ static void enqueue(struct pages *pages, struct drop *drop)
 void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t size,
                 void (*done)(void *done_arg), void *done_arg)
 {
-    struct drop *drop = base_alloc(sizeof *drop);
-    *drop =
-        (struct drop){.node = node, .offset = offset, .size = size, .done = done, .arg = done_arg};
-    enqueue(pages, drop);
+    struct job *job = base_alloc(sizeof *job);
+    *job =
+        (struct job){.node = node, .offset = offset, .size = size, .done = done, .arg = done_arg};
+    enqueue(pages, job);
 }
 
 void pages_call(struct pages *pages, void (*call)(void *arg), void (*done)(void *arg), void *arg)
 {
-    struct drop *drop = base_alloc(sizeof *drop);
-    *drop = (struct drop){.call = call, .done = done, .arg = arg};
-    enqueue(pages, drop);
+    struct job *job = base_alloc(sizeof *job);
+    *job = (struct job){.call = call, .done = done, .arg = arg};
+    enqueue(pages, job);
 }
 
 void pages_forget(struct pages *pages, uint64_t parent, const char *name)
 {
-    struct drop *drop = base_alloc(sizeof *drop);
-    *drop = (struct drop){.node = parent, .name = base_string(slice_str(name))};
-    enqueue(pages, drop);
+    struct job *job = base_alloc(sizeof *job);
+    *job = (struct job){.node = parent, .name = base_string(slice_str(name))};
+    enqueue(pages, job);
 }
 
 void pages_end(struct pages *pages, void (*ended)(void *ended_arg), void *ended_arg)
 {
-    struct drop *last = base_alloc(sizeof *last);
-    *last = (struct drop){.skip = true, .done = ended, .arg = ended_arg};
+    struct job *last = base_alloc(sizeof *last);
+    *last = (struct job){.skip = true, .done = ended, .arg = ended_arg};
     enqueue(pages, last);
     pthread_mutex_lock(&pages->mutex);
     pages->ending = true;
@@ -169,7 +168,7 @@ void pages_free(struct pages *pages)
     pthread_join(pages->thread, NULL);
     LIST_EACH(link, &pages->queue)
     {
-        drop_free(container_of(link, struct drop, link));
+        job_free(container_of(link, struct job, link));
     }
     pthread_cond_destroy(&pages->changed);
     pthread_mutex_destroy(&pages->mutex);

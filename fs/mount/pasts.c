@@ -20,7 +20,7 @@ enum { VIEWS_MANY = 64, VIEWS_CROWDED = 192 };
 #define LINGER_NS (10 * SECOND)
 #define IDLE_NS   (60 * SECOND)
 #define SCAN_NS   (2 * SECOND) /* between two scans of /proc, at least */
-enum { SCAN_COST = 200 };      /* and so many times what a scan takes */
+enum { SCAN_COST = 200 };      /* and at least this many times the duration of a scan */
 
 struct entry {
     struct past_view *view; /* NULL: the slot is free */
@@ -28,7 +28,7 @@ struct entry {
     struct slice name;      /* of that node, borrowed */
     uint64_t used_ns;
     bool pinned;  /* the last scan has found a working directory or a mount in it */
-    bool scanned; /* and no request has come since, so there can be no new one */
+    bool scanned; /* no request has come since the last scan, so `pinned` is current */
     bool evicted; /* the kernel was asked to forget it, and no request has come since */
 };
 
@@ -70,7 +70,7 @@ void pasts_free(struct pasts *pasts)
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
         if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
             entry_free(pasts, &pasts->entries[i]);
-    if (pasts->count == 0) /* else the node has ended first, and the process is about to */
+    if (pasts->count == 0) /* otherwise the node has ended first, and the process is exiting */
         free(pasts);
 }
 
@@ -103,7 +103,7 @@ static void scan(struct pasts *pasts)
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
         struct entry *entry = &pasts->entries[i];
         entry->pinned = false;
-        /* A chdir(2) may still be on its way from our last answer. */
+        /* A chdir(2) may still be completing after our last reply. */
         entry->scanned = begun_ns - entry->used_ns > SECOND / 2;
     }
     mounts_snapshots_in_use(pasts->device, pin, pasts);
@@ -156,7 +156,8 @@ void pasts_end(struct pasts *pasts)
 
 /* ---- requests ---- */
 
-/* The view behind a node of .toystore/at. NULL: too many are in use. */
+/* Returns the entry for a node of .toystore/at, creating its view if needed. NULL: too many views
+ * are in use. */
 static struct entry *entry_at(struct pasts *pasts, uint64_t top)
 {
     unsigned number = 0;

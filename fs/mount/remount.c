@@ -1,6 +1,4 @@
-/* remount: see mount/remount.h.
- *
- * Enters from mount/command_line.c and mount/mount.toystore.c; leaves to the kernel. */
+/* remount: see mount/remount.h. */
 #include "mount/remount.h"
 #include "mount/mounted.h"
 
@@ -59,7 +57,7 @@ int mount_again(const char *mountpoint, const struct mount_flags *flags, char *e
         return -EINVAL;
     }
     while ((word = strsep(&rest, ",")) != NULL)
-        if (strcmp(word, "rw") != 0) /* of the file system, where the mount may be read-only */
+        if (strcmp(word, "rw") != 0) /* the superblock's "rw" must not override the mount's "ro" */
             mount_flags_take(&now, word);
     unsigned long all = (now.set & ~flags->clear) | flags->set;
     if (mount("none", path, NULL, MS_REMOUNT | all, NULL) == 0)

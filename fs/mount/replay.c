@@ -1,15 +1,13 @@
 /* replay: see mount/replay.h.
  *
- * After an unmount the same calls would make and remove real files, in the directory below the
- * mount point. So a directory is used only if this process has been asked for a secret name in it:
- * what it is open as stays the same, whatever is unmounted then. Paths go through no link and into
- * no other mount.
+ * After an unmount, the same calls would create and remove real files under the mount point. So a
+ * directory is used only after a lookup of a secret name in it has reached this process. Its
+ * descriptor then stays in this mount, whatever is unmounted. Paths never follow a symbolic link or
+ * cross into another mount.
  *
- * The thread has a table of open files of its own, without /dev/fuse: killed while its call waits
- * for an answer, it would hold the device open, and so wait for ever. It works in a copy of the
- * mount, which it closes soon: so the other one is never busy.
- *
- * Enters from mount/notify.c; leaves to the kernel. */
+ * The thread has a private descriptor table without /dev/fuse. Otherwise, if the process were
+ * killed during a call, the thread would keep the device open and wait for ever. It works in a
+ * clone of the mount, which it closes promptly, so that the original is never busy. */
 #include "mount/replay.h"
 #include "mount/namespace.h"
 #include "mount/syscalls.h"
@@ -26,27 +24,27 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { STEPS_A_ROOT = 64, IDLE_NS = 5000000, MOVE_TRIES = 20 };
+enum { STEPS_PER_CLONE = 64, IDLE_NS = 5000000, MOVE_TRIES = 20 };
 
 struct replay {
     struct replay_config config;
     pthread_t thread;
-    pthread_mutex_t mutex; /* of the next three */
+    pthread_mutex_t mutex; /* protects the next three */
     pthread_cond_t changed;
     struct news_step *next;
     bool closed;
     char secret[40], hidden[60];
-    _Atomic(int64_t) id; /* of the thread, for the kernel */
-    _Atomic(uint64_t) proved, from, to, top;
+    _Atomic(int64_t) id; /* the kernel's id of the thread */
+    _Atomic(uint64_t) verified, from, to, top;
     _Atomic(const struct news_step *) step;
     _Atomic(int) error;
-    int over;       /* see replay_over */
-    int root;       /* -1: not open */
-    unsigned steps; /* since it is */
-    unsigned hides; /* how many have gone where nobody looks */
+    int done_fd;            /* see replay_over() */
+    int root;               /* -1: not open */
+    unsigned steps;         /* steps since `root` was opened */
+    unsigned hidden_serial; /* counter for unique names in the hidden directory */
 };
 
-/* ---- for those who answer its calls ---- */
+/* ---- for the request handlers ---- */
 
 bool replay_is(const struct replay *replay, int64_t thread)
 {
@@ -60,7 +58,7 @@ const char *replay_secret(const struct replay *replay)
 
 void replay_proved(struct replay *replay, uint64_t directory)
 {
-    replay->proved = directory;
+    replay->verified = directory;
 }
 
 const struct news_step *replay_step(const struct replay *replay)
@@ -88,7 +86,7 @@ void replay_done(struct replay *replay)
     replay->step = NULL;
 }
 
-/* ---- the way there ---- */
+/* ---- opening directories ---- */
 
 static void open_root(struct replay *replay)
 {
@@ -98,7 +96,7 @@ static void open_root(struct replay *replay)
     replay->root = sys_clone_mount(AT_FDCWD, mountpoint, 0);
     if (replay->root >= 0)
         sys_mount_setattr(replay->root, "", AT_EMPTY_PATH, writable);
-    else /* not root's */
+    else /* only root may clone a mount */
         replay->root = open(mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
@@ -109,17 +107,18 @@ static void close_root(struct replay *replay)
     replay->root = -1;
 }
 
-/* *ret_node: how the kernel knows it. -1: it is not there, or not in this mount. */
+/* Opens the directory `path` and stores its node in `*ret_node`. Returns -1 if it is missing or not
+ * in this mount. */
 static int open_directory(struct replay *replay, const char *path, _Atomic(uint64_t) *ret_node)
 {
     struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
     struct stat attr;
     int directory = sys_openat2(replay->root, path[0] ? path : ".", how);
-    replay->proved = 0;
+    replay->verified = 0;
     if (directory >= 0)
         fstatat(directory, replay->secret, &attr, AT_SYMLINK_NOFOLLOW);
-    *ret_node = replay->proved;
+    *ret_node = replay->verified;
     if (directory < 0 || *ret_node != 0)
         return directory;
     close(directory);
@@ -128,10 +127,10 @@ static int open_directory(struct replay *replay, const char *path, _Atomic(uint6
 
 /* ---- the calls ---- */
 
-/* OPEN, MODIFY, CLOSE_WRITE. The time alone is set, and the size left alone. Who runs the file may
- * not be told that somebody writes to it, nor may it be open when somebody begins to run it: so
- * only where somebody wants to hear of that. */
-static int write_to(int directory, const char *name, const struct news_step *step)
+/* Generates IN_OPEN, IN_MODIFY and IN_CLOSE_WRITE. Setting only mtime gives IN_MODIFY and leaves
+ * the size alone. The file is opened only if a watcher wants those events, because an open for
+ * writing conflicts with executing the file (ETXTBSY). */
+static int replay_write(int directory, const char *name, const struct news_step *step)
 {
     const struct timespec times[2] = {
         {.tv_nsec = UTIME_OMIT},
@@ -149,7 +148,7 @@ static int write_to(int directory, const char *name, const struct news_step *ste
     return result;
 }
 
-static int make(int directory, const struct news_step *step)
+static int replay_create(int directory, const struct news_step *step)
 {
     const char *name = step->to.name;
     if (S_ISDIR(step->mode))
@@ -157,19 +156,20 @@ static int make(int directory, const struct news_step *step)
     if (S_ISLNK(step->mode))
         return symlinkat("elsewhere", directory, name);
     int result = mknodat(directory, name, step->mode | 0600, 0);
-    return result == 0 && S_ISREG(step->mode) && !step->linked ? write_to(directory, name, step)
+    return result == 0 && S_ISREG(step->mode) && !step->linked ? replay_write(directory, name, step)
                                                                : result;
 }
 
-static int change(int directory, const char *name)
+static int replay_attrib(int directory, const char *name)
 {
     struct timespec now[2] = {{.tv_nsec = UTIME_NOW}, {.tv_nsec = UTIME_NOW}};
     return utimensat(directory, name, now, AT_SYMLINK_NOFOLLOW);
 }
 
-/* Another node of a directory may be known at the new place. The kernel moves that when the old
- * name is looked up, but not within the rename, which holds the lock that this needs. */
-static int move(int from, const char *name, int to, const char *new_name)
+/* Renames, and retries on ESTALE. The kernel may have the directory's node at the new name already.
+ * A lookup of the old name moves it back, but not inside the rename, which holds the lock needed
+ * for that. */
+static int replay_rename(int from, const char *name, int to, const char *new_name)
 {
     struct stat attr;
     int result, tries = 0;
@@ -186,40 +186,40 @@ static int open_end(struct replay *replay, const char *directory, _Atomic(uint64
     return open_directory(replay, directory ? directory : replay->hidden, ret_node);
 }
 
-static int call(const struct news_step *step, int from, const char *from_name, int to,
-                const char *to_name)
+static int replay_call(const struct news_step *step, int from, const char *from_name, int to,
+                       const char *to_name)
 {
     switch (step->what) {
     case NEWS_MOVED:
-        return move(from, from_name, to, to_name);
+        return replay_rename(from, from_name, to, to_name);
     case NEWS_GONE:
         return unlinkat(from, from_name, S_ISDIR(step->mode) ? AT_REMOVEDIR : 0);
     case NEWS_MADE:
-        return make(to, step);
+        return replay_create(to, step);
     case NEWS_WRITTEN:
-        return write_to(to, to_name, step);
+        return replay_write(to, to_name, step);
     case NEWS_CHANGED:
-        return change(to, to_name);
+        return replay_attrib(to, to_name);
     }
     return -1;
 }
 
 /* Makes the call between these directories; NULL stands for the hidden one. Returns 0 or errno. */
-static int call_in(struct replay *replay, const struct news_step *step, const char *from_directory,
-                   const char *to_directory)
+static int replay_call_in(struct replay *replay, const struct news_step *step,
+                          const char *from_directory, const char *to_directory)
 {
     char hidden_from[20], hidden_to[20];
-    snprintf(hidden_from, sizeof hidden_from, "%c%u", REPLAY_HIDDEN_FROM, ++replay->hides);
-    snprintf(hidden_to, sizeof hidden_to, "%u", replay->hides);
+    snprintf(hidden_from, sizeof hidden_from, "%c%u", REPLAY_HIDDEN_FROM, ++replay->hidden_serial);
+    snprintf(hidden_to, sizeof hidden_to, "%u", replay->hidden_serial);
     bool leaves = step->what == NEWS_MOVED || step->what == NEWS_GONE,
          arrives = step->what != NEWS_GONE;
     int from = leaves ? open_end(replay, from_directory, &replay->from) : -1;
     int to = arrives ? open_end(replay, to_directory, &replay->to) : -1;
     int error = ENOENT;
-    replay->step = step; /* from here on its requests are not told the truth */
+    replay->step = step; /* from here on, its lookups get the old state */
     if ((from >= 0) == leaves && (to >= 0) == arrives)
-        error = call(step, from, from_directory ? step->from.name : hidden_from, to,
-                     to_directory ? step->to.name : hidden_to) == 0
+        error = replay_call(step, from, from_directory ? step->from.name : hidden_from, to,
+                            to_directory ? step->to.name : hidden_to) == 0
                     ? 0
                     : errno;
     replay->step = NULL;
@@ -239,23 +239,24 @@ static int call_in(struct replay *replay, const struct news_step *step, const ch
 
 /* The path of a step may be unknown, or outdated by now. A file that has a watch of its own gets
  * its events all the same, through the hidden directory. */
-static void take_step(struct replay *replay, const struct news_step *step)
+static void run_step(struct replay *replay, const struct news_step *step)
 {
     int error = ENOENT;
     if (step->from.directory || step->to.directory)
-        error = call_in(replay, step, step->from.directory, step->to.directory);
+        error = replay_call_in(replay, step, step->from.directory, step->to.directory);
     /* The file may have left its new name already; it has left the old one in any case. */
     if (error == ENOENT && step->from.directory && step->to.directory && !S_ISDIR(step->mode))
-        error = call_in(replay, step, step->from.directory, NULL);
+        error = replay_call_in(replay, step, step->from.directory, NULL);
     if (error != 0 && (step->watched.node || step->replaced_watched.node))
-        error = call_in(replay, step, NULL, NULL);
+        error = replay_call_in(replay, step, NULL, NULL);
     replay->error = error;
 }
 
 /* ---- the thread ---- */
 
-/* NULL: it must end. The copy of the mount does not stay open while nothing happens. */
-static struct news_step *next(struct replay *replay)
+/* Waits for the next step; returns NULL if the thread must end. Closes the clone of the mount when
+ * idle. */
+static struct news_step *next_step(struct replay *replay)
 {
     struct timespec idle;
     clock_gettime(CLOCK_REALTIME, &idle);
@@ -294,7 +295,7 @@ static void find_top(struct replay *replay)
         replay->top = node;
         close(top);
     }
-    eventfd_write(replay->over, 1);
+    eventfd_write(replay->done_fd, 1);
 }
 
 static void serve(void *arg)
@@ -304,25 +305,25 @@ static void serve(void *arg)
     sigset_t all;
     sigfillset(&all); /* a signal would interrupt its calls */
     pthread_sigmask(SIG_SETMASK, &all, NULL);
-    bool safe = close_others(replay->over);
+    bool safe = close_others(replay->done_fd);
     replay->id = gettid();
     if (safe && replay->config.is_part)
         find_top(replay);
-    while ((step = next(replay)) != NULL) {
-        if (replay->root < 0 || replay->steps++ == STEPS_A_ROOT) {
+    while ((step = next_step(replay)) != NULL) {
+        if (replay->root < 0 || replay->steps++ == STEPS_PER_CLONE) {
             close_root(replay);
             open_root(replay);
         }
         if (safe && replay->root >= 0)
-            take_step(replay, step);
+            run_step(replay, step);
         news_step_free(step);
         free(step);
-        eventfd_write(replay->over, 1);
+        eventfd_write(replay->done_fd, 1);
     }
     close_root(replay);
 }
 
-static void *work(void *arg)
+static void *thread_main(void *arg)
 {
     struct replay *replay = arg;
     mount_namespace_run(replay->config.namespace, serve, replay);
@@ -338,19 +339,20 @@ int replay_new(const struct replay_config *config, struct replay **ret_replay)
     replay->config = *config;
     replay->root = -1;
     replay->top = config->is_part ? 0 : FS_ROOT;
-    replay->over = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    replay->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     snprintf(replay->secret, sizeof replay->secret, "%016llx%016llx", (unsigned long long)secret[0],
              (unsigned long long)secret[1]);
     snprintf(replay->hidden, sizeof replay->hidden, "%s" REPLAY_HIDDEN_SUFFIX, replay->secret);
     pthread_mutex_init(&replay->mutex, NULL);
     pthread_cond_init(&replay->changed, NULL);
-    int error = replay->over < 0 ? errno : pthread_create(&replay->thread, NULL, work, replay);
+    int error =
+        replay->done_fd < 0 ? errno : pthread_create(&replay->thread, NULL, thread_main, replay);
     if (error == 0) {
         *ret_replay = replay;
         return 0;
     }
-    if (replay->over >= 0)
-        close(replay->over);
+    if (replay->done_fd >= 0)
+        close(replay->done_fd);
     pthread_cond_destroy(&replay->changed);
     pthread_mutex_destroy(&replay->mutex);
     free(replay);
@@ -375,7 +377,7 @@ int replay_error(const struct replay *replay)
 
 int replay_over(const struct replay *replay)
 {
-    return replay->over;
+    return replay->done_fd;
 }
 
 void replay_free(struct replay *replay)
@@ -388,7 +390,7 @@ void replay_free(struct replay *replay)
     if (replay->next)
         news_step_free(replay->next);
     free(replay->next);
-    close(replay->over);
+    close(replay->done_fd);
     pthread_cond_destroy(&replay->changed);
     pthread_mutex_destroy(&replay->mutex);
     free(replay);

@@ -1,6 +1,6 @@
-/* replay: the kernel tells who watches a file only of calls that were made on this machine. So a
- * thread makes the call that would have made a change of others; its requests are answered with
- * "done", and as things were before (mount/untrue.c). */
+/* replay: the kernel generates inotify and fanotify events only for local system calls. So a thread
+ * repeats each remote change as a local call. Its lookups get the state before the change, and the
+ * change itself is acknowledged without being executed (mount/untrue.c). */
 #ifndef TOYSTORE_FS_MOUNT_REPLAY_H
 #define TOYSTORE_FS_MOUNT_REPLAY_H
 
@@ -10,38 +10,42 @@ struct replay;
 
 struct replay_config {
     const char *mountpoint;
-    int namespace; /* that it is in: mount/namespace.h */
-    bool is_part;  /* another directory than the store's root stands there */
+    int namespace; /* the mount point's namespace; see mount/namespace.h */
+    bool is_part;  /* the mount shows a subdirectory (--root) */
 };
 
 int replay_new(const struct replay_config *config, struct replay **ret_replay);
-/* Makes it, and takes it over. One at a time. Nothing may wait for it: its calls need locks that
- * programs hold while their own requests are answered. */
+/* Starts replaying `step`, and takes ownership of its contents. Only one step runs at a time. No
+ * request may wait for it: its calls need locks that programs hold while their own requests are
+ * served. */
 void replay_make(struct replay *replay, struct news_step *step);
-/* An eventfd(2) that says that the step is over, or that the next one is known: */
+/* Returns an eventfd(2) that is signalled when a step has ended, or replay_top() has become
+ * known. */
 int replay_over(const struct replay *replay);
-/* The node that stands at the mount point; 0: that is not known yet. */
+/* Returns the node at the mount point; 0 if it is not known yet. */
 uint64_t replay_top(const struct replay *replay);
-int replay_error(const struct replay *replay); /* errno of the last one: nobody was told; or 0 */
-void replay_free(struct replay *replay);       /* the device is closed: its calls fail */
+int replay_error(const struct replay *replay); /* errno of the last step; 0 on success */
+void replay_free(struct replay *replay);       /* close the device first, so that its calls fail */
 
-/* ---- for mount/untrue.c, while a call is being made ---- */
+/* ---- for mount/untrue.c, while a call is being replayed ---- */
 
-/* Is this its thread? */
+/* Returns true if `thread` is the replay thread. */
 bool replay_is(const struct replay *replay, int64_t thread);
 
-/* Names in the root, and in any directory, by which it asks whether it is in this mount at all. */
+/* The thread looks up replay_secret() in a directory to verify that the directory is in this mount;
+ * the handler confirms with replay_proved(). In the root, the secret with this suffix names the
+ * hidden directory. */
 #define REPLAY_HIDDEN_SUFFIX "-hidden"
 /* In the hidden directory, the name that a file leaves begins with this character. */
 #define REPLAY_HIDDEN_FROM '-'
 const char *replay_secret(const struct replay *replay);
 void replay_proved(struct replay *replay, uint64_t directory);
 
-/* What it does; NULL: nothing of which the truth must not be told. */
+/* Returns the step being replayed; NULL if the thread's lookups must get the real state. */
 const struct news_step *replay_step(const struct replay *replay);
-/* The nodes of both ends' directories, as the kernel has them; 0: none. */
+/* These return the kernel's nodes of the step's source and target directories; 0 if none. */
 uint64_t replay_from(const struct replay *replay);
 uint64_t replay_to(const struct replay *replay);
-void replay_done(struct replay *replay); /* the call is answered: the truth is told again */
+void replay_done(struct replay *replay); /* the call was acknowledged: clears replay_step() */
 
 #endif

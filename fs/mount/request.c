@@ -1,8 +1,6 @@
-/* request: the life of a request: begun, answered exactly once by the file layer, because its
- * caller is being killed, or by the sweep. An answer that nobody waits for any more gives back what
- * it carries.
- *
- * Enters from mount/ops.c and its like; leaves to libfuse. */
+/* request: the lifetime of a FUSE request. It gets exactly one reply: the file layer's answer,
+ * EINTR if its caller is being killed, or ETIMEDOUT from the sweep. If an answer comes after the
+ * reply, the lookups, handle or lock that it carries are released. */
 #include "mount/request.h"
 #include "mount/caller.h"
 #include "mount/past_view.h"
@@ -14,15 +12,14 @@
 
 enum { CALLER_CHECK_MS = 200, HIDDEN_GRACE_MS = 1000, SWEEP_GRACE_MS = 5000, STATFS_BLOCK = 4096 };
 
-/* So long the kernel may answer from the attributes that it was told with a name, in seconds. Each
- * walk along a path looks its last name up again, and what changes otherwise is taken back by
- * `invalidate`: so nobody sees new bytes cut at an old size. It spares the questions between open
- * and close. */
+/* How long the kernel may cache the attributes that come with a lookup, in seconds. This saves
+ * GETATTR requests between open and close. A reader never sees new data cut at an old size, because
+ * each path walk looks up its last component again, and `invalidate` covers other changes. */
 #define ATTR_SECONDS 0.02
 
-/* ---- beginning and end ---- */
+/* ---- lifetime and interruption ---- */
 
-static void answered(struct request *request)
+static void mark_replied(struct request *request)
 {
     request->req = NULL;
     list_remove(&request->link);
@@ -31,15 +28,15 @@ static void answered(struct request *request)
     request->timer = 0;
 }
 
-static void watch_caller(struct request *request);
+static void caller_check_schedule(struct request *request);
 
-/* Only a caller that is being killed is told EINTR: any other would ask again, and the first
- * request happens all the same. The kernel tells us of the first signal only, so we look for a kill
- * from then on.
+/* Polls an interrupted caller, and replies EINTR only if it is being killed: any other caller would
+ * retry, although the first request still takes effect. The kernel reports only the first signal,
+ * so we keep polling from then on.
  *
  * If the caller is hidden, a kill looks like any other signal. A request that changes nothing then
  * fails after a grace period; one that changes something must run to its end. */
-static void look_after_caller(void *arg)
+static void caller_check_on_timer(void *arg)
 {
     struct request *request = arg;
     request->timer = 0;
@@ -48,27 +45,27 @@ static void look_after_caller(void *arg)
     if (state == CALLER_KILLED || (state == CALLER_HIDDEN && request->repeatable &&
                                    request->interrupted_ms >= HIDDEN_GRACE_MS)) {
         fuse_reply_err(request->req, EINTR);
-        answered(request);
+        mark_replied(request);
     } else {
-        watch_caller(request);
+        caller_check_schedule(request);
     }
 }
 
-static void watch_caller(struct request *request)
+static void caller_check_schedule(struct request *request)
 {
     struct store_face *face = &request->ops->face;
-    request->timer = face->after(face->arg, CALLER_CHECK_MS, look_after_caller, request);
+    request->timer = face->after(face->arg, CALLER_CHECK_MS, caller_check_on_timer, request);
 }
 
-static void interrupted(fuse_req_t req, void *arg)
+static void request_on_interrupt(fuse_req_t req, void *arg)
 {
     struct request *request = arg;
-    if (request->waits) { /* the caller asks again, if it wants to */
+    if (request->waits) { /* cancel the wait; the caller may retry */
         fs_lock_forget(request->fs, request);
         return;
     }
     if (request->req == req && request->timer == 0)
-        watch_caller(request);
+        caller_check_schedule(request);
 }
 
 struct request *request_begin(fuse_req_t req, enum reply reply, const struct fuse_file_info *file)
@@ -84,7 +81,7 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
     request->repeatable = ops->extra.repeatable;
     request->begun_ns = ops->face.now_ns(ops->face.arg);
     list_push_back(&ops->requests, &request->link);
-    fuse_req_interrupt_func(req, interrupted, request);
+    fuse_req_interrupt_func(req, request_on_interrupt, request);
     return request;
 }
 
@@ -100,7 +97,7 @@ void ops_sweep(struct ops *ops)
         if (request->waits)
             continue;
         fuse_reply_err(request->req, ETIMEDOUT);
-        answered(request);
+        mark_replied(request);
     }
 }
 
@@ -110,7 +107,7 @@ void ops_refuse(struct ops *ops, int error)
     {
         struct request *request = container_of(link, struct request, link);
         fuse_reply_err(request->req, error);
-        answered(request);
+        mark_replied(request);
     }
 }
 
@@ -130,7 +127,7 @@ struct fs_caller caller_of(fuse_req_t req)
                               .kills_set_id = ops->extra.kills_set_id};
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 uint64_t request_node(const struct request *request, uint64_t node)
 {
@@ -165,7 +162,8 @@ static struct fuse_entry_param entry_of(const struct request *request,
                                      .attr_timeout = answer->unsure ? 0 : ATTR_SECONDS};
 }
 
-/* GETATTR of a file comes from a program that has it open, and may wait for it to grow. */
+/* Only a directory's attributes may be cached. A file's GETATTR comes from a program that has it
+ * open, and that may be waiting for it to grow. */
 static int reply_attr(fuse_req_t req, const struct stat *attr)
 {
     return fuse_reply_attr(req, attr, S_ISDIR(attr->st_mode) ? ATTR_SECONDS : 0);
@@ -179,14 +177,14 @@ static void set_open(struct fuse_file_info *file, const struct fs_answer *answer
     file->noflush = (answer->open & FS_OPEN_NO_FLUSH) != 0;
 }
 
-static void nobody(void *arg, const struct fs_answer *answer)
+static void ignore_answer(void *arg, const struct fs_answer *answer)
 {
     (void)arg;
     (void)answer;
 }
 
-/* The kernel has forgotten the request: the lookup and the handle are not counted there. */
-static void give_back(struct request *request, const struct fs_answer *answer)
+/* Releases the lookups, handle and lock of an answer that the kernel did not receive. */
+static void undo_answer(struct request *request, const struct fs_answer *answer)
 {
     struct fs *fs = request->fs;
     for (size_t i = 0; i < request->node_count; i++)
@@ -194,7 +192,7 @@ static void give_back(struct request *request, const struct fs_answer *answer)
     if (answer->error < 0)
         return;
     if (request->reply == REPLY_CREATE || request->reply == REPLY_OPEN)
-        fs_release(fs, answer->handle, nobody, NULL);
+        fs_release(fs, answer->handle, ignore_answer, NULL);
     if (request->reply == REPLY_CREATE || request->reply == REPLY_ENTRY)
         fs_forget(fs, answer->node, 1);
     if (request->reply == REPLY_RENAMED) {
@@ -203,11 +201,11 @@ static void give_back(struct request *request, const struct fs_answer *answer)
     }
     if (request->lock.type != FS_UNLOCK) { /* its process has ended */
         request->lock.type = FS_UNLOCK;
-        fs_lock(fs, request->node, &request->lock, false, nobody, NULL);
+        fs_lock(fs, request->node, &request->lock, false, ignore_answer, NULL);
     }
 }
 
-/* Without a quota, files are as many as there is room for the smallest. */
+/* Without a quota on files, reports one inode per block. */
 static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
 {
     struct statvfs st = {.f_bsize = STATFS_BLOCK,
@@ -221,22 +219,23 @@ static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
     return fuse_reply_statfs(req, &st);
 }
 
-/* A caller without room asks for the size. */
-static int reply_xattr(fuse_req_t req, struct slice bytes, size_t room)
+/* A buffer size of 0 asks for the size of the value. */
+static int reply_xattr(fuse_req_t req, struct slice bytes, size_t buffer_size)
 {
-    if (room == 0)
+    if (buffer_size == 0)
         return fuse_reply_xattr(req, bytes.size);
-    if (bytes.size > room)
+    if (bytes.size > buffer_size)
         return fuse_reply_err(req, ERANGE);
     return fuse_reply_buf(req, (const char *)bytes.data, bytes.size);
 }
 
-/* Without -o acl lists are refused (mount/ops.c): programs that copy what is listed would fail. */
-static int reply_xattr_names(struct request *request, struct slice names)
+/* Omits "system." names without -o acl. ACLs are refused then (mount/ops.c), so a program that
+ * copies all listed attributes would fail. */
+static int reply_xattr_names(struct request *request, struct slice returns_node)
 {
     struct buf kept = {0};
-    for (size_t at = 0; at < names.size;) {
-        const char *name = (const char *)names.data + at;
+    for (size_t at = 0; at < returns_node.size;) {
+        const char *name = (const char *)returns_node.data + at;
         size_t size = strlen(name) + 1;
         if (request->ops->acl || strncmp(name, "system.", 7) != 0)
             buf_append(&kept, name, size);
@@ -247,7 +246,7 @@ static int reply_xattr_names(struct request *request, struct slice names)
     return result;
 }
 
-/* The kernel counts to the end of a file. */
+/* Replies to GETLK. A length of 0 means up to the end of the file. */
 static int reply_lock(fuse_req_t req, const struct fs_lock *lock)
 {
     struct flock found = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
@@ -312,14 +311,14 @@ static void request_end(struct request *request, const struct fs_answer *answer)
     if (request->req && request->view && request->reply != REPLY_ERROR &&
         past_view_gone(request->view)) {
         fuse_reply_err(request->req, ESTALE);
-        answered(request);
+        mark_replied(request);
     }
     if (request->req == NULL) {
-        give_back(request, answer);
+        undo_answer(request, answer);
     } else {
         if (reply(request, answer) == -ENOENT)
-            give_back(request, answer);
-        answered(request);
+            undo_answer(request, answer);
+        mark_replied(request);
     }
     if (request->view)
         past_view_request_end(request->view);
@@ -329,30 +328,30 @@ static void request_end(struct request *request, const struct fs_answer *answer)
     free(request);
 }
 
-static void send_kept(void *arg)
+static void send_deferred_reply(void *arg)
 {
     struct request *request = arg;
     request_end(request, request->kept);
 }
 
-/* What names a node gives the kernel a handle of it. */
+/* With -o export, the kernel can make an NFS handle of any node that it gets, so the reply waits
+ * for fs_note_node(). */
 void request_done(void *arg, const struct fs_answer *answer)
 {
     struct request *request = arg;
-    bool names = request->reply == REPLY_ENTRY || request->reply == REPLY_CREATE;
-    /* When an open returns, its snapshot is held; so is that of --root when its directory is found.
-     */
+    bool returns_node = request->reply == REPLY_ENTRY || request->reply == REPLY_CREATE;
+    /* The snapshot must be held before an open returns, or the stat of a --root directory. */
     bool enters = request->reply == REPLY_OPEN || request->reply == REPLY_ATTR;
     if (request->view && enters && answer->error == 0 &&
-        past_view_wait_hold(request->view, send_kept, request)) {
+        past_view_wait_hold(request->view, send_deferred_reply, request)) {
         request->kept = base_copy(answer, sizeof *answer);
         return;
     }
-    if (!request->ops->exports || !names || answer->error < 0) {
+    if (!request->ops->exports || !returns_node || answer->error < 0) {
         request_end(request, answer);
         return;
     }
     request->kept = base_alloc(sizeof *answer);
     *request->kept = *answer;
-    fs_note_node(request->fs, answer->node, send_kept, request);
+    fs_note_node(request->fs, answer->node, send_deferred_reply, request);
 }

@@ -1,4 +1,4 @@
-/* spare: see mount/spare.h. Enters from mount/session.c; leaves to /proc and /sys. */
+/* spare: see mount/spare.h. */
 #include "mount/spare.h"
 
 #include "base/base.h"
@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* What stands behind the word, at the beginning of a line; `otherwise`: no number does. */
+/* Returns the number that follows `word` at the start of a line, or `otherwise` if there is
+ * none. */
 static uint64_t read_number(const char *path, const char *word, uint64_t otherwise)
 {
     char line[200], *end = line;

@@ -1,11 +1,11 @@
-/* untrue: the requests of mount/replay.c, which are answered as if its calls had made what others
- * have made already. Whoever else asks is told the truth. */
+/* untrue: FUSE handlers for the calls of mount/replay.c. They reply as if the call had made the
+ * change that another mount has already made. All other threads get the normal handlers. */
 #ifndef TOYSTORE_FS_MOUNT_UNTRUE_H
 #define TOYSTORE_FS_MOUNT_UNTRUE_H
 
 #include "mount/ops.h"
 
-/* ops_table, with what is answered differently there. */
+/* Returns ops_table with these handlers in place of the normal ones. */
 struct fuse_lowlevel_ops untrue_table(void);
 
 #endif

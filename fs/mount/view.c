@@ -1,6 +1,4 @@
-/* view: see mount/view.h.
- *
- * Enters from mount/mount.toystore.c; leaves to the kernel. */
+/* view: see mount/view.h. */
 #include "mount/view.h"
 #include "mount/namespace.h"
 #include "mount/syscalls.h"
@@ -11,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-struct taking {
+struct bind_mount {
     const struct view *view;
-    int tree; /* a mount of the directory that stands nowhere yet; or -errno */
+    int tree; /* a detached mount of the directory, or -errno */
 };
 
 int view_begin(struct view *view, char *error, size_t error_size)
@@ -27,40 +25,41 @@ int view_begin(struct view *view, char *error, size_t error_size)
     return view->hidden;
 }
 
-/* A symbolic link would lead to this machine's files. */
-static void take(void *arg)
+/* Clones the directory as a detached mount. Symbolic links are refused, because they could lead to
+ * this machine's own files. */
+static void clone_directory(void *arg)
 {
-    struct taking *taking = arg;
+    struct bind_mount *mount = arg;
     struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
-    int whole = open(taking->view->mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int directory = sys_openat2(whole, taking->view->directory, how);
-    /* O_PATH asks the directory itself nothing. If it is a snapshot, this makes the mount hold it.
-     */
+    int store_root = open(mount->view->mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int directory = sys_openat2(store_root, mount->view->directory, how);
+    /* O_PATH sends no request for the directory itself. The fstat makes the mount hold a
+     * snapshot. */
     struct stat attr;
-    taking->tree = directory < 0 || fstat(directory, &attr) != 0
-                       ? -1
-                       : sys_clone_mount(directory, "", AT_EMPTY_PATH);
-    if (taking->tree < 0)
-        taking->tree = -errno;
+    mount->tree = directory < 0 || fstat(directory, &attr) != 0
+                      ? -1
+                      : sys_clone_mount(directory, "", AT_EMPTY_PATH);
+    if (mount->tree < 0)
+        mount->tree = -errno;
     if (directory >= 0)
         close(directory);
-    if (whole >= 0)
-        close(whole);
+    if (store_root >= 0)
+        close(store_root);
 }
 
-static void put(void *arg)
+static void attach_directory(void *arg)
 {
-    struct taking *taking = arg;
-    int tree = taking->tree;
-    taking->tree = sys_attach_mount(tree, taking->view->mountpoint) ? -errno : 0;
+    struct bind_mount *mount = arg;
+    int tree = mount->tree;
+    mount->tree = sys_attach_mount(tree, mount->view->mountpoint) ? -errno : 0;
     close(tree);
 }
 
-static const char *why(const struct view *view, int error)
+static const char *error_text(const struct view *view, int error)
 {
-    static const char past[] = ".toystore/at/";
-    if (error == -ENOENT && strncmp(view->directory, past, sizeof past - 1) == 0)
+    static const char snapshots[] = ".toystore/at/";
+    if (error == -ENOENT && strncmp(view->directory, snapshots, sizeof snapshots - 1) == 0)
         return "no such snapshot, or no such directory in it; `toystore history` lists the "
                "snapshots";
     switch (error) {
@@ -84,13 +83,13 @@ static const char *why(const struct view *view, int error)
 
 int view_show(const struct view *view, char *error, size_t error_size)
 {
-    struct taking taking = {.view = view};
-    int result = mount_namespace_run(view->hidden, take, &taking);
-    if (result == 0 && taking.tree >= 0)
-        result = mount_namespace_run(view->namespace, put, &taking);
+    struct bind_mount mount = {.view = view};
+    int result = mount_namespace_run(view->hidden, clone_directory, &mount);
+    if (result == 0 && mount.tree >= 0)
+        result = mount_namespace_run(view->namespace, attach_directory, &mount);
     if (result == 0)
-        result = taking.tree;
+        result = mount.tree;
     if (result < 0)
-        snprintf(error, error_size, "--root %s: %s", view->directory, why(view, result));
+        snprintf(error, error_size, "--root %s: %s", view->directory, error_text(view, result));
     return result;
 }

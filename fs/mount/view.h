@@ -1,23 +1,24 @@
-/* view: one directory of the store is all that a mount shows (--root). The whole is mounted where
- * nobody sees it, in a mount namespace of its own, and the kernel puts that directory in place of
- * it: so `..`, getcwd, renames and links are the kernel's own, and fs/ knows of no second root.
- * Nothing may keep the whole mounted after that, or the process outlives its umount: so
- * mount/replay.h, which works in the whole, is off. */
+/* view: mounts one directory of the store (--root). The whole store is mounted in a private mount
+ * namespace, and the directory is bind-mounted from there onto the mount point. So the kernel
+ * handles `..`, getcwd, renames and links, and fs/ has only one root. Nothing may keep the private
+ * mount alive afterwards, or the process would outlive its umount; mount/replay.h therefore works
+ * in the bind mount. */
 #ifndef TOYSTORE_FS_MOUNT_VIEW_H
 #define TOYSTORE_FS_MOUNT_VIEW_H
 
 #include "base/base.h"
 
 struct view {
-    int namespace; /* that the mount point is in: mount/namespace.h */
+    int namespace; /* the mount point's namespace; see mount/namespace.h */
     const char *mountpoint;
-    const char *directory; /* of the store */
-    int hidden;            /* view_begin: the namespace to mount the whole in, at the mount point */
+    const char *directory; /* a path in the store */
+    int hidden;            /* set by view_begin(): the private namespace for the whole store */
 };
 
-/* -errno, with words in `error`: both. */
+/* Creates the private namespace. Returns 0, or -errno with a message in `error`. */
 int view_begin(struct view *view, char *error, size_t error_size);
-/* Once the whole is being served. The caller closes `hidden`, and with that the whole is gone. */
+/* Attaches the directory at the mount point, once the whole store is being served. Returns as
+ * view_begin() does. The caller then closes `hidden`, which unmounts the private mount. */
 int view_show(const struct view *view, char *error, size_t error_size);
 
 #endif

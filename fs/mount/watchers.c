@@ -22,21 +22,21 @@
 
 enum { PROCESSES_MAX = 8192, THREAD_SLOTS = 256, COST = 200 };
 
-#define MS              1000000ull
-#define SOON_NS         (10 * MS)
-#define CACHED_NS       (50 * MS) /* after a request, the kernel may add watches without another */
-#define REST_NS_MAX     (1000 * MS) /* between inspections of a busy process without watches */
-#define REST_WATCHER_NS (100 * MS)  /* the same, with watches */
-#define STILL_NS        (2000 * MS) /* between inspections of an idle process with watches */
-#define FORGET_NS       (60000 * MS)
-#define FULL_SCAN_NS    (2000 * MS)
-#define THREAD_SLOT_NS  (2000 * MS) /* thread ids are not reused this quickly */
+#define MS                  1000000ull
+#define SOON_NS             (10 * MS)
+#define CACHED_NS           (50 * MS) /* after a request, the kernel may add watches without another */
+#define INTERVAL_NS_MAX     (1000 * MS) /* between inspections of a busy process without watches */
+#define INTERVAL_WATCHER_NS (100 * MS)  /* the same, with watches */
+#define IDLE_WATCHER_NS     (2000 * MS) /* between inspections of an idle process with watches */
+#define FORGET_NS           (60000 * MS)
+#define FULL_SCAN_NS        (2000 * MS)
+#define THREAD_SLOT_NS      (2000 * MS) /* thread ids are not reused this quickly */
 
 struct process {
     uint32_t pid;
-    bool ended;      /* its watches count until the next scan has looked for heirs */
+    bool ended;      /* its watches count until the next scan for children that inherit them */
     uint64_t due_ns; /* of the next inspection; 0: none is planned */
-    uint64_t inspected_ns, rest_ns, asked_ns;
+    uint64_t inspected_ns, interval_ns, request_ns;
     int64_t since_ns; /* wall clock: a watch that is not in `list` was added after this */
     struct watch_list list;
 };
@@ -65,8 +65,8 @@ struct watchers {
     pthread_mutex_t mutex; /* protects all below */
     pthread_cond_t changed;
     struct map processes; /* pid -> struct process; only `thread` removes entries */
-    struct scan heirs, full;
-    uint64_t asked_ns;
+    struct scan children, full;
+    uint64_t request_ns;
     bool ending;
 };
 
@@ -147,14 +147,14 @@ bool watchers_asked(struct watchers *watchers, uint32_t thread)
     struct process *process = slot->process ? process_get(watchers, slot->process) : NULL;
     if (process) {
         /* The last inspection has seen all watches that earlier requests led to. */
-        if (process->asked_ns == 0 || process->inspected_ns > process->asked_ns + CACHED_NS)
+        if (process->request_ns == 0 || process->inspected_ns > process->request_ns + CACHED_NS)
             process->since_ns = wall_ns();
-        process->asked_ns = now_ns;
+        process->request_ns = now_ns;
         process->ended = false;
         wake_at(watchers, &process->due_ns,
-                max_u64(now_ns + SOON_NS, process->inspected_ns + process->rest_ns));
+                max_u64(now_ns + SOON_NS, process->inspected_ns + process->interval_ns));
     }
-    watchers->asked_ns = now_ns;
+    watchers->request_ns = now_ns;
     if (watchers->full.due_ns == 0)
         scan_plan(watchers, &watchers->full, now_ns + CACHED_NS, wall_ns());
     pthread_mutex_unlock(&watchers->mutex);
@@ -173,17 +173,18 @@ static void note_difference(struct watchers *watchers, int64_t since_ns)
 static void process_plan(struct watchers *watchers, struct process *process, bool differs,
                          uint64_t cost_ns)
 {
-    uint64_t now_ns = process->inspected_ns, idle_ns = now_ns - min_u64(now_ns, process->asked_ns);
+    uint64_t now_ns = process->inspected_ns,
+             idle_ns = now_ns - min_u64(now_ns, process->request_ns);
     bool watches = process->list.count > 0;
     if (!watches && idle_ns > FORGET_NS) {
         process_free(watchers, process);
         return;
     }
-    uint64_t most_ns = watches ? REST_WATCHER_NS : REST_NS_MAX;
-    process->rest_ns = differs ? SOON_NS : min_u64(2 * process->rest_ns + SOON_NS, most_ns);
-    process->rest_ns = max_u64(process->rest_ns, cost_ns * COST);
-    uint64_t wait_ns = watches ? min_u64(idle_ns, STILL_NS) : idle_ns;
-    wake_at(watchers, &process->due_ns, now_ns + max_u64(wait_ns, process->rest_ns));
+    uint64_t most_ns = watches ? INTERVAL_WATCHER_NS : INTERVAL_NS_MAX;
+    process->interval_ns = differs ? SOON_NS : min_u64(2 * process->interval_ns + SOON_NS, most_ns);
+    process->interval_ns = max_u64(process->interval_ns, cost_ns * COST);
+    uint64_t wait_ns = watches ? min_u64(idle_ns, IDLE_WATCHER_NS) : idle_ns;
+    wake_at(watchers, &process->due_ns, now_ns + max_u64(wait_ns, process->interval_ns));
 }
 
 /* May free the process. */
@@ -202,7 +203,7 @@ static void process_inspect(struct watchers *watchers, struct process *process)
     pthread_mutex_lock(&watchers->mutex);
     process->inspected_ns = clock_ns(CLOCK_MONOTONIC);
     if (result == WATCH_LIST_ENDED || list.count < process->list.count)
-        scan_plan(watchers, &watchers->heirs, process->inspected_ns, since_ns);
+        scan_plan(watchers, &watchers->children, process->inspected_ns, since_ns);
     if (result == WATCH_LIST_ENDED) {
         process->ended = true;
         free(list.watches);
@@ -243,7 +244,7 @@ static void scan_process(struct watchers *watchers, uint32_t pid, int64_t since_
     struct process *process = list.count > 0 ? process_get(watchers, pid) : NULL;
     if (process && !watch_list_equal(&list, &process->list)) {
         process->ended = false;
-        if (process->asked_ns == 0 || process->since_ns < since_ns)
+        if (process->request_ns == 0 || process->since_ns < since_ns)
             process->since_ns = since_ns;
         process_inspect(watchers, process);
     }
@@ -288,15 +289,15 @@ static void forget_ended(struct watchers *watchers)
     free(ended);
 }
 
-/* A full scan finds heirs too, and so takes the place of a scan that is planned for them. */
+/* Runs a scan. A full scan also finds inherited watches, so it replaces a planned scan for them. */
 static void scan_run(struct watchers *watchers, struct scan *scan)
 {
     bool full = scan == &watchers->full;
     uint64_t begun_ns = clock_ns(CLOCK_MONOTONIC), begun_cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
     int64_t begun_wall_ns = wall_ns(), since_ns = scan->since_ns;
-    if (watchers->heirs.due_ns != 0 && watchers->heirs.since_ns < since_ns)
-        since_ns = watchers->heirs.since_ns;
-    watchers->heirs.due_ns = 0;
+    if (watchers->children.due_ns != 0 && watchers->children.since_ns < since_ns)
+        since_ns = watchers->children.since_ns;
+    watchers->children.due_ns = 0;
     pthread_mutex_unlock(&watchers->mutex);
     scan_processes(watchers, full, since_ns);
     pthread_mutex_lock(&watchers->mutex);
@@ -307,7 +308,7 @@ static void scan_run(struct watchers *watchers, struct scan *scan)
     if (!full)
         return;
     scan->due_ns = 0;
-    if (watchers->asked_ns + CACHED_NS > begun_ns)
+    if (watchers->request_ns + CACHED_NS > begun_ns)
         scan_plan(watchers, scan, now_ns, begun_wall_ns);
 }
 
@@ -357,15 +358,15 @@ static void wait_until(struct watchers *watchers, uint64_t at_ns)
         pthread_cond_timedwait(&watchers->changed, &watchers->mutex, &at);
 }
 
-static void *work(void *arg)
+static void *thread_main(void *arg)
 {
     struct watchers *watchers = arg;
     pthread_mutex_lock(&watchers->mutex);
     while (!watchers->ending) {
         uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), inspection_ns = next_inspection_ns(watchers);
         uint64_t full_ns = or_never(watchers->full.due_ns),
-                 heirs_ns = or_never(watchers->heirs.due_ns);
-        uint64_t due_ns = min_u64(inspection_ns, min_u64(full_ns, heirs_ns));
+                 children_ns = or_never(watchers->children.due_ns);
+        uint64_t due_ns = min_u64(inspection_ns, min_u64(full_ns, children_ns));
         if (watchers->differs)
             report(watchers);
         else if (due_ns > now_ns)
@@ -373,7 +374,7 @@ static void *work(void *arg)
         else if (due_ns == inspection_ns)
             inspect_due(watchers);
         else
-            scan_run(watchers, due_ns == full_ns ? &watchers->full : &watchers->heirs);
+            scan_run(watchers, due_ns == full_ns ? &watchers->full : &watchers->children);
     }
     pthread_mutex_unlock(&watchers->mutex);
     return NULL;
@@ -389,7 +390,7 @@ int watchers_new(const struct watchers_config *config, struct watchers **ret_wat
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&watchers->changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    int error = pthread_create(&watchers->thread, NULL, work, watchers);
+    int error = pthread_create(&watchers->thread, NULL, thread_main, watchers);
     if (error == 0) {
         *ret_watchers = watchers;
         return 0;
