@@ -1,24 +1,21 @@
-/* follow: from what is watched to the directories of which the store's owners are to tell changes:
- * those that are watched, and those in which something is.
+/* follow: subscribes at the replicas to the changes of directories that are watched, or that
+ * contain a watched entry.
  *
- * A program may be told of its watch some milliseconds before this mount finds that, and asks for
- * news: so a directory is listed once when it is new, for what was made or written meanwhile.
- *
- * Enters from mount/notify.c; leaves to store/submit.c, and to news/hear.c with what has changed.
- */
+ * A program's watch is active some milliseconds before this mount finds it and subscribes. So a
+ * newly followed directory is listed once, to catch the changes in between. */
 #include "news/news_priv.h"
 
 #include <stdlib.h>
 #include <sys/inotify.h>
 
-#define ASK_AGAIN_NS (20000 * 1000000ull)
+#define RENEW_NS (20000 * 1000000ull)
 
-enum { LOOK_AROUND_MS = 2000, KEYS_MAX = 4096, BYTES_MAX = 1 << 20, ENTRIES_MAX = 16384 };
+enum { RENEW_CHECK_MS = 2000, KEYS_MAX = 4096, BYTES_MAX = 1 << 20, ENTRIES_MAX = 16384 };
 
-/* One request to follow some directories. */
-struct follow {
+/* One request to subscribe to some directories. */
+struct subscription {
     struct news *news;
-    bool all;         /* that are followed: the last of these requests */
+    bool all;         /* the last request of a renewal of all subscriptions */
     int64_t asked_ns; /* by the wall clock */
     size_t count, bytes;
     struct toystore_bytes keys[KEYS_MAX];
@@ -36,142 +33,145 @@ uint32_t events_wanted(const struct news *news, struct slice key, const struct t
     return (followed ? followed->events : 0) | (itself ? itself->events : 0);
 }
 
-/* ---- what was changed before anybody told of it ---- */
+/* ---- catching up on changes before the subscription ---- */
 
-struct since {
+struct catch_up {
     struct news *news;
     struct slice directory; /* owned */
     int64_t since_ns;
     size_t entries;
 };
 
-static void since_ask(struct since *since, uint64_t after);
+static void catch_up_list(struct catch_up *catch_up, uint64_t after);
 
-static void since_heard(struct since *since, const struct toystore_entry *entry)
+static void catch_up_entry(struct catch_up *catch_up, const struct toystore_entry *entry)
 {
-    struct news *news = since->news;
+    struct news *news = catch_up->news;
     const struct toystore_attributes *attributes = &entry->attributes;
     struct slice key;
-    if (attributes->ctime_ns < since->since_ns || session_equal(&entry->op, &news->session) ||
-        name_join(since->directory, slice_from(entry->name), &key) < 0)
+    if (attributes->ctime_ns < catch_up->since_ns || session_equal(&entry->op, &news->session) ||
+        name_join(catch_up->directory, slice_from(entry->name), &key) < 0)
         return;
     struct stood was = {.kind = TOYSTORE_TOMBSTONE};
-    const struct told_name *told = told_of(news, key);
-    if (told) {
-        was = told->is;
-    } else if (attributes->atime_ns < since->since_ns) { /* it is older, and was changed */
+    const struct told_name *reported = told_of(news, key);
+    if (reported) {
+        was = reported->is;
+    } else if (attributes->atime_ns < catch_up->since_ns) { /* an older file was changed */
         was = (struct stood){.kind = entry->kind, .attributes = *attributes};
         was.file = op_none(&attributes->file) ? entry->op : attributes->file;
         was.attributes.ctime_ns = 0;
-        if (attributes->mtime_ns >= since->since_ns)
+        if (attributes->mtime_ns >= catch_up->since_ns)
             was.attributes.mtime_ns = 0;
     }
     event_heard(news, key, (uint64_t)attributes->ctime_ns / 1000, &entry->op, &was);
     slice_free(key);
 }
 
-static void since_listed(void *arg, const struct toystore_result *result)
+static void catch_up_on_list(void *arg, const struct toystore_result *result)
 {
-    struct since *since = arg;
+    struct catch_up *catch_up = arg;
     for (size_t i = 0; i < result->entry_count; i++)
-        since_heard(since, &result->entries[i]);
-    since->entries += result->entry_count;
-    if (result->more && result->entry_count > 0 && since->entries < ENTRIES_MAX) {
-        since_ask(since, result->entries[result->entry_count - 1].cookie);
+        catch_up_entry(catch_up, &result->entries[i]);
+    catch_up->entries += result->entry_count;
+    if (result->more && result->entry_count > 0 && catch_up->entries < ENTRIES_MAX) {
+        catch_up_list(catch_up, result->entries[result->entry_count - 1].cookie);
         return;
     }
-    slice_free(since->directory);
-    free(since);
+    slice_free(catch_up->directory);
+    free(catch_up);
 }
 
-static void since_ask(struct since *since, uint64_t after)
+static void catch_up_list(struct catch_up *catch_up, uint64_t after)
 {
     struct toystore_request request = {
-        .type = TOYSTORE_LIST, .key = bytes_of(since->directory), .after = after};
-    fs_submit(since->news->fs, &request, since_listed, since);
+        .type = TOYSTORE_LIST, .key = bytes_of(catch_up->directory), .after = after};
+    fs_submit(catch_up->news->fs, &request, catch_up_on_list, catch_up);
 }
 
-/* `missed_ns`: what was changed since may not have been told; 0: it was. */
-static void list_new(struct news *news, struct slice directory, int64_t missed_ns)
+/* Lists a directory for missed changes, if it is newly followed or notifications since `missed_ns`
+ * may have been lost (0: none were). */
+static void catch_up_start(struct news *news, struct slice directory, int64_t missed_ns)
 {
     struct followed *followed = map_get(&news->followed, directory);
     if (followed && followed->since_ns == 0)
         followed->since_ns = missed_ns;
     if (followed == NULL || followed->since_ns == 0)
         return;
-    struct since *since = base_alloc(sizeof *since);
-    *since = (struct since){.news = news,
-                            .directory = slice_of(base_string(directory), directory.size),
-                            .since_ns = followed->since_ns};
+    struct catch_up *catch_up = base_alloc(sizeof *catch_up);
+    *catch_up = (struct catch_up){.news = news,
+                                  .directory = slice_of(base_string(directory), directory.size),
+                                  .since_ns = followed->since_ns};
     followed->since_ns = 0;
-    since_ask(since, 0);
+    catch_up_list(catch_up, 0);
 }
 
-/* ---- asking to be told ---- */
+/* ---- subscribing ---- */
 
-static void follow_end(struct follow *follow)
+static void subscription_free(struct subscription *subscription)
 {
-    for (size_t i = 0; i < follow->count; i++)
-        slice_free(slice_from(follow->keys[i]));
-    free(follow);
+    for (size_t i = 0; i < subscription->count; i++)
+        slice_free(slice_from(subscription->keys[i]));
+    free(subscription);
 }
 
-static void follow_answered(void *arg, const struct toystore_result *result)
+static void subscribe_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct follow *follow = arg;
-    struct news *news = follow->news;
+    struct subscription *subscription = arg;
+    struct news *news = subscription->news;
     bool followed = result->status == TOYSTORE_OK;
-    for (size_t i = 0; i < follow->count && followed; i++)
-        list_new(news, slice_from(follow->keys[i]), result->more ? news->told_until_ns : 0);
-    if (follow->all && followed)
-        news->told_until_ns = follow->asked_ns;
+    for (size_t i = 0; i < subscription->count && followed; i++)
+        catch_up_start(news, slice_from(subscription->keys[i]),
+                       result->more ? news->told_until_ns : 0);
+    if (subscription->all && followed)
+        news->told_until_ns = subscription->asked_ns;
     else if (!followed)
         news->asked_ns = 0;
-    follow_end(follow);
+    subscription_free(subscription);
     watched_check(news);
 }
 
-static void follow_send(struct follow *follow)
+static void subscription_send(struct subscription *subscription)
 {
     struct toystore_request request = {
-        .type = TOYSTORE_FOLLOW, .keys = follow->keys, .key_count = follow->count};
-    if (follow->count > 0)
-        fs_submit(follow->news->fs, &request, follow_answered, follow);
+        .type = TOYSTORE_FOLLOW, .keys = subscription->keys, .key_count = subscription->count};
+    if (subscription->count > 0)
+        fs_submit(subscription->news->fs, &request, subscribe_on_reply, subscription);
     else
-        free(follow);
+        free(subscription);
 }
 
-static struct follow *follow_new(struct news *news)
+static struct subscription *subscription_new(struct news *news)
 {
-    struct follow *follow = base_alloc(sizeof *follow);
-    follow->news = news;
-    follow->asked_ns = fs_wall_ns(news->fs);
-    return follow;
+    struct subscription *subscription = base_alloc(sizeof *subscription);
+    subscription->news = news;
+    subscription->asked_ns = fs_wall_ns(news->fs);
+    return subscription;
 }
 
-static void ask(struct news *news, bool all)
+static void subscribe(struct news *news, bool all)
 {
-    struct follow *follow = follow_new(news);
+    struct subscription *subscription = subscription_new(news);
     MAP_EACH(entry, &news->followed)
     {
         const struct followed *followed = entry->value;
         if (!all && followed->since_ns == 0)
             continue;
         struct slice key = map_key(entry);
-        if (follow->count == KEYS_MAX || follow->bytes + key.size > BYTES_MAX) {
-            follow_send(follow);
-            follow = follow_new(news);
+        if (subscription->count == KEYS_MAX || subscription->bytes + key.size > BYTES_MAX) {
+            subscription_send(subscription);
+            subscription = subscription_new(news);
         }
-        follow->bytes += key.size;
-        follow->keys[follow->count++] = (struct toystore_bytes){base_string(key), key.size};
+        subscription->bytes += key.size;
+        subscription->keys[subscription->count++] =
+            (struct toystore_bytes){base_string(key), key.size};
     }
-    follow->all = all;
-    follow_send(follow);
+    subscription->all = all;
+    subscription_send(subscription);
 }
 
 static void follow_renamed(struct news *news);
 
-static void look_around(void *arg)
+static void renew_on_timer(void *arg)
 {
     struct news *news = arg;
     const struct store_face *face = &news->fs->face;
@@ -179,18 +179,18 @@ static void look_around(void *arg)
     if (news->followed.count == 0)
         return;
     follow_renamed(news);
-    if (news->asked_ns == 0 || fs_now_ns(news->fs) - news->asked_ns >= ASK_AGAIN_NS) {
+    if (news->asked_ns == 0 || fs_now_ns(news->fs) - news->asked_ns >= RENEW_NS) {
         news->asked_ns = fs_now_ns(news->fs);
         news->session = face->op_new(face->arg);
-        ask(news, true);
+        subscribe(news, true);
     }
-    news->ask_timer = face->after(face->arg, LOOK_AROUND_MS, look_around, news);
+    news->ask_timer = face->after(face->arg, RENEW_CHECK_MS, renew_on_timer, news);
 }
 
-/* ---- what is watched ---- */
+/* ---- watches ---- */
 
-static bool follow_this(struct news *news, struct slice directory, uint32_t events,
-                        int64_t since_ns)
+static bool follow_directory(struct news *news, struct slice directory, uint32_t events,
+                             int64_t since_ns)
 {
     struct followed *followed = map_get(&news->followed, directory);
     bool is_new = followed == NULL;
@@ -217,19 +217,19 @@ static void unmark_files(struct news *news)
     ((struct watched_file *)entry->value)->still = false;
 }
 
-/* Its names, and those of the directories above it: when one of them is renamed, what is watched
- * goes along. */
+/* Follows the directories of the inode's names and all their ancestors, because renaming any of
+ * them moves the watched file. Returns true if a directory is newly followed. */
 static bool watch_names(struct news *news, struct inode *inode, uint32_t events, int64_t since_ns)
 {
     struct slice above = slice_of(NULL, 0);
     bool any_new = false;
     const struct watched_file *watched = watched_add(news, inode, events);
     if (watched->key.data)
-        any_new = follow_this(news, key_parent_of(watched->key), 0, since_ns);
+        any_new = follow_directory(news, key_parent_of(watched->key), 0, since_ns);
     LIST_EACH(link, &inode->names)
     {
         above = key_parent_of(container_of(link, struct name, link)->key);
-        any_new = follow_this(news, above, 0, since_ns) || any_new;
+        any_new = follow_directory(news, above, 0, since_ns) || any_new;
     }
     struct inode *parent = directory_at(news->fs, above);
     watched = parent ? watched_get(news, &parent->seen.file) : NULL;
@@ -239,8 +239,8 @@ static bool watch_names(struct news *news, struct inode *inode, uint32_t events,
 
 void follow_name(struct news *news, struct slice key)
 {
-    if (follow_this(news, key_parent_of(key), 0, fs_wall_ns(news->fs)))
-        ask(news, false);
+    if (follow_directory(news, key_parent_of(key), 0, fs_wall_ns(news->fs)))
+        subscribe(news, false);
 }
 
 /* A watch stays with its file when a local program renames that into another directory. */
@@ -265,7 +265,7 @@ static void follow_renamed(struct news *news)
     }
     buf_free(&renamed);
     if (any_new)
-        ask(news, false);
+        subscribe(news, false);
     watched_check(news);
 }
 
@@ -276,7 +276,7 @@ static bool watch(struct news *news, const struct news_watch *watch, int64_t sin
     if (inode == NULL || inode->control != CONTROL_NONE)
         return false;
     if (inode->seen.kind == TOYSTORE_DIRECTORY)
-        any_new = follow_this(news, inode_prefix(inode), watch->events, since_ns);
+        any_new = follow_directory(news, inode_prefix(inode), watch->events, since_ns);
     if (inode == news->fs->root)
         return any_new;
     return watch_names(news, inode, watch->events, since_ns) || any_new;
@@ -311,9 +311,9 @@ void news_watched(struct news *news, const struct news_watch *watches, size_t co
     if (news->ask_timer == 0)
         news->asked_ns = 0;
     if (news->ask_timer == 0)
-        look_around(news);
+        renew_on_timer(news);
     else if (any_new)
-        ask(news, false);
+        subscribe(news, false);
     watched_check(news);
 }
 

@@ -1,11 +1,7 @@
-/* hear: from a word that something was changed to what stands there now, and what stood there
- * before.
+/* hear: turns a change notification into the old and the new state of a directory entry.
  *
- * Several owners tell of each change, maybe before it is chosen, and another one may have come
- * since: so the name is looked at, as anybody would. Changes between two looks become one.
- *
- * Enters from mount/notify.c and news/follow.c; leaves to entries/look.c, and to news/tell.c with
- * what is known. */
+ * Several replicas notify each change, possibly before it is chosen, and a later change may have
+ * followed. So the entry is read with an ordinary get. Changes between two reads merge into one. */
 #include "news/news_priv.h"
 #include "chunks/links.h"
 #include "entries/marks.h"
@@ -13,45 +9,45 @@
 #include <stdlib.h>
 
 enum {
-    HOPS_MAX = 16, /* the renames that names remember may lead in a circle */
-    LOOKS_MAX = 9,
-    LOOKS_NOTHING_MAX = 4,
-    LOOK_AGAIN_MS = 4 /* doubles */,
-    LOOK_AGAIN_MS_MAX = 500
+    HOPS_MAX = 16, /* forwarding pointers may form a cycle */
+    READS_MAX = 9,
+    READS_ABSENT_MAX = 4,
+    REREAD_MS = 4 /* doubles at each retry */,
+    REREAD_MS_MAX = 500
 };
 
-/* ---- what was told of a name last ---- */
+/* ---- the last reported state of each name ---- */
 
 struct told_name *told_of(const struct news *news, struct slice key)
 {
     return map_get(&news->told_by_key, key);
 }
 
-static void told_free(struct news *news, struct told_name *told)
+static void reported_free(struct news *news, struct told_name *reported)
 {
-    map_remove(&news->told_by_key, told->key);
-    list_remove(&told->link);
-    slice_free(told->key);
-    free(told);
+    map_remove(&news->told_by_key, reported->key);
+    list_remove(&reported->link);
+    slice_free(reported->key);
+    free(reported);
 }
 
 void tell(struct news *news, const struct event *event)
 {
-    struct told_name *told = told_of(news, event->key);
-    if (told == NULL) {
-        told = base_alloc(sizeof *told);
-        told->key = slice_of(base_string(event->key), event->key.size);
-        map_put(&news->told_by_key, told->key, told);
+    struct told_name *reported = told_of(news, event->key);
+    if (reported == NULL) {
+        reported = base_alloc(sizeof *reported);
+        reported->key = slice_of(base_string(event->key), event->key.size);
+        map_put(&news->told_by_key, reported->key, reported);
     }
-    list_remove(&told->link);
-    list_push_back(&news->told, &told->link);
-    told->is = event->is;
-    told->at_ns = fs_now_ns(news->fs);
+    list_remove(&reported->link);
+    list_push_back(&news->told, &reported->link);
+    reported->is = event->is;
+    reported->at_ns = fs_now_ns(news->fs);
     for (struct list *link; (link = news->told.next) != &news->told;) {
         struct told_name *oldest = container_of(link, struct told_name, link);
-        if (told->at_ns - oldest->at_ns < TOLD_MS * 1000000ull)
+        if (reported->at_ns - oldest->at_ns < TOLD_MS * 1000000ull)
             break;
-        told_free(news, oldest);
+        reported_free(news, oldest);
     }
 }
 
@@ -76,7 +72,7 @@ void event_free(struct event *event)
     free(event);
 }
 
-static void event_known(struct event *event)
+static void event_classified(struct event *event)
 {
     struct news *news = event->news;
     if (event->left || event->arrived || event->written || event->changed) {
@@ -89,7 +85,7 @@ static void event_known(struct event *event)
     news->config.ready(news->config.arg);
 }
 
-static struct stood standing_seen(int error, const struct seen *seen)
+static struct stood state_from_read(int error, const struct seen *seen)
 {
     struct stood is = {.kind = TOYSTORE_TOMBSTONE, .op = seen->op};
     if (error == 0)
@@ -97,91 +93,95 @@ static struct stood standing_seen(int error, const struct seen *seen)
     return is;
 }
 
-static bool is_op(const struct stood *standing, const struct toystore_op *op)
+static bool is_op(const struct stood *state, const struct toystore_op *op)
 {
-    return !op_none(op) && (op_equal(&standing->op, op) || op_equal(&standing->record_op, op));
+    return !op_none(op) && (op_equal(&state->op, op) || op_equal(&state->record_op, op));
 }
 
-static bool same(const struct stood *a, const struct stood *b)
+static bool same_version(const struct stood *a, const struct stood *b)
 {
     return a->kind == b->kind && op_equal(&a->op, &b->op) && op_equal(&a->record_op, &b->record_op);
 }
 
-/* A program of this machine did it, and the kernel has told of that. What another mount has begun
- * to do to a directory may be finished by this one (entries/marks.c). */
+/* Returns true if this mount made the change, which the kernel has then reported itself. Never true
+ * for a directory: this mount may finish another mount's rename (entries/marks.c). */
 static bool is_own(const struct news *news, const struct stood *is)
 {
     return is->kind != TOYSTORE_DIRECTORY && session_equal(&is->op, &news->session) &&
            (op_none(&is->record_op) || session_equal(&is->record_op, &news->session));
 }
 
-static void compare(struct event *event)
+static void classify(struct event *event)
 {
     const struct stood *was = &event->was, *is = &event->is;
-    bool one = stands(was) && stands(is) && op_equal(&was->file, &is->file);
-    event->left = stands(was) && !one;
-    event->arrived = stands(is) && !one && !event->check;
-    if (!one)
+    bool same_file = stands(was) && stands(is) && op_equal(&was->file, &is->file);
+    event->left = stands(was) && !same_file;
+    event->arrived = stands(is) && !same_file && !event->check;
+    if (!same_file)
         return;
     const struct toystore_attributes *a = &was->attributes, *b = &is->attributes;
-    bool directory = is->kind == TOYSTORE_DIRECTORY; /* its times are those of its entries */
-    bool set = a->atime_ns != b->atime_ns;           /* no write does that */
+    bool directory = is->kind == TOYSTORE_DIRECTORY; /* its times only reflect its entries */
+    bool atime_set = a->atime_ns != b->atime_ns;     /* no write changes atime */
     /* Other explicit times may hide a write, as those of `cp -p` do. */
-    bool touched = set && b->atime_ns == b->mtime_ns && b->mtime_ns == b->ctime_ns;
+    bool touched = atime_set && b->atime_ns == b->mtime_ns && b->mtime_ns == b->ctime_ns;
     event->written = !directory && (a->size != b->size || (a->mtime_ns != b->mtime_ns && !touched));
-    event->changed = (set && !directory) || (a->mode & 07777) != (b->mode & 07777) ||
+    event->changed = (atime_set && !directory) || (a->mode & 07777) != (b->mode & 07777) ||
                      a->uid != b->uid || a->gid != b->gid;
 }
 
-/* ---- of a directory its home says where it is, if it was ever renamed ---- */
+/* ---- directories: the location record shows whether and where one was renamed ---- */
 
-static void came_known(void *arg, int error, struct slice key, const struct toystore_op *said)
+static void arrival_on_location(void *arg, int error, struct slice key,
+                                const struct toystore_op *version)
 {
     struct event *event = arg;
-    (void)said;
+    (void)version;
     event->came = error == 0 && key.size > 0;
-    event_known(event);
+    event_classified(event);
 }
 
-static void ask_came(struct event *event)
+static void check_arrival(struct event *event)
 {
     if (event->arrived && event->is.kind == TOYSTORE_DIRECTORY)
-        home_of(event->news->fs, &event->is.file, came_known, event);
+        home_of(event->news->fs, &event->is.file, arrival_on_location, event);
     else
-        event_known(event);
+        event_classified(event);
 }
 
-static void went_known(void *arg, int error, struct slice key, const struct toystore_op *said);
+static void departure_on_location(void *arg, int error, struct slice key,
+                                  const struct toystore_op *version);
 
-/* It may be on its way from there: nobody is told of a rename that begins on the mark of another.
- */
-static void went_seen(void *arg, int error, const struct seen *seen)
+/* Reads the location record again if the directory is not at its new name. It may be moving on, and
+ * a rename that takes over another's intent record is not notified. */
+static void departure_on_entry(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
-    event->heard_ns = fs_now_ns(event->news->fs); /* the other end is about to be known, too */
+    event->heard_ns = fs_now_ns(event->news->fs); /* restart the wait for the other half */
     if (error == 0 && op_equal(&seen->file, &event->was.file))
-        ask_came(event);
+        check_arrival(event);
     else
-        home_of(event->news->fs, &event->was.file, went_known, event);
+        home_of(event->news->fs, &event->was.file, departure_on_location, event);
 }
 
-static void went_known(void *arg, int error, struct slice key, const struct toystore_op *said)
+static void departure_on_location(void *arg, int error, struct slice key,
+                                  const struct toystore_op *version)
 {
     struct event *event = arg;
     if (error < 0 || key.size == 0 || slice_equal(key, event->key) ||
-        op_equal(said, &event->home)) {
-        ask_came(event);
+        op_equal(version, &event->home)) {
+        check_arrival(event);
         return;
     }
-    event->home = *said;
+    event->home = *version;
     slice_free(event->went);
     event->went = slice_of(base_string(key), key.size);
-    glance(event->news->fs, event->went, 0, went_seen, event);
+    glance(event->news->fs, event->went, 0, departure_on_entry, event);
 }
 
 /* ---- the watch on a file ends only with its last name ---- */
 
-/* A new file at the old name has erased the memory of a rename, but the new name still shows it. */
+/* A new file at the old name has erased the forwarding pointer, but the new name still records the
+ * rename. */
 static void other_name_on_seen(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
@@ -189,7 +189,7 @@ static void other_name_on_seen(void *arg, int error, const struct seen *seen)
     if (error == 0 && op_equal(&seen->file, &event->was.file) &&
         moves_came(blob_slice(seen->extra), &came) && !op_none(&came.copy_of))
         event->went = slice_of(base_string(event->other_name), event->other_name.size);
-    ask_came(event);
+    check_arrival(event);
 }
 
 static void other_names_on_record(void *arg, const struct toystore_result *result)
@@ -212,49 +212,50 @@ static void other_names_on_record(void *arg, const struct toystore_result *resul
     if (event->other_name.data && inode && inode->seen.links <= 1)
         glance(fs, event->other_name, 0, other_name_on_seen, event);
     else
-        ask_came(event);
+        check_arrival(event);
 }
 
-/* ---- the look ---- */
+/* ---- reading the entry ---- */
 
-static void look_now(void *arg);
+static void event_read(void *arg);
 
-static void look_later(struct event *event, unsigned ms)
+static void event_read_after(struct event *event, unsigned ms)
 {
     struct fs *fs = event->news->fs;
     event->state = EVENT_WAITS;
-    event->timer = fs->face.after(fs->face.arg, ms, look_now, event);
+    event->timer = fs->face.after(fs->face.arg, ms, event_read, event);
 }
 
-static void looked(void *arg, int error, const struct seen *seen)
+static void event_on_read(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
     struct news *news = event->news;
     struct came came = {0};
     struct slice to;
-    bool asked = error == 0 || error == -ENOENT;
+    bool answered = error == 0 || error == -ENOENT;
     if (event->outdated) {
-        look_now(event);
+        event_read(event);
         return;
     }
-    event->is = standing_seen(error, seen);
-    /* Nothing stood there, and nothing stands: it has gone already, or comes in a moment. */
-    bool nothing = asked && !stands(&event->was) && !stands(&event->is);
-    bool still = nothing || (asked && is_op(&event->is, &event->was.op));
-    unsigned most = !nothing ? LOOKS_MAX : event->several ? 0 : LOOKS_NOTHING_MAX;
-    if ((!asked || still) && ++event->looks < most) { /* not chosen yet */
-        look_later(event,
-                   (unsigned)min_u64((uint64_t)LOOK_AGAIN_MS << event->looks, LOOK_AGAIN_MS_MAX));
+    event->is = state_from_read(error, seen);
+    /* No entry before or now: it has been removed already, or is not visible yet. */
+    bool absent = answered && !stands(&event->was) && !stands(&event->is);
+    bool unchanged = absent || (answered && is_op(&event->is, &event->was.op));
+    unsigned reads_max = !absent ? READS_MAX : event->several ? 0 : READS_ABSENT_MAX;
+    if ((!answered || unchanged) && ++event->looks < reads_max) { /* not chosen yet */
+        event_read_after(event,
+                         (unsigned)min_u64((uint64_t)REREAD_MS << event->looks, REREAD_MS_MAX));
         return;
     }
-    const struct told_name *told = told_of(news, event->key);
-    const struct stood *last = event->before ? &event->before->is : told ? &told->is : NULL;
+    const struct told_name *reported = told_of(news, event->key);
+    const struct stood *last = event->before ? &event->before->is : reported ? &reported->is : NULL;
     if (event->check)
         last = NULL;
     if (last && is_op(last, &event->was.op))
         event->was = *last;
-    if (asked && !still && !(last && same(last, &event->is)) && !is_own(news, &event->is))
-        compare(event);
+    if (answered && !unchanged && !(last && same_version(last, &event->is)) &&
+        !is_own(news, &event->is))
+        classify(event);
     struct watched_file *watched = watched_get(news, &event->was.file);
     if (event->check && watched)
         watched->hops = event->left ? watched->hops + 1 : 0;
@@ -271,24 +272,25 @@ static void looked(void *arg, int error, const struct seen *seen)
     bool renamed = event->came && (came.replaces || !op_none(&came.copy_of));
     event->linked = seen->links > 1 && !renamed;
     if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
-        home_of(news->fs, &event->was.file, went_known, event);
+        home_of(news->fs, &event->was.file, departure_on_location, event);
     else if (event->left && watched && !event->went.data && !circles)
         links_get(news->fs, &event->was.file, 0, other_names_on_record, event);
     else
-        ask_came(event);
+        check_arrival(event);
 }
 
-static void look_now(void *arg)
+static void event_read(void *arg)
 {
     struct event *event = arg;
     event->timer = 0;
     event->outdated = false;
     event->state = EVENT_LOOKS;
-    glance(event->news->fs, event->key, 0, looked, event);
+    glance(event->news->fs, event->key, 0, event_on_read, event);
 }
 
-/* Owners are heard of in another order than that in which somebody has changed several names. */
-static void put_in_order(struct news *news, struct event *event)
+/* Inserts the event by its time, because notifications from different replicas arrive out of
+ * order. */
+static void insert_by_time(struct news *news, struct event *event)
 {
     struct list *before = news->events.prev;
     while (before != &news->events &&
@@ -297,36 +299,36 @@ static void put_in_order(struct news *news, struct event *event)
     list_push_back(before->next, &event->link);
 }
 
-static bool has_room(struct news *news)
+static bool queue_has_space(struct news *news)
 {
-    bool room = news->event_count < EVENTS_WAIT_MAX;
-    if (!room && !news->full)
+    bool has_space = news->event_count < EVENTS_WAIT_MAX;
+    if (!has_space && !news->full)
         fs_log(news->fs, 1,
                "other machines change watched files faster than the changes can be reported, so "
                "inotify events are being dropped; rescan the watched directories");
-    news->full = !room;
-    return room;
+    news->full = !has_space;
+    return has_space;
 }
 
 void event_heard(struct news *news, struct slice key, uint64_t time_us,
                  const struct toystore_op *op, const struct stood *was)
 {
-    const struct told_name *told = told_of(news, key);
+    const struct told_name *reported = told_of(news, key);
     struct event *known = map_get(&news->by_key, key);
-    if ((told && is_op(&told->is, op)) || followed_of(news, key) == NULL)
+    if ((reported && is_op(&reported->is, op)) || followed_of(news, key) == NULL)
         return;
     if (known && (known->state != EVENT_KNOWN || is_op(&known->is, op))) {
         bool another = !op_equal(&known->op, op);
-        /* A file record may list a name before the file is there; the name's own report knows
-         * better. */
+        /* A file record may list a name before the entry exists, so the entry's own notification
+         * takes precedence. */
         if (known->state != EVENT_KNOWN && known->was.kind == TOYSTORE_INTERNAL &&
             was->kind != TOYSTORE_INTERNAL && !op_equal(&known->was.file, &was->file))
             known->was = *was;
         known->several = known->several || another;
         known->outdated = known->outdated || (another && known->state == EVENT_LOOKS);
-        return; /* the look shows it, or the next one */
+        return; /* the pending read, or its repeat, covers this change */
     }
-    if (!has_room(news))
+    if (!queue_has_space(news))
         return;
     struct event *event = base_alloc(sizeof *event);
     *event = (struct event){.news = news,
@@ -339,10 +341,10 @@ void event_heard(struct news *news, struct slice key, uint64_t time_us,
         event->before = known;
         known->behind = event;
     }
-    put_in_order(news, event);
+    insert_by_time(news, event);
     map_put(&news->by_key, event->key, event);
     news->event_count++;
-    look_later(event, HEAR_MS);
+    event_read_after(event, HEAR_MS);
 }
 
 void event_check(struct news *news, struct slice key, const struct stood *was)
@@ -355,14 +357,14 @@ void event_check(struct news *news, struct slice key, const struct stood *was)
         .was = {.kind = was->kind, .file = was->file, .attributes = was->attributes}};
     list_push_back(&news->events, &event->link);
     news->event_count++;
-    look_later(event, 0);
+    event_read_after(event, 0);
 }
 
 void news_heard(struct news *news, const struct toystore_changed *changed)
 {
     struct stood was = {.kind = changed->kind, .op = changed->was};
     if (changed->attributes.flags & TOYSTORE_FLAG_MOVING)
-        return; /* a step of a rename that was told of at its beginning */
+        return; /* a later step of a rename that has already been notified */
     was.attributes = changed->attributes;
     was.file = op_none(&changed->attributes.file) ? changed->was : changed->attributes.file;
     event_heard(news, slice_from(changed->key), changed->time_us, &changed->op, &was);
@@ -373,7 +375,7 @@ void hear_free(struct news *news)
     LIST_EACH(link, &news->events)
     event_free(container_of(link, struct event, link));
     LIST_EACH(link, &news->told)
-    told_free(news, container_of(link, struct told_name, link));
+    reported_free(news, container_of(link, struct told_name, link));
     map_free(&news->by_key);
     map_free(&news->told_by_key);
 }

@@ -1,8 +1,6 @@
-/* news: what others change where programs of this machine watch (inotify, fanotify), in its order,
- * as the steps by which a program here would have changed it.
- *
- * Enters from mount/notify.c: with what is watched, and with what the node hears of others; leaves
- * there with one step after the other. */
+/* news: the feed of remote changes to the files that local programs watch (inotify, fanotify). The
+ * input is the set of watches and the replicas' change notifications. The output is an ordered
+ * sequence of steps, each one a system call that would have made the change locally. */
 #ifndef TOYSTORE_FS_NEWS_NEWS_H
 #define TOYSTORE_FS_NEWS_NEWS_H
 
@@ -12,46 +10,45 @@ struct news;
 
 struct news_config {
     struct fs *fs;
-    void (*ready)(void *arg); /* there may be a step to take; maybe from inside a call */
+    void (*ready)(void *arg); /* a step may be available; can be called synchronously */
     void *arg;
 };
 
 struct news *news_new(const struct news_config *config);
-void news_free(struct news *news); /* nothing is under way at the store any more */
+void news_free(struct news *news); /* no request to the store may be in flight */
 
-/* This directory stands at the mount point, not the root of the store; 0: that is not known yet,
- * and paths lead nowhere. */
+/* Sets the directory at the mount point, which may differ from the store's root. With 0 (not known
+ * yet), steps have no paths. */
 void news_at_top(struct news *news, uint64_t node);
 
-/* A file or directory that somebody watches, by the kernel's number, and the events that are
- * wanted, as inotify(7) has them. */
+/* A watched file or directory, by node id, and its inotify(7) event mask. */
 struct news_watch {
     uint64_t node;
     uint32_t events;
 };
-/* All that are watched now. What was changed since `since_ns` (wall clock) in directories that are
- * new among them is told, too. */
+/* Replaces the set of watches. For newly watched directories, changes since `since_ns` (wall clock)
+ * are reported too. */
 void news_watched(struct news *news, const struct news_watch *watches, size_t count,
                   int64_t since_ns);
-/* From toystore_on_change. */
+/* Handles a change notification from toystore_on_change(). */
 void news_heard(struct news *news, const struct toystore_changed *changed);
 
 enum news_what {
-    NEWS_MADE,    /* at `to` */
-    NEWS_WRITTEN, /* at `to`: its content is another */
-    NEWS_CHANGED, /* at `to`: its attributes are */
-    NEWS_GONE,    /* from `from` */
-    NEWS_MOVED    /* from `from`, or from where nobody looks, to `to` */
+    NEWS_MADE,    /* created at `to` */
+    NEWS_WRITTEN, /* content changed at `to` */
+    NEWS_CHANGED, /* attributes changed at `to` */
+    NEWS_GONE,    /* removed from `from` */
+    NEWS_MOVED    /* renamed from `from`, or from an unwatched directory, to `to` */
 };
 
 struct news_place {
-    char *directory; /* its path below the mount point; NULL: nobody looks there */
+    char *directory; /* path below the mount point; NULL: unknown or not watched */
     char *name;
     struct slice key; /* owned */
 };
 
-/* A file (never a directory) of a step that has a watch of its own. The watch hangs on a kernel
- * inode, so the step must use that very node. It then needs no path: `directory` may be NULL. */
+/* A step's file (never a directory) that has a watch of its own. The watch is attached to a kernel
+ * inode, so the step must use that node. It then needs no path: `directory` may be NULL. */
 struct news_watched {
     uint64_t node; /* 0: the file has no watch */
     bool survives; /* it loses a name in this step, but has another */
@@ -60,37 +57,39 @@ struct news_watched {
 struct news_step {
     enum news_what what;
     struct news_place from, to;
-    struct toystore_op file; /* that is gone, or moved */
+    struct toystore_op file; /* the file that the step concerns */
     uint32_t mode;           /* its type */
-    bool replaces;           /* another one, of this type: */
+    bool replaces;           /* the step replaces the file `replaced` */
     struct toystore_op replaced;
     uint32_t replaced_mode;
-    bool linked;     /* it has other names */
-    bool filled;     /* it has bytes */
-    uint32_t events; /* that somebody wants */
+    bool linked;     /* the file has other hard links */
+    bool filled;     /* the file is not empty, or was written */
+    uint32_t events; /* the inotify events that watchers want */
     int64_t mtime_ns;
     struct news_watched watched, replaced_watched;
 };
 
-/* The next one; false: none yet. */
+/* Takes the next step. Returns false if none is ready. */
 bool news_take(struct news *news, struct news_step *ret);
 void news_step_free(struct news_step *step);
 
-/* ---- what the kernel is told while it makes such a step ---- */
+/* ---- replies to the kernel while a step is replayed ---- */
 
-/* Answers with the node by which it knows the file that was at `key`, in the directory `parent`.
- * False: it knows none, and nothing was answered. */
+/* Answers with the kernel's node for the file that was at `key`, in the directory `parent`. Returns
+ * false, without answering, if the kernel has none. */
 bool news_old(struct fs *fs, uint64_t parent, struct slice key, const struct toystore_op *file,
               fs_done_fn *done, void *arg);
-/* Answers with this node, from local memory; `counted` as a lookup, or else only with its
- * attributes. False: the kernel has forgotten the node, and nothing was answered. */
+/* Answers with this node, from local memory. `counted` counts a lookup; otherwise the answer is for
+ * attributes only. Returns false, without answering, if the kernel has forgotten the node. */
 bool news_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg);
-/* Answers with the directory that it has at the name, whatever has become of that since: news is
- * told in its order, and somewhere below it is told of what was before. False: it has none. */
+/* Answers with the directory that the kernel has at this name, even if it has since been renamed or
+ * removed: steps are replayed in order, and an earlier one may need the old path. Returns false if
+ * the kernel has none. */
 bool news_way(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
-/* It has no directory there any more. */
+/* Records that a replayed rmdir has removed the kernel's dentry. */
 void news_gone(struct fs *fs, uint64_t parent, struct slice key);
-/* It has moved a directory that another mount has renamed: its old node leads to the new place. */
+/* Records that the kernel has replayed a remote rename of a directory, so that the old node leads
+ * to the new name. */
 void news_moved(struct fs *fs, uint64_t from_parent, struct slice from, uint64_t to_parent,
                 struct slice to);
 

@@ -1,15 +1,12 @@
-/* tell: from changes of names to the steps by which a program here would have made them, in their
- * order. The two ends of a rename are two changes: the first waits for the other.
- *
- * Enters from mount/notify.c, which takes one step after the other, and comes back while the kernel
- * makes it; leaves to inodes/inode.h. */
+/* tell: turns the queued changes of entries into an ordered sequence of steps to replay. A rename
+ * arrives as two changes, of its old and its new name; the first waits for the second. */
 #include "news/news_priv.h"
 
 #include <stdlib.h>
 
 #define MS 1000000ull
 
-enum { OTHER_END_MAX = 256 /* events, among which it is looked for */ };
+enum { OTHER_HALF_SCAN_MAX = 256 /* events searched for a rename's other half */ };
 
 struct news *news_new(const struct news_config *config)
 {
@@ -35,9 +32,10 @@ void news_free(struct news *news)
     free(news);
 }
 
-/* ---- where it is ---- */
+/* ---- paths ---- */
 
-/* Appends the path of the directory whose entries stand below `prefix`. */
+/* Appends the path of the directory with this key prefix. Returns false if the path is unknown or
+ * outside the mount. */
 static bool add_path(const struct news *news, struct slice prefix, struct buf *out, unsigned depth)
 {
     const struct inode *inode = directory_at(news->fs, prefix);
@@ -84,7 +82,7 @@ void news_step_free(struct news_step *step)
 
 /* ---- renames ---- */
 
-static struct event *other_end(struct event *event, bool arrives)
+static struct event *find_other_half(struct event *event, bool arrives)
 {
     struct news *news = event->news;
     const struct toystore_op *file = arrives ? &event->is.file : &event->was.file;
@@ -96,21 +94,21 @@ static struct event *other_end(struct event *event, bool arrives)
         if (other->state == EVENT_KNOWN && !other->check && !slice_equal(other->key, event->key) &&
             (arrives ? other->left : other->arrived) && op_equal(&there->file, file))
             return other;
-        if (++seen == OTHER_END_MAX)
+        if (++seen == OTHER_HALF_SCAN_MAX)
             break;
     }
     return NULL;
 }
 
-static void pump(void *arg)
+static void wait_on_timer(void *arg)
 {
     struct news *news = arg;
     news->pump_timer = 0;
     news->config.ready(news->config.arg);
 }
 
-/* Had the file a name that is followed? */
-static bool was_here(const struct event *event)
+/* Returns true if the arrived file had another name in a followed directory. */
+static bool had_followed_name(const struct event *event)
 {
     const struct toystore_op *file = &event->is.file;
     const struct inode *inode =
@@ -126,14 +124,15 @@ static bool was_here(const struct event *event)
     return false;
 }
 
-/* The other end may still be heard of. Where none came lately, none is expected: it is in a
- * directory that is not followed, or there are more names of one file. */
-static bool waits(struct event *event)
+/* Returns true, and sets a timer, while the rename's other half may still arrive. The wait is short
+ * if a recent one timed out: the other half is then probably in a directory that is not followed,
+ * or the file has several names. */
+static bool wait_for_other_half(struct event *event)
 {
     struct news *news = event->news;
     struct fs *fs = news->fs;
     uint64_t now_ns = fs_now_ns(fs);
-    bool here = was_here(event), alone = news->alone_ns + MS * 1000 > now_ns;
+    bool here = had_followed_name(event), alone = news->alone_ns + MS * 1000 > now_ns;
     uint64_t until_ns = event->heard_ns + MS * (here    ? MOVES_HERE_MS
                                                 : alone ? MOVES_ALONE_MS
                                                         : MOVES_MS);
@@ -143,28 +142,29 @@ static bool waits(struct event *event)
         return false;
     }
     if (news->pump_timer == 0)
-        news->pump_timer =
-            fs->face.after(fs->face.arg, (unsigned)((until_ns - now_ns) / MS) + 1, pump, news);
+        news->pump_timer = fs->face.after(fs->face.arg, (unsigned)((until_ns - now_ns) / MS) + 1,
+                                          wait_on_timer, news);
     return true;
 }
 
 /* ---- steps ---- */
 
-static uint32_t type_of(const struct stood *standing)
+static uint32_t type_of(const struct stood *state)
 {
-    uint32_t type = standing->attributes.mode & (uint32_t)S_IFMT;
-    return type ? type : standing->kind == TOYSTORE_DIRECTORY ? S_IFDIR : S_IFREG;
+    uint32_t type = state->attributes.mode & (uint32_t)S_IFMT;
+    return type ? type : state->kind == TOYSTORE_DIRECTORY ? S_IFDIR : S_IFREG;
 }
 
-static void describe(struct news_step *step, const struct stood *standing)
+static void describe(struct news_step *step, const struct stood *state)
 {
-    step->file = standing->file;
-    step->mode = type_of(standing);
-    step->filled = standing->attributes.size > 0;
-    step->mtime_ns = standing->attributes.mtime_ns;
+    step->file = state->file;
+    step->mode = type_of(state);
+    step->filled = state->attributes.size > 0;
+    step->mtime_ns = state->attributes.mtime_ns;
 }
 
-/* The file has left the event's name: it went to `to`, or else it has lost that name. */
+/* Updates a watched file that has left the event's name: it moved to `to`, or else lost that name.
+ * Returns the step's `watched`. */
 static struct news_watched note_left(const struct event *event, const struct toystore_op *file,
                                      struct slice to)
 {
@@ -185,8 +185,8 @@ static struct news_watched note_left(const struct event *event, const struct toy
     return (struct news_watched){inode->id, !deleted};
 }
 
-/* What stood at the new name is gone with that, unless it has moved itself. */
-static void replace(struct news_step *step, struct event *to)
+/* Adds to the step the file that the rename replaces, unless that file was renamed itself. */
+static void step_add_replaced(struct news_step *step, struct event *to)
 {
     if (!to->left || to->went.data)
         return;
@@ -198,7 +198,7 @@ static void replace(struct news_step *step, struct event *to)
     step->events |= events_wanted(to->news, to->key, &to->was.file);
 }
 
-/* `from` or `to`, not both, may be NULL: it is not followed. */
+/* Builds a rename step. Either `from` or `to` may be NULL, if its directory is not followed. */
 static void step_move(struct news_step *step, struct event *from, struct event *to,
                       struct slice went)
 {
@@ -215,20 +215,21 @@ static void step_move(struct news_step *step, struct event *from, struct event *
         step->to = place_of(news, to->key);
         step->events |= events_wanted(news, to->key, &step->file);
         to->arrived = false;
-        replace(step, to);
+        step_add_replaced(step, to);
     } else if (went.data) {
         step->to = place_of(news, went);
     }
 }
 
-/* False: it must wait. */
+/* Builds the event's next step. Returns false if it must wait for a rename's other half. */
 static bool take_left(struct event *event, struct news_step *step)
 {
-    struct event *to = event->check ? NULL : other_end(event, false);
-    const struct told_name *told = event->went.data ? told_of(event->news, event->went) : NULL;
-    bool known = told && op_equal(&told->is.file, &event->was.file); /* as one from nowhere */
+    struct event *to = event->check ? NULL : find_other_half(event, false);
+    const struct told_name *reported = event->went.data ? told_of(event->news, event->went) : NULL;
+    bool known =
+        reported && op_equal(&reported->is.file, &event->was.file); /* arrival already reported */
     bool followed = event->went.data && followed_of(event->news, event->went);
-    if (!to && followed && !known && !event->check && waits(event))
+    if (!to && followed && !known && !event->check && wait_for_other_half(event))
         return false;
     if (to || event->went.data) {
         step_move(step, event, to, known ? slice_of(NULL, 0) : event->went);
@@ -245,8 +246,8 @@ static bool take_left(struct event *event, struct news_step *step)
 
 static bool take_arrived(struct event *event, struct news_step *step)
 {
-    struct event *from = other_end(event, true);
-    if (!from && event->came && waits(event))
+    struct event *from = find_other_half(event, true);
+    if (!from && event->came && wait_for_other_half(event))
         return false;
     if (from || (event->came && !event->linked)) {
         step_move(step, from, event, slice_of(NULL, 0));
@@ -279,8 +280,9 @@ static void take_content(struct event *event, struct news_step *step)
     watched->reported_ns = fs_now_ns(event->news->fs);
 }
 
-/* The watchers of the directory get their events from the replicas' reports, and only once. */
-static void keep_to_file(struct news_step *step)
+/* Restricts a check's step to the watch on the file itself. The directory's watchers get their
+ * events from the replicas' notifications, and must not get them twice. */
+static void restrict_to_file(struct news_step *step)
 {
     free(step->from.directory);
     free(step->to.directory);
@@ -289,8 +291,8 @@ static void keep_to_file(struct news_step *step)
         step->events = 0;
 }
 
-/* False: it must wait. */
-static bool take(struct event *event, struct news_step *step)
+/* Builds the event's next step. Returns false if it must wait for a rename's other half. */
+static bool take_step(struct event *event, struct news_step *step)
 {
     bool replaced =
         event->left && event->arrived && event->came && !event->linked && !event->went.data;
@@ -315,10 +317,10 @@ bool news_take(struct news *news, struct news_step *ret)
             event_free(event);
             continue;
         }
-        if (!take(event, ret))
+        if (!take_step(event, ret))
             return false;
         if (event->check)
-            keep_to_file(ret);
+            restrict_to_file(ret);
         event->unwanted = ret->events == 0;
         if (!event->unwanted)
             return true;
@@ -328,7 +330,7 @@ bool news_take(struct news *news, struct news_step *ret)
     return false;
 }
 
-/* ---- what the kernel is told meanwhile ---- */
+/* ---- replies to the kernel while a step is replayed ---- */
 
 static struct inode *old_inode(struct fs *fs, uint64_t parent, struct slice key,
                                const struct toystore_op *file)
