@@ -1,7 +1,4 @@
-/* quotas: see quotas.h.
- *
- * Enters from the requests that change something; leaves to the store: the list of quotas, and USE.
- */
+/* quotas: see quotas.h. */
 #include "quotas/quotas_priv.h"
 #include "inodes/inode.h"
 
@@ -14,19 +11,19 @@ enum {
     REPORT_MS = 2000,
     DEPTH_MAX = 4096 /* of directories */
 };
-#define LOOK_NS   (5 * 1000000000ull)  /* so old the list of quotas may be */
-#define OLD_NS    (4 * 1000000000ull)  /* near the limit an answer may not be older */
-#define IN_USE_NS (10 * 1000000000ull) /* behind the last change nobody is asked any more */
+#define LIST_AGE_NS  (5 * 1000000000ull)  /* maximum age of the list of quotas */
+#define USAGE_AGE_NS (4 * 1000000000ull)  /* maximum age of the usage, near the limit */
+#define IN_USE_NS    (10 * 1000000000ull) /* reports stop this long after the last change */
 
-struct waiting {
+struct quota_waiter {
     struct list link;
     void (*go)(void *arg);
     void *arg;
 };
 
-/* ---- which quotas a directory is below ---- */
+/* ---- the quotas above a directory ---- */
 
-/* The directory in which this one stands. False: that is not known here. */
+/* Replaces `*directory` with its parent's prefix. Returns false if the parent is unknown. */
 static bool step_up(struct fs *fs, struct slice *directory)
 {
     const struct inode *inode = directory_at(fs, *directory);
@@ -65,16 +62,16 @@ static void wake(struct list *waiting)
 {
     struct list *link;
     while ((link = list_pop_front(waiting)) != NULL) {
-        struct waiting woken = *container_of(link, struct waiting, link);
-        free(container_of(link, struct waiting, link));
+        struct quota_waiter woken = *container_of(link, struct quota_waiter, link);
+        free(container_of(link, struct quota_waiter, link));
         woken.go(woken.arg);
     }
 }
 
 void quotas_wait_in(struct list *waiting, void (*go)(void *arg), void *arg)
 {
-    struct waiting *one = base_alloc(sizeof *one);
-    *one = (struct waiting){.go = go, .arg = arg};
+    struct quota_waiter *one = base_alloc(sizeof *one);
+    *one = (struct quota_waiter){.go = go, .arg = arg};
     list_push_back(waiting, &one->link);
 }
 
@@ -86,7 +83,7 @@ struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op 
     return NULL;
 }
 
-static void take_item(struct quotas *quotas, const struct quota_item *item)
+static void update_quota(struct quotas *quotas, const struct quota_item *item)
 {
     struct toystore_op file = op_to_public(item->file);
     struct quota *quota = quotas_find(quotas, &file);
@@ -132,7 +129,7 @@ static void drop_unlisted(struct quotas *quotas)
     free(gone);
 }
 
-static void take_list(struct quotas *quotas, struct slice value)
+static void update_list(struct quotas *quotas, struct slice value)
 {
     struct quota_list list;
     if (!quota_list_decode(value, &list))
@@ -142,39 +139,39 @@ static void take_list(struct quotas *quotas, struct slice value)
     for (size_t i = 0; i < quotas->count; i++)
         quotas->all[i]->listed = false;
     for (uint32_t i = 0; i < list.quotas.count && quota_item_read(&cursor, &item); i++)
-        take_item(quotas, &item);
+        update_quota(quotas, &item);
     drop_unlisted(quotas);
 }
 
-static void looked(void *arg, const struct toystore_result *result)
+static void list_on_read(void *arg, const struct toystore_result *result)
 {
     struct fs *fs = arg;
     struct quotas *quotas = fs->quotas;
     quotas->looking = false;
     quotas->looked_ns = fs_now_ns(fs);
     if (result->status == TOYSTORE_NOT_FOUND)
-        take_list(quotas, slice_of("\x91\x90", 2)); /* an empty one */
+        update_list(quotas, slice_of("\x91\x90", 2)); /* an empty list */
     else if (result->status == TOYSTORE_OK && result->version_count > 0)
-        take_list(quotas, slice_from(result->versions[0].value));
+        update_list(quotas, slice_from(result->versions[0].value));
     wake(&quotas->waiting);
 }
 
-/* Nobody waits for it, but the first who writes. */
-static void look_at_list(struct fs *fs)
+/* Rereads the list in the background if it is outdated. Writes wait only for the first read. */
+static void list_refresh(struct fs *fs)
 {
     struct quotas *quotas = fs->quotas;
-    bool known = quotas->looked_ns != 0 && fs_now_ns(fs) - quotas->looked_ns < LOOK_NS;
+    bool known = quotas->looked_ns != 0 && fs_now_ns(fs) - quotas->looked_ns < LIST_AGE_NS;
     if (known || quotas->looking || !fs_allows(fs, PROTOCOL_QUOTAS))
         return;
     quotas->looking = true;
     struct toystore_request request = {.type = TOYSTORE_GET,
                                        .key = bytes_of(slice_str(KEY_QUOTAS))};
-    fs_submit(fs, &request, looked, fs);
+    fs_submit(fs, &request, list_on_read, fs);
 }
 
-/* ---- what is used ---- */
+/* ---- usage ---- */
 
-struct asking {
+struct usage_call {
     struct fs *fs;
     struct toystore_op file;
 };
@@ -187,19 +184,19 @@ static void add_changes(struct quota_change *to, const struct quota_change *from
     }
 }
 
-/* What was added and not heard, the next count sees; what was removed is told once more, or
- * somebody would be refused below the limit. */
-static void not_told(struct quota *quota)
+/* After a failed report, requeues its removals, or writes would be refused below the limit. Its
+ * additions are dropped: the next count finds them. */
+static void requeue_report(struct quota *quota)
 {
     memset(quota->told.added, 0, sizeof quota->told.added);
     add_changes(&quota->change, &quota->told);
 }
 
-static void use_answered(void *arg, const struct toystore_result *result)
+static void report_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct asking asking = *(struct asking *)arg;
-    struct fs *fs = asking.fs;
-    struct quota *quota = quotas_find(fs->quotas, &asking.file);
+    struct usage_call usage_call = *(struct usage_call *)arg;
+    struct fs *fs = usage_call.fs;
+    struct quota *quota = quotas_find(fs->quotas, &usage_call.file);
     struct use_reply reply;
     free(arg);
     if (quota == NULL)
@@ -210,18 +207,18 @@ static void use_answered(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
         use_reply_decode(slice_from(result->versions[0].value), &reply) &&
         reply.status == TOYSTORE_OK) {
-        if (!quota->known) /* the answer has waited for a count, which may have seen that */
+        if (!quota->known) /* the reply waited for a count, which may include these additions */
             memset(quota->change.added, 0, sizeof quota->change.added);
         quota->known = reply.known;
         quota->used[QUOTA_BYTES] = reply.bytes;
         quota->used[QUOTA_FILES] = reply.files;
     } else {
         quota->known = false;
-        not_told(quota);
+        requeue_report(quota);
     }
     quota->told = (struct quota_change){{0}, {0}};
-    /* The counter disregards what the first report after a count adds, and the first answer has
-     * usually waited for a count. That report is spent now, before anything is written. */
+    /* The counter ignores the additions in the first report after a count, and the first reply has
+     * usually waited for a count. Send that report now, before anything is written. */
     if (quota->known && !was_known)
         quotas_ask_use(fs, quota);
     if (quota->measuring == 0)
@@ -254,16 +251,16 @@ void quotas_ask_use(struct fs *fs, struct quota *quota)
     quota->change = (struct quota_change){{0}, {0}};
     quota->moved = false;
     quota->asking = true;
-    struct asking *asking = base_alloc(sizeof *asking);
-    *asking = (struct asking){fs, quota->file};
+    struct usage_call *usage_call = base_alloc(sizeof *usage_call);
+    *usage_call = (struct usage_call){fs, quota->file};
     struct toystore_request request = {.type = TOYSTORE_USE,
                                        .key = bytes_of(slice_str(name)),
                                        .value = bytes_of(buf_slice(&value))};
-    fs_submit(fs, &request, use_answered, asking);
+    fs_submit(fs, &request, report_on_reply, usage_call);
     buf_free(&value);
 }
 
-static void report(void *arg)
+static void report_on_timer(void *arg)
 {
     struct fs *fs = arg;
     struct quotas *quotas = fs->quotas;
@@ -278,17 +275,17 @@ static void report(void *arg)
         any = true;
     }
     if (any)
-        quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report, fs);
+        quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report_on_timer, fs);
 }
 
 void quotas_in_use(struct fs *fs, struct quota *quota)
 {
     quota->used_ns = fs_now_ns(fs);
     if (fs->quotas->timer == 0)
-        fs->quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report, fs);
+        fs->quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report_on_timer, fs);
 }
 
-/* With what this mount has changed since it was told. */
+/* Returns the counter's last usage plus this mount's changes since. */
 static uint64_t used_now(const struct quota *quota, enum quota_kind kind)
 {
     uint64_t most = quota->used[kind] + quota->told.added[kind] + quota->change.added[kind];
@@ -303,8 +300,8 @@ static bool is_full(const struct quota *quota)
     return false;
 }
 
-/* So little is left that others may have used it. */
-static bool is_near(const struct quota *quota)
+/* Returns true if at most 1/16 of a limit is left, which other mounts may have used by now. */
+static bool is_near_limit(const struct quota *quota)
 {
     for (enum quota_kind k = 0; quota->known && k < QUOTA_KINDS; k++)
         if (quota->limits[k] != 0 && used_now(quota, k) >= quota->limits[k] - quota->limits[k] / 16)
@@ -312,21 +309,21 @@ static bool is_near(const struct quota *quota)
     return false;
 }
 
-static bool answer_holds(struct fs *fs, const struct quota *quota)
+static bool usage_is_fresh(struct fs *fs, const struct quota *quota)
 {
     uint64_t age_ns = fs_now_ns(fs) - quota->answered_ns;
     return quota->answered_ns != 0 && quota->measuring == 0 &&
-           (age_ns < OLD_NS || (age_ns < IN_USE_NS && !is_near(quota)));
+           (age_ns < USAGE_AGE_NS || (age_ns < IN_USE_NS && !is_near_limit(quota)));
 }
 
-static bool is_first_asked(const struct quota *quota)
+static bool first_report_pending(const struct quota *quota)
 {
     return quota->asking && quota->answered_ns == 0;
 }
 
-static bool wait_for_use(struct fs *fs, struct quota *quota, void (*go)(void *arg), void *arg)
+static bool wait_for_usage(struct fs *fs, struct quota *quota, void (*go)(void *arg), void *arg)
 {
-    if (answer_holds(fs, quota))
+    if (usage_is_fresh(fs, quota))
         return false;
     quotas_in_use(fs, quota);
     quotas_ask_use(fs, quota);
@@ -334,21 +331,21 @@ static bool wait_for_use(struct fs *fs, struct quota *quota, void (*go)(void *ar
     return true;
 }
 
-/* ---- the doors ---- */
+/* ---- entry points ---- */
 
 int quotas_check_move(struct fs *fs, struct slice from, struct slice to)
 {
     struct above above, source = {.count = 0};
     if (fs->quotas == NULL)
         return 0;
-    look_at_list(fs);
+    list_refresh(fs);
     quotas_find_above(fs, to, &above);
     if (above.count > 0 && from.data != NULL)
         quotas_find_above(fs, from, &source);
     int error = 0;
     for (size_t i = 0; i < above.count; i++) {
         quotas_in_use(fs, above.quotas[i]);
-        if (!answer_holds(fs, above.quotas[i]))
+        if (!usage_is_fresh(fs, above.quotas[i]))
             quotas_ask_use(fs, above.quotas[i]);
         if (!quotas_include(&source, above.quotas[i]) && is_full(above.quotas[i]))
             error = -EDQUOT;
@@ -366,14 +363,14 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
     struct above above;
     if (fs->quotas == NULL || !fs_allows(fs, PROTOCOL_QUOTAS))
         return false;
-    look_at_list(fs);
+    list_refresh(fs);
     if (fs->quotas->looked_ns == 0) {
         quotas_wait_in(&fs->quotas->waiting, go, arg);
         return true;
     }
     quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++)
-        if (wait_for_use(fs, above.quotas[i], go, arg))
+        if (wait_for_usage(fs, above.quotas[i], go, arg))
             return true;
     return false;
 }
@@ -383,10 +380,10 @@ bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void 
     struct above above;
     quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
-        if (!is_full(above.quotas[i]) && !is_first_asked(above.quotas[i]) &&
+        if (!is_full(above.quotas[i]) && !first_report_pending(above.quotas[i]) &&
             above.quotas[i]->measuring == 0)
             continue;
-        if (quotas_wait_for_list(fs, go, arg) || wait_for_use(fs, above.quotas[i], go, arg))
+        if (quotas_wait_for_list(fs, go, arg) || wait_for_usage(fs, above.quotas[i], go, arg))
             return true;
     }
     return false;
@@ -405,13 +402,13 @@ bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg)
 {
     if (fs->quotas == NULL)
         return false;
-    look_at_list(fs);
+    list_refresh(fs);
     if (fs->quotas->looking)
         quotas_wait_in(&fs->quotas->waiting, go, arg);
     return fs->quotas->looking;
 }
 
-static void change(struct fs *fs, struct quota *quota, int files, uint64_t added, uint64_t removed)
+static void account(struct fs *fs, struct quota *quota, int files, uint64_t added, uint64_t removed)
 {
     quota->change.added[QUOTA_BYTES] += added;
     quota->change.removed[QUOTA_BYTES] += removed;
@@ -425,8 +422,8 @@ void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t byt
     struct above above;
     quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++)
-        change(fs, above.quotas[i], count, count > 0 ? stored_blocks(bytes) : 0,
-               count < 0 ? stored_blocks(bytes) : 0);
+        account(fs, above.quotas[i], count, count > 0 ? stored_blocks(bytes) : 0,
+                count < 0 ? stored_blocks(bytes) : 0);
 }
 
 void quotas_follow(const struct content *content, uint64_t before)
@@ -437,7 +434,7 @@ void quotas_follow(const struct content *content, uint64_t before)
     if (was != is && content->key.size > 0 && !content->unlinked)
         quotas_find_above(fs, key_parent_of(content->key), &above);
     for (size_t i = 0; i < above.count; i++)
-        change(fs, above.quotas[i], 0, is - min_u64(is, was), was - min_u64(is, was));
+        account(fs, above.quotas[i], 0, is - min_u64(is, was), was - min_u64(is, was));
 }
 
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes)
@@ -448,10 +445,10 @@ void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64
     quotas_find_above(fs, to, &target);
     for (size_t i = 0; i < source.count; i++)
         if (!quotas_include(&target, source.quotas[i]))
-            change(fs, source.quotas[i], -1, 0, blocks);
+            account(fs, source.quotas[i], -1, 0, blocks);
     for (size_t i = 0; i < target.count; i++)
         if (!quotas_include(&source, target.quotas[i]))
-            change(fs, target.quotas[i], 1, blocks, 0);
+            account(fs, target.quotas[i], 1, blocks, 0);
 }
 
 bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
@@ -475,7 +472,7 @@ bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, ui
     return any;
 }
 
-/* ---- with the file system ---- */
+/* ---- setup and teardown ---- */
 
 void quotas_new(struct fs *fs)
 {
