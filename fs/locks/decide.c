@@ -1,14 +1,13 @@
-/* decide: who gets what: a turn over all that is asked of a file, over what is held in this
- * mount and what the record says of others. Who releases comes first, then the others as they came.
- *
- * Enters from locks/locks.c. */
+/* decide: decides the queued lock requests of one file, from the locks held in this mount and the
+ * lock record's entries for other mounts. Releases are applied first, then the other requests in
+ * order of arrival. */
 #include "locks/locks_priv.h"
 
-enum { CIRCLE_MAX = 64 }; /* processes that wait for each other */
+enum { WAIT_CYCLE_MAX = 64 }; /* processes in one wait cycle */
 
-/* ---- who is in the way? ---- */
+/* ---- conflicts ---- */
 
-/* The owner for whose lock this one waits; 0: it does not wait. */
+/* Returns the owner of the lock that `owner` is waiting for, or 0 if it is not waiting. */
 static uint64_t waits_for(const struct fs *fs, uint64_t owner)
 {
     LIST_EACH(file, &fs->locks->files)
@@ -24,16 +23,16 @@ static uint64_t waits_for(const struct fs *fs, uint64_t owner)
     return 0;
 }
 
-/* The owner of `blocker` may itself wait, at last for the asker: all of them would wait for ever.
- * As the kernel does, this looks again whenever another owner than before is in the way. flock(2)
- * knows no EDEADLK. */
-static bool closes_circle(const struct fs *fs, struct asking *asking, const struct lock *blocker)
+/* Returns true if waiting for `blocker` would deadlock, because its owner waits, directly or not,
+ * for the requester. Like the kernel, this checks again whenever the blocking owner changes.
+ * flock(2) has no EDEADLK. */
+static bool would_deadlock(const struct fs *fs, struct asking *asking, const struct lock *blocker)
 {
     uint64_t owner = blocker && !asking->lock.flock ? blocker->owner : 0;
     if (asking->waits_for == owner)
         return false;
     asking->waits_for = owner;
-    for (int i = 0; i < CIRCLE_MAX && owner != 0; i++) {
+    for (int i = 0; i < WAIT_CYCLE_MAX && owner != 0; i++) {
         owner = waits_for(fs, owner);
         if (owner == asking->lock.owner) {
             asking->waits_for = 0;
@@ -43,8 +42,9 @@ static bool closes_circle(const struct fs *fs, struct asking *asking, const stru
     return false;
 }
 
-/* Another mount, that has the file for itself or has locked what is wanted. */
-static const struct lock_entry *blocks_there(const struct locked *locked, const struct lock *lock)
+/* Returns the entry of another mount that holds the delegation or a conflicting lock, or NULL. */
+static const struct lock_entry *find_remote_blocker(const struct locked *locked,
+                                                    const struct lock *lock)
 {
     for (size_t i = 0; i < locked->others.count; i++) {
         const struct lock_entry *entry = &locked->others.items[i];
@@ -55,23 +55,25 @@ static const struct lock_entry *blocks_there(const struct locked *locked, const 
     return NULL;
 }
 
-/* What this mount releases goes to those first that wait for it on other mounts: they have some
- * time to take it. */
-static bool yields(struct locked *locked, const struct asking *asking)
+/* Returns true if the request must wait, so that waiters on other mounts have LOCK_YIELD_MS to take
+ * a lock that this mount has just released. */
+static bool must_yield(struct locked *locked, const struct asking *asking)
 {
     uint64_t now_ns = fs_now_ns(locked->fs);
     bool wanted = false;
     for (size_t i = 0; i < locked->others.count && asking->waits; i++) {
-        struct lock there = locked->others.items[i].lock;
+        struct lock remote_lock = locked->others.items[i].lock;
         if (locked->others.items[i].what != LOCK_WANTED)
             continue;
-        if (there.owner == 0) /* an older mount does not say for what it waits */
-            there =
+        if (remote_lock.owner == 0) /* an older mount does not record which lock it waits for */
+            remote_lock =
                 (struct lock){.flock = asking->lock.flock, .exclusive = true, .last = UINT64_MAX};
-        if (!locks_clash(&there, &asking->lock) || lock_table_blocks(&locked->next, &there))
+        if (!locks_clash(&remote_lock, &asking->lock) ||
+            lock_table_blocks(&locked->next, &remote_lock))
             continue;
         wanted = true;
-        if (locked->whole || lock_table_blocks(&locked->here, &there)) /* until this turn */
+        if (locked->whole ||
+            lock_table_blocks(&locked->here, &remote_lock)) /* held until this pass */
             locked->yields_until_ns = now_ns + LOCK_YIELD_MS * 1000000ull;
     }
     if (!wanted || now_ns >= locked->yields_until_ns)
@@ -82,38 +84,39 @@ static bool yields(struct locked *locked, const struct asking *asking)
 
 /* ---- verdicts ---- */
 
-/* The record says that this mount waits, and for which lock: the oldest one. */
-static void want(struct locked *locked, const struct lock *lock)
+/* Notes for the lock record that this mount is waiting. Only the oldest wanted lock is recorded. */
+static void record_wanted(struct locked *locked, const struct lock *lock)
 {
     if (!locked->next_wants)
         locked->next_wanted = *lock;
     locked->next_wants = true;
 }
 
-/* A mount that has the file for itself is about to say what is locked; or it is silent. */
-static int ask_holder(struct locked *locked, const struct asking *asking)
+/* Asks the mount that holds the delegation to write out its locks. A non-blocking request fails
+ * with -EAGAIN if that mount does not respond in time. */
+static int recall_delegation(struct locked *locked, const struct asking *asking)
 {
-    want(locked, &asking->lock);
+    record_wanted(locked, &asking->lock);
     if (asking->waits)
         return STILL_WAITS;
-    unsigned patience_ms = locked->silent ? LOCK_SILENT_MS : LOCK_TRY_MS;
-    if (locked_passed(locked, asking->since_ns, patience_ms)) {
+    unsigned timeout_ms = locked->silent ? LOCK_SILENT_MS : LOCK_TRY_MS;
+    if (locked_passed(locked, asking->since_ns, timeout_ms)) {
         locked->silent = true;
         return -EAGAIN;
     }
-    locked_turn_after(locked, patience_ms);
+    locked_turn_after(locked, timeout_ms);
     return STILL_WAITS;
 }
 
-static int decide_found(const struct locked *locked, struct asking *asking,
-                        const struct lock *blocker, bool there)
+static int decide_test(const struct locked *locked, struct asking *asking,
+                       const struct lock *blocker, bool remote)
 {
     asking->blocked = blocker != NULL;
     if (blocker == NULL)
         return 0;
     asking->blocker = *blocker;
-    if (there) {
-        asking->blocker.pid = 0; /* of another machine */
+    if (remote) {
+        asking->blocker.pid = 0; /* the process is on another machine */
         asking->blocker.exclusive = blocker->exclusive || locked->alone;
     }
     return 0;
@@ -121,28 +124,28 @@ static int decide_found(const struct locked *locked, struct asking *asking,
 
 static int decide_lock(struct locked *locked, struct asking *asking)
 {
-    const struct lock *lock = &asking->lock, *here = lock_table_blocks(&locked->next, lock);
-    const struct lock_entry *there = here ? NULL : blocks_there(locked, lock);
-    if (asking->waits && closes_circle(locked->fs, asking, here))
+    const struct lock *lock = &asking->lock, *local = lock_table_blocks(&locked->next, lock);
+    const struct lock_entry *remote = local ? NULL : find_remote_blocker(locked, lock);
+    if (asking->waits && would_deadlock(locked->fs, asking, local))
         return -EDEADLK;
-    bool kept = there && there->what == LOCK_WHOLE && there->lock.exclusive;
-    if (there && there->what == LOCK_WHOLE && !kept)
-        return ask_holder(locked, asking);
+    bool pinned = remote && remote->what == LOCK_WHOLE && remote->lock.exclusive;
+    if (remote && remote->what == LOCK_WHOLE && !pinned)
+        return recall_delegation(locked, asking);
     locked->silent = false;
-    if (there && locked->unsure && (kept || !asking->waits))
-        return STILL_WAITS; /* it may have ended: that is being asked for */
-    const struct lock *blocker = here ? here : there ? &there->lock : NULL;
+    if (remote && locked->unsure && (pinned || !asking->waits))
+        return STILL_WAITS; /* the holder's session may have ended; a query is in flight */
+    const struct lock *blocker = local ? local : remote ? &remote->lock : NULL;
     if (asking->asked == ASKED_TEST)
-        return decide_found(locked, asking, blocker, there != NULL);
-    if (kept)
+        return decide_test(locked, asking, blocker, remote != NULL);
+    if (pinned)
         return -ENOLCK;
-    if (blocker && lock->flock) /* as flock(2) says: a lock of another kind goes first */
+    if (blocker && lock->flock) /* as in flock(2), a conversion drops the old lock first */
         lock_table_drop(&locked->next, lock);
     if (blocker && !asking->waits)
         return -EAGAIN;
-    if (blocker || yields(locked, asking)) {
-        if (!here)
-            want(locked, lock);
+    if (blocker || must_yield(locked, asking)) {
+        if (!local)
+            record_wanted(locked, lock);
         return STILL_WAITS;
     }
     if (locked->next.count >= LOCK_ENTRIES_MAX / 4)
@@ -160,8 +163,9 @@ static void close_handle(struct lock_table *table, const struct lock *closed)
     table->count = kept;
 }
 
-/* Those who release come first: what they had goes to who waits for it in the same turn. */
-static void release(struct locked *locked)
+/* Starts locked->next from the held locks, and applies the unlocks and closes. They come first so
+ * that waiters get the released ranges in the same pass. */
+static void apply_releases(struct locked *locked)
 {
     lock_table_copy(&locked->next, &locked->here);
     LIST_EACH(link, &locked->row)
@@ -176,7 +180,7 @@ static void release(struct locked *locked)
     }
 }
 
-/* Has anybody got a shared lock? */
+/* Decides every request that is still waiting. Returns true if it granted a shared lock. */
 static bool decide_waiting(struct locked *locked)
 {
     bool shared = false;
@@ -195,16 +199,16 @@ static bool decide_waiting(struct locked *locked)
 
 void lock_decide(struct locked *locked)
 {
-    release(locked);
+    apply_releases(locked);
     while (decide_waiting(locked))
-        ; /* it may have been exclusive before, with others that wait to share it */
+        ; /* a downgrade to shared may unblock earlier requests */
     if (locked->ends)
         locked->next.count = 0;
 }
 
 void lock_release(struct locked *locked, int error)
 {
-    release(locked);
+    apply_releases(locked);
     LIST_EACH(link, &locked->row)
     {
         struct asking *asking = container_of(link, struct asking, link);

@@ -1,19 +1,17 @@
-/* ended: which other mounts have ended, so that their locks are anybody's to drop. An end is
- * final; that one lives is asked again after a second.
- *
- * Enters from locks/locks.c; leaves to store/submit.c. */
+/* ended: tracks whether the sessions of other mounts have ended, in which case any mount may drop
+ * their locks. "Ended" is final; "live" is cached for one second. */
 #include "locks/locks.h"
 
 #include <stdlib.h>
 
-enum { LIVES_MS = 1000, PEERS_MAX = 256 };
+enum { LIVE_CACHE_MS = 1000, PEERS_MAX = 256 };
 
 struct peer {
     struct fs *fs;
     uint8_t id[12];
-    bool asking;
-    uint64_t ended_ns; /* when that was heard; 0: it was not */
-    uint64_t asked_ns; /* 0: never */
+    bool querying;
+    uint64_t ended_ns;   /* when the end was reported; 0: not ended */
+    uint64_t replied_ns; /* time of the last reply; 0: none */
     struct list waiters;
 };
 
@@ -23,14 +21,14 @@ struct peer_waiter {
     void *arg;
 };
 
-static void heard(void *arg, const struct toystore_result *result)
+static void query_on_reply(void *arg, const struct toystore_result *result)
 {
     struct peer *peer = arg;
     struct fs *fs = peer->fs;
     struct list *link;
-    peer->asking = false;
-    peer->asked_ns = fs_now_ns(fs);
-    uint64_t ended_ns = peer->ended_ns = result->status == TOYSTORE_OK ? peer->asked_ns : 0;
+    peer->querying = false;
+    peer->replied_ns = fs_now_ns(fs);
+    uint64_t ended_ns = peer->ended_ns = result->status == TOYSTORE_OK ? peer->replied_ns : 0;
     while ((link = list_pop_front(&peer->waiters)) != NULL) {
         struct peer_waiter *waiter = container_of(link, struct peer_waiter, link);
         waiter->done(waiter->arg, ended_ns);
@@ -39,8 +37,8 @@ static void heard(void *arg, const struct toystore_result *result)
     locks_heard(fs);
 }
 
-/* Those that nobody has asked for lately. */
-static void forget_old(struct fs *fs)
+/* When the cache is full, evicts the peers that have no query in flight and no waiters. */
+static void evict_idle_peers(struct fs *fs)
 {
     struct peer *old[PEERS_MAX];
     size_t count = 0;
@@ -49,7 +47,7 @@ static void forget_old(struct fs *fs)
     MAP_EACH(entry, &fs->locks->peers)
     {
         struct peer *peer = entry->value;
-        if (!peer->asking && list_empty(&peer->waiters) && count < PEERS_MAX)
+        if (!peer->querying && list_empty(&peer->waiters) && count < PEERS_MAX)
             old[count++] = peer;
     }
     while (count > 0) {
@@ -64,7 +62,7 @@ static struct peer *peer_of(struct fs *fs, const uint8_t id[12])
     struct slice key = slice_of(id, sizeof((struct peer *)0)->id);
     struct peer *peer = map_get(&fs->locks->peers, key);
     if (peer == NULL) {
-        forget_old(fs);
+        evict_idle_peers(fs);
         peer = base_alloc(sizeof *peer);
         *peer = (struct peer){.fs = fs};
         memcpy(peer->id, id, sizeof peer->id);
@@ -78,13 +76,13 @@ static enum session_state state_of(struct fs *fs, struct peer *peer)
 {
     if (peer->ended_ns)
         return SESSION_ENDED;
-    if (peer->asked_ns && fs_now_ns(fs) - peer->asked_ns < (uint64_t)LIVES_MS * 1000000)
+    if (peer->replied_ns && fs_now_ns(fs) - peer->replied_ns < (uint64_t)LIVE_CACHE_MS * 1000000)
         return SESSION_LIVES;
-    if (!peer->asking) {
+    if (!peer->querying) {
         struct toystore_request request = {.type = TOYSTORE_ENDED};
         memcpy(request.op.session, peer->id, sizeof request.op.session);
-        peer->asking = true;
-        fs_submit(fs, &request, heard, peer);
+        peer->querying = true;
+        fs_submit(fs, &request, query_on_reply, peer);
     }
     return SESSION_UNKNOWN;
 }

@@ -1,21 +1,17 @@
-/* locks: locks that hold in all mounts (locks/locks.h): what is asked of a file waits in one row,
- * and is answered in turns.
+/* locks: cluster-wide file locks (see locks/locks.h). The requests for a file wait in one queue and
+ * are answered in passes.
  *
- * A turn reads the record, unless this mount has the file whole; decides (locks/decide.c); writes
- * down what follows, when the record does not say so already; and then answers. When somebody else
- * was faster, it begins again. Where no other mount is expected in the record, the turn does not
- * read it first: the condition of its put finds out.
- *
- * Enters from mount/ops.c and from the requests on open files; leaves to locks/record.c and
- * locks/sight.c.
- */
+ * A pass reads the lock record, unless this mount holds the delegation. It decides the requests
+ * (locks/decide.c), writes the record if that has to change, and then replies. If another mount
+ * wrote the record first, the pass restarts. If no other mount is expected in the record, the pass
+ * skips the read and relies on the condition of its put. */
 #include "locks/locks_priv.h"
 
 #include <stdlib.h>
 
-/* ---- the files that are locked, or were lately ---- */
+/* ---- per-file lock state ---- */
 
-/* SQLite's shared memory is a mapped file: two mounts would not see each other's. */
+/* Returns true for SQLite's shared-memory file. It is mapped, so two mounts cannot share it. */
 static bool is_shared_memory(struct slice key)
 {
     static const char end[] = "-shm";
@@ -32,7 +28,7 @@ static struct locked *locked_of(struct inode *inode)
     struct locked *locked = base_alloc(sizeof *locked);
     *locked = (struct locked){.fs = fs, .inode = inode};
     locked->file = content && content->loaded ? content->file : inode->seen.file;
-    if (content && content->astray && content->writers > 0) /* it may be another inode's by now */
+    if (content && content->astray && content->writers > 0) /* another inode may have its id */
         locked->file = fs->face.op_new(fs->face.arg);
     locked->alone = is_shared_memory(inode_key(inode));
     locked->brief = inode == fs->locks->turn;
@@ -61,7 +57,7 @@ static void locked_free(struct locked *locked)
     inode_release(inode);
 }
 
-static void turn_due(void *arg)
+static void pass_on_timer(void *arg)
 {
     struct locked *locked = arg;
     locked->timer = 0;
@@ -77,26 +73,26 @@ void locked_turn_after(struct locked *locked, uint64_t ms)
     if (locked->timer)
         face->cancel(face->arg, locked->timer);
     locked->timer_ns = at_ns;
-    locked->timer = face->after(face->arg, (unsigned)ms, turn_due, locked);
+    locked->timer = face->after(face->arg, (unsigned)ms, pass_on_timer, locked);
 }
 
-/* ---- the end of a turn ---- */
+/* ---- replying after a pass ---- */
 
-/* Who has a lock sees what was written before: then it is told so. */
-struct renewing {
+/* A granted lock whose reply waits for revalidation, so that its holder sees earlier writes. */
+struct grant {
     struct locked *locked;
     struct asking *asking;
-    unsigned taken; /* as locked->taken, when it began; 0: this mount did not have the file whole */
+    unsigned taken; /* locked->taken at the start; 0: this mount had no delegation */
 };
 
-static void turn_answer(struct asking *asking, int error)
+static void request_reply(struct asking *asking, int error)
 {
     if (asking->done)
         asking->done(asking->arg, error, asking->blocked ? &asking->blocker : NULL);
     free(asking);
 }
 
-static void turn_ask(struct locked *locked, struct asking *asking)
+static void request_enqueue(struct locked *locked, struct asking *asking)
 {
     asking->since_ns = locked->used_ns = fs_now_ns(locked->fs);
     asking->verdict = STILL_WAITS;
@@ -104,61 +100,62 @@ static void turn_ask(struct locked *locked, struct asking *asking)
     locked_turn(locked);
 }
 
-/* Nobody waits for it any more, or it cannot be used. */
-static void turn_give_back(struct locked *locked, const struct lock *lock)
+/* Releases a granted lock whose requester is gone, or whose revalidation failed. */
+static void undo_grant(struct locked *locked, const struct lock *lock)
 {
     struct asking *unlock = base_alloc(sizeof *unlock);
     *unlock = (struct asking){.asked = ASKED_UNLOCK, .lock = *lock};
-    turn_ask(locked, unlock);
+    request_enqueue(locked, unlock);
 }
 
-static void turn_renewed(void *arg, int error)
+static void grant_on_revalidated(void *arg, int error)
 {
-    struct renewing *renewing = arg;
-    struct locked *locked = renewing->locked;
+    struct grant *grant = arg;
+    struct locked *locked = grant->locked;
     locked->renewing--;
-    if (error == 0 && locked->whole && renewing->taken == locked->taken)
-        locked->renewed[locked->renewed_count++ % LOCK_RENEWED_MAX] = renewing->asking->lock.pid;
-    if (error < 0 || renewing->asking->done == NULL)
-        turn_give_back(locked, &renewing->asking->lock);
+    if (error == 0 && locked->whole && grant->taken == locked->taken)
+        locked->renewed[locked->renewed_count++ % LOCK_RENEWED_MAX] = grant->asking->lock.pid;
+    if (error < 0 || grant->asking->done == NULL)
+        undo_grant(locked, &grant->asking->lock);
     else
         locked_turn(locked);
-    turn_answer(renewing->asking, error < 0 ? -ENOLCK : 0);
-    free(renewing);
+    request_reply(grant->asking, error < 0 ? -ENOLCK : 0);
+    free(grant);
 }
 
-static bool is_renewed(const struct locked *locked, uint32_t process)
+static bool is_revalidated(const struct locked *locked, uint32_t process)
 {
     for (size_t i = 0; i < min_size(locked->renewed_count, LOCK_RENEWED_MAX); i++)
-        if (locked->renewed[i] == process || locked->renewed[i] == 0) /* 0 renews all files */
+        if (locked->renewed[i] == process || locked->renewed[i] == 0) /* 0 covers all files */
             return true;
     return false;
 }
 
-/* While this mount has the file whole, no other mount writes under the lock. Each process must
- * still catch up once, because it may have other files open than the one that locked first. */
-static void granted(struct locked *locked, struct asking *asking)
+/* Replies to a granted request, after revalidating if necessary. While this mount holds the
+ * delegation, no other mount writes under the lock. Each process must still revalidate once,
+ * because it may have other files open than the process that locked first. */
+static void grant_begin(struct locked *locked, struct asking *asking)
 {
-    if (locked->whole && is_renewed(locked, asking->lock.pid) && asking->done) {
-        turn_answer(asking, 0);
+    if (locked->whole && is_revalidated(locked, asking->lock.pid) && asking->done) {
+        request_reply(asking, 0);
         return;
     }
-    struct renewing *renewing = base_alloc(sizeof *renewing);
-    *renewing = (struct renewing){locked, asking, locked->whole ? locked->taken : 0};
+    struct grant *grant = base_alloc(sizeof *grant);
+    *grant = (struct grant){locked, asking, locked->whole ? locked->taken : 0};
     locked->renewing++;
     bool current = locked->whole && locked->renewed_count > 0;
-    sight_renew(locked->inode, current, asking->lock.pid, turn_renewed, renewing);
+    sight_renew(locked->inode, current, asking->lock.pid, grant_on_revalidated, grant);
 }
 
-static void turn_answer_one(struct locked *locked, struct asking *asking)
+static void reply_to_request(struct locked *locked, struct asking *asking)
 {
     if (asking->asked == ASKED_LOCK && asking->verdict == 0)
-        granted(locked, asking);
+        grant_begin(locked, asking);
     else
-        turn_answer(asking, asking->verdict);
+        request_reply(asking, asking->verdict);
 }
 
-static void answer_decided(struct locked *locked)
+static void reply_to_decided(struct locked *locked)
 {
     struct list waiting, decided, *link;
     list_init(&waiting);
@@ -169,16 +166,17 @@ static void answer_decided(struct locked *locked)
     }
     while ((link = list_pop_front(&waiting)) != NULL)
         list_push_back(&locked->row, link);
-    locked->renewing++; /* it stays meanwhile */
+    locked->renewing++; /* keeps `locked` alive during the callbacks */
     while ((link = list_pop_front(&decided)) != NULL)
-        turn_answer_one(locked, container_of(link, struct asking, link));
+        reply_to_request(locked, container_of(link, struct asking, link));
     locked->renewing--;
 }
 
-/* ---- a turn ---- */
+/* ---- a pass ---- */
 
-/* Who comes next then finds no record, and need not ask this mount for the file. */
-static bool is_brief(const struct locked *locked)
+/* Returns true if the delegation is to be returned right after the last unlock. The next mount then
+ * finds no record, and need not recall the delegation. */
+static bool returns_delegation_early(const struct locked *locked)
 {
     return locked->brief || locked->inode->brief_takes > 0;
 }
@@ -186,12 +184,12 @@ static bool is_brief(const struct locked *locked)
 static bool is_idle(const struct locked *locked)
 {
     return locked->here.count == 0 && list_empty(&locked->row) &&
-           (locked->ends || is_brief(locked) ||
+           (locked->ends || returns_delegation_early(locked) ||
             locked_passed(locked, locked->used_ns, LOCK_IDLE_MS));
 }
 
-/* Nothing is to be done: until when? */
-static void rest(struct locked *locked)
+/* With no work pending, frees `locked` if it is unused, or else arms its timer and its watch. */
+static void wait_for_work(struct locked *locked)
 {
     bool held = locked->whole || locked->here.count > 0 || !list_empty(&locked->row);
     if (!held && !locked->stands && locked->renewing == 0 && !locked->watching) {
@@ -201,23 +199,24 @@ static void rest(struct locked *locked)
     if (locked->stale)
         locked_turn_after(locked, LOCK_AGAIN_MS);
     else if (locked->whole && locked->here.count == 0)
-        locked_turn_after(locked, is_brief(locked) ? 0 : LOCK_IDLE_MS);
+        locked_turn_after(locked, returns_delegation_early(locked) ? 0 : LOCK_IDLE_MS);
     if (locked->whole || !list_empty(&locked->row))
         lock_watch(locked);
 }
 
-static void end_turn(struct locked *locked)
+static void pass_end(struct locked *locked)
 {
     locked->turning = false;
-    answer_decided(locked);
-    /* What is given back leaves at once: whoever is told that the lock is free comes behind it. */
+    reply_to_decided(locked);
+    /* Return an idle delegation at once, so that the put precedes any request that follows the
+     * reply to the unlock. */
     if (locked->again || (locked->whole && !locked->stale && is_idle(locked)))
         locked_turn(locked);
     else
-        rest(locked);
+        wait_for_work(locked);
 }
 
-static void take_next(struct locked *locked)
+static void apply_next_table(struct locked *locked)
 {
     struct content *content = locked->inode->content;
     struct lock_table before = locked->here;
@@ -228,30 +227,31 @@ static void take_next(struct locked *locked)
         content->locked_by = locked->here.count > 0 ? locked->session : (struct toystore_op){0};
 }
 
-/* The owners cannot be asked. What is released is so here, and is written down later. */
-static void turn_fail(struct locked *locked, int error)
+/* Ends a pass that could not read or write the record. Releases take effect locally, and are
+ * written to the record later. */
+static void pass_fail(struct locked *locked, int error)
 {
     lock_release(locked, error);
-    take_next(locked);
+    apply_next_table(locked);
     locked->stale = locked->stands;
     if (locked->ends)
         locked->stands = locked->whole = locked->stale = false;
-    end_turn(locked);
+    pass_end(locked);
 }
 
-static void was_read(struct locked *locked, int error);
+static void pass_on_record_read(struct locked *locked, int error);
 
-static void was_written(struct locked *locked, int error)
+static void pass_on_record_written(struct locked *locked, int error)
 {
     if (error == -EAGAIN && ++locked->turns < LOCK_TURNS_MAX) {
-        lock_read(locked, was_read);
+        lock_read(locked, pass_on_record_read);
         return;
     }
     if (error < 0) {
-        turn_fail(locked, -ENOLCK);
+        pass_fail(locked, -ENOLCK);
         return;
     }
-    take_next(locked);
+    apply_next_table(locked);
     if (!locked->whole || !locked->next_whole)
         locked->renewed_count = 0;
     bool takes = !locked->whole && locked->next_whole;
@@ -262,7 +262,7 @@ static void was_written(struct locked *locked, int error)
     locked->kept = locked->next_kept;
     locked->stands = locked->whole || locked->next_wants || locked->here.count > 0;
     locked->stale = locked->asked_for = false;
-    end_turn(locked);
+    pass_end(locked);
 }
 
 static bool others_only_wait(const struct locked *locked)
@@ -273,51 +273,55 @@ static bool others_only_wait(const struct locked *locked)
     return true;
 }
 
-/* Processes share the memory of the file, and have it open: no other mount may join them. */
-static bool is_shared(const struct locked *locked)
+/* Returns true if processes share the file's memory and hold locks on it, so that no other mount
+ * may lock it. */
+static bool has_shared_memory_locks(const struct locked *locked)
 {
     return locked->inode->has_mutexes && locked->next.count > 0;
 }
 
-/* Does this mount have the file whole after this turn? Where nobody else is there, it is kept for
- * the next one here who locks it. */
-static void decide_whole(struct locked *locked)
+/* Decides whether this mount holds the delegation after this pass. If the record lists no other
+ * mount, the delegation is kept for the next local request. */
+static void decide_delegation(struct locked *locked)
 {
     bool unclaimed = locked->others.count == 0 && !locked->inode->has_mutexes;
     bool used = locked->next.count > 0 || (locked->whole && !is_idle(locked));
-    locked->next_kept = !locked->ends && is_shared(locked) && others_only_wait(locked);
+    locked->next_kept =
+        !locked->ends && has_shared_memory_locks(locked) && others_only_wait(locked);
     locked->next_whole = locked->next_kept || (!locked->ends && unclaimed && used);
 }
 
-static void owed_published(void *arg, int error)
+static void pass_on_deferred_published(void *arg, int error)
 {
     struct locked *locked = arg;
     (void)error;
-    decide_whole(locked); /* it is known now whether processes share its memory */
-    lock_write(locked, was_written);
+    decide_delegation(locked); /* only now is it known whether processes share the file's memory */
+    lock_write(locked, pass_on_record_written);
 }
 
-static void publish_owed(void *arg, int error)
+static void publish_deferred(void *arg, int error)
 {
     struct locked *locked = arg;
     size_t owing_count = locked->owing_count;
-    (void)error; /* who wrote it hears of it */
+    (void)error; /* the writer gets the error */
     locked->owing_count = 0;
-    sight_publish_owed(locked->inode, locked->owing, owing_count, owed_published, locked);
+    sight_publish_owed(locked->inode, locked->owing, owing_count, pass_on_deferred_published,
+                       locked);
 }
 
-/* Pages without twins were written back whole: that must not come after what others write there. */
+/* Publishes the pages that were written back in full for lack of a copy to compare with. Published
+ * later, they could overwrite other mounts' writes to the same pages. */
 static void publish_whole_pages(void *arg)
 {
     struct locked *locked = arg;
     struct content *content = locked->inode->content;
     if (content)
-        content_publish(content, publish_owed, locked);
+        content_publish(content, publish_deferred, locked);
     else
-        publish_owed(locked, 0);
+        publish_deferred(locked, 0);
 }
 
-/* May another mount change the file beside a range that is being changed here? */
+/* Returns true if this mount locks part of the file for writing while other mounts use it too. */
 static bool writes_beside_others(const struct locked *locked)
 {
     for (size_t i = 0; i < locked->next.count && locked->others.count > 0; i++) {
@@ -328,28 +332,28 @@ static bool writes_beside_others(const struct locked *locked)
     return false;
 }
 
-static void was_read(struct locked *locked, int error)
+static void pass_on_record_read(struct locked *locked, int error)
 {
     if (error < 0) {
-        turn_fail(locked, error);
+        pass_fail(locked, error);
         return;
     }
     lock_decide(locked);
-    decide_whole(locked);
+    decide_delegation(locked);
     bool had_no_twins = writes_beside_others(locked) && twins_begin(locked->inode);
     if (locked->next_whole || (!locked->whole && !had_no_twins)) {
-        lock_write(locked, was_written);
+        lock_write(locked, pass_on_record_written);
         return;
     }
-    locked->whole = false; /* who releases from now on owes nothing */
+    locked->whole = false; /* from now on, an unlock cannot defer its writeback */
     if (had_no_twins)
         inode_wait_dropped(locked->inode, publish_whole_pages, locked);
     else
-        publish_owed(locked, 0);
+        publish_deferred(locked, 0);
 }
 
-/* May this mount decide by itself? */
-static bool is_alone(const struct locked *locked)
+/* Returns true if this mount holds a valid delegation, and may decide without the lock record. */
+static bool can_decide_locally(const struct locked *locked)
 {
     struct store_face *face = &locked->fs->face;
     struct toystore_op now = face->op_new(face->arg);
@@ -358,15 +362,16 @@ static bool is_alone(const struct locked *locked)
            session_equal(&now, &locked->session);
 }
 
-/* A wrong guess costs more than a read: so one is made only after a read that showed no news, or by
- * who has the file whole, and is told of news. */
-static bool may_guess(const struct locked *locked)
+/* Returns true if the pass may put the record without reading it. A wrong guess costs more than a
+ * read, so this requires that the last read found no change, or that this mount holds the
+ * delegation and is therefore notified of changes. */
+static bool may_skip_read(const struct locked *locked)
 {
     return locked->others.count == 0 && (locked->whole || locked->inode->lock_foreseen) &&
            !locked->asked_for && !locked->stale && !locked->doubtful;
 }
 
-static bool has_to_do(const struct locked *locked)
+static bool has_work(const struct locked *locked)
 {
     bool left = locked->stands && !locked->whole && locked->here.count == 0;
     bool ends = locked->ends && (locked->stands || locked->here.count > 0);
@@ -379,31 +384,31 @@ void locked_turn(struct locked *locked)
     locked->again = locked->turning;
     if (locked->turning)
         return;
-    bool read = locked->read; /* for this turn alone: a later one would find it old */
+    bool read = locked->read; /* valid for this pass only */
     locked->read = false;
-    if (!has_to_do(locked)) {
-        rest(locked);
+    if (!has_work(locked)) {
+        wait_for_work(locked);
         return;
     }
     locked->turning = true;
-    bool alone = is_alone(locked);
-    if (alone) {
+    bool local = can_decide_locally(locked);
+    if (local) {
         lock_record_free(&locked->others);
         lock_decide(locked);
     }
-    if (!alone || is_shared(locked) != locked->kept) {
-        locked->guessed = !read && may_guess(locked);
+    if (!local || has_shared_memory_locks(locked) != locked->kept) {
+        locked->guessed = !read && may_skip_read(locked);
         if (read || locked->guessed)
-            was_read(locked, 0);
+            pass_on_record_read(locked, 0);
         else
-            lock_read(locked, was_read);
+            lock_read(locked, pass_on_record_read);
         return;
     }
-    take_next(locked);
-    end_turn(locked);
+    apply_next_table(locked);
+    pass_end(locked);
 }
 
-/* ---- what the other files of this layer ask ---- */
+/* ---- entry points ---- */
 
 void locks_heard(struct fs *fs)
 {
@@ -411,7 +416,7 @@ void locks_heard(struct fs *fs)
     {
         struct locked *locked = container_of(link, struct locked, link);
         if (!list_empty(&locked->row))
-            locked_turn_after(locked, 0); /* it may be gone after that */
+            locked_turn_after(locked, 0); /* deferred, because a pass may free `locked` */
     }
 }
 
@@ -426,7 +431,7 @@ void locks_check(struct inode *inode)
 
 void locks_see(struct inode *inode, uint64_t offset, struct slice bytes)
 {
-    static const uint32_t lmdb = 0xBEEFC0DE; /* as the machine has it */
+    static const uint32_t lmdb = 0xBEEFC0DE; /* in host byte order */
     if (offset == 0 && bytes.size >= sizeof lmdb)
         inode->has_mutexes = memcmp(bytes.data, &lmdb, sizeof lmdb) == 0;
 }
@@ -452,10 +457,10 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock)
     struct locked *locked = inode->locked;
     bool first_byte = !lock->flock && lock->type == FS_LOCK_SHARED && lock->first == 0;
     if (inode->fs->config.write_back == NULL || !holds(inode, lock->owner, lock->handle, true))
-        return true; /* it owes nothing */
-    if (first_byte)  /* LMDB has written its lock file, and is known by that */
+        return true; /* there is nothing to write back */
+    if (first_byte)  /* LMDB has just written the bytes that identify its lock file */
         return false;
-    if (!locked->whole || is_brief(locked))
+    if (!locked->whole || returns_delegation_early(locked))
         return false;
     for (size_t i = 0; i < locked->owing_count; i++)
         if (locked->owing[i] == lock->pid)
@@ -466,31 +471,32 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock)
     return true;
 }
 
-/* Who closes a file of which he has locked nothing does not wait for its record. */
+/* Returns true for an unlock or close that cannot release any lock. It need not wait for the
+ * record. */
 static bool releases_nothing(const struct inode *inode, const struct asking *asking)
 {
     bool releases = asking->asked == ASKED_UNLOCK || asking->asked == ASKED_CLOSE;
-    bool coming = inode->locked && !list_empty(&inode->locked->row);
-    return releases && !coming && !locks_held(inode, asking->lock.owner, asking->lock.handle);
+    bool queued = inode->locked && !list_empty(&inode->locked->row);
+    return releases && !queued && !locks_held(inode, asking->lock.owner, asking->lock.handle);
 }
 
 void locks_ask(struct inode *inode, struct asking *asking)
 {
     if (releases_nothing(inode, asking))
-        turn_answer(asking, 0);
+        request_reply(asking, 0);
     else
-        turn_ask(locked_of(inode), asking);
+        request_enqueue(locked_of(inode), asking);
 }
 
 void locks_forget(struct locked *locked, struct asking *asking)
 {
     asking->interrupted = true;
     if (locked->turning && asking->verdict == 0)
-        return; /* it is being granted, and giving it back would take what its owner had before */
+        return; /* it is being granted; undoing that would also drop the owner's earlier locks */
     asking->done(asking->arg, -EINTR, NULL);
     asking->done = NULL;
     asking->waits_for = 0;
-    locked->stale = locked->stale || locked->next_wants; /* the lock may have been given to it */
+    locked->stale = locked->stale || locked->next_wants; /* the record may already grant it */
     if (!locked->turning) {
         list_remove(&asking->link);
         free(asking);

@@ -1,55 +1,54 @@
-/* locks: locks that hold in all mounts of the cluster.
+/* locks: flock and fcntl locks that apply across all mounts of the cluster.
  *
- * Each locked file has a record, .toystore/locks/FILEID, which is changed by exclusive, conditional
- * puts alone and says which mount has locked what. A mount that finds no other one there takes the
- * file *whole*: from then on it grants and releases by itself, without a question. Another one that
- * wants a lock adds itself to the record. The first one hears of that at once, since it has a lease
- * on the record, and writes down what is locked really; from then on each lock is a put. Whoever
- * lets go gives what is free then to those who wait, in the same put. A mount that has
- * met another one in the record gives the file back as soon as nothing is locked, the next few
- * times.
+ * Each locked file has a lock record, .toystore/locks/FILEID, which lists the locks of each mount
+ * and changes only through exclusive, conditional puts. A mount that finds no other mount there
+ * takes a *delegation*, and then grants and releases locks without network traffic. A second mount
+ * that wants a lock adds itself to the record. The first mount has a lease on the record, so it is
+ * notified at once and writes out its actual locks; from then on each lock is a put. The put that
+ * releases a lock also grants the free ranges to waiting mounts. A mount that has found another one
+ * in the record returns its next few delegations as soon as nothing is locked.
  *
- * Where processes share the memory of a file, which two mounts cannot, a mount keeps it as long as
- * anything is locked there, and says so in the record: others are refused, whether they wait or
- * not.
+ * Two mounts cannot share a file's memory. If processes use a file that way, the mount pins the
+ * delegation for as long as the file has locks, and marks this in the record. Other mounts are
+ * refused, even for blocking requests.
  *
- * Entries of a mount whose session has ended are anybody's to drop: nothing that it still had on
- * its way is taken any more, anywhere. */
+ * Any mount may drop the entries of a mount whose session has ended, because every replica rejects
+ * the puts that this session still had in flight. */
 #ifndef TOYSTORE_FS_LOCKS_LOCKS_H
 #define TOYSTORE_FS_LOCKS_LOCKS_H
 
 #include "inodes/inode.h"
 
 struct locks {
-    struct list files;  /* that are locked, or were lately */
-    struct map peers;   /* mounts that have locked something, by session (ended.c) */
-    struct inode *turn; /* stands for the turn of moving directories (rename/turn.c) */
+    struct list files;  /* files that are locked, or were recently */
+    struct map peers;   /* mounts found in lock records, by session (ended.c) */
+    struct inode *turn; /* dummy inode of the rename lock (rename/turn.c) */
     uint64_t turns;
 };
 
-/* The node has another session: is what is locked there still held? content->locked_by says so, or
- * content->lock_lost. */
+/* Checks, after the node's session has changed, whether the file's locks are still held. The result
+ * appears in content->locked_by or content->lock_lost. */
 void locks_check(struct inode *inode);
-/* What was read or written there: a lock file of LMDB is known by its first bytes. */
+/* Inspects bytes that were read or written, to recognize an LMDB lock file by its first bytes. */
 void locks_see(struct inode *inode, uint64_t offset, struct slice bytes);
-/* Has that owner locked anything of the file, or was anything locked through that handle? */
+/* Returns true if `owner` holds a lock on the file, or a lock was taken through `handle`. */
 bool locks_held(const struct inode *inode, uint64_t owner, uint64_t handle);
-/* What the owner has of the file is about to be released, or shared. May the kernel keep what its
- * process has changed through mappings? Yes, while this mount has the file whole, and is going to
- * keep it: it is written back before another mount gets a lock. */
+/* Called before the owner's lock is released or downgraded. Returns true if the process's mapped
+ * pages need no writeback now: either it has no exclusive lock, or this mount holds the delegation
+ * and will keep it. In that case the writeback is deferred until before another mount gets a
+ * lock. */
 bool locks_owe(struct inode *inode, const struct fs_lock *lock);
-/* The mount ends: all is released, until fs->locks->files is empty. */
+/* Starts releasing all locks at unmount. That is complete when fs->locks->files is empty. */
 void locks_end(struct fs *fs);
 void locks_free(struct fs *fs);
 
-/* ---- locks/sight.c: who takes a lock sees all that was written before, who releases one has
- * published ---- */
-uint32_t sight_process(const struct fs *fs, uint32_t thread); /* that it is of; 0: unknown */
-/* Publishes the file, and what else the process has changed, through mappings too, unless it may
- * owe that; never fails. */
+/* ---- locks/sight.c: revalidate on lock, publish on unlock ---- */
+uint32_t sight_process(const struct fs *fs, uint32_t thread); /* the thread's process; 0: unknown */
+/* Publishes the file and the process's other changes. That includes mapped pages, unless
+ * locks_owe() defers them. Never fails. */
 void sight_publish(struct inode *inode, const struct fs_lock *lock,
                    void (*done)(void *arg, int error), void *arg);
-/* The same, of what these processes owe. */
+/* Like sight_publish(), for the writeback that was deferred for these processes. */
 void sight_publish_owed(struct inode *inode, const uint32_t *processes, size_t count,
                         void (*done)(void *arg, int error), void *arg);
 /* Loads the newest version of the locked file, unless it is `current`, and of the other files that
@@ -59,10 +58,11 @@ void sight_renew(struct inode *inode, bool current, uint32_t pid,
 
 /* ---- locks/ended.c ---- */
 enum session_state { SESSION_UNKNOWN, SESSION_LIVES, SESSION_ENDED };
-/* Has that mount ended? UNKNOWN: it is being asked for, and `locks_heard` is called. */
+/* Returns the state of another mount's session. SESSION_UNKNOWN means that a query is in flight;
+ * locks_heard() is called when it completes. */
 enum session_state session_state(struct fs *fs, const uint8_t session[12]);
-/* `done` once that is known, maybe from inside. ended_ns: when it was heard; 0: it lives, or nobody
- * can say. */
+/* Calls `done` once the session's state is known, possibly before returning. `ended_ns` is when the
+ * end was reported, or 0 if the session is live or the query failed. */
 void session_ask(struct fs *fs, const uint8_t session[12],
                  void (*done)(void *arg, uint64_t ended_ns), void *arg);
 void sessions_free(struct fs *fs);

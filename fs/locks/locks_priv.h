@@ -1,4 +1,4 @@
-/* locks_priv: what lock_*.c and locks/locks.c share: one locked file, and what is asked of it. */
+/* locks_priv: the lock state of one file and its requests, shared by the files of this module. */
 #ifndef TOYSTORE_FS_LOCKS_LOCKS_PRIV_H
 #define TOYSTORE_FS_LOCKS_LOCKS_PRIV_H
 
@@ -6,40 +6,40 @@
 #include "locks/table.h"
 
 enum {
-    LOCK_WHOLE_MS = 5000,  /* a mount grants by itself so long after it has heard of the owners */
-    LOCK_IDLE_MS = 10000,  /* a file that nobody locks is given back */
-    LOCK_TRY_MS = 2000,    /* who does not want to wait waits so long for a mount that is silent */
-    LOCK_SILENT_MS = 100,  /* and so long, when it has been silent before */
-    LOCK_YIELD_MS = 20,    /* who has just released lets the others begin */
-    LOCK_AGAIN_MS = 1000,  /* what could not be written down is tried again */
-    LOCK_PACE_MS = 20,     /* between two looks at a record of which there are no leases */
-    LOCK_ASK_MS = 3000,    /* the record's owners have so long to answer */
-    LOCK_TURNS_MAX = 1000, /* against others, one after the other */
-    LOCK_BRIEF_TAKES = 8,  /* of a file, since another mount was seen there */
-    LOCK_OWING_MAX = 64,   /* processes */
-    LOCK_RENEWED_MAX = 256 /* processes */
+    LOCK_WHOLE_MS = 5000,  /* a delegation is valid this long after contact with the replicas */
+    LOCK_IDLE_MS = 10000,  /* an unused delegation is returned after this time */
+    LOCK_TRY_MS = 2000,    /* a non-blocking request waits this long for a recall */
+    LOCK_SILENT_MS = 100,  /* the same, if the previous recall timed out */
+    LOCK_YIELD_MS = 20,    /* head start for other mounts' waiters after an unlock */
+    LOCK_AGAIN_MS = 1000,  /* delay before a failed write of the record is retried */
+    LOCK_PACE_MS = 20,     /* polling interval for a record without a lease */
+    LOCK_ASK_MS = 3000,    /* deadline of a get or put of the record */
+    LOCK_TURNS_MAX = 1000, /* consecutive conflicts before a pass fails */
+    LOCK_BRIEF_TAKES = 8,  /* delegations returned early after meeting another mount */
+    LOCK_OWING_MAX = 64,   /* processes with deferred writeback */
+    LOCK_RENEWED_MAX = 256 /* processes remembered as revalidated */
 };
 
 enum asked {
     ASKED_LOCK,
-    ASKED_TEST, /* who is in the way? */
+    ASKED_TEST, /* find a conflicting lock, as F_GETLK does */
     ASKED_UNLOCK,
-    ASKED_CLOSE /* what was locked by a handle goes */
+    ASKED_CLOSE /* release the locks taken through a handle */
 };
 
-enum { STILL_WAITS = 1 }; /* a verdict; else 0 or an error */
+enum { STILL_WAITS = 1 }; /* a verdict; the others are 0 or a negative errno */
 
 struct asking {
     struct list link; /* in locked->row */
     enum asked asked;
     struct lock lock;
-    struct lock blocker; /* TEST: the one in the way, if it is blocked */
+    struct lock blocker; /* ASKED_TEST: the conflicting lock, if `blocked` */
     bool waits, blocked;
-    bool interrupted;   /* it ends with the next turn, unless this one grants it */
-    uint64_t waits_for; /* the owner whose lock in this mount is in the way; 0: nobody's is */
+    bool interrupted;   /* the next pass fails it, unless the current pass grants it */
+    uint64_t waits_for; /* owner of the conflicting local lock; 0: none */
     uint64_t since_ns;
     int verdict;
-    void (*done)(void *arg, int error, const struct lock *blocker); /* NULL: nobody waits */
+    void (*done)(void *arg, int error, const struct lock *blocker); /* NULL: no reply */
     void *arg;
 };
 
@@ -48,38 +48,38 @@ struct locked {
     struct fs *fs;
     struct inode *inode; /* held */
     struct toystore_op file;
-    uint32_t *beside;               /* counts it: see locked_beside */
-    struct lock_table here, next;   /* next: as the turn under way makes it */
-    struct list row;                /* of askings, oldest first */
-    struct lock_record others;      /* what the record says of other mounts that live */
-    struct toystore_op record_op;   /* its version; none: there is none */
-    struct blob *own;               /* what it says of this one */
-    struct toystore_op session;     /* under which this mount stands there, */
-    struct toystore_op trying;      /* or may stand */
-    bool kept;                      /* as whole, and other mounts are refused */
-    bool whole;                     /* this mount has the file for itself */
-    unsigned taken;                 /* counts how often it was taken whole */
-    uint32_t owing[LOCK_OWING_MAX]; /* see locks_owe */
+    uint32_t *beside;               /* counter that includes this file; see locked_beside() */
+    struct lock_table here, next;   /* local locks, before and after the current pass */
+    struct list row;                /* queue of requests, oldest first */
+    struct lock_record others;      /* the record's entries for other live mounts */
+    struct toystore_op record_op;   /* the record's version; none: no record */
+    struct blob *own;               /* the record's entries for this mount, encoded */
+    struct toystore_op session;     /* the session of those entries */
+    struct toystore_op trying;      /* the session of the last put, which may have been applied */
+    bool kept;                      /* the delegation is pinned: other mounts are refused */
+    bool whole;                     /* this mount holds the delegation */
+    unsigned taken;                 /* number of times the delegation was taken */
+    uint32_t owing[LOCK_OWING_MAX]; /* processes with deferred writeback; see locks_owe() */
     size_t owing_count;
-    /* Processes whose open files were renewed since the file was taken whole; see granted(). */
+    /* Processes whose open files were revalidated since the delegation was taken. */
     uint32_t renewed[LOCK_RENEWED_MAX];
     size_t renewed_count; /* may exceed the array, which is then a ring */
-    bool asked_for;       /* another mount wants the file */
-    bool stands;          /* the record has entries of this mount, */
-    bool doubtful;        /* a put of the record may yet come into force, until a later one has */
-    bool stale;           /* which do not say what is held */
-    bool brief;           /* it is given back at once */
-    bool alone;           /* two mounts must not lock it at the same time */
-    bool silent;          /* the mount that has it whole did not answer in time */
-    bool unsure;          /* whether all that stand in the record live */
-    bool read;            /* `others` is what the record says, as of just now */
-    bool guessed;         /* this turn has not read the record: only its put shows what that said */
-    bool leased;          /* the last look was to get a lease on the record */
+    bool asked_for;       /* another mount has changed the record: a recall */
+    bool stands;          /* the record has entries of this mount */
+    bool doubtful;        /* an earlier put may still apply, until a later one succeeds */
+    bool stale;           /* this mount's entries may not match the locks it holds */
+    bool brief;           /* always return the delegation at once */
+    bool alone;           /* only one mount at a time may lock the file */
+    bool silent;          /* the delegation's holder did not respond in time */
+    bool unsure;          /* the state of some session in the record is unknown */
+    bool read;            /* `others` has just been read from the record */
+    bool guessed;         /* this pass skipped the read; its put checks the guess */
+    bool leased;          /* the last watch only served to get a lease on the record */
     bool turning, again, watching, ends;
     bool next_whole, next_kept, next_wants;
     struct lock next_wanted;
     unsigned turns, renewing;
-    uint64_t heard_ns, asked_ns; /* the record was as it is known here; is being read */
+    uint64_t heard_ns, asked_ns; /* start of the last successful request; of the last request */
     uint64_t watched_ns, used_ns, yields_until_ns;
     uint64_t timer, timer_ns;
 };
@@ -92,24 +92,27 @@ static inline bool locked_passed(const struct locked *locked, uint64_t since_ns,
     return fs_now_ns(locked->fs) - since_ns >= (uint64_t)ms * 1000000;
 }
 
-/* Takes over `asking`, which is answered once, maybe from inside. */
+/* Queues the request and takes ownership of it. It is answered once, possibly before this
+ * returns. */
 void locks_ask(struct inode *inode, struct asking *asking);
-/* Who waits for this lock is told -EINTR. */
+/* Interrupts a waiting request with -EINTR, unless it is already being granted. */
 void locks_forget(struct locked *locked, struct asking *asking);
 
 /* ---- locks/decide.c ---- */
-/* Gives every asking in the row its verdict, and makes locked->next. */
+/* Sets the verdict of every queued request, and computes locked->next. */
 void lock_decide(struct locked *locked);
-/* The same where the owners cannot be asked: what is released is so, all others get the error. */
+/* Like lock_decide(), when the record is unavailable: releases succeed, and all other requests get
+ * `error`. */
 void lock_release(struct locked *locked, int error);
 
 /* ---- locks/record.c ---- */
-/* Reads the record; `done` when `others` is what it says, or with an error. */
+/* Reads the lock record into locked->others, and calls `done`. */
 void lock_read(struct locked *locked, void (*done)(struct locked *locked, int error));
-/* Writes down `next`, if the record does not say so already; `done` may come from inside. -EAGAIN:
- * the record must be read, since somebody else was faster, or a guess has nothing to put. */
+/* Writes locked->next to the record, unless the record already matches. May call `done` before
+ * returning. -EAGAIN: the record must be read, because another mount changed it first, or because
+ * the read was skipped and there is no put to check the guess. */
 void lock_write(struct locked *locked, void (*done)(struct locked *locked, int error));
-/* Hears when the record changes. */
+/* Watches the record, and runs a pass when it changes. */
 void lock_watch(struct locked *locked);
 
 #endif

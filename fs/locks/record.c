@@ -1,37 +1,36 @@
-/* record: the record of a locked file: reading, writing and watching it.
+/* record: reads, writes and watches the lock record of a file.
  *
- * All is exclusive and conditional on the version that was read, so that each change is made over
- * what it was decided on. Each put is tied to the session that it is for: of one that was taken for
- * dead nothing is taken.
- *
- * Enters from locks/locks.c; leaves to store/submit.c. */
+ * Every put is exclusive and conditional on the version that was read, so a change applies only to
+ * the state from which it was decided. It is also tied to this mount's session, so it is rejected
+ * once the mount has been declared dead. */
 #include "locks/locks_priv.h"
 
 #include <stdlib.h>
 
-struct storing {
+struct record_io {
     struct locked *locked;
-    struct toystore_op session; /* of this mount, as it is now */
+    struct toystore_op session; /* this mount's current session */
     bool deletes;
-    struct blob *own; /* what the put says of this mount */
+    struct blob *own; /* this mount's entries in the put, encoded */
     void (*done)(struct locked *locked, int error);
 };
 
-static void record_end(struct storing *storing, int error)
+static void record_io_end(struct record_io *record_io, int error)
 {
-    struct storing ended = *storing;
-    blob_unref(&storing->own);
-    free(storing);
+    struct record_io ended = *record_io;
+    blob_unref(&record_io->own);
+    free(record_io);
     ended.done(ended.locked, error);
 }
 
-static struct storing *storing_new(struct locked *locked, void (*done)(struct locked *, int))
+static struct record_io *record_io_new(struct locked *locked, void (*done)(struct locked *, int))
 {
-    struct storing *storing = base_alloc(sizeof *storing);
+    struct record_io *record_io = base_alloc(sizeof *record_io);
     struct store_face *face = &locked->fs->face;
-    *storing = (struct storing){.locked = locked, .session = face->op_new(face->arg), .done = done};
-    storing->session.sequence = 0;
-    return storing;
+    *record_io =
+        (struct record_io){.locked = locked, .session = face->op_new(face->arg), .done = done};
+    record_io->session.sequence = 0;
+    return record_io;
 }
 
 static struct file_key record_key_of(const struct locked *locked)
@@ -49,8 +48,9 @@ static bool is_ours(const struct locked *locked, const struct lock_entry *entry)
            memcmp(entry->session, locked->trying.session, sizeof entry->session) == 0;
 }
 
-/* Whoever has dropped our entries took this mount for dead. */
-static void record_missing(struct locked *locked)
+/* Handles a record from which this mount's entries are missing. Another mount dropped them because
+ * this one was declared dead, so its locks are lost. */
+static void handle_lost_locks(struct locked *locked)
 {
     struct fs *fs = locked->fs;
     struct content *content = locked->inode->content;
@@ -66,7 +66,7 @@ static void record_missing(struct locked *locked)
         if (handle)
             handle->lock_lost = true;
     }
-    if (content && content->loaded) { /* what was written under them is not to be seen */
+    if (content && content->loaded) { /* writes under the lost locks must not be published */
         content->lock_lost = true;
         if (!content->publishing)
             content_lose(content, -EIO);
@@ -74,14 +74,14 @@ static void record_missing(struct locked *locked)
     locked->here.count = 0;
 }
 
-static struct blob *encoded(const struct lock_record *record)
+static struct blob *encode_record(const struct lock_record *record)
 {
     struct buf out = {0};
     lock_record_encode(&out, record);
     return buf_take(&out);
 }
 
-static void take(struct locked *locked, const struct lock_record *record)
+static void load_entries(struct locked *locked, const struct lock_record *record)
 {
     struct lock_record own = {0};
     lock_record_free(&locked->others);
@@ -100,19 +100,19 @@ static void take(struct locked *locked, const struct lock_record *record)
     if (locked->others.count > 0)
         locked->inode->brief_takes = LOCK_BRIEF_TAKES;
     if (locked->stands && own.count == 0)
-        record_missing(locked);
+        handle_lost_locks(locked);
     blob_unref(&locked->own);
-    locked->own = encoded(&own);
+    locked->own = encode_record(&own);
     lock_record_free(&own);
 }
 
-static int take_result(struct locked *locked, const struct toystore_result *result)
+static int load_result(struct locked *locked, const struct toystore_result *result)
 {
     struct lock_record record = {0};
-    bool there = result->status == TOYSTORE_OK && result->version_count > 0;
-    if (!there && result->status != TOYSTORE_NOT_FOUND)
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    if (!exists && result->status != TOYSTORE_NOT_FOUND)
         return -ENOLCK;
-    if (there && lock_record_decode(slice_from(result->versions[0].value), &record) < 0) {
+    if (exists && lock_record_decode(slice_from(result->versions[0].value), &record) < 0) {
         struct slice key = inode_key(locked->inode);
         fs_log(locked->fs, 0,
                "%.*s: cannot lock the file: its lock record is corrupt or has a newer format; "
@@ -120,22 +120,22 @@ static int take_result(struct locked *locked, const struct toystore_result *resu
                (int)key.size, (const char *)key.data);
         return -ENOLCK;
     }
-    struct toystore_op op = there ? result->versions[0].op : (struct toystore_op){0};
+    struct toystore_op op = exists ? result->versions[0].op : (struct toystore_op){0};
     locked->inode->lock_foreseen = op_equal(&op, &locked->record_op);
     locked->record_op = op;
-    take(locked, &record);
+    load_entries(locked, &record);
     lock_record_free(&record);
     return 0;
 }
 
-static void record_got_record(void *arg, const struct toystore_result *result)
+static void read_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct storing *storing = arg;
-    struct locked *locked = storing->locked;
-    int error = take_result(locked, result);
+    struct record_io *record_io = arg;
+    struct locked *locked = record_io->locked;
+    int error = load_result(locked, result);
     if (error == 0)
         locked->heard_ns = locked->asked_ns;
-    record_end(storing, error);
+    record_io_end(record_io, error);
 }
 
 void lock_read(struct locked *locked, void (*done)(struct locked *locked, int error))
@@ -147,32 +147,32 @@ void lock_read(struct locked *locked, void (*done)(struct locked *locked, int er
                                        .deadline_ms = LOCK_ASK_MS};
     locked->guessed = false;
     locked->asked_ns = fs_now_ns(locked->fs);
-    fs_submit(locked->fs, &request, record_got_record, storing_new(locked, done));
+    fs_submit(locked->fs, &request, read_on_reply, record_io_new(locked, done));
 }
 
 /* ---- writing ---- */
 
-static void record_written(void *arg, const struct toystore_result *result)
+static void write_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct storing *storing = arg;
-    struct locked *locked = storing->locked;
+    struct record_io *record_io = arg;
+    struct locked *locked = record_io->locked;
     bool again = result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_RETIRED ||
                  result->status == TOYSTORE_NOT_FOUND;
     locked->doubtful = locked->doubtful && again;
     if (result->status == TOYSTORE_OK) {
-        locked->record_op = storing->deletes ? (struct toystore_op){0} : result->op;
-        locked->session = storing->session;
+        locked->record_op = record_io->deletes ? (struct toystore_op){0} : result->op;
+        locked->session = record_io->session;
         locked->heard_ns = locked->asked_ns;
         blob_unref(&locked->own);
-        locked->own = blob_ref(storing->own);
+        locked->own = blob_ref(record_io->own);
     } else if (!again) {
-        locked->stands = locked->doubtful = true; /* it may have been put */
+        locked->stands = locked->doubtful = true; /* the put may have been applied */
     }
-    record_end(storing, result->status == TOYSTORE_OK ? 0 : again ? -EAGAIN : -ENOLCK);
+    record_io_end(record_io, result->status == TOYSTORE_OK ? 0 : again ? -EAGAIN : -ENOLCK);
 }
 
-static void add_own(const struct locked *locked, const struct toystore_op *session,
-                    struct lock_record *record)
+static void add_own_entries(const struct locked *locked, const struct toystore_op *session,
+                            struct lock_record *record)
 {
     struct lock_entry entry = {.what = LOCK_WHOLE};
     if (locked->next_kept)
@@ -193,27 +193,27 @@ static void add_own(const struct locked *locked, const struct toystore_op *sessi
 
 void lock_write(struct locked *locked, void (*done)(struct locked *locked, int error))
 {
-    struct storing *storing = storing_new(locked, done);
+    struct record_io *record_io = record_io_new(locked, done);
     struct file_key key = record_key_of(locked);
     struct lock_record record = {0};
     bool known = !op_none(&locked->record_op);
-    add_own(locked, &storing->session, &record);
-    storing->own = encoded(&record);
-    bool said =
-        known ? slice_equal(blob_slice(storing->own), blob_slice(locked->own)) : record.count == 0;
-    if (said && !locked->doubtful) {
+    add_own_entries(locked, &record_io->session, &record);
+    record_io->own = encode_record(&record);
+    bool unchanged = known ? slice_equal(blob_slice(record_io->own), blob_slice(locked->own))
+                           : record.count == 0;
+    if (unchanged && !locked->doubtful) {
         lock_record_free(&record);
-        record_end(storing, locked->guessed ? -EAGAIN : 0);
+        record_io_end(record_io, locked->guessed ? -EAGAIN : 0);
         return;
     }
     for (size_t i = 0; i < locked->others.count; i++)
         lock_record_add(&record, &locked->others.items[i]);
     if (fs_allows(locked->fs, PROTOCOL_HANDED_LOCKS))
-        lock_record_grant(&record, storing->session.session);
-    struct blob *value = encoded(&record);
+        lock_record_grant(&record, record_io->session.session);
+    struct blob *value = encode_record(&record);
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(file_key_slice(&key)),
-                                       .op = storing->session,
+                                       .op = record_io->session,
                                        .condition = known ? TOYSTORE_IF_MATCH : TOYSTORE_IF_ABSENT,
                                        .match = &locked->record_op,
                                        .match_count = known,
@@ -225,34 +225,35 @@ void lock_write(struct locked *locked, void (*done)(struct locked *locked, int e
                                        .deadline_ms = LOCK_ASK_MS};
     if (record.count == 0)
         request.value = (struct toystore_bytes){0};
-    storing->deletes = record.count == 0;
-    locked->whole = locked->whole && locked->next_whole; /* whatever becomes of the put */
-    locked->trying = storing->session;
+    record_io->deletes = record.count == 0;
+    locked->whole = locked->whole && locked->next_whole; /* even if the put fails */
+    locked->trying = record_io->session;
     locked->asked_ns = fs_now_ns(locked->fs);
-    fs_submit(locked->fs, &request, record_written, storing);
+    fs_submit(locked->fs, &request, write_on_reply, record_io);
     lock_record_free(&record);
     blob_unref(&value);
 }
 
 /* ---- watching ---- */
 
-static void watched(void *arg, const struct toystore_result *result)
+static void watch_on_reply(void *arg, const struct toystore_result *result)
 {
     struct locked *locked = arg;
     bool answered = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
-    bool there = result->status == TOYSTORE_OK && result->version_count > 0;
-    struct toystore_op op = there ? result->versions[0].op : (struct toystore_op){0};
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    struct toystore_op op = exists ? result->versions[0].op : (struct toystore_op){0};
     bool same = answered && op_equal(&op, &locked->record_op);
     locked->watching = false;
     if (same && !locked->turning)
         locked->heard_ns = max_u64(locked->heard_ns, locked->watched_ns);
     locked->asked_for = locked->asked_for || (answered && !same && locked->whole);
-    /* What has changed is here: the next turn need not read it once more. But a turn that came
-     * meanwhile may know something newer. */
+    /* The result contains the changed record, so the next pass need not read it. Ignore the result
+     * if a pass has run since the watch began, because that pass may have a newer version. */
     bool newest = !locked->turning && locked->asked_ns < locked->watched_ns;
-    locked->read = !same && newest && take_result(locked, result) == 0;
+    locked->read = !same && newest && load_result(locked, result) == 0;
     bool at_once = !locked_passed(locked, locked->watched_ns, LOCK_PACE_MS);
-    bool leased = same && at_once && !locked->leased; /* by this very look, if there are leases */
+    /* This watch got the lease, if leases are on. */
+    bool leased = same && at_once && !locked->leased;
     locked->leased = leased;
     if (leased)
         lock_watch(locked);
@@ -271,5 +272,5 @@ void lock_watch(struct locked *locked)
         return;
     locked->watching = true;
     locked->watched_ns = fs_now_ns(locked->fs);
-    fs_submit(locked->fs, &request, watched, locked);
+    fs_submit(locked->fs, &request, watch_on_reply, locked);
 }

@@ -1,19 +1,16 @@
-/* sight: what a lock is for: who takes one sees all that was written before by those who had
- * it, and who releases one has published.
+/* sight: cache coherence for locks. Taking a lock revalidates, so the process sees all writes of
+ * earlier holders. Releasing a lock publishes the process's changes.
  *
- * That is true of the locked file, and of whatever else the same process has open: a database
- * writes its journal under the lock of another file. What is opened later is looked up anyway. For
- * other processes files go on as between mounts without locks.
- *
- * Enters from locks/locks.c and requests/lock.c; leaves to content/publish.c, inodes/refresh.c and
- * content/content.c. */
+ * This covers the locked file and every other file that the process has open, because a database
+ * writes its journal under the lock of another file. Files opened later are revalidated by their
+ * lookup. Other processes get the same consistency as without locks. */
 #include "locks/locks.h"
 
 #include <stdlib.h>
 
 enum { LINEAGE_MAX = 64 };
 
-struct sight {
+struct coherence {
     struct inode *inode; /* held: the locked file */
     uint32_t process;
     size_t pending;
@@ -22,21 +19,21 @@ struct sight {
     void *arg;
 };
 
-static struct sight *sight_new(struct inode *inode, uint32_t process,
-                               void (*done)(void *arg, int error), void *arg)
+static struct coherence *coherence_new(struct inode *inode, uint32_t process,
+                                       void (*done)(void *arg, int error), void *arg)
 {
-    struct sight *sight = base_alloc(sizeof *sight);
-    *sight = (struct sight){inode, process, .pending = 1, .done = done, .arg = arg};
+    struct coherence *coherence = base_alloc(sizeof *coherence);
+    *coherence = (struct coherence){inode, process, .pending = 1, .done = done, .arg = arg};
     inode_hold(inode);
-    return sight;
+    return coherence;
 }
 
-static void sight_end(struct sight *sight)
+static void coherence_end(struct coherence *coherence)
 {
-    if (--sight->pending > 0)
+    if (--coherence->pending > 0)
         return;
-    struct sight ended = *sight;
-    free(sight);
+    struct coherence ended = *coherence;
+    free(coherence);
     ended.done(ended.arg, ended.error);
     inode_release(ended.inode);
 }
@@ -46,8 +43,9 @@ uint32_t sight_process(const struct fs *fs, uint32_t thread)
     return fs->config.process_of ? fs->config.process_of(thread) : thread;
 }
 
-/* Errs towards true: an unknown process (0) may be any, and a thread may have ended. */
-static bool wrote(uint32_t process, const struct content *content)
+/* Returns true if the process may have changed `content`. Errs towards true: an unknown process (0)
+ * may be any process, and a thread may have ended. */
+static bool may_have_written(uint32_t process, const struct content *content)
 {
     const struct changers *changers = &content->changers;
     if (process == 0 || changers->anybody || changers->count == 0)
@@ -82,8 +80,9 @@ static bool lineage_has(struct lineage *lineage, const struct fs *fs, uint32_t p
     return lineage->count == LINEAGE_MAX;
 }
 
-/* Errs towards true. FUSE reports only who opened a file, not who has inherited it; a handle that
- * outlives its opener belongs to some descendant that has a new parent by now. */
+/* Returns true if the process may have `handle` open. Errs towards true: FUSE reports only the
+ * process that opened a file, not those that inherited it, and a handle that outlives its opener
+ * belongs to some descendant that has a new parent by now. */
 static bool may_have_open(struct lineage *lineage, struct handle *handle)
 {
     const struct fs *fs = handle->inode->fs;
@@ -99,142 +98,145 @@ static bool may_have_open(struct lineage *lineage, struct handle *handle)
 
 /* ---- releasing ---- */
 
-static void published_one(void *arg, int error)
+static void flush_on_published(void *arg, int error)
 {
-    (void)error; /* who wrote it hears of it */
-    sight_end(arg);
+    (void)error; /* the writer gets the error */
+    coherence_end(arg);
 }
 
-static void publish(void *arg)
+static void publish_dirty_files(void *arg)
 {
-    struct sight *sight = arg;
-    struct fs *fs = sight->inode->fs;
+    struct coherence *coherence = arg;
+    struct fs *fs = coherence->inode->fs;
     struct list *link = fs->contents->all.next;
     while (link != &fs->contents->all) {
         struct content *content = content_ref(container_of(link, struct content, link));
-        if (content_dirty(content) &&
-            (content == sight->inode->content || wrote(sight->process, content))) {
-            sight->pending++;
+        if (content_dirty(content) && (content == coherence->inode->content ||
+                                       may_have_written(coherence->process, content))) {
+            coherence->pending++;
             content_unlock(content);
-            content_publish(content, published_one, sight);
+            content_publish(content, flush_on_published, coherence);
         }
         link = content->link.next;
         content_unref(content);
     }
-    sight_end(sight);
+    coherence_end(coherence);
 }
 
-/* What the process has changed through mappings is the kernel's so far. */
-static void publish_mapped(struct sight *sight)
+/* Has the kernel write back the process's mapped pages, and then publishes. */
+static void publish_mapped(struct coherence *coherence)
 {
-    const struct fs_config *config = &sight->inode->fs->config;
-    config->write_back(config->arg, sight->process, sight->inode->id, publish, sight);
+    const struct fs_config *config = &coherence->inode->fs->config;
+    config->write_back(config->arg, coherence->process, coherence->inode->id, publish_dirty_files,
+                       coherence);
 }
 
 void sight_publish(struct inode *inode, const struct fs_lock *lock,
                    void (*done)(void *arg, int error), void *arg)
 {
-    struct sight *sight = sight_new(inode, lock->pid, done, arg);
+    struct coherence *coherence = coherence_new(inode, lock->pid, done, arg);
     if (locks_owe(inode, lock))
-        publish(sight);
+        publish_dirty_files(coherence);
     else
-        publish_mapped(sight);
+        publish_mapped(coherence);
 }
 
 void sight_publish_owed(struct inode *inode, const uint32_t *processes, size_t count,
                         void (*done)(void *arg, int error), void *arg)
 {
-    struct sight *all = sight_new(inode, 0, done, arg);
+    struct coherence *all = coherence_new(inode, 0, done, arg);
     all->pending += count;
     for (size_t i = 0; i < count; i++)
-        publish_mapped(sight_new(inode, processes[i], published_one, all));
-    sight_end(all);
+        publish_mapped(coherence_new(inode, processes[i], flush_on_published, all));
+    coherence_end(all);
 }
 
-/* ---- taking ---- */
+/* ---- acquiring ---- */
 
-/* One file that is to show its newest version. */
-struct renewal {
-    struct sight *sight;
+/* The revalidation of one file. */
+struct revalidation {
+    struct coherence *coherence;
     struct inode *inode; /* held */
     bool locked;
 };
 
-static void renewal_end(struct renewal *renewal, int error)
+static void revalidation_end(struct revalidation *revalidation, int error)
 {
-    struct sight *sight = renewal->sight;
-    if (renewal->locked)
-        sight->error = error;
-    inode_release(renewal->inode);
-    free(renewal);
-    sight_end(sight);
+    struct coherence *coherence = revalidation->coherence;
+    if (revalidation->locked)
+        coherence->error = error;
+    inode_release(revalidation->inode);
+    free(revalidation);
+    coherence_end(coherence);
 }
 
-static void renewal_pages_dropped(void *arg)
+static void revalidate_on_pages_dropped(void *arg)
 {
-    renewal_end(arg, 0);
+    revalidation_end(arg, 0);
 }
 
-/* Somebody else may have loaded it a moment ago, and the kernel has the pages from before still. */
-static void renewal_renewed(void *arg, int error)
+/* Waits for page invalidation even if the version was already loaded: another request may have just
+ * loaded it, while the kernel still has the old pages. */
+static void revalidate_on_loaded(void *arg, int error)
 {
-    struct renewal *renewal = arg;
+    struct revalidation *revalidation = arg;
     if (error < 0 && error != -ESTALE)
-        renewal_end(renewal, error);
+        revalidation_end(revalidation, error);
     else
-        inode_wait_dropped(renewal->inode, renewal_pages_dropped, renewal);
+        inode_wait_dropped(revalidation->inode, revalidate_on_pages_dropped, revalidation);
 }
 
-/* One that was removed elsewhere stays what it is for who has it open. Of another file than the
- * locked one nobody may be in the middle. */
-static void renewal_looked(void *arg, int error, const struct seen *seen)
+/* Loads the version that was read. A file that was removed elsewhere keeps its content for the
+ * processes that have it open. A file other than the locked one that is being read switches only to
+ * a version that appends to it. */
+static void revalidate_on_entry_read(void *arg, int error, const struct seen *seen)
 {
-    struct renewal *renewal = arg;
-    struct content *content = renewal->inode->content;
+    struct revalidation *revalidation = arg;
+    struct content *content = revalidation->inode->content;
     bool gone = error == -ENOENT || error == -ESTALE || (error == 0 && !kind_is_file(seen->kind));
     if (content == NULL || gone)
-        renewal_end(renewal, 0);
+        revalidation_end(revalidation, 0);
     else if (error < 0)
-        renewal_end(renewal, error);
+        revalidation_end(revalidation, error);
     else
-        content_renew(content, seen, !renewal->locked && content->readers > 0, renewal_renewed,
-                      renewal);
+        content_renew(content, seen, !revalidation->locked && content->readers > 0,
+                      revalidate_on_loaded, revalidation);
 }
 
-/* What was written here is over the newest version once it is published. */
-static void renewal_published(void *arg, int error)
+/* Reads the newest version, which now includes the local changes. */
+static void revalidate_on_published(void *arg, int error)
 {
-    struct renewal *renewal = arg;
-    (void)error; /* who wrote it hears of it */
-    inode_look(renewal->inode, renewal_looked, renewal);
+    struct revalidation *revalidation = arg;
+    (void)error; /* the writer gets the error */
+    inode_look(revalidation->inode, revalidate_on_entry_read, revalidation);
 }
 
-static void renewal_renew(struct sight *sight, struct inode *inode, bool locked)
+static void revalidate_file(struct coherence *coherence, struct inode *inode, bool locked)
 {
     struct content *content = inode->content;
     if (content == NULL || !content->loaded || content_nameless(content) || !content->base.born)
-        return; /* nobody else knows it */
+        return; /* no other mount can have changed it */
     if (!locked && inode_ahead(inode))
-        return; /* its writer is in the middle of it */
-    struct renewal *renewal = base_alloc(sizeof *renewal);
-    *renewal = (struct renewal){sight, inode, locked};
+        return; /* a local writer is still changing it */
+    struct revalidation *revalidation = base_alloc(sizeof *revalidation);
+    *revalidation = (struct revalidation){coherence, inode, locked};
     inode_hold(inode);
-    sight->pending++;
-    content_publish(content, renewal_published, renewal);
+    coherence->pending++;
+    content_publish(content, revalidate_on_published, revalidation);
 }
 
 void sight_renew(struct inode *inode, bool current, uint32_t pid,
                  void (*done)(void *arg, int error), void *arg)
 {
     struct fs *fs = inode->fs;
-    struct sight *sight = sight_new(inode, pid, done, arg);
+    struct coherence *coherence = coherence_new(inode, pid, done, arg);
     struct lineage lineage = {.processes = {pid}, .count = 1};
     if (!current)
-        renewal_renew(sight, inode, true);
+        revalidate_file(coherence, inode, true);
     for (size_t i = 0; i < fs->inodes->handles.capacity; i++) {
         struct handle *handle = fs->inodes->handles.objects[i];
         if (handle && handle->content && handle->inode != inode && may_have_open(&lineage, handle))
-            renewal_renew(sight, handle->inode, false);
+            revalidate_file(coherence, handle->inode, false);
     }
-    sight_end(sight);
+    coherence_end(coherence);
 }

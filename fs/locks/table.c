@@ -1,9 +1,9 @@
-/* table: ranges and their owners, and the records in which mounts tell each other of them. */
+/* table: tables of byte-range locks, and the encoding of the lock records that mounts share. */
 #include "locks/table.h"
 
 #include <stdlib.h>
 
-/* ---- who has what ---- */
+/* ---- lock tables ---- */
 
 void lock_table_free(struct lock_table *table)
 {
@@ -54,7 +54,7 @@ void lock_table_drop(struct lock_table *table, const struct lock *lock)
 {
     struct lock_table kept = {0};
     for (size_t i = 0; i < table->count; i++) {
-        struct lock before = table->items[i], behind = before;
+        struct lock before = table->items[i], after = before;
         if (!same_owner(&before, lock) || !overlap(&before, lock)) {
             append(&kept, &before);
             continue;
@@ -63,24 +63,24 @@ void lock_table_drop(struct lock_table *table, const struct lock *lock)
             before.last = lock->first - 1;
             append(&kept, &before);
         }
-        if (behind.last > lock->last) {
-            behind.first = lock->last + 1;
-            append(&kept, &behind);
+        if (after.last > lock->last) {
+            after.first = lock->last + 1;
+            append(&kept, &after);
         }
     }
     lock_table_free(table);
     *table = kept;
 }
 
-/* Does one go on where the other ends? Then they are one, or a process that locks byte after byte
- * would fill the table. */
-static bool meets(const struct lock *a, const struct lock *b)
+/* Returns true if `b` starts right after `a` and the two can be merged. Without merging, a process
+ * that locks byte after byte would fill the table. */
+static bool can_merge(const struct lock *a, const struct lock *b)
 {
     return same_owner(a, b) && a->exclusive == b->exclusive && a->handle == b->handle &&
            a->last != UINT64_MAX && a->last + 1 == b->first;
 }
 
-static void take_out(struct lock_table *table, size_t at)
+static void remove_at(struct lock_table *table, size_t at)
 {
     table->count--;
     memmove(&table->items[at], &table->items[at + 1], (table->count - at) * sizeof *table->items);
@@ -92,19 +92,19 @@ void lock_table_add(struct lock_table *table, const struct lock *lock)
     size_t at = 0;
     while (at < table->count && !same_owner(&table->items[at], lock))
         at++;
-    lock_table_drop(table, lock); /* and those before `at` stay */
+    lock_table_drop(table, lock); /* does not move the items before `at` */
     while (at < table->count && same_owner(&table->items[at], lock) &&
            table->items[at].first < lock->first)
         at++;
-    if (at < table->count && meets(&added, &table->items[at])) {
+    if (at < table->count && can_merge(&added, &table->items[at])) {
         added.last = table->items[at].last;
-        take_out(table, at);
+        remove_at(table, at);
     }
-    if (at > 0 && meets(&table->items[at - 1], &added)) {
+    if (at > 0 && can_merge(&table->items[at - 1], &added)) {
         added.first = table->items[--at].first;
-        take_out(table, at);
+        remove_at(table, at);
     }
-    append(table, &added); /* for the room */
+    append(table, &added); /* only to grow the table */
     memmove(&table->items[at + 1], &table->items[at],
             (table->count - 1 - at) * sizeof *table->items);
     table->items[at] = added;
@@ -145,7 +145,7 @@ static uint64_t take_number(struct slice *in, size_t size)
     return value;
 }
 
-static bool is_of(const struct lock_entry *entry, const uint8_t session[12])
+static bool has_session(const struct lock_entry *entry, const uint8_t session[12])
 {
     return memcmp(entry->session, session, sizeof entry->session) == 0;
 }
@@ -158,16 +158,16 @@ static bool is_free(const struct lock_record *record, const struct lock *wanted)
     return wanted->owner != 0;
 }
 
-void lock_record_grant(struct lock_record *record, const uint8_t giver[12])
+void lock_record_grant(struct lock_record *record, const uint8_t own_session[12])
 {
-    bool one = record->count > 0;
+    bool single_waiter = record->count > 0;
     for (size_t i = 0; i < record->count; i++) {
         if (record->items[i].what == LOCK_WHOLE)
             return;
-        one = one && record->items[i].what == LOCK_WANTED &&
-              is_of(&record->items[i], record->items[0].session);
+        single_waiter = single_waiter && record->items[i].what == LOCK_WANTED &&
+                        has_session(&record->items[i], record->items[0].session);
     }
-    if (one && !is_of(&record->items[0], giver)) {
+    if (single_waiter && !has_session(&record->items[0], own_session)) {
         record->items[0].what = LOCK_WHOLE;
         record->items[0].lock = (struct lock){.owner = 0};
         record->count = 1;
@@ -175,7 +175,8 @@ void lock_record_grant(struct lock_record *record, const uint8_t giver[12])
     }
     for (size_t i = 0; i < record->count; i++) {
         struct lock_entry *entry = &record->items[i];
-        if (entry->what == LOCK_WANTED && !is_of(entry, giver) && is_free(record, &entry->lock))
+        if (entry->what == LOCK_WANTED && !has_session(entry, own_session) &&
+            is_free(record, &entry->lock))
             entry->what = LOCK_HELD;
     }
 }
@@ -194,7 +195,7 @@ void lock_record_encode(struct buf *out, const struct lock_record *record)
         put_number(out, lock->first, 8);
         put_number(out, lock->last, 8);
         put_number(out, lock->pid, 4);
-        put_number(out, 0, 1); /* for later */
+        put_number(out, 0, 1); /* reserved */
     }
 }
 

@@ -1,6 +1,6 @@
-/* table: who has locked which bytes of one file, as the two kinds of locks of Linux have it:
- * flock(2) on the whole file, and fcntl(2) on ranges, which know nothing of each other. And the
- * bytes of .toystore/locks/FILEID, by which mounts share them (locks/locks.c). */
+/* table: the locks on one file. As in Linux, flock(2) locks on the whole file and fcntl(2) locks on
+ * ranges are independent of each other. Also defines the lock record, .toystore/locks/FILEID,
+ * through which mounts share their locks (locks/locks.c). */
 #ifndef TOYSTORE_FS_LOCKS_TABLE_H
 #define TOYSTORE_FS_LOCKS_TABLE_H
 
@@ -8,17 +8,17 @@
 
 #include "base/buf.h"
 
-/* One owner's: of flock an open file, of fcntl a process or an open file. */
+/* One lock. Its owner is an open file for flock, and a process or an open file for fcntl. */
 struct lock {
     bool flock, exclusive;
     uint64_t owner;
     uint64_t first, last; /* bytes */
     uint32_t pid;
-    uint64_t handle; /* that it was taken by; not in records */
+    uint64_t handle; /* the handle through which it was taken; not stored in records */
 };
 
-/* Owners in the order in which they came, each one's locks by their first byte: so the kernel has
- * them, and F_GETLK names the first that is in the way. */
+/* Locks are grouped by owner, in order of arrival, and sorted by first byte within an owner. The
+ * kernel uses the same order, and F_GETLK reports the first conflict. */
 struct lock_table {
     struct lock *items;
     size_t count, capacity;
@@ -26,28 +26,29 @@ struct lock_table {
 
 void lock_table_free(struct lock_table *table);
 void lock_table_copy(struct lock_table *to, const struct lock_table *from); /* `to` is replaced */
-/* Can both be held, by different owners? */
+/* Returns true if different owners cannot hold both locks at once. */
 bool locks_clash(const struct lock *a, const struct lock *b);
-/* One of another owner that is in the way; NULL: none is. */
+/* Returns the first lock of another owner that conflicts with `wanted`, or NULL. */
 const struct lock *lock_table_blocks(const struct lock_table *table, const struct lock *wanted);
-/* What the owner had of these bytes goes, */
+/* Removes the range of `lock` from its owner's locks. */
 void lock_table_drop(struct lock_table *table, const struct lock *lock);
-/* and this takes its place. */
+/* Adds `lock`, replacing its owner's locks in that range. */
 void lock_table_add(struct lock_table *table, const struct lock *lock);
 
 /* ---- records ---- */
 
 enum lock_what {
     LOCK_HELD = 0,
-    LOCK_WHOLE = 1, /* the mount grants all locks of the file by itself; exclusive: for as long as
-                       there are any, and others are refused */
-    LOCK_WANTED = 2 /* it waits for others */
+    /* The mount holds the delegation; if exclusive, the delegation is pinned for as long as the
+     * file has locks, and other mounts are refused. */
+    LOCK_WHOLE = 1,
+    LOCK_WANTED = 2 /* the mount waits for other mounts */
 };
 
 struct lock_entry {
     enum lock_what what;
     uint8_t session[12]; /* of the mount */
-    struct lock lock;    /* HELD: that; WANTED: for which it waits; without an owner: not known */
+    struct lock lock;    /* the lock that is held or wanted; owner 0: unknown */
 };
 
 struct lock_record {
@@ -59,9 +60,10 @@ enum { LOCK_ENTRIES_MAX = 16384 };
 
 void lock_record_free(struct lock_record *record);
 void lock_record_add(struct lock_record *record, const struct lock_entry *entry);
-/* Mounts that wait get what is free: the whole file where there is only one. But `giver` itself. */
+/* Grants waiting mounts the locks that are free, or the delegation if the record lists only one
+ * waiting mount. Grants nothing to `giver`, the calling mount. */
 void lock_record_grant(struct lock_record *record, const uint8_t giver[12]);
 void lock_record_encode(struct buf *out, const struct lock_record *record);
-int lock_record_decode(struct slice bytes, struct lock_record *ret); /* -EINVAL; to be freed */
+int lock_record_decode(struct slice bytes, struct lock_record *ret); /* -EINVAL; caller frees */
 
 #endif
