@@ -1,49 +1,48 @@
-/* closing: see closing.h.
+/* closing: seals an empty directory before it is removed (see closing.h).
  *
- *   1. its entries are listed: the usual refusal, before anything is changed;
- *   2. its record says that it is closing, and who makes a name in it waits or revives it;
- *   3. its entries are listed once more, and where there is one the mark is taken away. Nobody need
- *      be asked where the owners have promised to say so before they take one.
- *
- * Enters from requests/make_remove.c and rename/directory.c; leaves to store/submit.c. */
+ *   1. List the directory. This gives the usual -ENOTEMPTY before anything is changed.
+ *   2. Set FLAG_CLOSING in its record. A mount that creates an entry there now waits, or recreates
+ *      the directory.
+ *   3. List it again, and clear the flag if it has an entry. This listing needs no round trip if
+ *      the replicas have granted a lease on the directory. */
 #include "entries/closing.h"
 #include "entries/marks.h"
 #include "entries/place.h"
 
 #include <stdlib.h>
 
-enum { MARKS_MAX = 100 }; /* of renames, that are waited for */
+enum { INTENTS_MAX = 100 }; /* rename intent records to wait for */
 
-struct closing {
+struct seal {
     struct fs *fs;
     struct slice key;
     struct seen *seen;
-    int error; /* why it is not empty after all */
-    unsigned marks;
-    void (*listed)(struct closing *closing, int error);
+    int error; /* result of the second listing */
+    unsigned intents;
+    void (*listed)(struct seal *seal, int error);
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-static void closing_end(struct closing *closing, int error)
+static void seal_end(struct seal *seal, int error)
 {
-    struct closing ended = *closing;
-    free(closing);
+    struct seal ended = *seal;
+    free(seal);
     ended.done(ended.arg, error);
 }
 
-static void closing_ask(struct closing *closing);
+static void seal_submit_list(struct seal *seal);
 
-static void closing_settled(void *arg, int error)
+static void seal_on_intent_resolved(void *arg, int error)
 {
-    struct closing *closing = arg;
+    struct seal *seal = arg;
     if (error < 0)
-        closing->listed(closing, error);
+        seal->listed(seal, error);
     else
-        closing_ask(closing);
+        seal_submit_list(seal);
 }
 
-static bool only_marks(const struct toystore_result *result)
+static bool has_only_intents(const struct toystore_result *result)
 {
     for (size_t i = 0; i < result->entry_count; i++)
         if (!(result->entries[i].attributes.flags & TOYSTORE_FLAG_MOVING))
@@ -51,95 +50,96 @@ static bool only_marks(const struct toystore_result *result)
     return true;
 }
 
-/* A mark is no entry by itself: the rename that took the last one away was answered before its
- * end, or its mount has died. */
-static void closing_told(void *arg, const struct toystore_result *result)
+/* Evaluates a listing. An intent record does not count as an entry, so it is resolved and the
+ * listing repeated: the rename that moved the last entry away may have returned before its cleanup,
+ * or its mount may have died. */
+static void seal_on_list_reply(void *arg, const struct toystore_result *result)
 {
-    struct closing *closing = arg;
-    struct file_key room;
+    struct seal *seal = arg;
+    struct file_key scratch;
     struct slice key;
     if (result->status != TOYSTORE_OK || result->entry_count == 0) {
-        closing->listed(closing, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
-    } else if (only_marks(result) && closing->marks++ < MARKS_MAX &&
-               name_join(place_prefix(closing->seen, closing->key, &room),
+        seal->listed(seal, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
+    } else if (has_only_intents(result) && seal->intents++ < INTENTS_MAX &&
+               name_join(place_prefix(seal->seen, seal->key, &scratch),
                          slice_from(result->entries[0].name), &key) == 0) {
-        moving_settle(closing->fs, key, closing_settled, closing);
+        moving_settle(seal->fs, key, seal_on_intent_resolved, seal);
         slice_free(key);
     } else {
-        closing->listed(closing, -ENOTEMPTY);
+        seal->listed(seal, -ENOTEMPTY);
     }
 }
 
-static void closing_ask(struct closing *closing)
+static void seal_submit_list(struct seal *seal)
 {
-    struct file_key room;
-    struct slice prefix = place_prefix(closing->seen, closing->key, &room);
+    struct file_key scratch;
+    struct slice prefix = place_prefix(seal->seen, seal->key, &scratch);
     struct toystore_request request = {
         .type = TOYSTORE_LIST, .key = bytes_of(prefix), .limit = NAMES_AT_ONCE};
-    fs_submit(closing->fs, &request, closing_told, closing);
+    fs_submit(seal->fs, &request, seal_on_list_reply, seal);
 }
 
-/* `listed` with 0 where it is empty. */
-static void closing_list(struct closing *closing, void (*listed)(struct closing *, int error))
+/* Lists the directory, and calls `listed` with 0 if it is empty. */
+static void seal_list(struct seal *seal, void (*listed)(struct seal *, int error))
 {
-    closing->listed = listed;
-    closing_ask(closing);
+    seal->listed = listed;
+    seal_submit_list(seal);
 }
 
-static void closing_mark(struct closing *closing, uint32_t mark, toystore_done_fn *done)
+static void seal_put_flag(struct seal *seal, uint32_t flag, toystore_done_fn *done)
 {
-    const struct seen *seen = closing->seen;
+    const struct seen *seen = seal->seen;
     struct match match;
     match_of(&match, &seen->op, seen->equal);
-    struct toystore_request request = put_over(closing->key, TOYSTORE_DIRECTORY, &match);
+    struct toystore_request request = put_over(seal->key, TOYSTORE_DIRECTORY, &match);
     request.attributes = seen->attributes;
     request.attributes.file = seen->file;
     request.attributes.flags =
-        (place_left(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING) | mark;
+        (place_left(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING) | flag;
     request.extra = bytes_of(blob_slice(seen->extra));
-    fs_submit(closing->fs, &request, done, closing);
+    fs_submit(seal->fs, &request, done, seal);
 }
 
-static void closing_opened(void *arg, const struct toystore_result *result)
+static void seal_on_flag_cleared(void *arg, const struct toystore_result *result)
 {
-    struct closing *closing = arg;
-    (void)result; /* a mark that stays is taken away by the next name made below */
-    closing_end(closing, closing->error);
+    struct seal *seal = arg;
+    (void)result; /* if the flag remains, the next create in the directory clears it */
+    seal_end(seal, seal->error);
 }
 
-static void closing_listed(struct closing *closing, int error)
+static void seal_on_second_listing(struct seal *seal, int error)
 {
-    closing->error = error;
-    if (closing->error == 0)
-        closing_end(closing, 0);
+    seal->error = error;
+    if (seal->error == 0)
+        seal_end(seal, 0);
     else
-        closing_mark(closing, 0, closing_opened);
+        seal_put_flag(seal, 0, seal_on_flag_cleared);
 }
 
-static void closing_marked(void *arg, const struct toystore_result *result)
+static void seal_on_flag_set(void *arg, const struct toystore_result *result)
 {
-    struct closing *closing = arg;
+    struct seal *seal = arg;
     if (result->status != TOYSTORE_OK) {
-        closing_end(closing, result->status == TOYSTORE_CONFLICT ? -EAGAIN : error_of(result));
+        seal_end(seal, result->status == TOYSTORE_CONFLICT ? -EAGAIN : error_of(result));
         return;
     }
-    closing->seen->op = result->op;
-    blob_unref(&closing->seen->equal);
-    closing_list(closing, closing_listed);
+    seal->seen->op = result->op;
+    blob_unref(&seal->seen->equal);
+    seal_list(seal, seal_on_second_listing);
 }
 
-static void closing_listed_first(struct closing *closing, int error)
+static void seal_on_first_listing(struct seal *seal, int error)
 {
     if (error == 0)
-        closing_mark(closing, FLAG_CLOSING, closing_marked);
+        seal_put_flag(seal, FLAG_CLOSING, seal_on_flag_set);
     else
-        closing_end(closing, error);
+        seal_end(seal, error);
 }
 
 void directory_close(struct fs *fs, struct slice key, struct seen *seen,
                      void (*done)(void *arg, int error), void *arg)
 {
-    struct closing *closing = base_alloc(sizeof *closing);
-    *closing = (struct closing){.fs = fs, .key = key, .seen = seen, .done = done, .arg = arg};
-    closing_list(closing, closing_listed_first);
+    struct seal *seal = base_alloc(sizeof *seal);
+    *seal = (struct seal){.fs = fs, .key = key, .seen = seen, .done = done, .arg = arg};
+    seal_list(seal, seal_on_first_listing);
 }

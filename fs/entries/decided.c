@@ -1,6 +1,4 @@
-/* decided: see entries/decided.h.
- *
- * Enters from requests/lookup.c and the room rename; leaves to store/submit.c. */
+/* decided: names of this mount's committed directory renames (see entries/decided.h). */
 #include "entries/decided.h"
 
 #include <stdlib.h>
@@ -26,25 +24,26 @@ void decided_seen(const struct decided *decided, struct seen *ret)
                          .extra = blob_ref(comes->extra)};
 }
 
-struct checking {
-    struct toystore_op mark;
-    void (*done)(void *arg, bool stands);
+struct intent_check {
+    struct toystore_op intent;
+    void (*done)(void *arg, bool exists);
     void *arg;
 };
 
-static void mark_seen(void *arg, const struct toystore_result *result)
+static void check_on_stat(void *arg, const struct toystore_result *result)
 {
-    struct checking checking = *(struct checking *)arg;
+    struct intent_check intent_check = *(struct intent_check *)arg;
     free(arg);
-    checking.done(checking.arg, result->status == TOYSTORE_OK && result->version_count == 1 &&
-                                    op_equal(&result->versions[0].op, &checking.mark));
+    intent_check.done(intent_check.arg,
+                      result->status == TOYSTORE_OK && result->version_count == 1 &&
+                          op_equal(&result->versions[0].op, &intent_check.intent));
 }
 
 void decided_stands(struct fs *fs, const struct decided *decided,
-                    void (*done)(void *arg, bool stands), void *arg)
+                    void (*done)(void *arg, bool exists), void *arg)
 {
-    struct checking *checking = base_alloc(sizeof *checking);
-    *checking = (struct checking){decided->mark, done, arg};
+    struct intent_check *intent_check = base_alloc(sizeof *intent_check);
+    *intent_check = (struct intent_check){decided->mark, done, arg};
     struct toystore_request request = {.type = TOYSTORE_STAT, .key = bytes_of(decided->key)};
-    fs_submit(fs, &request, mark_seen, checking);
+    fs_submit(fs, &request, check_on_stat, intent_check);
 }

@@ -1,23 +1,24 @@
-/* decided: the names of a directory's rename that this mount has decided and answered, while their
- * marks still stand (rename/finish.c). Others must wait at a mark, or clean up; here it is known
- * what comes in its place. */
+/* decided: the names of directory renames that this mount has committed and answered, but whose
+ * intent records still exist (rename/finish.c). Other mounts must wait at such a record, or clean
+ * it up; this mount knows the entry that will replace it. */
 #ifndef TOYSTORE_FS_ENTRIES_DECIDED_H
 #define TOYSTORE_FS_ENTRIES_DECIDED_H
 
 #include "entries/marks.h"
 
 struct decided {
-    struct list link; /* in fs->decided, until the put that takes the mark away is sent */
+    struct list link; /* in fs->decided, until the put that replaces the intent record is sent */
     struct slice key;
     struct toystore_op mark;
     const struct standing_at *comes;
 };
 
-/* NULL: it is no such name. Borrowed until the next event. */
+/* Returns the committed rename at `key`, or NULL. The result is valid until the next event. */
 struct decided *decided_at(struct fs *fs, struct slice key);
-/* What comes there, as if it had been seen; of no version. To be freed. */
+/* Returns the entry that will replace the intent record, without a version. The caller frees it. */
 void decided_seen(const struct decided *decided, struct seen *ret);
-/* Does the mark still stand? Else somebody has cleaned up, and may have gone on from there. */
+/* Checks whether the intent record still exists. If not, another mount has cleaned it up, and may
+ * have changed the name since. */
 void decided_stands(struct fs *fs, const struct decided *decided,
                     void (*done)(void *arg, bool stands), void *arg);
 

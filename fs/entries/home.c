@@ -1,44 +1,42 @@
-/* home: where a directory stands that was renamed: .toystore/dirs/FILEID names the key of its
- * record, for mounts that know it by an old name, and for who makes an entry in it.
- *
- * Enters from entries/marks.c and inodes/refresh.c; leaves to store/submit.c. */
+/* home: directory location records. .toystore/dirs/FILEID holds the current key of a renamed
+ * directory, for mounts that know the directory by an old name or create an entry in it. */
 #include "entries/marks.h"
 
 #include <stdlib.h>
 
-struct homing {
+struct location {
     struct fs *fs;
     struct toystore_op file, claim, before;
-    struct slice key; /* owned: what is to be put */
+    struct slice key; /* owned: the location to store */
     home_done_fn *found;
     void (*put)(void *arg, int error);
     void *arg;
 };
 
-static void homing_free(struct homing *homing)
+static void location_free(struct location *location)
 {
-    slice_free(homing->key);
-    free(homing);
+    slice_free(location->key);
+    free(location);
 }
 
-static void homing_ask(struct homing *homing, toystore_done_fn *done)
+static void location_get(struct location *location, toystore_done_fn *done)
 {
     struct file_key key;
-    dirs_key(&key, &homing->file);
+    dirs_key(&key, &location->file);
     struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(homing->fs, &request, done, homing);
+    fs_submit(location->fs, &request, done, location);
 }
 
-static void homing_found(void *arg, const struct toystore_result *result)
+static void read_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct homing *homing = arg;
-    bool there = result->status == TOYSTORE_OK && result->version_count > 0;
+    struct location *location = arg;
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
     int error = result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result);
     struct toystore_op none = {0};
-    homing->found(homing->arg, error,
-                  there ? slice_from(result->versions[0].value) : slice_of(NULL, 0),
-                  there ? &result->versions[0].op : &none);
-    homing_free(homing);
+    location->found(location->arg, error,
+                    exists ? slice_from(result->versions[0].value) : slice_of(NULL, 0),
+                    exists ? &result->versions[0].op : &none);
+    location_free(location);
 }
 
 void home_of(struct fs *fs, const struct toystore_op *file, home_done_fn *done, void *arg)
@@ -47,123 +45,125 @@ void home_of(struct fs *fs, const struct toystore_op *file, home_done_fn *done, 
         done(arg, 0, slice_of(NULL, 0), &(struct toystore_op){0});
         return;
     }
-    struct homing *homing = base_alloc(sizeof *homing);
-    *homing = (struct homing){.fs = fs, .file = *file, .found = done, .arg = arg};
-    homing_ask(homing, homing_found);
+    struct location *location = base_alloc(sizeof *location);
+    *location = (struct location){.fs = fs, .file = *file, .found = done, .arg = arg};
+    location_get(location, read_on_reply);
 }
 
-/* ---- a rename says where it has put the directory ---- */
+/* ---- updating the location ---- */
 
-static void homing_end(struct homing *homing, int error)
+static void location_end(struct location *location, int error)
 {
-    homing->put(homing->arg, error);
-    homing_free(homing);
+    location->put(location->arg, error);
+    location_free(location);
 }
 
-static void homing_say(struct homing *homing, toystore_done_fn *done)
+static void location_put(struct location *location, toystore_done_fn *done)
 {
     struct file_key key;
-    dirs_key(&key, &homing->file);
+    dirs_key(&key, &location->file);
     struct match match;
-    match_of(&match, &homing->before, NULL);
-    struct toystore_request request =
-        put_over(file_key_slice(&key), TOYSTORE_INTERNAL, op_none(&homing->before) ? NULL : &match);
-    request.value = bytes_of(homing->key);
-    fs_submit(homing->fs, &request, done, homing);
+    match_of(&match, &location->before, NULL);
+    struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_INTERNAL,
+                                               op_none(&location->before) ? NULL : &match);
+    request.value = bytes_of(location->key);
+    fs_submit(location->fs, &request, done, location);
 }
 
-static void homing_home_read(void *arg, const struct toystore_result *result);
+static void update_on_location_read(void *arg, const struct toystore_result *result);
 
-/* CONFLICT: somebody else has said something since, perhaps what was true before. */
-static void homing_put(void *arg, const struct toystore_result *result)
+/* Starts over after a conflict: the concurrent put may have stored an outdated location. */
+static void update_on_put(void *arg, const struct toystore_result *result)
 {
     if (result->status == TOYSTORE_CONFLICT)
-        homing_ask(arg, homing_home_read);
+        location_get(arg, update_on_location_read);
     else
-        homing_end(arg, error_of(result));
+        location_end(arg, error_of(result));
 }
 
-static void claim_read(void *arg, const struct toystore_result *result)
+static void update_on_claim_read(void *arg, const struct toystore_result *result)
 {
-    struct homing *homing = arg;
+    struct location *location = arg;
     bool claimed = result->status == TOYSTORE_OK && result->version_count > 0 &&
-                   op_equal(&result->versions[0].op, &homing->claim);
+                   op_equal(&result->versions[0].op, &location->claim);
     bool known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
     if (claimed)
-        homing_say(homing, homing_put);
+        location_put(location, update_on_put);
     else
-        homing_end(homing, known ? 0 : error_of(result)); /* it has gone on from there */
+        location_end(location, known ? 0 : error_of(result)); /* the claim is already resolved */
 }
 
-static void homing_home_read(void *arg, const struct toystore_result *result)
+static void update_on_location_read(void *arg, const struct toystore_result *result)
 {
-    struct homing *homing = arg;
+    struct location *location = arg;
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
-        homing_end(homing, error_of(result));
+        location_end(location, error_of(result));
         return;
     }
-    bool there = result->status == TOYSTORE_OK && result->version_count > 0;
-    if (there && slice_equal(slice_from(result->versions[0].value), homing->key)) {
-        homing_end(homing, 0);
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    if (exists && slice_equal(slice_from(result->versions[0].value), location->key)) {
+        location_end(location, 0);
         return;
     }
-    homing->before = there ? result->versions[0].op : (struct toystore_op){0};
+    location->before = exists ? result->versions[0].op : (struct toystore_op){0};
     struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(homing->key), .strict = 1};
-    fs_submit(homing->fs, &request, claim_read, homing);
+        .type = TOYSTORE_GET, .key = bytes_of(location->key), .strict = 1};
+    fs_submit(location->fs, &request, update_on_claim_read, location);
 }
 
 void home_put(struct fs *fs, const struct toystore_op *file, struct slice key,
               const struct toystore_op *claim, void (*done)(void *arg, int error), void *arg)
 {
-    struct homing *homing = base_alloc(sizeof *homing);
-    *homing = (struct homing){.fs = fs, .file = *file, .claim = *claim, .put = done, .arg = arg};
-    homing->key = slice_of(base_string(key), key.size);
-    homing_ask(homing, homing_home_read);
+    struct location *location = base_alloc(sizeof *location);
+    *location =
+        (struct location){.fs = fs, .file = *file, .claim = *claim, .put = done, .arg = arg};
+    location->key = slice_of(base_string(key), key.size);
+    location_get(location, update_on_location_read);
 }
 
-static void said(void *arg, const struct toystore_result *result)
+static void write_on_reply(void *arg, const struct toystore_result *result)
 {
-    homing_end(arg, error_of(result));
+    location_end(arg, error_of(result));
 }
 
 void home_say(struct fs *fs, const struct toystore_op *file, struct slice key,
               const struct toystore_op *before, void (*done)(void *arg, int error), void *arg)
 {
-    struct homing *homing = base_alloc(sizeof *homing);
-    *homing = (struct homing){.fs = fs, .file = *file, .before = *before, .put = done, .arg = arg};
-    homing->key = slice_of(base_string(key), key.size);
-    homing_say(homing, said);
+    struct location *location = base_alloc(sizeof *location);
+    *location =
+        (struct location){.fs = fs, .file = *file, .before = *before, .put = done, .arg = arg};
+    location->key = slice_of(base_string(key), key.size);
+    location_put(location, write_on_reply);
 }
 
-/* ---- nobody needs it any more ---- */
+/* ---- deleting the record ---- */
 
-static void forgotten(void *arg, const struct toystore_result *result)
+static void delete_on_reply(void *arg, const struct toystore_result *result)
 {
     (void)result;
-    homing_free(arg);
+    location_free(arg);
 }
 
-static void homing_forget(void *arg, const struct toystore_result *result)
+static void delete_on_location_read(void *arg, const struct toystore_result *result)
 {
-    struct homing *homing = arg;
+    struct location *location = arg;
     struct file_key key;
     if (result->status != TOYSTORE_OK || result->version_count == 0) {
-        homing_free(homing);
+        location_free(location);
         return;
     }
-    dirs_key(&key, &homing->file);
+    dirs_key(&key, &location->file);
     struct match match;
     match_of(&match, &result->versions[0].op, NULL);
     struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(homing->fs, &request, forgotten, homing);
+    fs_submit(location->fs, &request, delete_on_reply, location);
 }
 
 void home_forget(struct fs *fs, const struct toystore_op *file)
 {
     if (!places_move(fs))
         return;
-    struct homing *homing = base_alloc(sizeof *homing);
-    *homing = (struct homing){.fs = fs, .file = *file};
-    homing_ask(homing, homing_forget);
+    struct location *location = base_alloc(sizeof *location);
+    *location = (struct location){.fs = fs, .file = *file};
+    location_get(location, delete_on_location_read);
 }

@@ -1,7 +1,5 @@
-/* marks: the marks of renames that are under way, and cleaning up behind them (entries/marks.h).
- *
- * Enters from entries/look.c, listing/readdir.c and rename/directory.c; leaves to store/submit.c.
- */
+/* marks: writes the intent records of renames, and resolves those that it finds, by waiting for the
+ * rename or by completing or undoing it (see entries/marks.h). */
 #include "entries/marks.h"
 #include "chunks/firm.h"
 
@@ -10,12 +8,12 @@
 #include <stdlib.h>
 
 enum {
-    WAIT_MS = 2,         /* between two looks at a rename that is under way */
-    ABANDONED_MS = 2000, /* one that has not gone on for so long is undone */
+    WAIT_MS = 2,         /* polling interval for a rename in progress */
+    ABANDONED_MS = 2000, /* a rename without progress for this long is undone */
     STEPS_MAX = 5000
 };
 
-/* ---- what stands there ---- */
+/* ---- saved entries ---- */
 
 void standing_free(struct standing_at *standing)
 {
@@ -26,14 +24,14 @@ void standing_free(struct standing_at *standing)
 
 void standing_of(struct standing_at *ret, const struct seen *seen, struct slice key)
 {
-    struct file_key room;
+    struct file_key scratch;
     *ret = (struct standing_at){
         .kind = seen->kind, .attributes = seen->attributes, .extra = blob_ref(seen->extra)};
     ret->attributes.file = seen->file;
     if (seen->kind == TOYSTORE_DIRECTORY && !(seen->attributes.flags & TOYSTORE_FLAG_APART)) {
         ret->attributes.flags |= TOYSTORE_FLAG_PREFIX;
-        ret->value = place_value(place_prefix(seen, key, &room));
-    } else if (seen->kind != TOYSTORE_REFERENCE) { /* whose value is its file record */
+        ret->value = place_value(place_prefix(seen, key, &scratch));
+    } else if (seen->kind != TOYSTORE_REFERENCE) { /* a reference's value here is its file record */
         ret->value = blob_ref(seen->value);
     }
 }
@@ -60,7 +58,7 @@ static bool standing_from(struct slice bytes, struct standing_at *ret)
     return true;
 }
 
-/* ---- putting ---- */
+/* ---- writing ---- */
 
 static struct blob *mark_encoded(const struct moving_mark *mark)
 {
@@ -100,12 +98,12 @@ void moving_put(struct fs *fs, struct slice key, const struct moving_mark *mark,
     blob_unref(&value);
 }
 
-/* ---- cleaning up ---- */
+/* ---- recovery ---- */
 
-/* What was read under a key. */
-struct end_of {
-    struct toystore_op op; /* none: nothing stands there */
-    bool marked;
+/* The record that was read at one of the two names of a rename. */
+struct rename_end {
+    struct toystore_op op; /* none: the key has no entry */
+    bool has_intent;
     enum moving_state state;
     struct toystore_op move, claim;
     struct slice other; /* owned */
@@ -115,21 +113,21 @@ struct end_of {
 struct settling {
     struct fs *fs;
     struct slice key; /* owned */
-    struct end_of end, other;
-    const struct end_of *fulfils; /* one of both */
-    struct toystore_op waits_for; /* the version that must go on, */
-    uint64_t since_ns;            /* seen since */
+    struct rename_end end, other;
+    const struct rename_end *completing; /* `end` or `other`: the one being completed */
+    struct toystore_op waits_for;        /* the version that is expected to change */
+    uint64_t since_ns;                   /* when that version was first read */
     unsigned steps;
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-static void end_free(struct end_of *end)
+static void end_free(struct rename_end *end)
 {
     slice_free(end->other);
     standing_free(&end->here);
     standing_free(&end->comes);
-    *end = (struct end_of){0};
+    *end = (struct rename_end){0};
 }
 
 static void settle_finish(struct settling *settling, int error)
@@ -142,8 +140,9 @@ static void settle_finish(struct settling *settling, int error)
     ended.done(ended.arg, error);
 }
 
-/* 0, or why nothing can be said of it. */
-static int end_read(const struct toystore_result *result, struct end_of *end)
+/* Decodes a get result into `end`. Returns 0, the error of the get, or -EIO for a malformed intent
+ * record. */
+static int end_decode(const struct toystore_result *result, struct rename_end *end)
 {
     struct moving moving;
     end_free(end);
@@ -158,7 +157,7 @@ static int end_read(const struct toystore_result *result, struct end_of *end)
     if (!moving_decode(slice_from(version->value), &moving) ||
         !standing_from(moving.here, &end->here) || !standing_from(moving.comes, &end->comes))
         return -EIO;
-    end->marked = true;
+    end->has_intent = true;
     end->state = (enum moving_state)moving.state;
     end->move = op_to_public(moving.move);
     end->claim = op_to_public(moving.claim);
@@ -166,51 +165,52 @@ static int end_read(const struct toystore_result *result, struct end_of *end)
     return 0;
 }
 
-/* Strict: in a split a mark may show as what stood there before, and the move would be undone. */
-static void settle_ask(struct settling *settling, struct slice key, toystore_done_fn *done)
+/* Reads `key` strictly. During a network partition, a sloppy read could return the entry that an
+ * intent record replaced, and the rename would be undone. */
+static void settle_get(struct settling *settling, struct slice key, toystore_done_fn *done)
 {
     struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(key), .strict = 1};
     fs_submit(settling->fs, &request, done, settling);
 }
 
-static void settle_again(void *arg);
+static void settle_step(void *arg);
 
-static void settle_put(void *arg, const struct toystore_result *result)
+static void settle_on_put(void *arg, const struct toystore_result *result)
 {
     struct settling *settling = arg;
-    bool over = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT ||
-                result->status == TOYSTORE_NOT_FOUND;
-    if (over)
-        settle_again(settling); /* somebody has done it */
+    bool progressed = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT ||
+                      result->status == TOYSTORE_NOT_FOUND;
+    if (progressed)
+        settle_step(settling); /* this mount or another one has made the step */
     else
         settle_finish(settling, error_of(result));
 }
 
-static void settle_over(struct settling *settling, struct slice key, const struct end_of *end,
-                        const struct standing_at *standing)
+static void settle_replace(struct settling *settling, struct slice key,
+                           const struct rename_end *end, const struct standing_at *standing)
 {
     struct match over;
     match_of(&over, &end->op, NULL);
-    moving_put(settling->fs, key, NULL, standing, &over, NULL, settle_put, settling);
+    moving_put(settling->fs, key, NULL, standing, &over, NULL, settle_on_put, settling);
 }
 
-static struct slice settle_key_of(const struct settling *settling, const struct end_of *end)
+static struct slice settle_key_of(const struct settling *settling, const struct rename_end *end)
 {
     return end == &settling->end ? settling->key : settling->end.other;
 }
 
-static void homes_said(void *arg, int error)
+static void settle_on_locations_updated(void *arg, int error)
 {
     struct settling *settling = arg;
-    const struct end_of *end = settling->fulfils;
+    const struct rename_end *end = settling->completing;
     if (error < 0)
         settle_finish(settling, error);
     else
-        settle_over(settling, settle_key_of(settling, end), end, &end->comes);
+        settle_replace(settling, settle_key_of(settling, end), end, &end->comes);
 }
 
-static void say_home(struct settling *settling, const struct end_of *end,
-                     void (*done)(void *arg, int error))
+static void update_location(struct settling *settling, const struct rename_end *end,
+                            void (*done)(void *arg, int error))
 {
     if (end->comes.kind == TOYSTORE_DIRECTORY)
         home_put(settling->fs, &end->comes.attributes.file, settle_key_of(settling, end), &end->op,
@@ -219,28 +219,31 @@ static void say_home(struct settling *settling, const struct end_of *end,
         done(settling, 0);
 }
 
-/* What goes back to the old name leaves the new one now. */
-static void home_said(void *arg, int error)
+/* After a claim's location, updates that of the entry that goes to the old name, because that entry
+ * leaves the new name now. */
+static void settle_on_location_updated(void *arg, int error)
 {
     struct settling *settling = arg;
-    const struct end_of *end = settling->fulfils;
-    const struct end_of *other = end == &settling->end ? &settling->other : &settling->end;
+    const struct rename_end *end = settling->completing;
+    const struct rename_end *other = end == &settling->end ? &settling->other : &settling->end;
     if (error == 0 && end->state == MOVING_CLAIM)
-        say_home(settling, other, homes_said);
+        update_location(settling, other, settle_on_locations_updated);
     else
-        homes_said(settling, error);
+        settle_on_locations_updated(settling, error);
 }
 
-/* It was decided: what comes here takes the place of the mark. Of a directory that is said first.
- */
-static void fulfil(struct settling *settling, const struct end_of *end)
+/* Completes one name of a committed rename: replaces its intent record with the final entry. A
+ * directory's location record is updated first. */
+static void complete_end(struct settling *settling, const struct rename_end *end)
 {
-    settling->fulfils = end;
-    say_home(settling, end, home_said);
+    settling->completing = end;
+    update_location(settling, end, settle_on_location_updated);
 }
 
-/* Who renames is about to go on; or has died, and what stood at the old name stands there again. */
-static void wait_for(struct settling *settling, struct slice key, const struct end_of *begun)
+/* Waits for an uncommitted rename to make progress. After ABANDONED_MS its mount is presumed dead,
+ * and the entry at the old name is restored. */
+static void wait_or_undo(struct settling *settling, struct slice key,
+                         const struct rename_end *begun)
 {
     struct store_face *face = &settling->fs->face;
     uint64_t now_ns = fs_now_ns(settling->fs);
@@ -249,69 +252,70 @@ static void wait_for(struct settling *settling, struct slice key, const struct e
         settling->since_ns = now_ns;
     }
     if (now_ns - settling->since_ns >= ABANDONED_MS * 1000000ull)
-        settle_over(settling, key, begun, &begun->here);
+        settle_replace(settling, key, begun, &begun->here);
     else
-        face->after(face->arg, WAIT_MS, settle_again, settling);
+        face->after(face->arg, WAIT_MS, settle_step, settling);
 }
 
-static bool counts(const struct end_of *done, const struct end_of *claim)
+static bool counts(const struct rename_end *done, const struct rename_end *claim)
 {
-    return done->marked && done->state == MOVING_DONE && claim->marked &&
+    return done->has_intent && done->state == MOVING_DONE && claim->has_intent &&
            claim->state == MOVING_CLAIM && op_equal(&done->move, &claim->move) &&
            op_equal(&done->claim, &claim->op);
 }
 
-/* The key has a claim. Its source was read after it: only so can the claim be removed. */
-static void judge_claim(struct settling *settling)
+/* Resolves a claim at the key. Removing a claim is safe only because the source was read after
+ * it. */
+static void resolve_claim(struct settling *settling)
 {
-    const struct end_of *claim = &settling->end, *source = &settling->other;
-    bool begun = source->marked && source->state == MOVING_BEGUN;
+    const struct rename_end *claim = &settling->end, *source = &settling->other;
+    bool begun = source->has_intent && source->state == MOVING_BEGUN;
     if (begun && op_equal(&source->move, &claim->move))
-        wait_for(settling, claim->other, source);
+        wait_or_undo(settling, claim->other, source);
     else if (counts(source, claim))
-        fulfil(settling, claim);
+        complete_end(settling, claim);
     else
-        settle_over(settling, settling->key, claim, &claim->here);
+        settle_replace(settling, settling->key, claim, &claim->here);
 }
 
-/* The key is an old name that is decided: it goes once the new one stands. */
-static void judge_done(struct settling *settling)
+/* Resolves the old name of a committed rename. The new name must be completed first. */
+static void resolve_committed(struct settling *settling)
 {
     bool stands = !counts(&settling->end, &settling->other);
-    fulfil(settling, stands ? &settling->end : &settling->other);
+    complete_end(settling, stands ? &settling->end : &settling->other);
 }
 
-static void other_read(void *arg, const struct toystore_result *result)
+static void settle_on_other_read(void *arg, const struct toystore_result *result)
 {
     struct settling *settling = arg;
-    int error = end_read(result, &settling->other);
+    int error = end_decode(result, &settling->other);
     if (error < 0)
         settle_finish(settling, error);
     else if (settling->end.state == MOVING_CLAIM)
-        judge_claim(settling);
+        resolve_claim(settling);
     else
-        judge_done(settling);
+        resolve_committed(settling);
 }
 
-static void key_read(void *arg, const struct toystore_result *result)
+static void settle_on_key_read(void *arg, const struct toystore_result *result)
 {
     struct settling *settling = arg;
-    int error = end_read(result, &settling->end);
-    if (error < 0 || !settling->end.marked)
+    int error = end_decode(result, &settling->end);
+    if (error < 0 || !settling->end.has_intent)
         settle_finish(settling, error);
     else if (settling->end.state == MOVING_BEGUN)
-        wait_for(settling, settling->key, &settling->end);
+        wait_or_undo(settling, settling->key, &settling->end);
     else
-        settle_ask(settling, settling->end.other, other_read);
+        settle_get(settling, settling->end.other, settle_on_other_read);
 }
 
-static void settle_again(void *arg)
+static void settle_step(void *arg)
 {
     struct settling *settling = arg;
     if (++settling->steps > STEPS_MAX)
         settle_finish(settling, -ETIMEDOUT);
     else
-        settle_ask(settling, settling->key, key_read);
+        settle_get(settling, settling->key, settle_on_key_read);
 }
 
 static struct settling *settling_new(struct fs *fs, struct slice key,
@@ -325,19 +329,19 @@ static struct settling *settling_new(struct fs *fs, struct slice key,
 
 void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
 {
-    settle_again(settling_new(fs, key, done, arg));
+    settle_step(settling_new(fs, key, done, arg));
 }
 
-static void finished_here(void *arg, int error)
+static void settle_on_local_cleanup(void *arg, int error)
 {
     (void)error;
-    settle_again(arg);
+    settle_step(arg);
 }
 
-/* Two who clean up would spoil each other's puts. */
+/* First waits for this mount's own cleanup of the key: the puts of two cleanups would conflict. */
 void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
 {
     struct settling *settling = settling_new(fs, key, done, arg);
-    if (!firm_wait(fs, key, finished_here, settling))
-        settle_again(settling);
+    if (!firm_wait(fs, key, settle_on_local_cleanup, settling))
+        settle_step(settling);
 }

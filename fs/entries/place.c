@@ -1,26 +1,26 @@
-/* place: see entries/place.h. */
+/* place: the key prefix of a directory's entries (see entries/place.h). */
 #include "entries/place.h"
 
 #include <stdlib.h>
 
 enum {
-    WANT_MS = 8000, /* until all members have agreed that directories are renamed */
-    WANT_POLL_MS = 10,
-    REFUSED_MS = 30000 /* where that was not possible, nobody asks again for so long */
+    PROTOCOL_WAIT_MS = 8000, /* wait for all members to support directory renames */
+    PROTOCOL_POLL_MS = 10,
+    PROTOCOL_RETRY_MS = 30000 /* after that wait has failed, do not wait again for this long */
 };
 
-struct slice place_prefix(const struct seen *seen, struct slice key, struct file_key *room)
+struct slice place_prefix(const struct seen *seen, struct slice key, struct file_key *scratch)
 {
     struct dir_place place;
-    if (key.size == 0) /* the root's stand at the top */
+    if (key.size == 0) /* the root's entries have no prefix */
         return key;
     if ((seen->attributes.flags & TOYSTORE_FLAG_PREFIX) &&
         dir_place_decode(blob_slice(seen->value), &place))
         return place.prefix;
     if ((seen->attributes.flags & TOYSTORE_FLAG_APART) == 0)
         return key;
-    dirs_key(room, &seen->file);
-    return file_key_slice(room);
+    dirs_key(scratch, &seen->file);
+    return file_key_slice(scratch);
 }
 
 struct blob *place_value(struct slice prefix)
@@ -35,41 +35,41 @@ bool places_move(const struct fs *fs)
     return fs_allows(fs, PROTOCOL_MOVES);
 }
 
-struct wanting {
+struct protocol_wait {
     struct fs *fs;
     uint64_t until_ns;
-    void (*done)(void *arg, bool agreed);
+    void (*done)(void *arg, bool supported);
     void *arg;
 };
 
-static void poll_wanted(void *arg)
+static void poll_protocol(void *arg)
 {
-    struct wanting *wanting = arg;
-    struct fs *fs = wanting->fs;
+    struct protocol_wait *protocol_wait = arg;
+    struct fs *fs = protocol_wait->fs;
     struct store_face *face = &fs->face;
     uint64_t now_ns = fs_now_ns(fs);
-    bool agreed = places_move(fs);
-    if (!agreed && now_ns < wanting->until_ns) {
-        face->after(face->arg, WANT_POLL_MS, poll_wanted, wanting);
+    bool supported = places_move(fs);
+    if (!supported && now_ns < protocol_wait->until_ns) {
+        face->after(face->arg, PROTOCOL_POLL_MS, poll_protocol, protocol_wait);
         return;
     }
-    if (!agreed)
-        fs->moves_again_ns = now_ns + REFUSED_MS * 1000000ull;
-    struct wanting ended = *wanting;
-    free(wanting);
-    ended.done(ended.arg, agreed);
+    if (!supported)
+        fs->moves_again_ns = now_ns + PROTOCOL_RETRY_MS * 1000000ull;
+    struct protocol_wait ended = *protocol_wait;
+    free(protocol_wait);
+    ended.done(ended.arg, supported);
 }
 
-void places_want(struct fs *fs, void (*done)(void *arg, bool agreed), void *arg)
+void places_want(struct fs *fs, void (*done)(void *arg, bool supported), void *arg)
 {
     uint64_t now_ns = fs_now_ns(fs);
-    bool agreed = places_move(fs);
-    if (agreed || fs->moves_again_ns > now_ns) {
-        done(arg, agreed);
+    bool supported = places_move(fs);
+    if (supported || fs->moves_again_ns > now_ns) {
+        done(arg, supported);
         return;
     }
-    struct wanting *wanting = base_alloc(sizeof *wanting);
-    *wanting = (struct wanting){
-        .fs = fs, .until_ns = now_ns + WANT_MS * 1000000ull, .done = done, .arg = arg};
-    poll_wanted(wanting);
+    struct protocol_wait *protocol_wait = base_alloc(sizeof *protocol_wait);
+    *protocol_wait = (struct protocol_wait){
+        .fs = fs, .until_ns = now_ns + PROTOCOL_WAIT_MS * 1000000ull, .done = done, .arg = arg};
+    poll_protocol(protocol_wait);
 }

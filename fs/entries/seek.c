@@ -1,188 +1,187 @@
-/* seek: see entries/seek.h.
+/* seek: finds a file or directory by its FILEID (see entries/seek.h). It tries, in order:
  *
- *   1. it is at its old name still, or that remembers where it went;
- *   2. else a file has a record, which lists its names. Each rename puts the record between its new
- *      name and the end of the old one: who has missed both finds another version then;
- *   3. a directory that was renamed has a home;
- *   4. a small file that its maker has moved has no record, and a new file at its old name
- *      remembers nothing. Mostly it stands beside that, as a rotated log does.
- *
- * Enters from inodes/refresh.c and requests/by_handle.c; leaves to entries/look.c, chunks/links.c
- * and entries/home.c. */
+ *   1. The old name, and the forwarding pointers that start there.
+ *   2. The names in the file record. A rename puts the record after it creates the new name and
+ *      before it deletes the old one, so a search that misses both finds a new record version.
+ *   3. The location record of a renamed directory.
+ *   4. The other entries in the same directory. An inline file that its creating session renamed
+ *      has no record, and a new file at its old name has no forwarding pointer. Usually the file
+ *      stays in its directory, as a rotated log does. */
 #include "entries/seek.h"
 #include "chunks/links.h"
 #include "entries/marks.h"
 
 #include <stdlib.h>
 
-enum { LOOKS_MAX = 1000, PAGE_ENTRIES = 1000, PAGES_MAX = 20 };
+enum { READS_MAX = 1000, PAGE_ENTRIES = 1000, PAGES_MAX = 20 };
 
-struct seeking {
+struct search {
     struct fs *fs;
     struct toystore_op file;
-    struct slice key; /* owned: where it is looked for */
+    struct slice key; /* owned: the name being tried */
     unsigned how;
-    unsigned looks, pages;
+    unsigned reads, pages;
     struct trail trail;
-    struct links_version record; /* of the file: its names, */
-    size_t name;                 /* and which of them comes next */
-    uint64_t asked_ns;           /* for the record */
+    struct links_version record; /* the file record, with its names */
+    size_t name;                 /* index of the next name to try */
+    uint64_t requested_ns;       /* when the record was requested */
     bool in_buckets;
-    struct toystore_op said; /* the version of its home that named the key */
+    struct toystore_op location_op; /* version of the location record that gave `key` */
     seek_done_fn *done;
     void *arg;
 };
 
-static void seek_end(struct seeking *seeking, int error, struct slice key, const struct seen *seen)
+static void search_end(struct search *search, int error, struct slice key, const struct seen *seen)
 {
-    seeking->done(seeking->arg, error, key, seen);
-    links_version_free(&seeking->record);
-    slice_free(seeking->key);
-    free(seeking);
+    search->done(search->arg, error, key, seen);
+    links_version_free(&search->record);
+    slice_free(search->key);
+    free(search);
 }
 
-static void seek_fail(struct seeking *seeking, int error)
+static void search_fail(struct search *search, int error)
 {
-    seek_end(seeking, error, slice_of(NULL, 0), &(struct seen){0});
+    search_end(search, error, slice_of(NULL, 0), &(struct seen){0});
 }
 
-static void seek_at(struct seeking *seeking, struct slice key);
-static void seek_next_name(struct seeking *seeking);
+static void search_try_key(struct search *search, struct slice key);
+static void search_next_name(struct search *search);
 
-static void seek_seen(void *arg, int error, const struct seen *seen)
+static void search_on_entry_read(void *arg, int error, const struct seen *seen)
 {
-    struct seeking *seeking = arg;
+    struct search *search = arg;
     struct slice to;
-    if (error == 0 && op_equal(&seen->file, &seeking->file))
-        seek_end(seeking, 0, seeking->key, seen);
+    if (error == 0 && op_equal(&seen->file, &search->file))
+        search_end(search, 0, search->key, seen);
     else if (error < 0 && error != -ENOENT)
-        seek_fail(seeking, error);
-    else if (++seeking->looks > LOOKS_MAX)
-        seek_fail(seeking, -EBUSY);
-    else if (op_none(&seeking->record.op) &&
-             moves_follow(&seeking->trail, seen, &seeking->file, &to))
-        seek_at(seeking, to);
+        search_fail(search, error);
+    else if (++search->reads > READS_MAX)
+        search_fail(search, -EBUSY);
+    else if (op_none(&search->record.op) && moves_follow(&search->trail, seen, &search->file, &to))
+        search_try_key(search, to);
     else
-        seek_next_name(seeking);
+        search_next_name(search);
 }
 
-static void seek_at(struct seeking *seeking, struct slice key)
+static void search_try_key(struct search *search, struct slice key)
 {
-    struct slice before = seeking->key;
-    seeking->key = slice_of(base_string(key), key.size);
+    struct slice before = search->key;
+    search->key = slice_of(base_string(key), key.size);
     slice_free(before);
-    if (seeking->how & SEEK_BRIEF)
-        glance(seeking->fs, seeking->key, 0, seek_seen, seeking);
+    if (search->how & SEEK_BRIEF)
+        glance(search->fs, search->key, 0, search_on_entry_read, search);
     else
-        look(seeking->fs, seeking->key, seek_seen, seeking);
+        look(search->fs, search->key, search_on_entry_read, search);
 }
 
-static void seek_beside(struct seeking *seeking, uint64_t after);
+static void search_directory(struct search *search, uint64_t after);
 
-static void seek_listed(void *arg, const struct toystore_result *result)
+static void search_on_listed(void *arg, const struct toystore_result *result)
 {
-    struct seeking *seeking = arg;
+    struct search *search = arg;
     int error = error_of(result);
     if (error < 0) {
-        seek_fail(seeking, error == -ENOTDIR ? -ENOENT : error);
+        search_fail(search, error == -ENOTDIR ? -ENOENT : error);
         return;
     }
     for (size_t i = 0; i < result->entry_count; i++) {
         const struct toystore_entry *entry = &result->entries[i];
         struct slice key;
-        if (!kind_is_file(entry->kind) || !op_equal(&entry->attributes.file, &seeking->file) ||
-            name_join(key_parent_of(seeking->key), slice_from(entry->name), &key) < 0)
+        if (!kind_is_file(entry->kind) || !op_equal(&entry->attributes.file, &search->file) ||
+            name_join(key_parent_of(search->key), slice_from(entry->name), &key) < 0)
             continue;
-        seek_at(seeking, key);
+        search_try_key(search, key);
         slice_free(key);
         return;
     }
     if (result->more && result->entry_count > 0)
-        seek_beside(seeking, result->entries[result->entry_count - 1].cookie);
+        search_directory(search, result->entries[result->entry_count - 1].cookie);
     else
-        seek_fail(seeking, -ENOENT);
+        search_fail(search, -ENOENT);
 }
 
-/* Beside the last name that its trail leads to. */
-static void seek_beside(struct seeking *seeking, uint64_t after)
+/* Lists the directory of the last name to which the forwarding pointers led. */
+static void search_directory(struct search *search, uint64_t after)
 {
     struct toystore_request request = {.type = TOYSTORE_LIST,
-                                       .key = bytes_of(key_parent_of(seeking->key)),
+                                       .key = bytes_of(key_parent_of(search->key)),
                                        .after = after,
                                        .limit = PAGE_ENTRIES};
-    if (++seeking->pages <= PAGES_MAX)
-        fs_submit(seeking->fs, &request, seek_listed, seeking);
+    if (++search->pages <= PAGES_MAX)
+        fs_submit(search->fs, &request, search_on_listed, search);
     else
-        seek_fail(seeking, -ENOENT);
+        search_fail(search, -ENOENT);
 }
 
-/* Others may rename it while it is looked for at home. */
-static void seek_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
+/* Tries the recorded location, unless this version was already tried. The directory may be renamed
+ * again during the search. */
+static void search_on_location_read(void *arg, int error, struct slice key,
+                                    const struct toystore_op *location_op)
 {
-    struct seeking *seeking = arg;
-    if (error < 0 || key.size == 0 || op_equal(said, &seeking->said)) {
-        seek_fail(seeking, error < 0 ? error : -ENOENT);
+    struct search *search = arg;
+    if (error < 0 || key.size == 0 || op_equal(location_op, &search->location_op)) {
+        search_fail(search, error < 0 ? error : -ENOENT);
         return;
     }
-    seeking->said = *said;
-    seek_at(seeking, key);
+    search->location_op = *location_op;
+    search_try_key(search, key);
 }
 
-static void seek_end_in_record(struct seeking *seeking, const struct toystore_version *version)
+static void search_end_with_record(struct search *search, const struct toystore_version *version)
 {
-    struct seen seen = {.at_ns = seeking->asked_ns,
+    struct seen seen = {.at_ns = search->requested_ns,
                         .kind = TOYSTORE_REFERENCE,
-                        .file = seeking->file,
+                        .file = search->file,
                         .attributes = version->attributes,
-                        .links = (unsigned)file_names_links(&seeking->record.names)};
+                        .links = (unsigned)file_names_links(&search->record.names)};
     seen_take_record(&seen, version);
-    seek_end(seeking, 0, slice_of(NULL, 0), &seen);
+    search_end(search, 0, slice_of(NULL, 0), &seen);
     seen_free(&seen);
 }
 
-static void seek_record_read(void *arg, const struct toystore_result *result)
+static void search_on_record_read(void *arg, const struct toystore_result *result)
 {
-    struct seeking *seeking = arg;
-    struct toystore_op before = seeking->record.op;
-    int error = links_take(&seeking->record, result);
-    if (error == -ENOENT && (seeking->how & SEEK_BESIDE)) {
-        seek_beside(seeking, 0);
+    struct search *search = arg;
+    struct toystore_op before = search->record.op;
+    int error = links_take(&search->record, result);
+    if (error == -ENOENT && (search->how & SEEK_BESIDE)) {
+        search_directory(search, 0);
     } else if (error == -ENOENT) {
-        home_of(seeking->fs, &seeking->file, seek_home_read, seeking);
+        home_of(search->fs, &search->file, search_on_location_read, search);
     } else if (error < 0) {
-        seek_fail(seeking, error);
-    } else if (seeking->in_buckets) {
-        seek_end_in_record(seeking, &result->versions[0]);
-    } else if (op_equal(&before, &seeking->record.op)) {
-        seek_fail(seeking, -ENOENT);
+        search_fail(search, error);
+    } else if (search->in_buckets) {
+        search_end_with_record(search, &result->versions[0]);
+    } else if (op_equal(&before, &search->record.op)) {
+        search_fail(search, -ENOENT);
     } else {
-        seeking->name = 0;
-        seek_next_name(seeking);
+        search->name = 0;
+        search_next_name(search);
     }
 }
 
-static void seek_next_name(struct seeking *seeking)
+static void search_next_name(struct search *search)
 {
-    while (seeking->name < seeking->record.names.count) {
-        struct slice key = seeking->record.names.items[seeking->name++].key;
+    while (search->name < search->record.names.count) {
+        struct slice key = search->record.names.items[search->name++].key;
         if (!file_name_is_bucket(key)) {
-            seek_at(seeking, key);
+            search_try_key(search, key);
             return;
         }
-        seeking->in_buckets = true;
+        search->in_buckets = true;
     }
-    seeking->asked_ns = fs_now_ns(seeking->fs);
-    links_get(seeking->fs, &seeking->file, 0, seek_record_read, seeking);
+    search->requested_ns = fs_now_ns(search->fs);
+    links_get(search->fs, &search->file, 0, search_on_record_read, search);
 }
 
 void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
           seek_done_fn *done, void *arg)
 {
-    struct seeking *seeking = base_alloc(sizeof *seeking);
-    *seeking = (struct seeking){.fs = fs, .file = *file, .how = how, .done = done, .arg = arg};
-    seeking->record.file = *file;
+    struct search *search = base_alloc(sizeof *search);
+    *search = (struct search){.fs = fs, .file = *file, .how = how, .done = done, .arg = arg};
+    search->record.file = *file;
     if (key.size > 0)
-        seek_at(seeking, key);
+        search_try_key(search, key);
     else
-        seek_next_name(seeking);
+        search_next_name(search);
 }

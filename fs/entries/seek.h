@@ -1,21 +1,20 @@
-/* seek: where a file or directory stands now, of which only the FILEID and an old name are known.
- */
+/* seek: finds the current name of a file or directory, given its FILEID and an old name. */
 #ifndef TOYSTORE_FS_ENTRIES_SEEK_H
 #define TOYSTORE_FS_ENTRIES_SEEK_H
 
 #include "entries/look.h"
 
-/* `key` is a name of it, and `seen` what stands there; both are borrowed. An empty key: it has
- * names in buckets alone, and `seen` is its file record. -ENOENT: it has none; -EBUSY: others
- * rename it faster than it can be found. */
+/* `key` is a current name and `seen` its entry; both are borrowed. If `key` is empty, the file's
+ * remaining names are in link buckets, and `seen` is its file record. Errors: -ENOENT if no name is
+ * left; -EBUSY if the file is renamed faster than the search can follow. */
 typedef void seek_done_fn(void *arg, int error, struct slice key, const struct seen *seen);
 
 enum {
-    SEEK_BRIEF = 1, /* as glance(), else as look() */
-    SEEK_BESIDE = 2 /* it is a small file: at last the directory of `key` is read */
+    SEEK_BRIEF = 1, /* read entries with glance() instead of look() */
+    SEEK_BESIDE = 2 /* for an inline file: as a last resort, list the directory of `key` */
 };
 
-/* Begins at `key`, unless that is empty. */
+/* Searches for `file`, starting at `key` unless that is empty. */
 void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
           seek_done_fn *done, void *arg);
 
