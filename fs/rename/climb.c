@@ -1,24 +1,23 @@
-/* climb: the directories above a name, one after the other, up to the root.
+/* climb: walks from a name through its ancestor directories to the root, to detect a rename of a
+ * directory below itself.
  *
- * A mount knows those that its kernel has walked through. It may know a directory that another
- * mount has moved, and not what stands above that now. Then the entries' prefix names the parent,
- * and the parent's home says where it is; so who climbs notes the home of each directory that has
- * none.
- *
- * Enters from rename/directory.c; leaves to entries/home.c and entries/look.c. */
+ * A mount has inodes for the directories that its kernel has walked through. If another mount has
+ * moved one of them, its new ancestors may be unknown here. The prefix of the directory's key then
+ * identifies the parent, and the parent's location record gives the parent's key. The walk
+ * therefore writes a location record for each directory that has none. */
 #include "rename/rename.h"
 #include "entries/marks.h"
 #include "inodes/inode.h"
 
 #include <stdlib.h>
 
-struct climb {
+struct walk {
     struct fs *fs;
     const struct toystore_op *below;
-    struct inode *inode;     /* held: the directory that is being looked at */
-    struct toystore_op file; /* of one that is being looked for; none: it is known by its entries */
-    struct toystore_op said; /* the version that says where that is */
-    struct slice key;        /* owned: where it is said to be */
+    struct inode *inode;     /* held: the directory being checked */
+    struct toystore_op file; /* the parent being searched for; none: only its prefix is known */
+    struct toystore_op location_op; /* version of that parent's location record */
+    struct slice key;               /* owned: that parent's presumed key */
     unsigned steps;
     void (*done)(void *arg, int error);
     void *arg;
@@ -26,130 +25,135 @@ struct climb {
 
 enum { STEPS_MAX = 10000 };
 
-static void climb_end(struct climb *climb, int error)
+static void walk_end(struct walk *walk, int error)
 {
-    struct climb ended = *climb;
+    struct walk ended = *walk;
     if (ended.inode)
         inode_release(ended.inode);
     slice_free(ended.key);
-    free(climb);
+    free(walk);
     ended.done(ended.arg, error);
 }
 
-static void climb_look_at(struct climb *climb);
+static void walk_check_directory(struct walk *walk);
 
-static void stand_on(struct climb *climb, struct inode *inode)
+static void walk_move_to(struct walk *walk, struct inode *inode)
 {
-    if (climb->inode)
-        inode_release(climb->inode);
-    climb->inode = inode;
-    climb_look_at(climb);
+    if (walk->inode)
+        inode_release(walk->inode);
+    walk->inode = inode;
+    walk_check_directory(walk);
 }
 
-/* ---- a parent that this mount does not know ---- */
+/* ---- a parent without an inode in this mount ---- */
 
-static void climb_home_read(void *arg, int error, struct slice key, const struct toystore_op *said);
+static void walk_on_parent_location_read(void *arg, int error, struct slice key,
+                                         const struct toystore_op *location_op);
 
-static void climb_parent_seen(void *arg, int error, const struct seen *seen)
+static void walk_on_parent_read(void *arg, int error, const struct seen *seen)
 {
-    struct climb *climb = arg;
-    bool is_it = error == 0 && seen->kind == TOYSTORE_DIRECTORY &&
-                 (op_none(&climb->file) || op_equal(&seen->file, &climb->file));
-    if (is_it)
-        stand_on(climb, inode_for(climb->fs, 0, climb->key, seen));
+    struct walk *walk = arg;
+    bool is_parent = error == 0 && seen->kind == TOYSTORE_DIRECTORY &&
+                     (op_none(&walk->file) || op_equal(&seen->file, &walk->file));
+    if (is_parent)
+        walk_move_to(walk, inode_for(walk->fs, 0, walk->key, seen));
     else if (error < 0 && error != -ENOENT)
-        climb_end(climb, error);
-    else if (op_none(&climb->file))
-        climb_end(climb, -EBUSY); /* it has moved, and nobody can say where */
+        walk_end(walk, error);
+    else if (op_none(&walk->file))
+        walk_end(walk, -EBUSY); /* it has moved, and its id is unknown */
     else
-        home_of(climb->fs, &climb->file, climb_home_read, climb);
+        home_of(walk->fs, &walk->file, walk_on_parent_location_read, walk);
 }
 
-static void look_for(struct climb *climb, struct slice key)
+static void walk_read_parent(struct walk *walk, struct slice key)
 {
-    slice_free(climb->key);
-    climb->key = slice_of(base_string(key), key.size);
-    look(climb->fs, climb->key, climb_parent_seen, climb);
+    slice_free(walk->key);
+    walk->key = slice_of(base_string(key), key.size);
+    look(walk->fs, walk->key, walk_on_parent_read, walk);
 }
 
-/* Others may have renamed it since it was looked for where it was said to be. */
-static void climb_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
+/* Tries the recorded location, unless this version was already tried. Another mount may have
+ * renamed the directory since the last attempt. */
+static void walk_on_parent_location_read(void *arg, int error, struct slice key,
+                                         const struct toystore_op *location_op)
 {
-    struct climb *climb = arg;
-    bool looked = op_equal(said, &climb->said);
-    climb->said = *said;
+    struct walk *walk = arg;
+    bool already_tried = op_equal(location_op, &walk->location_op);
+    walk->location_op = *location_op;
     if (error < 0)
-        climb_end(climb, error);
-    else if (key.size == 0 || looked)
-        climb_end(climb, -ENOENT);
-    else if (++climb->steps >= STEPS_MAX)
-        climb_end(climb, -EBUSY);
+        walk_end(walk, error);
+    else if (key.size == 0 || already_tried)
+        walk_end(walk, -ENOENT);
+    else if (++walk->steps >= STEPS_MAX)
+        walk_end(walk, -EBUSY);
     else
-        look_for(climb, key);
+        walk_read_parent(walk, key);
 }
 
-static void go_up(struct climb *climb, struct slice prefix)
+static void walk_to_parent(struct walk *walk, struct slice prefix)
 {
-    struct inode *parent = directory_at(climb->fs, prefix);
+    struct inode *parent = directory_at(walk->fs, prefix);
     if (parent) {
         inode_hold(parent);
-        stand_on(climb, parent);
-    } else if (dirs_file(prefix, &climb->file)) {
-        climb->said = (struct toystore_op){0};
-        home_of(climb->fs, &climb->file, climb_home_read, climb);
-    } else { /* its entries stand below its own key */
-        climb->file = (struct toystore_op){0};
-        look_for(climb, prefix);
+        walk_move_to(walk, parent);
+    } else if (dirs_file(prefix, &walk->file)) {
+        walk->location_op = (struct toystore_op){0};
+        home_of(walk->fs, &walk->file, walk_on_parent_location_read, walk);
+    } else { /* the prefix is the parent's own key */
+        walk->file = (struct toystore_op){0};
+        walk_read_parent(walk, prefix);
     }
 }
 
-/* ---- one that it knows ---- */
+/* ---- a directory with an inode ---- */
 
-static void home_noted(void *arg, int error)
+static void walk_on_location_written(void *arg, int error)
 {
-    struct climb *climb = arg;
-    (void)error; /* somebody else has noted it */
-    go_up(climb, key_parent_of(inode_key(climb->inode)));
+    struct walk *walk = arg;
+    (void)error; /* another mount has written the record */
+    walk_to_parent(walk, key_parent_of(inode_key(walk->inode)));
 }
 
-static void home_known(void *arg, int error, struct slice key, const struct toystore_op *said)
+static void walk_on_location_read(void *arg, int error, struct slice key,
+                                  const struct toystore_op *location_op)
 {
-    struct climb *climb = arg;
-    struct inode *inode = climb->inode;
+    struct walk *walk = arg;
+    struct inode *inode = walk->inode;
     if (error < 0 || key.size > 0)
-        home_noted(climb, error);
+        walk_on_location_written(walk, error);
     else
-        home_say(climb->fs, &inode->seen.file, inode_key(inode), said, home_noted, climb);
+        home_say(walk->fs, &inode->seen.file, inode_key(inode), location_op,
+                 walk_on_location_written, walk);
 }
 
-static void directory_seen(void *arg, int error, const struct seen *seen)
+static void walk_on_directory_read(void *arg, int error, const struct seen *seen)
 {
-    struct climb *climb = arg;
+    struct walk *walk = arg;
     if (error < 0)
-        climb_end(climb, error == -ESTALE ? -ENOENT : error);
+        walk_end(walk, error == -ESTALE ? -ENOENT : error);
     else if (seen->attributes.flags & TOYSTORE_FLAG_APART)
-        home_of(climb->fs, &climb->inode->seen.file, home_known, climb);
+        home_of(walk->fs, &walk->inode->seen.file, walk_on_location_read, walk);
     else
-        home_noted(climb, 0);
+        walk_on_location_written(walk, 0);
 }
 
-static void climb_look_at(struct climb *climb)
+static void walk_check_directory(struct walk *walk)
 {
-    struct inode *inode = climb->inode;
-    if (inode == climb->fs->root)
-        climb_end(climb, 0);
-    else if (op_equal(&inode->seen.file, climb->below))
-        climb_end(climb, -EINVAL);
-    else if (++climb->steps >= STEPS_MAX)
-        climb_end(climb, -EBUSY);
+    struct inode *inode = walk->inode;
+    if (inode == walk->fs->root)
+        walk_end(walk, 0);
+    else if (op_equal(&inode->seen.file, walk->below))
+        walk_end(walk, -EINVAL);
+    else if (++walk->steps >= STEPS_MAX)
+        walk_end(walk, -EBUSY);
     else
-        inode_glance(inode, 0, directory_seen, climb);
+        inode_glance(inode, 0, walk_on_directory_read, walk);
 }
 
 void climb(struct fs *fs, struct slice key, const struct toystore_op *below,
            void (*done)(void *arg, int error), void *arg)
 {
-    struct climb *climb = base_alloc(sizeof *climb);
-    *climb = (struct climb){.fs = fs, .below = below, .done = done, .arg = arg};
-    go_up(climb, key_parent_of(key));
+    struct walk *walk = base_alloc(sizeof *walk);
+    *walk = (struct walk){.fs = fs, .below = below, .done = done, .arg = arg};
+    walk_to_parent(walk, key_parent_of(key));
 }

@@ -1,11 +1,8 @@
-/* directory: renames of directories, and names that change places: what must be true before, the
- * rename itself (rename/steps.c), and what the inodes here are called then.
+/* directory: renames a directory, or exchanges two names. This file checks the preconditions, runs
+ * the rename (rename/steps.c), and then updates the local inodes.
  *
- * Nothing below a directory moves with it: its entries stay where they are (entries/place.h). A
- * move from one parent to another takes the cluster's turn, and looks at each directory above the
- * new name: none of them may be the one that moves.
- *
- * Enters from rename/rename.c; leaves to rename/steps.c. */
+ * A directory's entries keep their keys (entries/place.h). A move to another parent takes the
+ * cluster-wide rename lock, and checks that the directory is not an ancestor of its new name. */
 #include "rename/rename.h"
 #include "chunks/links.h"
 #include "content/content.h"
@@ -25,39 +22,37 @@ struct fs_move {
     struct fs *fs;
     struct slice from, to; /* owned */
     uint64_t from_parent, to_parent;
-    uint64_t shown; /* the kernel takes it for the target */
+    uint64_t shown; /* the node that the kernel believes is the target */
     bool no_replace, exchange, whiteout;
-    struct seen source, target; /* target.kind TOMBSTONE: nothing there */
+    struct seen source, target; /* target.kind TOMBSTONE: no entry */
     struct turn *turn;
-    uint64_t moved[2];     /* nodes of directories that went along */
-    struct inode *held[2]; /* see inode_hold_name */
+    uint64_t moved[2];     /* nodes of the renamed directories */
+    struct inode *held[2]; /* see inode_hold_name() */
     struct toystore_op session;
-    unsigned tries, listed; /* listed: names of the files that are in file records, so far */
+    unsigned tries, listed; /* listed: how many of the two entries have been prepared */
     fs_done_fn *done;
     void *arg;
 };
 
-/* The steps, in their order. Whoever finds that somebody came between begins anew with the second.
- */
-static void moving_wanted(void *arg, bool agreed); /* does every member understand it? */
-static void moving_look_source(struct fs_move *move);
-static void moving_take_turn(struct fs_move *move); /* from one parent to another: one at a time */
-static void moving_look_target(struct fs_move *move);
-static void moving_climb(struct fs_move *move); /* nothing moves below itself */
-static void
-moving_prepare(struct fs_move *move);         /* a directory is empty, a file lists both names */
-static void moving_now(struct fs_move *move); /* rename/steps.c */
-static void moving_take_along(struct fs_move *move); /* what is known here of both */
+/* The steps, in order. After a concurrent change, the rename restarts at the second step. */
+static void move_on_protocol_known(void *arg, bool supported); /* all members must support it */
+static void move_read_source(struct fs_move *move);
+static void move_take_lock(struct fs_move *move); /* only for a move to another parent */
+static void move_read_target(struct fs_move *move);
+static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
+static void move_prepare(struct fs_move *move);   /* seals the target, or updates file records */
+static void move_run_steps(struct fs_move *move); /* rename/steps.c */
+static void move_update_local_state(struct fs_move *move);
 
-static void moving_let_names(struct fs_move *move)
+static void move_unpin_names(struct fs_move *move)
 {
     inode_let_name(&move->held[0]);
     inode_let_name(&move->held[1]);
 }
 
-static void moving_end(struct fs_move *move, int error)
+static void move_finish(struct fs_move *move, int error)
 {
-    moving_let_names(move);
+    move_unpin_names(move);
     struct fs_answer answer = {.error = error, .node = move->moved[0], .exchanged = move->moved[1]};
     if (move->turn)
         turn_give(move->turn);
@@ -69,13 +64,13 @@ static void moving_end(struct fs_move *move, int error)
     free(move);
 }
 
-static void moving_again(struct fs_move *move)
+static void move_retry(struct fs_move *move)
 {
-    moving_let_names(move);
+    move_unpin_names(move);
     if (++move->tries < MOVE_TRIES)
-        moving_look_source(move);
+        move_read_source(move);
     else
-        moving_end(move, -EBUSY);
+        move_finish(move, -EBUSY);
 }
 
 static bool is_directory(const struct seen *seen)
@@ -101,24 +96,25 @@ void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *
     move->no_replace = (flags & FS_RENAME_NOREPLACE) != 0;
     move->exchange = (flags & FS_RENAME_EXCHANGE) != 0;
     move->whiteout = (flags & FS_RENAME_WHITEOUT) != 0;
-    places_want(fs, moving_wanted, move);
+    places_want(fs, move_on_protocol_known, move);
 }
 
-static void moving_wanted(void *arg, bool agreed)
+static void move_on_protocol_known(void *arg, bool supported)
 {
     struct fs_move *move = arg;
-    if (agreed)
-        moving_look_source(move);
-    else /* an older member does not understand it: mv then copies */
-        moving_end(move, move->exchange ? -EINVAL : -EXDEV);
+    if (supported)
+        move_read_source(move);
+    else /* an older member does not support it; on -EXDEV, mv copies */
+        move_finish(move, move->exchange ? -EINVAL : -EXDEV);
 }
 
-/* ---- what stands at both names ---- */
+/* ---- reading both names ---- */
 
-/* Where a rename of this mount is about to leave that kind, this one need not wait for it: it takes
- * the name over (rename/finish.c), or fails and looks then. */
-static void moving_look(struct fs_move *move, struct slice key, enum toystore_kind kind,
-                        look_done_fn *done)
+/* Reads the entry at `key`. If a committed rename of this mount will leave an entry of `kind`
+ * there, uses that entry without waiting. This rename then takes the name over (rename/finish.c),
+ * or fails and reads the store on its retry. */
+static void move_read_entry(struct fs_move *move, struct slice key, enum toystore_kind kind,
+                            look_done_fn *done)
 {
     const struct decided *decided = decided_at(move->fs, key);
     struct seen seen;
@@ -131,44 +127,44 @@ static void moving_look(struct fs_move *move, struct slice key, enum toystore_ki
     seen_free(&seen);
 }
 
-static void moving_source_seen(void *arg, int error, const struct seen *seen)
+static void move_on_source_read(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;
     if (error < 0) {
-        moving_end(move, error);
+        move_finish(move, error);
         return;
     }
     seen_take(&move->source, seen);
     move->listed = 0;
     if (changes_parent(move) && move->turn == NULL)
-        moving_take_turn(move);
+        move_take_lock(move);
     else
-        moving_look_target(move);
+        move_read_target(move);
 }
 
-static void moving_look_source(struct fs_move *move)
+static void move_read_source(struct fs_move *move)
 {
-    moving_look(move, move->from, TOYSTORE_DIRECTORY, moving_source_seen);
+    move_read_entry(move, move->from, TOYSTORE_DIRECTORY, move_on_source_read);
 }
 
-static void moving_turn_taken(void *arg, int error, struct turn *turn)
+static void move_on_lock_taken(void *arg, int error, struct turn *turn)
 {
     struct fs_move *move = arg;
     move->turn = turn;
     if (error < 0) {
-        moving_end(move, error);
+        move_finish(move, error);
         return;
     }
     move->session = turn_session(turn);
-    moving_look_source(move);
+    move_read_source(move);
 }
 
-static void moving_take_turn(struct fs_move *move)
+static void move_take_lock(struct fs_move *move)
 {
-    turn_take(move->fs, moving_turn_taken, move);
+    turn_take(move->fs, move_on_lock_taken, move);
 }
 
-static int moving_check(const struct fs_move *move)
+static int move_check(const struct fs_move *move)
 {
     const struct seen *source = &move->source, *target = &move->target;
     bool absent = target->kind == TOYSTORE_TOMBSTONE;
@@ -183,148 +179,151 @@ static int moving_check(const struct fs_move *move)
     return is_directory(target) ? 0 : -ENOTDIR;
 }
 
-/* Two names of one file: there is nothing to do. But it may just have moved from one to the other.
- */
-static void moving_source_still_seen(void *arg, int error, const struct seen *seen)
+/* Both names had the same file. If the source is unchanged, they are hard links and there is
+ * nothing to do. Otherwise the file may have just moved from one name to the other. */
+static void move_on_source_reread(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;
     if (error == 0 && op_equal(&seen->op, &move->source.op))
-        moving_end(move, 0);
+        move_finish(move, 0);
     else
-        moving_again(move);
+        move_retry(move);
 }
 
-static void moving_target_seen(void *arg, int error, const struct seen *seen)
+static void move_on_target_read(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;
     seen_take(&move->target, seen);
     if (error == -ENOENT)
         move->target.kind = TOYSTORE_TOMBSTONE;
     if (error == -ENOENT || error == 0)
-        error = moving_check(move);
+        error = move_check(move);
     if (error == 0 && op_equal(&move->source.file, &move->target.file)) {
-        look(move->fs, move->from, moving_source_still_seen, move);
+        look(move->fs, move->from, move_on_source_reread, move);
         return;
     }
     if (error == 0 && !move->exchange && directory_mistaken(move->fs, move->shown, &move->target))
         error = -ESTALE;
     if (error < 0)
-        moving_end(move, error);
+        move_finish(move, error);
     else if (changes_parent(move))
-        moving_climb(move);
+        move_check_ancestors(move);
     else
-        moving_prepare(move);
+        move_prepare(move);
 }
 
-static void moving_look_target(struct fs_move *move)
+static void move_read_target(struct fs_move *move)
 {
-    moving_look(move, move->to, TOYSTORE_TOMBSTONE, moving_target_seen);
+    move_read_entry(move, move->to, TOYSTORE_TOMBSTONE, move_on_target_read);
 }
 
-/* ---- nothing moves below itself ---- */
+/* ---- rejecting a move below itself ---- */
 
-static void moving_climbed_both(void *arg, int error)
+static void move_on_ancestors_checked(void *arg, int error)
 {
     if (error < 0)
-        moving_end(arg, error);
+        move_finish(arg, error);
     else
-        moving_prepare(arg);
+        move_prepare(arg);
 }
 
-/* Of two directories that change places neither may be above the other. */
-static void moving_climbed(void *arg, int error)
+/* In an exchange, the target must not be an ancestor of the source either. */
+static void move_on_target_ancestors_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (error == 0 && move->exchange && is_directory(&move->target))
-        climb(move->fs, move->from, &move->target.file, moving_climbed_both, move);
+        climb(move->fs, move->from, &move->target.file, move_on_ancestors_checked, move);
     else
-        moving_climbed_both(move, error);
+        move_on_ancestors_checked(move, error);
 }
 
-static void moving_climb(struct fs_move *move)
+static void move_check_ancestors(struct fs_move *move)
 {
-    climb(move->fs, move->to, &move->source.file, moving_climbed, move);
+    climb(move->fs, move->to, &move->source.file, move_on_target_ancestors_checked, move);
 }
 
-/* ---- a directory that is replaced is empty; of files that change places a small one that another
- * mount has made is in a record first, and the records list both names before either stands ---- */
+/* ---- preparation ----
+ *
+ * A directory that is replaced must be empty. In an exchange, an inline file that another mount
+ * created is promoted, and each file record lists both names before either name changes. */
 
-static void moving_listed(void *arg, int error, const struct links_record *record)
+static void move_on_link_added(void *arg, int error, const struct links_record *record)
 {
     struct fs_move *move = arg;
     struct seen *seen = move->listed++ == 0 ? &move->source : &move->target;
     if (record)
         seen_take_links(seen, record);
     if (error == -ENOENT)
-        moving_again(move);
+        move_retry(move);
     else if (error < 0)
-        moving_end(move, error);
+        move_finish(move, error);
     else
-        moving_prepare(move);
+        move_prepare(move);
 }
 
-static void moving_prepared(void *arg, int error)
+static void move_on_prepared(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (error == 0 && !move->exchange)
-        moving_now(move);
+        move_run_steps(move);
     else if (error == 0 || error == -EAGAIN)
-        moving_again(move);
+        move_retry(move);
     else
-        moving_end(move, error);
+        move_finish(move, error);
 }
 
-static void moving_prepare(struct fs_move *move)
+static void move_prepare(struct fs_move *move)
 {
-    struct file_key room;
+    struct file_key scratch;
     if (!move->exchange && is_directory(&move->target)) {
-        if (content_made_in(move->fs, place_prefix(&move->target, move->to, &room)))
-            moving_end(move, -ENOTEMPTY);
+        if (content_made_in(move->fs, place_prefix(&move->target, move->to, &scratch)))
+            move_finish(move, -ENOTEMPTY);
         else
-            directory_close(move->fs, move->to, &move->target, moving_prepared, move);
+            directory_close(move->fs, move->to, &move->target, move_on_prepared, move);
         return;
     }
     for (; move->exchange && move->listed < 2; move->listed++) {
         bool first = move->listed == 0;
         const struct seen *seen = first ? &move->source : &move->target;
         struct slice here = first ? move->from : move->to, there = first ? move->to : move->from;
-        if (own_before_move(move->fs, here, seen, moving_prepared, move))
+        if (own_before_move(move->fs, here, seen, move_on_prepared, move))
             return;
         if (seen->kind == TOYSTORE_REFERENCE) {
-            links_add(move->fs, seen, there, here, moving_listed, move);
+            links_add(move->fs, seen, there, here, move_on_link_added, move);
             return;
         }
     }
-    moving_now(move);
+    move_run_steps(move);
 }
 
 /* ---- the rename ---- */
 
-static void moving_ended(void *arg, int error)
+static void move_on_steps_done(void *arg, int error)
 {
     if (error == 0)
-        moving_take_along(arg);
+        move_update_local_state(arg);
     else if (error == -EAGAIN)
-        moving_again(arg);
+        move_retry(arg);
     else
-        moving_end(arg, error);
+        move_finish(arg, error);
 }
 
-/* Small files move in the session that has made them, or not at all. */
-static bool in_their_session(struct fs_move *move)
+/* In an exchange with an inline file, selects the file's creating session for the puts and returns
+ * true. Only that session may move an inline file. */
+static bool tie_to_creating_session(struct fs_move *move)
 {
-    const struct seen *small = move->source.kind == TOYSTORE_FILE   ? &move->source
-                               : move->target.kind == TOYSTORE_FILE ? &move->target
-                                                                    : NULL;
-    if (small == NULL || !move->exchange)
+    const struct seen *inline_file = move->source.kind == TOYSTORE_FILE   ? &move->source
+                                     : move->target.kind == TOYSTORE_FILE ? &move->target
+                                                                          : NULL;
+    if (inline_file == NULL || !move->exchange)
         return false;
-    memcpy(move->session.session, small->file.session, sizeof move->session.session);
+    memcpy(move->session.session, inline_file->file.session, sizeof move->session.session);
     return true;
 }
 
-static void moving_now(struct fs_move *move)
+static void move_run_steps(struct fs_move *move)
 {
-    bool tied = in_their_session(move) || move->turn;
+    bool tied = tie_to_creating_session(move) || move->turn;
     struct move_of of = {.from = move->from,
                          .to = move->to,
                          .source = &move->source,
@@ -335,13 +334,13 @@ static void moving_now(struct fs_move *move)
                          .turn = &move->turn};
     inode_hold_name(&move->held[0], inode_named(move->fs, move->from, &move->source));
     inode_hold_name(&move->held[1], inode_named(move->fs, move->to, &move->target));
-    move_name(move->fs, &of, moving_ended, move);
+    move_name(move->fs, &of, move_on_steps_done, move);
 }
 
-/* ---- it has moved: what is known here goes along ---- */
+/* ---- updating local state after the rename ---- */
 
-/* Returns a directory's node, else 0. */
-static uint64_t take_name(struct inode *inode, uint64_t parent, struct slice key, int64_t now_ns)
+/* Gives the inode its new name. Returns its node id if it is a directory, and otherwise 0. */
+static uint64_t rename_inode(struct inode *inode, uint64_t parent, struct slice key, int64_t now_ns)
 {
     struct content *content = inode->content;
     inode_name(inode, key);
@@ -355,9 +354,9 @@ static uint64_t take_name(struct inode *inode, uint64_t parent, struct slice key
     return inode->seen.kind == TOYSTORE_DIRECTORY ? inode->id : 0;
 }
 
-/* The one that the kernel has there: it moves that. */
-static struct inode *known_at(struct fs *fs, uint64_t parent, struct slice key,
-                              const struct seen *seen)
+/* Returns the inode that the kernel has at this name, and will therefore move, or NULL. */
+static struct inode *kernel_inode_at(struct fs *fs, uint64_t parent, struct slice key,
+                                     const struct seen *seen)
 {
     if (!is_directory(seen))
         return inode_named(fs, key, seen);
@@ -365,55 +364,56 @@ static struct inode *known_at(struct fs *fs, uint64_t parent, struct slice key,
     return inode && inode_is(inode, seen) ? inode : NULL;
 }
 
-static void moving_looked_both(void *arg)
+static void move_on_source_parent_checked(void *arg)
 {
-    moving_end(arg, 0);
+    move_finish(arg, 0);
 }
 
-static void moving_looked(void *arg)
+static void move_on_target_parent_checked(void *arg)
 {
     struct fs_move *move = arg;
     if (move->exchange)
-        parent_check(move->fs, move->from, moving_looked_both, move);
+        parent_check(move->fs, move->from, move_on_source_parent_checked, move);
     else
-        moving_end(move, 0);
+        move_finish(move, 0);
 }
 
-static void moving_count(struct fs *fs, const struct seen *seen, struct slice from, struct slice to)
+static void update_quotas(struct fs *fs, const struct seen *seen, struct slice from,
+                          struct slice to)
 {
-    struct file_key room;
+    struct file_key scratch;
     uint64_t bytes = seen->kind == TOYSTORE_REFERENCE ? seen->stored : seen->attributes.size;
     if (is_directory(seen))
         quotas_moved_tree(fs, key_parent_of(from), key_parent_of(to),
-                          place_prefix(seen, from, &room));
+                          place_prefix(seen, from, &scratch));
     else
         quotas_moved_file(fs, key_parent_of(from), key_parent_of(to), bytes);
 }
 
-static void moving_take_along(struct fs_move *move)
+static void move_update_local_state(struct fs_move *move)
 {
     struct fs *fs = move->fs;
-    struct inode *source = known_at(fs, move->from_parent, move->from, &move->source);
-    struct inode *target = known_at(fs, move->to_parent, move->to, &move->target);
+    struct inode *source = kernel_inode_at(fs, move->from_parent, move->from, &move->source);
+    struct inode *target = kernel_inode_at(fs, move->to_parent, move->to, &move->target);
     int64_t now_ns = fs_wall_ns(fs);
     if (target && !move->exchange) {
-        second_look(fs, inode_prefix(target)); /* who made an entry in it at this moment keeps it */
+        second_look(fs, inode_prefix(target)); /* a concurrent create must not be lost */
         fs_gone(fs, move->to, &move->target);
     }
     if (source) {
-        move->moved[0] = take_name(source, move->to_parent, move->to, now_ns);
+        move->moved[0] = rename_inode(source, move->to_parent, move->to, now_ns);
         inode_unname(source, move->from);
     }
     if (target && move->exchange)
-        move->moved[1] = take_name(target, move->from_parent, move->from, now_ns);
+        move->moved[1] = rename_inode(target, move->from_parent, move->from, now_ns);
     if (move->source.kind == TOYSTORE_REFERENCE)
         links_settle(fs, &move->source.file, move->from, NULL, NULL);
     if (move->target.kind == TOYSTORE_REFERENCE)
         links_settle(fs, &move->target.file, move->to, NULL, NULL);
-    moving_count(fs, &move->source, move->from, move->to);
+    update_quotas(fs, &move->source, move->from, move->to);
     if (move->exchange)
-        moving_count(fs, &move->target, move->to, move->from);
+        update_quotas(fs, &move->target, move->to, move->from);
     parent_changed(fs, move->from, now_ns);
     parent_changed(fs, move->to, now_ns);
-    parent_check(fs, move->to, moving_looked, move);
+    parent_check(fs, move->to, move_on_target_parent_checked, move);
 }

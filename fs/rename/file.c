@@ -1,15 +1,12 @@
-/* file: a file is linked under its new name, then its old name is buried, each put conditional on
- * what was seen there: a crash leaves both names, never neither.
+/* file: renames a file by putting its new name and then deleting its old name. Each put is
+ * conditional on the version that was read. A crash can leave both names, but never neither.
  *
- * A small file moves as it is only by the mount that has made it (requests/own.c), and only in the
- * session in which it has: both puts are tied to that. For mounts of earlier versions the old
- * name's tombstone says where the file went.
+ * Only the creating session renames an inline file without promoting it (requests/own.c), and both
+ * puts are tied to that session. For mounts of earlier versions, the old name's tombstone holds a
+ * forwarding pointer.
  *
- * What takes the place of something is made durable first, and the new name before the old one
- * goes: a power loss leaves one of both.
- *
- * Enters from rename/rename.c; leaves to entries/look.c, chunks/links.c, chunks/firm.c and
- * store/submit.c. */
+ * A file is made durable before it replaces another, and the new name before the old one is
+ * deleted, so that a power cut leaves one of the two. */
 #include "rename/rename.h"
 #include "chunks/buckets.h"
 #include "chunks/firm.h"
@@ -28,32 +25,31 @@ struct relink {
     struct fs *fs;
     struct slice from, to;
     unsigned flags;             /* FS_RENAME_ */
-    struct seen source, target; /* target.kind TOMBSTONE: nothing there */
-    struct toystore_op linked;  /* what stands at the new name, once it was put, */
-    struct blob *extra;         /* and what that remembers */
-    bool durable;               /* the put of the new name waits until that is */
+    struct seen source, target; /* target.kind TOMBSTONE: no entry */
+    struct toystore_op linked;  /* version at the new name, once it has been put */
+    struct blob *extra;         /* the `extra` of that version */
+    bool durable;               /* the put of the new name is durable */
     bool listed;                /* the file record lists the new name */
-    bool firm;                  /* what the file is made of is durable, or cannot be now: */
-    bool torn;                  /* then what stood at the new name is kept */
-    bool unsure;                /* the file that is about to lose the new name knows */
-    bool replaced;              /* another file has come to the old name */
-    bool shared; /* the file stood at the new name already: not ours to take away again */
+    bool data_synced;           /* the file's data has been synced, or the sync failed */
+    bool sync_failed;           /* the sync failed, so the replaced file is not freed */
+    bool target_marked;         /* the replaced file's record marks the name as unsure */
+    bool replaced;              /* another file now has the old name */
+    bool shared;                /* another rename put the new name, so this one must not undo it */
     unsigned tries, same_tries;
-    struct inode *held; /* see inode_hold_name */
+    struct inode *held; /* see inode_hold_name() */
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-/* The steps, in their order. Whoever finds that somebody came between goes back to one of the first
- * three. */
-static void relink_look_source(struct relink *relink);
-static void relink_look_target(struct relink *relink);
-static void relink_prepare(struct relink *relink); /* what must be true before the new name is */
-static void relink_put(struct relink *relink);     /* the new name, over what stood there */
-static void relink_firm(struct relink *relink, const struct links_record *record); /* durable */
-static void relink_bury(struct relink *relink);       /* the old name */
-static void relink_take_along(struct relink *relink); /* what is known here of the file */
-static void relink_undo(struct relink *relink); /* instead, where the old name is others' now */
+/* The steps, in order. After a concurrent change, the rename returns to one of the first three. */
+static void relink_read_source(struct relink *relink);
+static void relink_read_target(struct relink *relink);
+static void relink_prepare(struct relink *relink);
+static void relink_put(struct relink *relink); /* the new name */
+static void relink_sync_name(struct relink *relink, const struct links_record *record);
+static void relink_delete_source(struct relink *relink);
+static void relink_update_local_state(struct relink *relink);
+static void relink_undo(struct relink *relink); /* only if the old name was lost meanwhile */
 
 static void relink_end(struct relink *relink, int error)
 {
@@ -66,7 +62,7 @@ static void relink_end(struct relink *relink, int error)
     ended.done(ended.arg, error);
 }
 
-static bool relink_again(struct relink *relink)
+static bool relink_may_retry(struct relink *relink)
 {
     if (++relink->tries < CONFLICTS_MAX)
         return true;
@@ -87,15 +83,15 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
         seen_take(&relink->target, target);
         relink_prepare(relink);
     } else {
-        relink_look_target(relink);
+        relink_read_target(relink);
     }
 }
 
-/* ---- the old name, once more ---- */
+/* ---- rereading the old name ---- */
 
-/* Somebody else may have unlinked it, moved it elsewhere, or put another file there: only one of us
- * can. */
-static void relink_source_seen(void *arg, int error, const struct seen *seen)
+/* Checks that the old name still has this file. A concurrent unlink, rename or replacement may have
+ * taken it, and only one of the operations may succeed. */
+static void relink_on_source_read(void *arg, int error, const struct seen *seen)
 {
     struct relink *relink = arg;
     bool linked = !op_none(&relink->linked);
@@ -107,51 +103,52 @@ static void relink_source_seen(void *arg, int error, const struct seen *seen)
         relink_end(relink, error < 0 ? error : linked ? -ENOENT : -EAGAIN);
     } else {
         seen_take(&relink->source, seen);
-        relink->firm = relink->listed = false;
+        relink->data_synced = relink->listed = false;
         if (linked)
             relink_prepare(relink);
         else
-            relink_look_target(relink);
+            relink_read_target(relink);
     }
 }
 
-static void relink_look_source(struct relink *relink)
+static void relink_read_source(struct relink *relink)
 {
-    look(relink->fs, relink->from, relink_source_seen, relink);
+    look(relink->fs, relink->from, relink_on_source_read, relink);
 }
 
-/* ---- what stands at the new name ---- */
+/* ---- reading the new name ---- */
 
-static void relink_over(struct relink *relink, const struct seen *seen)
+static void relink_replace_target(struct relink *relink, const struct seen *seen)
 {
     relink->linked = (struct toystore_op){0};
-    relink->shared = relink->unsure = false;
+    relink->shared = relink->target_marked = false;
     seen_take(&relink->target, seen);
     relink_prepare(relink);
 }
 
-static void relink_waited(void *arg)
+static void relink_on_timer(void *arg)
 {
-    relink_look_source(arg);
+    relink_read_source(arg);
 }
 
-/* Another rename may be under way, and somebody has written to the file since: it ends soon. One
- * that was cut short has left two files. */
+/* Handles another version of the same file at the new name. A concurrent rename may be in progress,
+ * with a write since its copy, so wait for it to end. If it does not end, it was interrupted and
+ * has left two files. */
 static void relink_other_version(struct relink *relink, const struct seen *seen)
 {
     struct store_face *face = &relink->fs->face;
     if (++relink->same_tries < SAME_TRIES)
-        face->after(face->arg, SAME_PAUSE_MS, relink_waited, relink);
+        face->after(face->arg, SAME_PAUSE_MS, relink_on_timer, relink);
     else if (relink->flags & FS_RENAME_NOREPLACE)
         relink_end(relink, -EEXIST);
     else
-        relink_over(relink, seen);
+        relink_replace_target(relink, seen);
 }
 
-/* The new name is the file's already: by our own put, or by another rename, interrupted or still
- * under way. Then it is put once more, as ours, before the old name is buried: two renames there
- * and back would else bury both names, each trusting in the other's. */
-static void relink_target_ours(struct relink *relink, const struct seen *seen)
+/* Handles a new name that already has this file, from our own put or from another rename that was
+ * interrupted or is in progress. The name is put again, as ours, before the old name is deleted.
+ * Otherwise two opposite renames could each rely on the other's name, and delete both. */
+static void relink_same_file(struct relink *relink, const struct seen *seen)
 {
     const struct seen *source = &relink->source;
     if (op_equal(&seen->op, &relink->linked)) {
@@ -172,7 +169,7 @@ static void relink_target_ours(struct relink *relink, const struct seen *seen)
     relink_prepare(relink);
 }
 
-static void relink_target_seen(void *arg, int error, const struct seen *seen)
+static void relink_on_target_read(void *arg, int error, const struct seen *seen)
 {
     struct relink *relink = arg;
     if (error == -ENOENT) {
@@ -184,7 +181,7 @@ static void relink_target_seen(void *arg, int error, const struct seen *seen)
         return;
     }
     if (error == 0 && op_equal(&seen->file, &relink->source.file)) {
-        relink_target_ours(relink, seen);
+        relink_same_file(relink, seen);
         return;
     }
     if (error == 0 && seen->kind == TOYSTORE_DIRECTORY)
@@ -194,32 +191,32 @@ static void relink_target_seen(void *arg, int error, const struct seen *seen)
     if (error < 0)
         relink_end(relink, error);
     else
-        relink_over(relink, seen);
+        relink_replace_target(relink, seen);
 }
 
-static void relink_look_target(struct relink *relink)
+static void relink_read_target(struct relink *relink)
 {
-    look_to_replace(relink->fs, relink->to, relink_target_seen, relink);
+    look_to_replace(relink->fs, relink->to, relink_on_target_read, relink);
 }
 
-/* ---- what must be true before the new name is put, one after the other ---- */
+/* ---- preconditions for putting the new name ---- */
 
-static void relink_in_a_record(void *arg, int error)
+static void relink_on_promoted(void *arg, int error)
 {
     struct relink *relink = arg;
     if (error < 0)
         relink_end(relink, error);
-    else if (relink_again(relink))
-        relink_look_source(relink);
+    else if (relink_may_retry(relink))
+        relink_read_source(relink);
 }
 
-/* The file record lists both names, whatever happens next. */
-static void relink_listed(void *arg, int error, const struct links_record *record)
+/* From here on the file record lists both names, whatever happens next. */
+static void relink_on_link_added(void *arg, int error, const struct links_record *record)
 {
     struct relink *relink = arg;
-    if (error == -ENOENT) { /* gone, or made small, since it was looked at */
-        if (relink_again(relink))
-            relink_look_source(relink);
+    if (error == -ENOENT) { /* deleted, or made inline, since it was read */
+        if (relink_may_retry(relink))
+            relink_read_source(relink);
         return;
     }
     if (error < 0) {
@@ -232,19 +229,19 @@ static void relink_listed(void *arg, int error, const struct links_record *recor
     relink_prepare(relink);
 }
 
-static void relink_made_firm(void *arg, int error)
+static void relink_on_data_synced(void *arg, int error)
 {
     struct relink *relink = arg;
-    relink->firm = true;
-    relink->torn = relink->torn || error < 0;
+    relink->data_synced = true;
+    relink->sync_failed = relink->sync_failed || error < 0;
     relink_prepare(relink);
 }
 
-static void relink_unsure(void *arg, int error, const struct links_record *record)
+static void relink_on_target_marked(void *arg, int error, const struct links_record *record)
 {
     struct relink *relink = arg;
     (void)record;
-    relink->unsure = true;
+    relink->target_marked = true;
     if (error < 0)
         relink_end(relink, error);
     else
@@ -255,56 +252,58 @@ static void relink_prepare(struct relink *relink)
 {
     struct fs *fs = relink->fs;
     const struct seen *source = &relink->source, *target = &relink->target;
-    bool large = source->kind == TOYSTORE_REFERENCE;
+    bool has_record = source->kind == TOYSTORE_REFERENCE;
     if (source->kind == TOYSTORE_FILE && !own_made(fs, &source->file))
         inode_let_name(&relink->held); /* it is about to be published */
-    if (own_before_move(fs, relink->from, source, relink_in_a_record, relink))
+    if (own_before_move(fs, relink->from, source, relink_on_promoted, relink))
         return;
-    if (large && !relink->listed)
-        links_add(fs, source, relink->to, relink->from, relink_listed, relink);
-    else if (large && !relink->firm && target->kind != TOYSTORE_TOMBSTONE)
-        firm_file(fs, source, relink_made_firm, relink); /* it is about to take its place */
-    else if (target->kind == TOYSTORE_REFERENCE && !relink->unsure && !seen_lost(target))
-        links_unsure(fs, target, relink->to, relink_unsure, relink);
+    if (has_record && !relink->listed)
+        links_add(fs, source, relink->to, relink->from, relink_on_link_added, relink);
+    else if (has_record && !relink->data_synced && target->kind != TOYSTORE_TOMBSTONE)
+        firm_file(fs, source, relink_on_data_synced, relink); /* before it replaces the target */
+    else if (target->kind == TOYSTORE_REFERENCE && !relink->target_marked && !seen_lost(target))
+        links_unsure(fs, target, relink->to, relink_on_target_marked, relink);
     else
         relink_put(relink);
 }
 
 /* ---- the new name ---- */
 
-static void relink_stands(void *arg, int error, const struct links_record *record)
+static void relink_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
     if (error < 0)
         relink_end(arg, error);
     else
-        relink_firm(arg, record);
+        relink_sync_name(arg, record);
 }
 
-/* Too few owners can sync it just now, and somebody wants to go on: it stands there, or will. */
+/* Handles a durable put with an unknown outcome: too few replicas can sync now. The put has been or
+ * will be applied, so the rename continues without durability. Returns false for any other
+ * result. */
 static bool relink_not_durable(struct relink *relink, const struct toystore_result *result)
 {
     if (!relink->durable || result->status != TOYSTORE_INDETERMINATE)
         return false;
     firm_pause(relink->fs);
     relink->linked = result->op;
-    if (relink_again(relink))
-        relink_look_target(relink);
+    if (relink_may_retry(relink))
+        relink_read_target(relink);
     return true;
 }
 
-static void relink_linked(void *arg, const struct toystore_result *result)
+static void relink_on_target_put(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
     if (relink_not_durable(relink, result))
         return;
     if (result->status == TOYSTORE_CONFLICT) {
-        if (relink_again(relink))
-            relink_look_target(relink);
+        if (relink_may_retry(relink))
+            relink_read_target(relink);
         return;
     }
-    if (result->status == TOYSTORE_RETIRED) { /* it is a file of another session now */
-        if (relink_again(relink))
-            relink_look_source(relink);
+    if (result->status == TOYSTORE_RETIRED) { /* the creating session has ended */
+        if (relink_may_retry(relink))
+            relink_read_source(relink);
         return;
     }
     if (result->status != TOYSTORE_OK) {
@@ -315,13 +314,14 @@ static void relink_linked(void *arg, const struct toystore_result *result)
     if (relink->durable)
         firm_stands(relink->fs, relink->to, result->op);
     if (relink->source.kind == TOYSTORE_REFERENCE)
-        links_stand(relink->fs, &relink->source, relink->to, relink_stands, relink);
+        links_stand(relink->fs, &relink->source, relink->to, relink_on_link_confirmed, relink);
     else
-        relink_firm(relink, NULL);
+        relink_sync_name(relink, NULL);
 }
 
-/* In the session that has made the small file, or not at all. */
-static struct toystore_op relink_tie(const struct relink *relink)
+/* Returns the session to which the puts are tied: the creating session of an inline file, or
+ * none. */
+static struct toystore_op relink_session(const struct relink *relink)
 {
     struct toystore_op tie = {.sequence = 0};
     if (relink->source.kind == TOYSTORE_FILE)
@@ -329,7 +329,9 @@ static struct toystore_op relink_tie(const struct relink *relink)
     return tie;
 }
 
-/* The new name's memory stays with it. What is no file has its extended attributes there. */
+/* Builds the `extra` of the new name. The name keeps its forwarding pointers, and records that it
+ * came from a rename. An entry that is not a regular file keeps its extended attributes there
+ * instead. */
 static struct blob *relink_extra(const struct relink *relink)
 {
     const struct seen *source = &relink->source;
@@ -357,7 +359,7 @@ static void relink_put(struct relink *relink)
     else
         match_of(&match, &relink->target.op, relink->target.equal);
     struct toystore_request request = put_over(relink->to, source->kind, absent ? NULL : &match);
-    request.op = relink_tie(relink);
+    request.op = relink_session(relink);
     request.attributes = source->attributes;
     blob_unref(&relink->extra);
     relink->extra = relink_extra(relink);
@@ -366,23 +368,25 @@ static void relink_put(struct relink *relink)
         request.value = bytes_of(blob_slice(source->value));
     request.attributes.file = source->file;
     request.attributes.ctime_ns = fs_wall_ns(fs);
-    /* That of a large file is synced with its record. */
+    /* A reference is synced later, together with its file record. */
     relink->durable = source->kind != TOYSTORE_REFERENCE && !firm_pauses(fs);
     request.durable = relink->durable;
-    fs_submit(fs, &request, relink_linked, relink);
+    fs_submit(fs, &request, relink_on_target_put, relink);
 }
 
-/* ---- it is durable: were the old name gone after a power loss, and the new one not there yet, a
- * durable file would be lost ---- */
+/* ---- syncing the new name ----
+ *
+ * If a power cut kept the deletion of the old name but lost the new name, a durable file would be
+ * lost. */
 
-static void relink_made_name_firm(void *arg, int error)
+static void relink_on_name_synced(void *arg, int error)
 {
     (void)error;
-    relink_bury(arg);
+    relink_delete_source(arg);
 }
 
-/* `record`: the version that lists the new name; NULL: there is none. */
-static void relink_firm(struct relink *relink, const struct links_record *record)
+/* Syncs the new name. `record` is the version of the file record that lists it, or NULL. */
+static void relink_sync_name(struct relink *relink, const struct links_record *record)
 {
     struct firm *firm = firm_new(relink->fs);
     firm_name(firm, relink->to, relink->linked);
@@ -392,27 +396,27 @@ static void relink_firm(struct relink *relink, const struct links_record *record
     if (record &&
         buckets_find(blob_slice(record->value), &relink->source.file, relink->to, &bucket))
         firm_record(firm, &bucket, (struct toystore_op){0});
-    firm_try(firm, relink_made_name_firm, relink);
+    firm_try(firm, relink_on_name_synced, relink);
 }
 
-/* ---- the old name goes ---- */
+/* ---- deleting the old name ---- */
 
-static void relink_buried(void *arg, const struct toystore_result *result)
+static void relink_on_source_deleted(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
-    if (result->status == TOYSTORE_RETIRED) { /* taken for dead: both names stay */
+    if (result->status == TOYSTORE_RETIRED) { /* declared dead: both names remain */
         relink_end(relink, -EIO);
-    } else if (result->status == TOYSTORE_CONFLICT) { /* published to meanwhile: copy that */
-        if (relink_again(relink))
-            relink_look_source(relink);
+    } else if (result->status == TOYSTORE_CONFLICT) { /* copy the newly published version */
+        if (relink_may_retry(relink))
+            relink_read_source(relink);
     } else if (result->status != TOYSTORE_OK) {
         relink_end(relink, error_of(result));
     } else {
-        relink_take_along(relink);
+        relink_update_local_state(relink);
     }
 }
 
-static void relink_bury(struct relink *relink)
+static void relink_delete_source(struct relink *relink)
 {
     struct seen *source = &relink->source;
     assert(!op_none(&relink->linked)); /* never neither name */
@@ -422,22 +426,22 @@ static void relink_bury(struct relink *relink)
     match_of(&match, &source->op, source->equal);
     struct toystore_request request =
         put_over(relink->from, whiteout ? TOYSTORE_SPECIAL : TOYSTORE_TOMBSTONE, &match);
-    request.op = relink_tie(relink);
+    request.op = relink_session(relink);
     request.extra = bytes_of(blob_slice(moves));
     if (whiteout)
         request.attributes = rename_whiteout(relink->fs);
-    fs_submit(relink->fs, &request, relink_buried, relink);
+    fs_submit(relink->fs, &request, relink_on_source_deleted, relink);
     blob_unref(&moves);
 }
 
-/* ---- here: the inode goes along with its file ---- */
+/* ---- updating local state ---- */
 
-static void relink_parent_looked(void *arg)
+static void relink_on_parent_checked(void *arg)
 {
     relink_end(arg, 0);
 }
 
-static void relink_take_along(struct relink *relink)
+static void relink_update_local_state(struct relink *relink)
 {
     struct fs *fs = relink->fs;
     const struct seen *source = &relink->source, *target = &relink->target;
@@ -455,7 +459,7 @@ static void relink_take_along(struct relink *relink)
         inode_expire(inode);
         inode_changed(inode, now_ns);
         if (named) {
-            /* Somebody may have put a version that only the old name had. */
+            /* The old name may have had a version that this content has not loaded. */
             bool same = op_equal(&content->base.name_op, &source->op);
             content_rename(content, relink->to);
             if (same)
@@ -465,23 +469,25 @@ static void relink_take_along(struct relink *relink)
     }
     if (seen_lost(target))
         links_lose(fs, &target->file);
-    else if (target->kind == TOYSTORE_REFERENCE && !relink->torn)
+    else if (target->kind == TOYSTORE_REFERENCE && !relink->sync_failed)
         links_settle(fs, &target->file, relink->to, NULL, NULL);
     if (source->kind == TOYSTORE_REFERENCE)
         links_settle(fs, &source->file, relink->from, NULL, NULL);
     parent_changed(fs, relink->from, now_ns);
     parent_changed(fs, relink->to, now_ns);
-    parent_check(fs, relink->to, relink_parent_looked, relink);
+    parent_check(fs, relink->to, relink_on_parent_checked, relink);
 }
 
-/* ---- what stood at the new name stands there again, and the file that is at the old one now is
- * the one to be renamed ---- */
+/* ---- undo ----
+ *
+ * Restores the previous entry at the new name. If another file now has the old name, the caller
+ * renames that file instead. */
 
-static void relink_undone(void *arg, const struct toystore_result *result)
+static void relink_on_undone(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
-    (void)result; /* written to meanwhile: then it stays */
-    /* Or the record would count that name for ever. */
+    (void)result; /* if the new name was written meanwhile, it stays */
+    /* Otherwise the file record would count that name for ever. */
     if (relink->source.kind == TOYSTORE_REFERENCE)
         links_settle(relink->fs, &relink->source.file, relink->to, NULL, NULL);
     relink_end(relink, relink->replaced ? -EAGAIN : -ENOENT);
@@ -490,7 +496,7 @@ static void relink_undone(void *arg, const struct toystore_result *result)
 static void relink_undo(struct relink *relink)
 {
     const struct seen *target = &relink->target;
-    bool absent = target->kind == TOYSTORE_TOMBSTONE || target->brief; /* or it was damaged */
+    bool absent = target->kind == TOYSTORE_TOMBSTONE || target->brief; /* brief: it was corrupt */
     enum toystore_kind kind = absent ? TOYSTORE_TOMBSTONE : target->kind;
     struct match match;
     match_of(&match, &relink->linked, NULL);
@@ -500,5 +506,5 @@ static void relink_undo(struct relink *relink)
     if (!absent && target->kind != TOYSTORE_REFERENCE)
         request.value = bytes_of(blob_slice(target->value));
     request.attributes.file = target->file;
-    fs_submit(relink->fs, &request, relink_undone, relink);
+    fs_submit(relink->fs, &request, relink_on_undone, relink);
 }

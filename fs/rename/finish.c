@@ -1,24 +1,22 @@
-/* finish: steps 4 and 5 of a rename that is decided (rename/steps.c).
+/* finish: steps 4 and 5 of a committed rename (rename/steps.c).
  *
- * Who renames a directory knows all that others would have to read for them; where somebody comes
- * between, and of names that change places, he cleans up like everybody. He is answered before
- * that: 4 and 5 are of no use to him. But who syncs one of the names meanwhile, or what is below,
- * waits for them, since a power loss may take the third step back, and so does the next move
- * between two parents, since it looks at the names above.
+ * A mount that renames a directory already has the data for these steps, and reads nothing. After a
+ * concurrent change, and for an exchange, it runs the same cleanup as any other mount. A directory
+ * rename returns before these steps. An fsync of either name, or of anything below, waits for them,
+ * because a power cut could revert step 3. The next move between parents also waits, because it
+ * reads the ancestors.
  *
- * Another rename of this mount that wants one of both names takes it over: its mark is put instead
- * of 4 or 5, and no sooner. To others that is both puts without a pause between them.
- *
- * Enters from rename/steps.c; leaves to entries/marks.c and entries/home.c. */
+ * Another rename of this mount that needs one of the names takes it over: its intent record is put
+ * in place of step 4 or 5, and no earlier. To other mounts this equals both puts without a gap. */
 #include "rename/steps.h"
 
-/* So many renames in a row take over from each other; then both names are without a mark for a
- * moment, for those who wait on other mounts. */
+/* Limit on consecutive takeovers. After that, both names are briefly free of intent records, so
+ * that waiting mounts do not starve. */
 enum { TAKEN_OVER_MAX = 7 };
 
-static void cleaned_up(void *arg, int error)
+static void finish_on_cleaned_up(void *arg, int error)
 {
-    (void)error; /* it was decided: whoever meets a mark cleans up */
+    (void)error; /* the rename is committed; any mount that finds an intent record cleans up */
     step_end(arg, 0);
 }
 
@@ -27,8 +25,8 @@ static bool is_new_name(const struct finishing *finishing)
     return finishing == &finishing->of->new_name;
 }
 
-/* What has become of the mark of who takes the name over. */
-static void tell_next(struct finishing *finishing, const struct toystore_result *result)
+/* Passes the result of the put to the rename that takes the name over, if there is one. */
+static void notify_next(struct finishing *finishing, const struct toystore_result *result)
 {
     struct moving_name *next = finishing->next;
     finishing->next = NULL;
@@ -38,38 +36,39 @@ static void tell_next(struct finishing *finishing, const struct toystore_result 
         step_claimed(next, result);
 }
 
-static void give_up(struct finishing *finishing)
+static void abandon_name(struct finishing *finishing)
 {
     if (!list_linked(&finishing->name.link))
         return;
     list_remove(&finishing->name.link);
-    tell_next(finishing, &(struct toystore_result){.status = TOYSTORE_CONFLICT});
+    notify_next(finishing, &(struct toystore_result){.status = TOYSTORE_CONFLICT});
 }
 
 static void clean_up(struct moving_name *moving)
 {
-    give_up(&moving->old_name);
-    give_up(&moving->new_name);
-    moving_clean_up(moving->fs, moving->from, cleaned_up, moving);
+    abandon_name(&moving->old_name);
+    abandon_name(&moving->new_name);
+    moving_clean_up(moving->fs, moving->from, finish_on_cleaned_up, moving);
 }
 
-static void finish(struct finishing *finishing);
+static void finish_name(struct finishing *finishing);
 
-/* The next rename first: it may want the old name, too. */
-static void finished(void *arg, const struct toystore_result *result)
+/* Continues after step 4 or 5. The next rename is notified first, because it may take over the old
+ * name too. */
+static void finish_on_put(void *arg, const struct toystore_result *result)
 {
     struct finishing *finishing = arg;
-    tell_next(finishing, result);
+    notify_next(finishing, result);
     if (result->status != TOYSTORE_OK)
         clean_up(finishing->of);
     else if (is_new_name(finishing))
-        finish(&finishing->of->old_name);
+        finish_name(&finishing->of->old_name);
     else
         step_end(finishing->of, 0);
 }
 
-/* Steps 4 and 5. */
-static void finish(struct finishing *finishing)
+/* Puts step 4 or 5, or in its place the intent record of the rename that takes the name over. */
+static void finish_name(struct finishing *finishing)
 {
     struct decided *name = &finishing->name;
     struct moving_name *next = finishing->next;
@@ -77,45 +76,45 @@ static void finish(struct finishing *finishing)
     list_remove(&name->link);
     match_of(&over, &name->mark, NULL);
     if (next == NULL) {
-        moving_put(finishing->of->fs, name->key, NULL, name->comes, &over, NULL, finished,
+        moving_put(finishing->of->fs, name->key, NULL, name->comes, &over, NULL, finish_on_put,
                    finishing);
     } else if (is_new_name(finishing)) {
         next->source = over;
-        step_begin(next, finished, finishing);
+        step_begin(next, finish_on_put, finishing);
     } else {
         next->target = over;
-        step_put(next, MOVING_CLAIM, finished, finishing);
+        step_put(next, MOVING_CLAIM, finish_on_put, finishing);
     }
 }
 
-static void home_said(void *arg, int error)
+static void finish_on_location_written(void *arg, int error)
 {
     struct moving_name *moving = arg;
     if (error == 0)
-        finish(&moving->new_name);
+        finish_name(&moving->new_name);
     else
         clean_up(moving);
 }
 
-static void will_finish(struct moving_name *moving, struct finishing *finishing,
-                        struct decided name)
+static void register_name(struct moving_name *moving, struct finishing *finishing,
+                          struct decided name)
 {
     *finishing = (struct finishing){.name = name, .of = moving};
     list_push_back(&moving->fs->decided, &finishing->name.link);
 }
 
-static void say_home(struct moving_name *moving, const struct toystore_op *done)
+static void write_location(struct moving_name *moving, const struct toystore_op *done)
 {
-    will_finish(
+    register_name(
         moving, &moving->new_name,
         (struct decided){.key = moving->to, .mark = moving->claim, .comes = &moving->moved});
-    will_finish(moving, &moving->old_name,
-                (struct decided){.key = moving->from, .mark = *done, .comes = &moving->behind});
-    home_say(moving->fs, &moving->moved.attributes.file, moving->to, &moving->home, home_said,
-             moving);
+    register_name(moving, &moving->old_name,
+                  (struct decided){.key = moving->from, .mark = *done, .comes = &moving->behind});
+    home_say(moving->fs, &moving->moved.attributes.file, moving->to, &moving->home,
+             finish_on_location_written, moving);
 }
 
-static void answer_now(struct moving_name *moving)
+static void reply_early(struct moving_name *moving)
 {
     void (*done)(void *arg, int error) = moving->done;
     moving->done = NULL;
@@ -130,11 +129,11 @@ static void answer_now(struct moving_name *moving)
 void finish_begin(struct moving_name *moving, const struct toystore_op *done)
 {
     if (moving->knows_home)
-        say_home(moving, done);
+        write_location(moving, done);
     else
         clean_up(moving);
     if (moves_one_directory(moving))
-        answer_now(moving);
+        reply_early(moving);
 }
 
 bool finish_hands_over(struct moving_name *moving, struct slice key,

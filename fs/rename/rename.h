@@ -1,57 +1,61 @@
-/* rename: what the files of this room share. */
+/* rename: declarations shared by the files of this module. */
 #ifndef TOYSTORE_FS_RENAME_RENAME_H
 #define TOYSTORE_FS_RENAME_RENAME_H
 
 #include "inodes/inode.h"
 
 /* ---- rename/file.c ---- */
-/* Moves what was seen at `from`, and is no directory. `target`: what was seen at `to`; NULL: nobody
- * has looked. `flags` are FS_RENAME_. The keys must stay until `done`. -EAGAIN: something else has
- * come to `from`, and nothing was moved. */
+/* Renames `source`, the entry read at `from`, which must not be a directory. `target` is the entry
+ * read at `to`, or NULL if it has not been read. `flags` are FS_RENAME_ bits. The keys must remain
+ * valid until `done`. -EAGAIN: `from` now has another file, and nothing was moved. */
 void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned flags,
                  const struct seen *source, const struct seen *target,
                  void (*done)(void *arg, int error), void *arg);
 
 /* ---- rename/directory.c ---- */
-/* One end of a rename: a name, and the node below which the kernel has it. */
+/* One end of a rename: a key, and the kernel's node for its parent directory. */
 struct move_end {
     uint64_t parent;
     struct slice key;
-    uint64_t shown; /* the directory that the kernel has there; 0: none */
+    uint64_t shown; /* the directory node that the kernel has at this name; 0: none */
 };
-/* Renames a directory, or (EXCHANGE) whatever stands at both names. */
+/* Renames a directory or, with FS_RENAME_EXCHANGE, exchanges two entries of any kind. */
 void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *to, unsigned flags,
              fs_done_fn *done, void *arg);
 
 /* ---- rename/climb.c ---- */
-/* Looks at every directory above the name. -EINVAL: `below` is one of them; -ESTALE: the way up was
- * renamed at this moment. `key` and `below` must stay until `done`. */
+/* Checks every ancestor directory of `key`. Errors: -EINVAL if `below` is one of them; -ENOENT if
+ * one was removed; -EBUSY if concurrent renames prevent the walk. `key` and `below` must remain
+ * valid until `done`. */
 void climb(struct fs *fs, struct slice key, const struct toystore_op *below,
            void (*done)(void *arg, int error), void *arg);
 
 /* ---- rename/turn.c ---- */
 struct turn;
-/* Waits for it; -ENOLCK: its owners cannot be asked. */
+/* Waits for the cluster-wide rename lock. Errors: -EIO if the lock record's replicas are
+ * unavailable; -ETIMEDOUT if the lock is granted too late. */
 void turn_take(struct fs *fs, void (*done)(void *arg, int error, struct turn *turn), void *arg);
 void turn_give(struct turn *turn);
-/* What is put in the turn is put under this session or not at all: another may have it since. */
+/* Returns the session that holds the lock. Puts under the lock must be tied to it, because another
+ * mount may get the lock once that session has ended. */
 struct toystore_op turn_session(const struct turn *turn);
 
 /* ---- rename/steps.c ---- */
 struct move_of {
     struct slice from, to;
-    const struct seen *source, *target; /* as they were seen; target TOMBSTONE: nothing is there */
-    bool exchange;                      /* they change places; else the target is replaced */
-    bool whiteout;                      /* one is left at the old name */
-    const struct toystore_op *session;  /* of the turn; NULL: it takes none */
-    struct turn **turn; /* taken over from there, and given back, by a move that has ended well */
+    const struct seen *source, *target; /* as read; target TOMBSTONE: no entry */
+    bool exchange;                      /* swap the entries instead of replacing the target */
+    bool whiteout;                      /* leave a whiteout at the old name */
+    const struct toystore_op *session;  /* the puts are tied to it; NULL: not tied */
+    struct turn **turn; /* the rename lock; a successful move may take it over and release it */
 };
-/* -EAGAIN: something else stands at one of both names, and nothing was moved. A directory that
- * changes places with nothing has moved once that is decided: the rest is done behind the answer.
- * Source and target may be what decided_seen() says. */
+/* Runs the steps of a rename. -EAGAIN: one of the names has changed, and nothing was moved. A
+ * directory rename that is not an exchange calls `done` at the commit, and finishes in the
+ * background. Source and target may come from decided_seen(). */
 void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, int error),
                void *arg);
-/* A char device 0/0: what an overlay takes for "nothing here, whatever is below". */
+/* Returns the attributes of a whiteout: character device 0/0, which hides lower layers in
+ * overlayfs. */
 struct toystore_attributes rename_whiteout(struct fs *fs);
 
 #endif

@@ -1,17 +1,15 @@
-/* steps: a rename that no single put can make, of a directory or of two names that change
- * places, step by step (PROTOCOL 11):
+/* steps: the steps of a directory rename or an exchange, which take several puts (PROTOCOL 11).
  *
- *   1. the old name says that it is being moved, and by which attempt;
- *   2. the new name claims it, over what stood there; the records of files that change places are
- *      put once more, so that nobody who has looked at the names before forgets one
- *      (chunks/links.c);
- *   3. the old name says that it has moved, and which claim counts: this decides;
- *   4. the claim becomes what it claims; 5. the old name goes, or gets what stood at the new one.
+ *   1. The old name becomes an intent record that identifies this attempt.
+ *   2. The new name becomes a claim, which replaces its entry. The records of exchanged files are
+ *      put again, so that a mount that checked their names earlier cannot drop one
+ *      (chunks/links.c).
+ *   3. The old name records that it has moved, and which claim is valid. This is the commit.
+ *   4. The claim becomes the moved entry.
+ *   5. The old name is deleted, or gets the previous entry of the new name.
  *
- * From 3 on anybody who meets a mark finishes it, before that anybody may undo it
- * (entries/marks.c).
- *
- * Enters from rename/directory.c; leaves to entries/marks.c, and for 4 and 5 to rename/finish.c. */
+ * A mount that finds an intent record may undo the rename before step 3, and completes it
+ * afterwards (entries/marks.c). Steps 4 and 5 are in rename/finish.c. */
 #include "rename/steps.h"
 #include "chunks/links.h"
 #include "entries/look.h"
@@ -58,16 +56,16 @@ void step_begin(struct moving_name *moving, toystore_done_fn *done, void *arg)
     step_put(moving, MOVING_BEGUN, done, arg);
 }
 
-/* ---- an answer is missing, or somebody came between ---- */
+/* ---- a put with an unknown outcome ---- */
 
-static void found_old(void *arg, int error, const struct seen *seen)
+static void outcome_on_source_read(void *arg, int error, const struct seen *seen)
 {
     struct moving_name *moving = arg;
-    bool there = error == 0 && op_equal(&seen->file, &moving->moved.attributes.file);
-    step_end(moving, there ? -EAGAIN : error < 0 && error != -ENOENT ? error : moving->error);
+    bool found = error == 0 && op_equal(&seen->file, &moving->moved.attributes.file);
+    step_end(moving, found ? -EAGAIN : error < 0 && error != -ENOENT ? error : moving->error);
 }
 
-static void found_new(void *arg, int error, const struct seen *seen)
+static void outcome_on_target_read(void *arg, int error, const struct seen *seen)
 {
     struct moving_name *moving = arg;
     if (error == 0 && op_equal(&seen->file, &moving->moved.attributes.file))
@@ -75,55 +73,57 @@ static void found_new(void *arg, int error, const struct seen *seen)
     else if (error < 0 && error != -ENOENT)
         step_end(moving, error);
     else
-        look(moving->fs, moving->from, found_old, moving);
+        look(moving->fs, moving->from, outcome_on_source_read, moving);
 }
 
-/* All marks go; then it is at one of both names, unless somebody has moved it on. */
-static void step_find(struct moving_name *moving, int error)
+/* Determines the outcome by reading both names, which resolves their intent records. The entry is
+ * then at one of them, unless it has been renamed again. */
+static void find_outcome(struct moving_name *moving, int error)
 {
     moving->error = error;
-    look(moving->fs, moving->to, found_new, moving);
+    look(moving->fs, moving->to, outcome_on_target_read, moving);
 }
 
 /* ---- the steps ---- */
 
-static void undone_elsewhere(void *arg, int error)
+static void step_on_undone_elsewhere(void *arg, int error)
 {
     (void)error;
     step_end(arg, -EAGAIN);
 }
 
-/* The claim stood at step 3, behind the look at the home: so that is not of a later rename. */
-static void decided(void *arg, const struct toystore_result *result)
+/* Handles the result of step 3. The location record was read before this step, at which the claim
+ * still existed, so the version that was read is not from a later rename. */
+static void step_on_commit(void *arg, const struct toystore_result *result)
 {
     struct moving_name *moving = arg;
     if (result->status == TOYSTORE_OK)
         finish_begin(moving, &result->op);
-    else if (result->status == TOYSTORE_CONFLICT) /* it was undone; others did what is there now */
-        moving_settle(moving->fs, moving->from, undone_elsewhere, moving);
+    else if (result->status == TOYSTORE_CONFLICT) /* another mount has undone the rename */
+        moving_settle(moving->fs, moving->from, step_on_undone_elsewhere, moving);
     else
-        step_find(moving, error_of(result));
+        find_outcome(moving, error_of(result));
 }
 
-static void step_undone(void *arg, const struct toystore_result *result)
+static void step_on_undone(void *arg, const struct toystore_result *result)
 {
     (void)result;
     step_end(arg, -EAGAIN);
 }
 
-static void list_next(struct moving_name *moving);
+static void confirm_links_and_commit(struct moving_name *moving);
 
-static void step_listed(void *arg, int error, const struct links_record *record)
+static void step_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
     struct moving_name *moving = arg;
     (void)record;
-    if (error < 0 && error != -EIO) /* of a record with siblings no name is ever forgotten */
-        moving_settle(moving->fs, moving->from, undone_elsewhere, moving);
+    if (error < 0 && error != -EIO) /* a record with siblings never drops a name */
+        moving_settle(moving->fs, moving->from, step_on_undone_elsewhere, moving);
     else
-        list_next(moving);
+        confirm_links_and_commit(moving);
 }
 
-static void list_next(struct moving_name *moving)
+static void confirm_links_and_commit(struct moving_name *moving)
 {
     while (moving->listed < 2) {
         bool first = moving->listed++ == 0;
@@ -131,19 +131,20 @@ static void list_next(struct moving_name *moving)
         if (standing->kind != TOYSTORE_REFERENCE)
             continue;
         links_stand(moving->fs, &(struct seen){.file = standing->attributes.file},
-                    first ? moving->to : moving->from, step_listed, moving);
+                    first ? moving->to : moving->from, step_on_link_confirmed, moving);
         return;
     }
-    step_put(moving, MOVING_DONE, decided, moving);
+    step_put(moving, MOVING_DONE, step_on_commit, moving);
 }
 
-static void step_home_read(void *arg, int error, struct slice key, const struct toystore_op *said)
+static void step_on_location_read(void *arg, int error, struct slice key,
+                                  const struct toystore_op *location_op)
 {
     struct moving_name *moving = arg;
     (void)key;
     moving->knows_home = error == 0;
-    moving->home = *said;
-    list_next(moving);
+    moving->home = *location_op;
+    confirm_links_and_commit(moving);
 }
 
 void step_claimed(void *arg, const struct toystore_result *result)
@@ -152,14 +153,14 @@ void step_claimed(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK) {
         moving->claim = result->op;
         if (moves_one_directory(moving))
-            home_of(moving->fs, &moving->moved.attributes.file, step_home_read, moving);
+            home_of(moving->fs, &moving->moved.attributes.file, step_on_location_read, moving);
         else
-            list_next(moving);
-    } else if (result->status == TOYSTORE_CONFLICT) { /* something else stands at the new name */
+            confirm_links_and_commit(moving);
+    } else if (result->status == TOYSTORE_CONFLICT) { /* the new name has changed */
         moving_put(moving->fs, moving->from, NULL, &moving->moved, &moving->source, NULL,
-                   step_undone, moving);
+                   step_on_undone, moving);
     } else {
-        step_find(moving, error_of(result));
+        find_outcome(moving, error_of(result));
     }
 }
 
@@ -173,7 +174,7 @@ void step_begun(void *arg, const struct toystore_result *result)
     } else if (result->status == TOYSTORE_CONFLICT) {
         step_end(moving, -EAGAIN);
     } else {
-        step_find(moving, error_of(result));
+        find_outcome(moving, error_of(result));
     }
 }
 
@@ -189,8 +190,8 @@ struct toystore_attributes rename_whiteout(struct fs *fs)
                                         .file = fs->face.op_new(fs->face.arg)};
 }
 
-/* A file that stands elsewhere from now on says that it has come there. */
-static void moves_here(struct standing_at *standing)
+/* Records in a file's entry that it came to its name through a rename. */
+static void mark_as_renamed(struct standing_at *standing)
 {
     if (!kind_is_file(standing->kind))
         return;
@@ -210,7 +211,7 @@ void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, 
     match_of(&moving->source, &of->source->op, of->source->equal);
     standing_of(&moving->moved, of->source, of->from);
     moving->moved.attributes.ctime_ns = fs_wall_ns(fs);
-    moves_here(&moving->moved);
+    mark_as_renamed(&moving->moved);
     if (!absent) {
         match_of(&moving->target, &of->target->op, of->target->equal);
         standing_of(&moving->over, of->target, of->to);
@@ -219,7 +220,7 @@ void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, 
     if (of->exchange) {
         standing_of(&moving->behind, of->target, of->to);
         moving->behind.attributes.ctime_ns = moving->moved.attributes.ctime_ns;
-        moves_here(&moving->behind);
+        mark_as_renamed(&moving->behind);
     } else if (of->whiteout) {
         moving->behind.kind = TOYSTORE_SPECIAL;
         moving->behind.attributes = rename_whiteout(fs);

@@ -1,4 +1,4 @@
-/* steps: what rename/steps.c and rename/finish.c share. */
+/* steps: declarations shared by rename/steps.c and rename/finish.c. */
 #ifndef TOYSTORE_FS_RENAME_STEPS_H
 #define TOYSTORE_FS_RENAME_STEPS_H
 
@@ -6,27 +6,27 @@
 #include "entries/decided.h"
 #include "rename/rename.h"
 
-/* One of both names, from step 3 until it has no mark any more. */
+/* One of the two names, from step 3 until its intent record is replaced. */
 struct finishing {
     struct decided name;
-    struct moving_name *of, *next; /* next: it takes the name over */
+    struct moving_name *of, *next; /* next: the rename that takes the name over */
 };
 
 struct moving_name {
     struct fs *fs;
     struct slice from, to;                  /* owned */
-    struct standing_at moved, over, behind; /* behind: what stands at the old name in the end */
+    struct standing_at moved, over, behind; /* source entry, target entry, final entry at `from` */
     struct toystore_op move, session, claim;
-    struct match source, target; /* what is replaced there */
+    struct match source, target; /* the versions that the next puts replace */
     bool tied;
     bool exchange;
     bool knows_home;
-    struct toystore_op home;    /* the version that said where the directory is, before step 3 */
-    struct turn **turn, *taken; /* taken: over from there */
+    struct toystore_op home;    /* version of the location record, read before step 3 */
+    struct turn **turn, *taken; /* the caller's rename lock; that lock, once taken over */
     struct firm_hold hold;
     struct finishing new_name, old_name;
-    unsigned taken_over; /* by this one and those before it */
-    unsigned listed;     /* names of the files that are in file records, so far */
+    unsigned taken_over; /* consecutive takeovers up to this rename */
+    unsigned listed;     /* how many of the two entries have had their link confirmed */
     int error;
     void (*done)(void *arg, int error);
     void *arg;
@@ -38,18 +38,20 @@ static inline bool moves_one_directory(const struct moving_name *moving)
 }
 
 /* ---- rename/steps.c ---- */
-/* Step 1, over `source`; step 2 (MOVING_CLAIM), over `target`, or 3. */
+/* step_begin() puts step 1, conditional on `source`. step_put() puts step 2 (MOVING_CLAIM),
+ * conditional on `target`, or step 3 (MOVING_DONE). */
 void step_begin(struct moving_name *moving, toystore_done_fn *done, void *arg);
 void step_put(struct moving_name *moving, enum moving_state state, toystore_done_fn *done,
               void *arg);
-toystore_done_fn step_begun, step_claimed; /* go on behind 1 and 2 */
+toystore_done_fn step_begun, step_claimed; /* continue after steps 1 and 2 */
 void step_end(struct moving_name *moving, int error);
 
 /* ---- rename/finish.c ---- */
-/* Step 3 has put `done`. */
+/* Starts steps 4 and 5. `done` is the version that step 3 has put. */
 void finish_begin(struct moving_name *moving, const struct toystore_op *done);
-/* Is the key a name of an earlier rename, which is to leave `wanted` there? Then that makes this
- * one's step 1 (`moved` is wanted) or 2 (`over`) instead, when it is time. */
+/* Returns true if `key` belongs to an earlier rename that will leave `wanted` there, and can be
+ * taken over. That rename then puts this one's step 1 (if `wanted` is `moved`) or step 2 (`over`)
+ * in place of its own step. */
 bool finish_hands_over(struct moving_name *moving, struct slice key,
                        const struct standing_at *wanted);
 

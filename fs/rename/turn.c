@@ -1,9 +1,7 @@
-/* turn: one directory at a time is moved between parents, in the whole cluster: two mounts could
- * make a circle of two that each moves below the other.
+/* turn: the cluster-wide rename lock. Only one directory at a time moves to another parent;
+ * otherwise two mounts could each move a directory below the other's and create a cycle.
  *
- * The turn is a lock like those of files (locks/locks.h), on a file that nobody has.
- *
- * Enters from rename/directory.c; leaves to locks/locks.c. */
+ * It is an ordinary file lock (locks/locks.h) on a file that does not exist. */
 #include "rename/rename.h"
 #include "locks/locks_priv.h"
 
@@ -13,7 +11,7 @@ struct turn {
     struct fs *fs;
     struct lock lock;
     uint64_t until_ns;
-    void (*taken)(void *arg, int error, struct turn *turn);
+    void (*done)(void *arg, int error, struct turn *turn);
     void *arg;
 };
 
@@ -22,13 +20,13 @@ static struct inode *turn_inode(struct fs *fs)
     if (fs->locks->turn == NULL) {
         fs->locks->turn = inode_new(fs);
         fs->locks->turn->seen.kind = TOYSTORE_FILE;
-        fs->locks->turn->seen.file.sequence = 1; /* no file's: their sessions are not zero */
+        fs->locks->turn->seen.file.sequence = 1; /* unique: real ids have a nonzero session */
     }
     return fs->locks->turn;
 }
 
-static void take_ask(struct turn *turn, enum asked asked,
-                     void (*done)(void *arg, int error, const struct lock *blocker))
+static void submit_request(struct turn *turn, enum asked asked,
+                           void (*done)(void *arg, int error, const struct lock *blocker))
 {
     struct asking *asking = base_alloc(sizeof *asking);
     *asking = (struct asking){
@@ -36,45 +34,45 @@ static void take_ask(struct turn *turn, enum asked asked,
     locks_ask(turn_inode(turn->fs), asking);
 }
 
-static void ask_again(void *arg);
+static void acquire_retry(void *arg);
 
-/* Who asks for a lock is soon told that the record's owners do not answer; who renames waits for
- * them as long as for any others. A turn that comes later than that, behind a mount that has died,
- * is of no use: the program has been told that its rename failed. */
-static void taken(void *arg, int error, const struct lock *blocker)
+/* Handles the result of the lock request. That request fails quickly if the replicas do not answer,
+ * so it is retried for the usual request timeout. A lock that is granted after the timeout, for
+ * example because its holder died, is released, and the rename fails. */
+static void acquire_on_reply(void *arg, int error, const struct lock *blocker)
 {
     struct turn *turn = arg;
     struct store_face *face = &turn->fs->face;
     (void)blocker;
     if (error == -ENOLCK && fs_now_ns(turn->fs) < turn->until_ns) {
-        face->after(face->arg, LOCK_YIELD_MS, ask_again, turn);
+        face->after(face->arg, LOCK_YIELD_MS, acquire_retry, turn);
         return;
     }
     if (error == 0 && fs_now_ns(turn->fs) >= turn->until_ns) {
-        turn->taken(turn->arg, -ETIMEDOUT, NULL);
+        turn->done(turn->arg, -ETIMEDOUT, NULL);
         turn_give(turn);
         return;
     }
     if (error == -ENOLCK)
         error = -EIO;
-    turn->taken(turn->arg, error, error < 0 ? NULL : turn);
+    turn->done(turn->arg, error, error < 0 ? NULL : turn);
     if (error < 0)
         free(turn);
 }
 
-static void ask_again(void *arg)
+static void acquire_retry(void *arg)
 {
-    take_ask(arg, ASKED_LOCK, taken);
+    submit_request(arg, ASKED_LOCK, acquire_on_reply);
 }
 
 void turn_take(struct fs *fs, void (*done)(void *arg, int error, struct turn *turn), void *arg)
 {
     struct turn *turn = base_alloc(sizeof *turn);
-    *turn = (struct turn){.fs = fs, .taken = done, .arg = arg};
+    *turn = (struct turn){.fs = fs, .done = done, .arg = arg};
     turn->lock = (struct lock){
         .flock = true, .exclusive = true, .owner = ++fs->locks->turns, .last = UINT64_MAX};
     turn->until_ns = fs_now_ns(fs) + (uint64_t)fs->config.timeout_ms * 1000000;
-    take_ask(turn, ASKED_LOCK, taken);
+    submit_request(turn, ASKED_LOCK, acquire_on_reply);
 }
 
 struct toystore_op turn_session(const struct turn *turn)
@@ -83,7 +81,7 @@ struct toystore_op turn_session(const struct turn *turn)
     return locked ? locked->session : (struct toystore_op){0};
 }
 
-static void given(void *arg, int error, const struct lock *blocker)
+static void release_on_reply(void *arg, int error, const struct lock *blocker)
 {
     (void)error;
     (void)blocker;
@@ -92,5 +90,5 @@ static void given(void *arg, int error, const struct lock *blocker)
 
 void turn_give(struct turn *turn)
 {
-    take_ask(turn, ASKED_UNLOCK, given);
+    submit_request(turn, ASKED_UNLOCK, release_on_reply);
 }
