@@ -1,7 +1,6 @@
-/* acl: see store/acl.h. A list is a version and entries of 8 bytes: a tag, permissions, an id;
- * little endian, and ordered by tag: owner, users, group, groups, mask, others.
- *
- * Enters from the file layer; leaves nowhere. */
+/* acl: POSIX ACLs (see store/acl.h). An ACL is a version followed by little-endian entries of 8
+ * bytes: tag, permissions, id. Entries are ordered by tag: owner, users, group, groups, mask,
+ * others. */
 #include "store/acl.h"
 
 #include <linux/posix_acl.h>
@@ -26,7 +25,7 @@ static entry entry_at(struct slice acl, size_t index)
     return (entry){le16toh(raw.e_tag), le16toh(raw.e_perm), le32toh(raw.e_id)};
 }
 
-/* What may stand behind `last`. NONE: the beginning. */
+/* Returns true if `tag` may follow the tag `last`, which is NONE for the first entry. */
 static bool follows(uint32_t last, uint32_t tag)
 {
     switch (tag) {
@@ -65,8 +64,8 @@ bool acl_valid(struct slice acl)
     return last == ACL_OTHER && (masked || !named);
 }
 
-/* By how much the bits of an entry are shifted in a mode; -1: it has none there. Where there is a
- * mask, the group's bits are the mask's. */
+/* Returns the position of an entry's permission bits in a mode, or -1 if it has none. If the ACL
+ * has a mask, the mode's group bits are those of the mask. */
 static int shift_of(uint32_t tag, bool masked)
 {
     switch (tag) {
@@ -118,7 +117,7 @@ struct blob *acl_chmod(struct slice access_acl, uint32_t mode)
     return changed;
 }
 
-/* Owner, group and others alone say no more than a mode. */
+/* An ACL with only owner, group and others is equivalent to a mode. */
 static bool is_more_than_mode(struct slice acl)
 {
     return entry_count(acl) > 3;

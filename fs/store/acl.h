@@ -1,7 +1,7 @@
-/* acl: POSIX access control lists, as the kernel writes them into extended attributes.
+/* acl: POSIX access control lists, in the kernel's format for extended attributes.
  *
- * With -o acl the kernel enforces them. The file system keeps a list and the permission bits of its
- * file the same: each call below is for one place where either of them changes. */
+ * With -o acl the kernel enforces them. The file system keeps a file's ACL and its permission bits
+ * consistent; each function below handles one way in which either changes. */
 #ifndef TOYSTORE_FS_STORE_ACL_H
 #define TOYSTORE_FS_STORE_ACL_H
 
@@ -10,20 +10,20 @@
 #define ACL_ACCESS  "system.posix_acl_access"
 #define ACL_DEFAULT "system.posix_acl_default" /* directories only */
 
-/* Something is made in a directory. `default_acl` is the directory's ACL_DEFAULT, or empty. `mode`
- * is what was asked for and becomes what it gets; the umask counts only where there is no default
- * ACL. Returns the new entry's ACL_ACCESS, which the caller owns; NULL: it needs none. A new
- * directory also takes its parent's ACL_DEFAULT over as it is, a symlink nothing. */
+/* Computes the mode and ACL of a new entry. `default_acl` is its directory's ACL_DEFAULT, or empty.
+ * `mode` is the requested mode on input and the actual mode on output; the umask applies only
+ * without a default ACL. Returns the entry's ACL_ACCESS, which the caller owns, or NULL if it needs
+ * none. A new directory also inherits ACL_DEFAULT unchanged, and a symlink inherits nothing. */
 struct blob *acl_inherit(struct slice default_acl, uint32_t umask, uint32_t *mode);
 
-/* A file gets another mode: returns its new ACL_ACCESS, which the caller owns. */
+/* Returns a file's ACL_ACCESS after a chmod to `mode`. The caller owns the result. */
 struct blob *acl_chmod(struct slice access_acl, uint32_t mode);
 
-/* ACL_ACCESS is set: `mode` becomes what it says. 1: the list must be kept; 0: it says no more than
- * the mode, and the attribute goes; -EINVAL: it is no list. */
+/* Updates `mode` to match a new ACL_ACCESS. Returns 1 if the ACL must be stored, 0 if it is
+ * equivalent to the mode and the attribute is to be removed, or -EINVAL if it is malformed. */
 int acl_set_access(struct slice access_acl, uint32_t *mode);
 
-/* ACL_DEFAULT may be set only to what this is true of. */
+/* Returns true if `acl` is well formed. ACL_DEFAULT may be set only to such a value. */
 bool acl_valid(struct slice acl);
 
 #endif

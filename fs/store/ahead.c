@@ -1,28 +1,26 @@
-/* ahead: see ahead.h.
- *
- * Enters from inodes/way.c and store/submit.c; leaves to store/submit.c. */
+/* ahead: metadata prefetch (see ahead.h). */
 #include "store/ahead.h"
 
 #include <stdlib.h>
 
-enum { NAMES_AHEAD = 128 };
+enum { PREFETCH_ENTRIES = 128 };
 
-struct ahead {
+struct prefetch {
     struct list link; /* in fs->store.ahead */
     struct fs *fs;
     struct blob *key;
-    bool names; /* of the directory whose entries stand below the key */
+    bool is_listing; /* a listing; `key` is the directory's prefix */
     bool late;
     uint64_t begun_ns, timer;
     struct list waiters;
 };
 
-static void ahead_release(struct ahead *ahead)
+static void wake_waiters(struct prefetch *prefetch)
 {
     struct list *link;
     struct list waiters;
     list_init(&waiters);
-    while ((link = list_pop_front(&ahead->waiters)) != NULL)
+    while ((link = list_pop_front(&prefetch->waiters)) != NULL)
         list_push_back(&waiters, link);
     while ((link = list_pop_front(&waiters)) != NULL) {
         struct waiter *waiter = container_of(link, struct waiter, link);
@@ -31,49 +29,49 @@ static void ahead_release(struct ahead *ahead)
     }
 }
 
-static void ahead_answered(void *arg, const struct toystore_result *result)
+static void prefetch_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct ahead *ahead = arg;
-    (void)result; /* who wants it asks for it */
-    if (ahead->timer)
-        ahead->fs->face.cancel(ahead->fs->face.arg, ahead->timer);
-    list_remove(&ahead->link);
-    ahead_release(ahead);
-    blob_unref(&ahead->key);
-    free(ahead);
+    struct prefetch *prefetch = arg;
+    (void)result; /* the waiters read it from the node's cache */
+    if (prefetch->timer)
+        prefetch->fs->face.cancel(prefetch->fs->face.arg, prefetch->timer);
+    list_remove(&prefetch->link);
+    wake_waiters(prefetch);
+    blob_unref(&prefetch->key);
+    free(prefetch);
 }
 
-static void ahead_ask(struct fs *fs, enum toystore_request_type type, struct slice key)
+static void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key)
 {
-    bool names = type == TOYSTORE_LIST;
+    bool is_listing = type == TOYSTORE_LIST;
     LIST_EACH(link, &fs->store.ahead)
     {
-        const struct ahead *other = container_of(link, struct ahead, link);
-        if (other->names == names && slice_equal(blob_slice(other->key), key))
+        const struct prefetch *other = container_of(link, struct prefetch, link);
+        if (other->is_listing == is_listing && slice_equal(blob_slice(other->key), key))
             return;
     }
-    struct ahead *ahead = base_alloc(sizeof *ahead);
-    *ahead = (struct ahead){.fs = fs, .key = blob_copy(key), .names = names};
-    ahead->begun_ns = fs_now_ns(fs);
-    list_init(&ahead->waiters);
+    struct prefetch *prefetch = base_alloc(sizeof *prefetch);
+    *prefetch = (struct prefetch){.fs = fs, .key = blob_copy(key), .is_listing = is_listing};
+    prefetch->begun_ns = fs_now_ns(fs);
+    list_init(&prefetch->waiters);
     struct toystore_request request = {.type = type,
                                        .key = bytes_of(key),
-                                       .limit = names ? NAMES_AHEAD : 0,
+                                       .limit = is_listing ? PREFETCH_ENTRIES : 0,
                                        .deadline_ms = REMEMBERED_MS};
-    fs_submit(fs, &request, ahead_answered, ahead);
-    list_push_back(&fs->store.ahead, &ahead->link);
+    fs_submit(fs, &request, prefetch_on_reply, prefetch);
+    list_push_back(&fs->store.ahead, &prefetch->link);
 }
 
 void ahead_name(struct fs *fs, struct slice key)
 {
-    ahead_ask(fs, TOYSTORE_STAT, key);
+    prefetch_submit(fs, TOYSTORE_STAT, key);
 }
 
 void ahead_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
     file_record_key(&key, file);
-    ahead_ask(fs, TOYSTORE_GET, file_key_slice(&key));
+    prefetch_submit(fs, TOYSTORE_GET, file_key_slice(&key));
 }
 
 void ahead_home(struct fs *fs, const struct toystore_op *directory)
@@ -81,57 +79,58 @@ void ahead_home(struct fs *fs, const struct toystore_op *directory)
     struct file_key key;
     dirs_key(&key, directory);
     if (!fs->config.asks_always)
-        ahead_ask(fs, TOYSTORE_GET, file_key_slice(&key));
+        prefetch_submit(fs, TOYSTORE_GET, file_key_slice(&key));
 }
 
 void ahead_names(struct fs *fs, struct slice directory)
 {
-    ahead_ask(fs, TOYSTORE_LIST, directory);
+    prefetch_submit(fs, TOYSTORE_LIST, directory);
 }
 
-/* ---- who asks for the same ---- */
+/* ---- requests that wait for a prefetch ---- */
 
-static bool ahead_brings(const struct ahead *ahead, const struct toystore_request *request)
+static bool prefetch_covers(const struct prefetch *prefetch, const struct toystore_request *request)
 {
     struct slice key = slice_from(request->key);
-    if (ahead->late || (request->type != TOYSTORE_STAT && request->type != TOYSTORE_GET))
+    if (prefetch->late || (request->type != TOYSTORE_STAT && request->type != TOYSTORE_GET))
         return false;
-    if (!ahead->names)
-        return slice_equal(blob_slice(ahead->key), key);
+    if (!prefetch->is_listing)
+        return slice_equal(blob_slice(prefetch->key), key);
     return request->type == TOYSTORE_STAT && key.size > 0 &&
-           slice_equal(blob_slice(ahead->key), key_parent_of(key));
+           slice_equal(blob_slice(prefetch->key), key_parent_of(key));
 }
 
-static void ahead_late(void *arg)
+static void prefetch_on_timeout(void *arg)
 {
-    struct ahead *ahead = arg;
-    ahead->timer = 0;
-    ahead->late = true;
-    ahead_release(ahead);
+    struct prefetch *prefetch = arg;
+    prefetch->timer = 0;
+    prefetch->late = true;
+    wake_waiters(prefetch);
 }
 
-/* It may need a member that is far away, or does not answer: so it has half as long again as it has
- * taken so far, in which others have answered. */
-static void ahead_hurry(struct ahead *ahead)
+/* Limits the wait to half the time that the prefetch has taken so far, during which other requests
+ * were answered. The prefetch may depend on a member that is distant or unresponsive. */
+static void prefetch_limit_wait(struct prefetch *prefetch)
 {
-    struct store_face *face = &ahead->fs->face;
-    uint64_t taken_ms = (fs_now_ns(ahead->fs) - ahead->begun_ns) / 1000000;
-    if (ahead->timer == 0)
-        ahead->timer = face->after(face->arg, 1 + (unsigned)taken_ms / 2, ahead_late, ahead);
+    struct store_face *face = &prefetch->fs->face;
+    uint64_t elapsed_ms = (fs_now_ns(prefetch->fs) - prefetch->begun_ns) / 1000000;
+    if (prefetch->timer == 0)
+        prefetch->timer =
+            face->after(face->arg, 1 + (unsigned)elapsed_ms / 2, prefetch_on_timeout, prefetch);
 }
 
 bool ahead_wait(struct fs *fs, const struct toystore_request *request,
-                void (*go_on)(void *arg, int error), void *arg)
+                void (*resume)(void *arg, int error), void *arg)
 {
     LIST_EACH(link, &fs->store.ahead)
     {
-        struct ahead *ahead = container_of(link, struct ahead, link);
-        if (!ahead_brings(ahead, request))
+        struct prefetch *prefetch = container_of(link, struct prefetch, link);
+        if (!prefetch_covers(prefetch, request))
             continue;
         struct waiter *waiter = base_alloc(sizeof *waiter);
-        *waiter = (struct waiter){.done = go_on, .arg = arg};
-        list_push_back(&ahead->waiters, &waiter->link);
-        ahead_hurry(ahead);
+        *waiter = (struct waiter){.done = resume, .arg = arg};
+        list_push_back(&prefetch->waiters, &waiter->link);
+        prefetch_limit_wait(prefetch);
         return true;
     }
     return false;

@@ -1,10 +1,10 @@
-/* budget: the bytes that a mount, or all transfers of a server, may keep in memory together. */
+/* budget: the memory budget of a mount, or of all transfers of a server together. */
 #ifndef TOYSTORE_FS_STORE_BUDGET_H
 #define TOYSTORE_FS_STORE_BUDGET_H
 
 #include "base/list.h"
 
-/* Stored segments whose bytes are here, too. */
+/* Stored segments whose data is also in memory. */
 struct segment_cache {
     struct list segments; /* oldest first */
     size_t bytes, max;
@@ -12,9 +12,9 @@ struct segment_cache {
 
 struct fs_memory {
     size_t unsent;                /* written bytes that no chunk holds yet */
-    struct list room_waiters;     /* writes that wait until there are fewer */
-    struct segment_cache passing; /* read or written as a whole: the kernel keeps those bytes */
-    struct segment_cache kept;    /* read here and there, in memory that the machine can spare */
+    struct list room_waiters;     /* writes that wait for `unsent` to fall */
+    struct segment_cache passing; /* read or written sequentially; the kernel caches these too */
+    struct segment_cache kept;    /* read randomly; uses the machine's spare memory */
 };
 
 enum { CACHED_MAX = 48 << 20 };

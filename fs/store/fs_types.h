@@ -1,4 +1,4 @@
-/* fs_types: how a file system is set up, who asks it, and what is answered. */
+/* fs_types: the configuration of a file system, the identity of a caller, and request results. */
 #ifndef TOYSTORE_FS_STORE_FS_TYPES_H
 #define TOYSTORE_FS_STORE_FS_TYPES_H
 
@@ -13,58 +13,60 @@ struct fs;
 
 enum { FS_ROOT = 1, FS_TIMEOUT_MS = 30000, FS_KNOWN_MAX = 1 << 17 };
 
-/* Where a lock holds: in all mounts; in this one alone, and is the kernel's; or it is refused. */
+/* The scope of locks: all mounts; this mount only, handled by the kernel; or locks are refused. */
 enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
 
 struct fs_config {
     struct store_face face;
-    uint32_t root_uid, root_gid, root_mode; /* of a root directory that nobody has changed */
+    uint32_t root_uid, root_gid, root_mode; /* defaults for the root directory */
     unsigned timeout_ms;                    /* of one request; 0: FS_TIMEOUT_MS */
-    bool asks_always;                       /* the node remembers nothing that it was shown */
+    bool asks_always;                       /* the node's cache is off */
     bool show_conflicts;                    /* siblings are listed beside their names */
-    /* The control directory's reports, as toystore_report; NULL: there is none. */
+    /* Returns a report for the control directory, like toystore_report(). NULL: no reports. */
     char *(*report)(void *arg, const char *what);
-    /* Tells the kernel that a node's attributes have changed; NULL: nobody to tell. */
+    /* Invalidates the kernel's cached attributes of a node. NULL: there is no such cache. */
     void (*invalidate)(void *arg, uint64_t node);
-    /* Has the kernel forget its pages of a range (size 0: to the end), and the attributes; `done`
-     * (may be NULL) when it has, never from inside. NULL: the kernel keeps none. */
+    /* Invalidates the kernel's pages in a range (size 0: to the end), and the attributes. Then
+     * calls `done`, which may be NULL, but never before returning. NULL: there is no page cache. */
     void (*drop_pages)(void *arg, uint64_t node, uint64_t offset, uint64_t size,
                        void (*done)(void *done_arg), void *done_arg);
-    /* Has the kernel write back what the process (0: unknown) has changed through mappings of
-     * `node` and other files; `done` when all of that was written here, never from inside. NULL:
-     * there are no mappings. */
+    /* Makes the kernel write back the pages that the process (0: unknown) has changed through
+     * mappings of `node` and other files. Calls `done` when all those writes have arrived, but
+     * never before returning. NULL: there are no mappings. */
     void (*write_back)(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
                        void *done_arg);
-    bool past;   /* it shows a moment, and nothing can change */
-    bool quotas; /* are heeded */
-    bool locks;  /* that hold in all mounts; else they are refused */
-    bool guest;  /* other file systems share its session, and do not know which files it has open */
-    bool exports;      /* nodes last, and are found by the handles that the kernel makes of them */
-    bool ends_session; /* which the nodes clear up after: see fs_drain */
-    /* The process that a thread is of; 0: unknown, since it has ended. NULL: each is its own. */
+    bool past;         /* a read-only view of a snapshot */
+    bool quotas;       /* enforce quotas */
+    bool locks;        /* support cluster-wide locks; otherwise locks are refused */
+    bool guest;        /* shares its session with file systems that do not know its open files */
+    bool exports;      /* NFS export: node ids persist, and resolve the kernel's file handles */
+    bool ends_session; /* end the session at unmount, so the nodes clean up; see fs_drain() */
+    /* Returns a thread's process, or 0 if the thread has ended. NULL: each thread is a process. */
     uint32_t (*process_of)(uint32_t thread);
     /* Both or neither; NULL: processes do not inherit open files. The parent is 0 if unknown. */
     uint32_t (*process_parent)(uint32_t process);
     bool (*process_has_ended)(uint32_t process);
-    /* Has the kernel forget a name, some time; NULL: it remembers none. */
+    /* Asks the kernel to drop a dentry, asynchronously. NULL: there is no dentry cache. */
     void (*forget)(void *arg, uint64_t parent, const char *name);
-    /* May something be mounted on a file or directory of this name, or below it? NULL: no. */
+    /* Returns true if there may be a mount point at or below an entry with this name. NULL:
+     * never. */
     bool (*mounted)(void *arg, struct slice name);
-    size_t known_max; /* names that it may remember before it is told to; 0: FS_KNOWN_MAX */
+    size_t known_max; /* names that the kernel may cache before eviction; 0: FS_KNOWN_MAX */
     void (*log)(void *arg, int level, const char *line); /* NULL: silent */
     void *arg;                                           /* of the hooks above */
 };
 
 struct fs_caller {
     uint32_t uid, gid;
-    uint32_t pid;      /* 0: unknown */
-    uint32_t umask;    /* for what is made, where its directory has no default ACL (store/acl.h) */
-    bool kills_set_id; /* this write, truncation or chown takes a file's set-id bits: S_ISUID, and
-                          S_ISGID where the group may execute it */
-    bool writes_back;  /* the kernel, with pages that were changed through a mapping */
+    uint32_t pid;   /* 0: unknown */
+    uint32_t umask; /* applies to a new entry unless there is a default ACL (store/acl.h) */
+    /* This write, truncation or chown clears S_ISUID, and also S_ISGID if the file is
+     * group-executable. */
+    bool kills_set_id;
+    bool writes_back; /* the kernel is writing back pages changed through a mapping */
 };
 
-/* What the reader of a handle must be told with its answer to open. */
+/* Flags for the kernel in the reply to an open. */
 enum { FS_OPEN_DIRECT = 1, FS_OPEN_KEEP_CACHE = 2, FS_OPEN_NO_FLUSH = 4 };
 
 enum fs_lock_type { FS_UNLOCK, FS_LOCK_SHARED, FS_LOCK_EXCLUSIVE };
@@ -73,7 +75,7 @@ struct fs_lock {
     enum fs_lock_type type;
     bool flock;           /* of flock(2), else of fcntl(2) */
     uint64_t owner;       /* a process, or an open file */
-    uint64_t handle;      /* that it is asked for by */
+    uint64_t handle;      /* the handle through which it is requested */
     uint64_t first, last; /* bytes; last UINT64_MAX: to the end */
     uint32_t pid;         /* 0: unknown */
 };
@@ -81,17 +83,17 @@ struct fs_lock {
 struct fs_answer {
     int error;           /* 0 or a negative errno; then nothing else is set */
     uint64_t node;       /* entries: the node, one lookup counted; rename: a directory's */
-    uint64_t exchanged;  /* rename: the node of a directory that has changed places with it */
+    uint64_t exchanged;  /* rename: the node of the exchanged directory */
     struct stat attr;    /* entries, getattr, setattr */
-    bool unsure;         /* entries: the attributes may not hold */
+    bool unsure;         /* entries: the attributes may be out of date */
     uint64_t handle;     /* open, create, opendir */
     unsigned open;       /* FS_OPEN_ bits */
     const char *text;    /* readlink */
     size_t size;         /* write; read: all of iov; readdir */
     uint64_t offset;     /* seek */
-    struct slice bytes;  /* getxattr: the value; listxattr: names, each closed by a NUL; borrowed */
-    struct fs_lock lock; /* fs_lock_test: the one in the way, or UNLOCK */
-    struct iovec *iov;   /* read: borrowed until the answer returns */
+    struct slice bytes;  /* getxattr: the value; listxattr: NUL-terminated names; borrowed */
+    struct fs_lock lock; /* fs_lock_test(): the conflicting lock, or FS_UNLOCK */
+    struct iovec *iov;   /* read: borrowed until the callback returns */
     size_t iov_count;
     uint64_t room_size, room_free; /* statfs: bytes */
     uint64_t files, files_free;    /* statfs: of a quota; 0: there is none */

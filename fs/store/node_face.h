@@ -1,10 +1,11 @@
-/* node_face: the store that a node in this process is, for the file layer. */
+/* node_face: the file layer's backend on the node that is embedded in this process. */
 #ifndef TOYSTORE_FS_STORE_NODE_FACE_H
 #define TOYSTORE_FS_STORE_NODE_FACE_H
 
 #include "store/store_face.h"
 
-/* Keeps the pointer: *node is set to NULL once the node is freed, and its timers with it. */
+/* Returns the backend, which keeps the pointer `node`. The caller sets *node to NULL once the node,
+ * and with it its timers, is freed. */
 struct store_face node_face(struct toystore **node);
 
 #endif

@@ -1,4 +1,5 @@
-/* past_face: see past_face.h. Pieces of files never change: those that a moment needs are there. */
+/* past_face: the snapshot backend (see past_face.h). Chunks and extent pages are immutable, and
+ * those that a snapshot needs are retained, so requests for them pass through unchanged. */
 #include "store/past_face.h"
 
 #include <errno.h>
@@ -19,67 +20,67 @@ bool past_request(struct toystore_request *request, uint64_t at_us)
     case TOYSTORE_PUT:
     case TOYSTORE_STORE:
     case TOYSTORE_USE:
-    case TOYSTORE_SUM: /* the index has the present alone */
+    case TOYSTORE_SUM: /* the index covers only the current state */
         return false;
     default:
         return true;
     }
 }
 
-static int face_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
-                       void *done_arg)
+static int backend_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
+                          void *done_arg)
 {
-    const struct past_face *past = arg;
-    struct toystore_request asked = *request;
-    if (!past_request(&asked, past->at_us))
+    const struct past_face *snapshot = arg;
+    struct toystore_request converted = *request;
+    if (!past_request(&converted, snapshot->at_us))
         return -EROFS;
-    return past->now.submit(past->now.arg, &asked, done, done_arg);
+    return snapshot->now.submit(snapshot->now.arg, &converted, done, done_arg);
 }
 
-static struct toystore_op face_op_new(void *arg)
+static struct toystore_op backend_op_new(void *arg)
 {
-    const struct past_face *past = arg;
-    return past->now.op_new(past->now.arg);
+    const struct past_face *snapshot = arg;
+    return snapshot->now.op_new(snapshot->now.arg);
 }
 
-static uint64_t face_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
+static uint64_t backend_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
 {
-    const struct past_face *past = arg;
-    return past->now.after(past->now.arg, ms, fire, fire_arg);
+    const struct past_face *snapshot = arg;
+    return snapshot->now.after(snapshot->now.arg, ms, fire, fire_arg);
 }
 
-static void face_cancel(void *arg, uint64_t timer)
+static void backend_cancel(void *arg, uint64_t timer)
 {
-    const struct past_face *past = arg;
-    past->now.cancel(past->now.arg, timer);
+    const struct past_face *snapshot = arg;
+    snapshot->now.cancel(snapshot->now.arg, timer);
 }
 
-static uint64_t face_now_ns(void *arg)
+static uint64_t backend_now_ns(void *arg)
 {
-    const struct past_face *past = arg;
-    return past->now.now_ns(past->now.arg);
+    const struct past_face *snapshot = arg;
+    return snapshot->now.now_ns(snapshot->now.arg);
 }
 
-static int64_t face_wall_ns(void *arg)
+static int64_t backend_wall_ns(void *arg)
 {
-    const struct past_face *past = arg;
-    return past->now.wall_ns(past->now.arg);
+    const struct past_face *snapshot = arg;
+    return snapshot->now.wall_ns(snapshot->now.arg);
 }
 
-static unsigned face_protocol(void *arg)
+static unsigned backend_protocol(void *arg)
 {
-    const struct past_face *past = arg;
-    return past->now.protocol(past->now.arg);
+    const struct past_face *snapshot = arg;
+    return snapshot->now.protocol(snapshot->now.arg);
 }
 
-struct store_face past_face(struct past_face *past)
+struct store_face past_face(struct past_face *snapshot)
 {
-    return (struct store_face){.arg = past,
-                               .submit = face_submit,
-                               .op_new = face_op_new,
-                               .after = face_after,
-                               .cancel = face_cancel,
-                               .now_ns = face_now_ns,
-                               .wall_ns = face_wall_ns,
-                               .protocol = face_protocol};
+    return (struct store_face){.arg = snapshot,
+                               .submit = backend_submit,
+                               .op_new = backend_op_new,
+                               .after = backend_after,
+                               .cancel = backend_cancel,
+                               .now_ns = backend_now_ns,
+                               .wall_ns = backend_wall_ns,
+                               .protocol = backend_protocol};
 }

@@ -1,17 +1,18 @@
-/* past_face: the store as it was at a moment that is kept, for the file layer. */
+/* past_face: a read-only backend for the file layer that shows the store at a snapshot. */
 #ifndef TOYSTORE_FS_STORE_PAST_FACE_H
 #define TOYSTORE_FS_STORE_PAST_FACE_H
 
 #include "store/store_face.h"
 
-/* The same request, asked of that time. False: it would change something. */
+/* Converts `request` to read the snapshot at `at_us`. Returns false if a snapshot cannot serve it:
+ * a write or a usage request. */
 bool past_request(struct toystore_request *request, uint64_t at_us);
 
 struct past_face {
     struct store_face now;
     uint64_t at_us;
 };
-/* Keeps the pointer. */
+/* Returns the backend, which keeps the pointer `past`. */
 struct store_face past_face(struct past_face *past);
 
 #endif

@@ -1,4 +1,4 @@
-/* xattr_row: extended attributes as a row of bytes; every change makes a new one. */
+/* xattr_row: encoded lists of extended attributes. Every change builds a new list. */
 #include "store/xattr_row.h"
 
 #include "base/buf.h"
@@ -9,11 +9,12 @@
 enum { HEAD_SIZE = 5, EXTRA_FORMAT = 2 };
 
 struct attribute {
-    struct slice name, value, whole;
+    struct slice name, value, encoded;
 };
 
-/* The first of the row, which then begins behind it. False: there is none, or it is malformed. */
-static bool next(struct slice *in, struct attribute *ret)
+/* Decodes the first attribute of `in` and advances past it. Returns false at the end, or if the
+ * attribute is malformed. */
+static bool next_attribute(struct slice *in, struct attribute *ret)
 {
     if (in->size < HEAD_SIZE)
         return false;
@@ -26,12 +27,12 @@ static bool next(struct slice *in, struct attribute *ret)
     size_t size = HEAD_SIZE + name_size + value_size;
     *ret = (struct attribute){.name = slice_of(in->data + HEAD_SIZE, name_size),
                               .value = slice_of(in->data + HEAD_SIZE + name_size, value_size),
-                              .whole = slice_of(in->data, size)};
+                              .encoded = slice_of(in->data, size)};
     *in = slice_of(in->data + size, in->size - size);
     return true;
 }
 
-static void put(struct buf *out, struct slice name, struct slice value)
+static void append_attribute(struct buf *out, struct slice name, struct slice value)
 {
     uint8_t head[HEAD_SIZE] = {(uint8_t)name.size};
     for (size_t i = 0; i < 4; i++)
@@ -47,7 +48,7 @@ bool xattr_check(struct slice xattrs)
     struct slice last = {0};
     if (xattrs.size > FILE_XATTRS_MAX)
         return false;
-    while (next(&xattrs, &attribute)) {
+    while (next_attribute(&xattrs, &attribute)) {
         if (slice_compare(last, attribute.name) >= 0)
             return false;
         last = attribute.name;
@@ -58,7 +59,7 @@ bool xattr_check(struct slice xattrs)
 int xattr_get(struct slice xattrs, struct slice name, struct slice *ret_value)
 {
     struct attribute attribute;
-    while (next(&xattrs, &attribute))
+    while (next_attribute(&xattrs, &attribute))
         if (slice_equal(attribute.name, name)) {
             *ret_value = attribute.value;
             return 0;
@@ -80,27 +81,27 @@ int xattr_set(struct slice xattrs, struct slice name, struct slice value, int fl
 {
     struct slice old;
     int error = check_request(name, value, flags);
-    bool there = xattr_get(xattrs, name, &old) == 0;
-    if (error == 0 && there && (flags & XATTR_CREATE))
+    bool exists = xattr_get(xattrs, name, &old) == 0;
+    if (error == 0 && exists && (flags & XATTR_CREATE))
         error = -EEXIST;
-    if (error == 0 && !there && (flags & XATTR_REPLACE))
+    if (error == 0 && !exists && (flags & XATTR_REPLACE))
         error = -ENODATA;
     if (error < 0)
         return error;
     struct buf out = {0};
     struct attribute attribute;
     bool placed = false;
-    while (next(&xattrs, &attribute)) {
+    while (next_attribute(&xattrs, &attribute)) {
         int order = slice_compare(name, attribute.name);
         if (order <= 0 && !placed) {
-            put(&out, name, value);
+            append_attribute(&out, name, value);
             placed = true;
         }
         if (order != 0)
-            buf_append(&out, attribute.whole.data, attribute.whole.size);
+            buf_append(&out, attribute.encoded.data, attribute.encoded.size);
     }
     if (!placed)
-        put(&out, name, value);
+        append_attribute(&out, name, value);
     if (out.size > FILE_XATTRS_MAX) {
         buf_free(&out);
         return -ENOSPC;
@@ -116,9 +117,9 @@ int xattr_remove(struct slice xattrs, struct slice name, struct blob **ret_xattr
     if (xattr_get(xattrs, name, &old) < 0)
         return -ENODATA;
     struct buf out = {0};
-    while (next(&xattrs, &attribute))
+    while (next_attribute(&xattrs, &attribute))
         if (!slice_equal(attribute.name, name))
-            buf_append(&out, attribute.whole.data, attribute.whole.size);
+            buf_append(&out, attribute.encoded.data, attribute.encoded.size);
     *ret_xattrs = buf_take(&out);
     return 0;
 }
@@ -127,7 +128,7 @@ struct blob *xattr_names(struct slice xattrs)
 {
     struct attribute attribute;
     struct buf out = {0};
-    while (next(&xattrs, &attribute)) {
+    while (next_attribute(&xattrs, &attribute)) {
         buf_append(&out, attribute.name.data, attribute.name.size);
         buf_append(&out, "", 1);
     }
