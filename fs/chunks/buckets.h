@@ -1,55 +1,59 @@
-/* buckets: the names of a file that has many. Its record lists the first 100. Each further one
- * stands in a bucket, one of up to 128 lists, by a hash of the name: so the next name costs no more
- * than the hundredth did, and so does removing it.
+/* buckets: link buckets, for files with many hard links. The file record lists the first 100 names.
+ * Each further name is hashed into one of up to 128 buckets, so adding or removing it costs no more
+ * than the hundredth did.
  *
- * For the record a bucket is one more name, under the same rules (chunks/links.c): it is listed,
- * then put, then the record is put once more; it refers to the file as long as it is there. And a
- * bucket is a record of its own, which lists names, knows which are in doubt, and goes with the
- * last of them. A name is in the record, or else in its bucket.
+ * The file record treats a bucket as one more name, under the same rules (chunks/links.c): the
+ * bucket is listed, then put, and then the record is put again. It refers to the file for as long
+ * as it exists. A bucket is also a record itself: it lists names, marks those that are in doubt,
+ * and is deleted with its last name. A name is either in the file record or in its bucket.
  *
- * Beside each bucket the record says how many names it lists, for st_nlink alone. That is put after
- * the bucket, so a mount that is killed in between leaves a wrong number; who looks at the file
- * when nobody has changed its names for some minutes has that bucket counted (buckets_recount). */
+ * The file record also stores the number of names in each bucket, only for st_nlink. That number is
+ * put after the bucket, so it is wrong if the mount is killed in between. A mount that reads the
+ * file when its names have not changed for some minutes recounts the bucket (buckets_recount()). */
 #ifndef TOYSTORE_FS_CHUNKS_BUCKETS_H
 #define TOYSTORE_FS_CHUNKS_BUCKETS_H
 
 #include "chunks/links.h"
 
 enum {
-    NAMES_IN_RECORD = 100, /* then buckets begin */
+    NAMES_IN_RECORD = 100, /* further names go into buckets */
     LINKS_MAX = 65000      /* as ext4 */
 };
 
-/* What this mount has put last: who adds a name comes back to it soon. */
+/* The last bucket that this mount has put. Adding a name puts the same bucket again soon. */
 struct last_bucket {
     struct toystore_op file, op;
     struct toystore_attributes attributes;
     struct blob *value;
 };
 
-/* ---- between chunks/links.c, chunks/burial.c and chunks/buckets.c ---- */
+/* ---- shared by chunks/links.c, chunks/burial.c and chunks/buckets.c ---- */
 
-/* Is the name none of the record's, but one of a bucket? `comes`: it may be new, and need one. */
+/* Returns true if `key` belongs in a bucket instead of the file record. `comes`: the name may be
+ * new, and may need a new bucket. */
 bool buckets_take(const struct fs *fs, const struct links_version *record, struct slice key,
                   bool comes);
-/* As links_add, links_stand and links_unsure, once the record is known. */
+/* Performs links_add(), links_stand() or links_unsure() for a name in a bucket, given the file
+ * record. */
 void buckets_change(struct fs *fs, const struct links_version *record, enum links_change change,
                     struct slice key, struct slice leaves, links_done_fn *done, void *arg);
 void buckets_put(struct fs *fs, const struct toystore_op *bucket, const struct links_record *put);
 void buckets_forget(struct fs *fs);
 
-/* ---- for all ---- */
+/* ---- for other modules ---- */
 
-/* The bucket that would have the name, if the record, of which this is the value, has it. */
+/* Returns true, and the bucket for `key`, if the encoded file record lists that bucket. */
 bool buckets_find(struct slice record_value, const struct toystore_op *file, struct slice key,
                   struct toystore_op *ret_bucket);
-/* The same of one of the names that the record lists, as its bytes have it. */
+/* Like buckets_find(), but tests only `row`, one encoded name of the file record. */
 bool buckets_has(struct slice row, const struct toystore_op *file, struct slice key,
                  struct toystore_op *ret_bucket);
-/* As links_lists, and looks into the bucket. What cannot be looked at is taken for listed. */
+/* Like links_lists(), but also reads the name's bucket. If that read fails, the name counts as
+ * listed. */
 void buckets_list(struct fs *fs, const struct seen *file, struct slice key,
                   void (*done)(void *arg, bool listed), void *arg);
-/* Has one bucket counted whose number may be wrong, if the file was left alone for long enough. */
+/* Starts a recount of one bucket whose count may be wrong, if the file has been unchanged for
+ * LINKS_QUIET_MS. */
 void buckets_recount(struct fs *fs, const struct seen *file);
 
 #endif

@@ -1,4 +1,4 @@
-/* extent_lists: which segments a map consists of, and which of them another one does not have. */
+/* extent_lists: lists the segments of an extent map, and those that another map lacks. */
 #include "chunks/extent_map.h"
 
 #include <stdlib.h>
@@ -13,15 +13,15 @@ void segments_add(struct segments *segments, struct segment *segment)
     segments->items[segments->count++] = segment_ref(segment);
 }
 
-/* Each once; listed() ends that. */
-static void add(struct segments *segments, struct segment *segment)
+/* Adds a segment unless it is already listed. Call clear_listed() when the list is complete. */
+static void add_once(struct segments *segments, struct segment *segment)
 {
     if (!segment->listed)
         segments_add(segments, segment);
     segment->listed = true;
 }
 
-static void listed(const struct segments *segments)
+static void clear_listed(const struct segments *segments)
 {
     for (size_t i = 0; i < segments->count; i++)
         segments->items[i]->listed = false;
@@ -35,58 +35,58 @@ void segments_free(struct segments *segments)
     *segments = (struct segments){0};
 }
 
-struct extent_page *extent_map_differs(const struct extent_map *map, const struct extent_map *than,
+struct extent_page *extent_map_differs(const struct extent_map *map, const struct extent_map *other,
                                        size_t at[2])
 {
     while (at[0] < map->page_count) {
         struct extent_page *page = map->pages[at[0]++];
-        while (at[1] < than->page_count &&
-               than->pages[at[1]]->items[0].offset < page->items[0].offset)
+        while (at[1] < other->page_count &&
+               other->pages[at[1]]->items[0].offset < page->items[0].offset)
             at[1]++;
-        if (at[1] == than->page_count || than->pages[at[1]] != page)
+        if (at[1] == other->page_count || other->pages[at[1]] != page)
             return page;
     }
     return NULL;
 }
 
-void extent_map_new_chunks(const struct extent_map *map, const struct extent_map *than,
+void extent_map_new_chunks(const struct extent_map *map, const struct extent_map *other,
                            struct segments *ret)
 {
     const struct extent_page *page;
-    for (size_t at[2] = {0}; (page = extent_map_differs(map, than, at)) != NULL;)
+    for (size_t at[2] = {0}; (page = extent_map_differs(map, other, at)) != NULL;)
         for (uint32_t i = 0; i < page->count; i++)
-            add(ret, page->items[i].segment);
+            add_once(ret, page->items[i].segment);
     for (size_t i = 0; i < map->top.count; i++)
         if (map->top.items[i].segment->chunk.sequence != 0)
-            add(ret, map->top.items[i].segment);
-    listed(ret);
+            add_once(ret, map->top.items[i].segment);
+    clear_listed(ret);
 }
 
 static void add_unsynced(struct segments *segments, struct extent_page *page)
 {
     bool durable = page->stored && page->stored->synced;
     if (page->stored && !durable)
-        add(segments, page->stored);
+        add_once(segments, page->stored);
     for (uint32_t i = 0; i < page->count; i++) {
         struct segment *segment = page->items[i].segment;
         durable = durable && segment->synced;
         if (!segment->synced)
-            add(segments, segment);
+            add_once(segments, segment);
     }
     page->durable = durable;
 }
 
-void extent_map_unsynced(const struct extent_map *map, size_t most, struct segments *ret)
+void extent_map_unsynced(const struct extent_map *map, size_t limit, struct segments *ret)
 {
     for (size_t i = 0; i < map->top.count; i++) {
         struct segment *segment = map->top.items[i].segment;
         if (segment->chunk.sequence != 0 && !segment->synced)
-            add(ret, segment);
+            add_once(ret, segment);
     }
-    for (size_t i = 0; i < map->page_count && ret->count < most; i++)
+    for (size_t i = 0; i < map->page_count && ret->count < limit; i++)
         if (!map->pages[i]->durable)
             add_unsynced(ret, map->pages[i]);
-    listed(ret);
+    clear_listed(ret);
 }
 
 void extent_map_synced(struct extent_map *map)

@@ -1,9 +1,9 @@
-/* extent_map: reading and writing through both layers. */
+/* extent_map: reads and writes through both layers of an extent map. */
 #include "chunks/extent_map.h"
 
 #include <stdlib.h>
 
-/* So many extents are written on top before some are merged into the pages. */
+/* After this many new extents in the top layer, some are merged into the pages. */
 enum { TOP_MAX = 4096 };
 
 void extent_map_free(struct extent_map *map)
@@ -37,8 +37,8 @@ static uint64_t end_of(const struct extent *extent)
     return extent->offset + extent->size;
 }
 
-/* The first extent of all pages that ends behind `offset`, or NULL. */
-static const struct extent *in_pages(const struct extent_map *map, uint64_t offset)
+/* Returns the first extent in the pages that ends after `offset`, or NULL. */
+static const struct extent *find_in_pages(const struct extent_map *map, uint64_t offset)
 {
     size_t low = 0, high = map->page_count;
     while (low < high) {
@@ -56,7 +56,7 @@ static const struct extent *in_pages(const struct extent_map *map, uint64_t offs
                                      offset)];
 }
 
-/* What of the extent lies in [from, until). */
+/* Returns the part of the extent that lies in [from, until). */
 static struct extent part_of(const struct extent *extent, uint64_t from, uint64_t until)
 {
     struct extent part = *extent;
@@ -74,7 +74,7 @@ bool extent_map_piece(const struct extent_map *map, uint64_t offset, struct exte
 {
     size_t at = extents_find(&map->top, offset);
     const struct extent *over = at < map->top.count ? &map->top.items[at] : NULL;
-    const struct extent *under = in_pages(map, offset);
+    const struct extent *under = find_in_pages(map, offset);
     uint64_t until = over ? over->offset : UINT64_MAX;
     if (under && offset < until && under->offset < until) {
         *ret = part_of(under, offset, until);

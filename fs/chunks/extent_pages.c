@@ -1,15 +1,15 @@
-/* extent_pages: the pages of a map are made anew where extents are merged into them or cut out. */
+/* extent_pages: rebuilds the pages of an extent map when extents are merged in or cut out. */
 #include "chunks/extent_map.h"
 
 #include "wire/file_pieces.h"
 
 #include <stdlib.h>
 
-/* A record names all pages, and a change writes one anew: both cost the same when a page has as
- * many extents as there are pages. */
+/* The file record lists all pages, and a change rewrites one page. The two costs are equal when a
+ * page has as many extents as there are pages. */
 enum { PAGE_FULL_MIN = 128 };
 
-static size_t full_page(const struct extent_map *map)
+static size_t page_capacity(const struct extent_map *map)
 {
     return min_size(max_size(2 * map->page_count, PAGE_FULL_MIN), FILE_PAGE_EXTENTS_MAX);
 }
@@ -39,7 +39,7 @@ static struct extent_page *page_new(const struct extent *extents, size_t count)
 }
 
 /* Takes over the reference. */
-static void push(struct extent_map *map, struct extent_page *page)
+static void push_page(struct extent_map *map, struct extent_page *page)
 {
     if (map->page_count == map->page_capacity) {
         map->page_capacity = max_size(16, 2 * map->page_capacity);
@@ -48,23 +48,23 @@ static void push(struct extent_map *map, struct extent_page *page)
     map->pages[map->page_count++] = page;
 }
 
-/* The row as pages of that size at most, and frees it. */
-static void push_row(struct extent_map *map, struct extents *row, size_t size)
+/* Appends `list` as pages of at most `size` extents each, and frees it. */
+static void push_pages(struct extent_map *map, struct extents *list, size_t size)
 {
-    for (size_t at = 0; at < row->count; at += size)
-        push(map, page_new(row->items + at, min_size(size, row->count - at)));
-    free(row->items);
-    *row = (struct extents){0};
+    for (size_t at = 0; at < list->count; at += size)
+        push_page(map, page_new(list->items + at, min_size(size, list->count - at)));
+    free(list->items);
+    *list = (struct extents){0};
 }
 
-/* Pages that are all equally full, so that there is room in each. */
+/* Returns a page size that spreads `count` extents evenly, so that each page has space to grow. */
 static size_t equal_parts(size_t count, size_t full)
 {
     size_t pages = (count + full - 1) / full;
     return pages ? (count + pages - 1) / pages : full;
 }
 
-/* Where the last page ends. */
+/* Returns the offset at which the last page ends. */
 static uint64_t pages_end(const struct extent_map *map)
 {
     if (map->page_count == 0)
@@ -73,13 +73,13 @@ static uint64_t pages_end(const struct extent_map *map)
     return last->items[last->count - 1].offset + last->items[last->count - 1].size;
 }
 
-int extent_map_add_page(struct extent_map *map, struct extents *row, struct segment *stored)
+int extent_map_add_page(struct extent_map *map, struct extents *list, struct segment *stored)
 {
-    if (row->count == 0 || row->items[0].offset < pages_end(map)) {
-        extents_free(row);
+    if (list->count == 0 || list->items[0].offset < pages_end(map)) {
+        extents_free(list);
         return -EBADMSG;
     }
-    push_row(map, row, row->count);
+    push_pages(map, list, list->count);
     struct extent_page *page = map->pages[map->page_count - 1];
     page->stored = segment_ref(stored);
     map->bytes += page->bytes;
@@ -91,7 +91,7 @@ int extent_map_share_page(struct extent_map *map, struct extent_page *page)
     if (page->items[0].offset < pages_end(map))
         return -EBADMSG;
     page->refs++;
-    push(map, page);
+    push_page(map, page);
     map->bytes += page->bytes;
     return 0;
 }
@@ -101,12 +101,12 @@ int extent_map_share_page(struct extent_map *map, struct extent_page *page)
 static void push_cut(struct extent_map *map, const struct extent_page *page, uint64_t offset,
                      uint64_t end)
 {
-    struct extents row = {0};
+    struct extents list = {0};
     for (uint32_t i = 0; i < page->count; i++)
-        extents_write(&row, page->items[i].offset, page->items[i].size, page->items[i].segment,
+        extents_write(&list, page->items[i].offset, page->items[i].size, page->items[i].segment,
                       page->items[i].start);
-    extents_punch(&row, offset, end - offset);
-    push_row(map, &row, equal_parts(row.count, FILE_PAGE_EXTENTS_MAX));
+    extents_punch(&list, offset, end - offset);
+    push_pages(map, &list, equal_parts(list.count, FILE_PAGE_EXTENTS_MAX));
 }
 
 void extent_map_cut_pages(struct extent_map *map, uint64_t offset, uint64_t end)
@@ -118,7 +118,7 @@ void extent_map_cut_pages(struct extent_map *map, uint64_t offset, uint64_t end)
         struct extent_page *page = before.pages[i];
         const struct extent *last = &page->items[page->count - 1];
         if (page->items[0].offset >= end || last->offset + last->size <= offset) {
-            push(map, page);
+            push_page(map, page);
             continue;
         }
         push_cut(map, page, offset, end);
@@ -129,19 +129,19 @@ void extent_map_cut_pages(struct extent_map *map, uint64_t offset, uint64_t end)
 
 /* ---- merging ---- */
 
-/* Extents on top that touch the same pages, and no others do. */
+/* The top-layer extents that overlap a run of pages. No other extent overlaps those pages. */
 struct group {
     size_t page, page_end;
     size_t top, top_end;
-    size_t named; /* so many of them are of chunks */
+    size_t in_chunks; /* how many of the extents are in chunks */
 };
 
-static bool is_named(const struct extent *extent)
+static bool is_in_chunk(const struct extent *extent)
 {
     return extent->segment->chunk.sequence != 0;
 }
 
-/* The page whose place `offset` is: the last one that does not begin behind it, or the first. */
+/* Returns the index of the page for `offset`: the last one that starts at or before it, or 0. */
 static size_t page_at(const struct extent_map *map, uint64_t offset)
 {
     size_t low = 0, high = map->page_count;
@@ -167,38 +167,38 @@ static size_t group_top(const struct extent_map *map, struct group *groups)
         struct group *group = &groups[count - 1];
         group->page_end = last + 1;
         group->top_end = i + 1;
-        group->named += is_named(extent);
+        group->in_chunks += is_in_chunk(extent);
     }
     return count;
 }
 
-/* All that is shown at the group's pages and is in a chunk. */
-static struct extents merged_row(const struct extent_map *map, const struct group *group)
+/* Returns the visible extents in the range of the group's pages that are in chunks. */
+static struct extents merged_extents(const struct extent_map *map, const struct group *group)
 {
-    struct extents row = {0};
+    struct extents list = {0};
     struct extent piece;
     uint64_t at = group->page == 0 ? 0 : map->pages[group->page]->items[0].offset;
     uint64_t end = group->page_end < map->page_count ? map->pages[group->page_end]->items[0].offset
                                                      : UINT64_MAX;
     for (; extent_map_piece(map, at, &piece) && piece.offset < end; at = piece.offset + piece.size)
-        if (is_named(&piece))
-            extents_write(&row, piece.offset, piece.size, piece.segment, piece.start);
-    return row;
+        if (is_in_chunk(&piece))
+            extents_write(&list, piece.offset, piece.size, piece.segment, piece.start);
+    return list;
 }
 
-static bool is_page(const struct extent_map *map, const struct group *group,
-                    const struct extents *row)
+static bool equals_page(const struct extent_map *map, const struct group *group,
+                        const struct extents *list)
 {
     if (group->page_end != group->page + 1 || group->page >= map->page_count)
         return false;
     const struct extent_page *page = map->pages[group->page];
-    for (size_t i = 0; i < row->count && row->count == page->count; i++)
-        if (page->items[i].offset != row->items[i].offset ||
-            page->items[i].size != row->items[i].size ||
-            page->items[i].start != row->items[i].start ||
-            page->items[i].segment != row->items[i].segment)
+    for (size_t i = 0; i < list->count && list->count == page->count; i++)
+        if (page->items[i].offset != list->items[i].offset ||
+            page->items[i].size != list->items[i].size ||
+            page->items[i].start != list->items[i].start ||
+            page->items[i].segment != list->items[i].segment)
             return false;
-    return row->count == page->count;
+    return list->count == page->count;
 }
 
 static void keep_pages(struct extent_map *map, const struct extent_map *before, size_t from,
@@ -206,7 +206,7 @@ static void keep_pages(struct extent_map *map, const struct extent_map *before, 
 {
     for (size_t i = from; i < min_size(to, before->page_count); i++) {
         before->pages[i]->refs++;
-        push(map, before->pages[i]);
+        push_page(map, before->pages[i]);
     }
 }
 
@@ -215,12 +215,12 @@ static void keep_top(struct extent_map *map, const struct extent_map *before,
 {
     for (size_t i = group->top; i < group->top_end; i++) {
         const struct extent *extent = &before->top.items[i];
-        if (all || !is_named(extent))
+        if (all || !is_in_chunk(extent))
             extents_write(&map->top, extent->offset, extent->size, extent->segment, extent->start);
     }
 }
 
-/* Those groups that have `least` extents in chunks. `full`: of a page. */
+/* Merges the groups that have at least `least` extents in chunks. `full` is a page's capacity. */
 static void merge_groups(struct extent_map *map, const struct group *groups, size_t count,
                          size_t least, size_t full)
 {
@@ -229,42 +229,42 @@ static void merge_groups(struct extent_map *map, const struct group *groups, siz
     *map = (struct extent_map){.bytes = before.bytes};
     for (size_t i = 0; i < count; i++) {
         const struct group *group = &groups[i];
-        bool merges = group->named >= least;
+        bool merges = group->in_chunks >= least;
         keep_top(map, &before, group, !merges);
         if (!merges)
             continue;
         keep_pages(map, &before, page, group->page);
         page = group->page_end;
-        struct extents row = merged_row(&before, group);
-        if (is_page(&before, group, &row)) {
+        struct extents list = merged_extents(&before, group);
+        if (equals_page(&before, group, &list)) {
             keep_pages(map, &before, group->page, page);
-            extents_free(&row);
+            extents_free(&list);
             continue;
         }
-        /* Who writes at the end goes on there: full pages are as good as those behind. */
+        /* Fill the last pages completely: a process that appends will continue after them. */
         bool last = page >= before.page_count;
-        push_row(map, &row, last ? full : equal_parts(row.count, full));
+        push_pages(map, &list, last ? full : equal_parts(list.count, full));
     }
     keep_pages(map, &before, page, before.page_count);
     map->merged = map->top.count;
     extent_map_free(&before);
 }
 
-static size_t left(const struct group *groups, size_t count, size_t least)
+static size_t unmerged_count(const struct group *groups, size_t count, size_t least)
 {
     size_t sum = 0;
     for (size_t i = 0; i < count; i++)
-        sum += groups[i].named < least ? groups[i].named : 0;
+        sum += groups[i].in_chunks < least ? groups[i].in_chunks : 0;
     return sum;
 }
 
-void extent_map_merge(struct extent_map *map, size_t most)
+void extent_map_merge(struct extent_map *map, size_t limit)
 {
     struct group *groups = base_alloc((map->top.count + 1) * sizeof *groups);
     size_t count = group_top(map, groups), least = 64;
-    while (least > 1 && left(groups, count, least) > most)
+    while (least > 1 && unmerged_count(groups, count, least) > limit)
         least /= 2;
-    merge_groups(map, groups, count, least, full_page(map));
+    merge_groups(map, groups, count, least, page_capacity(map));
     free(groups);
 }
 
@@ -272,7 +272,7 @@ void extent_map_flatten(struct extent_map *map)
 {
     struct group *groups = base_alloc((map->top.count + 1) * sizeof *groups);
     size_t count = group_top(map, groups);
-    merge_groups(map, groups, count, 0, full_page(map));
+    merge_groups(map, groups, count, 0, page_capacity(map));
     free(groups);
 }
 

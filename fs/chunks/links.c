@@ -1,29 +1,27 @@
-/* links: the names of a file, and what its record says of them.
+/* links: maintains the list of names in a file record.
  *
- * The record is deleted only after a look at every name that it lists, when none of them refers to
- * the file. So each name that somebody was told of must be listed.
+ * The record is deleted only after every listed name has been read, and none refers to the file. So
+ * every name that has been reported to a caller must be listed.
  *
- * A name is listed first, then its reference is put, then the record is put once more. A mount that
- * has looked at the name before its reference stood, and would forget it or delete the record, then
- * finds another version of the record and looks again. When it was faster, the name is listed once
- * more; or the record is gone, and the reference goes as well: nobody was told of it.
+ * A name is listed first, then its reference is put, and then the record is put again. A mount that
+ * read the name before the reference existed, and is about to drop the name or delete the record,
+ * then gets a conflict and reads again. If that mount was faster, the name is listed again; or the
+ * record is gone, and the reference, which no caller has seen, is deleted too.
  *
- * The record says which names are in doubt: those that somebody is adding or removing. All others
- * refer to the file, so that their number is known without a look at them. One of several names is
- * in doubt before it is buried. Of a file with one name the record is not told, so that this name
- * is in doubt once a second one is listed.
+ * The record marks the names that are being added or removed as *in doubt*. All others refer to the
+ * file, so they can be counted without reading them. One of several names is put in doubt before it
+ * is deleted. The removal of a file's only name is not recorded, so that name is in doubt once a
+ * second one is listed.
  *
- * The mount that removes a name has the record forget it. When a mount was killed, its names stay
- * in doubt until the record was not put for some minutes. Then nobody can be adding or removing
- * them, and the next look at them ends the doubt.
+ * The mount that removes a name also drops it from the record. If a mount is killed, its names stay
+ * in doubt until the record has not been put for some minutes. No mount can then still be adding or
+ * removing them, and the next check of the names ends the doubt.
  *
- * What has taken the place of a name is durable before the record forgets the name: a reference
- * that a power loss brings back would not be listed.
+ * The entry or tombstone that replaces a name is made durable before the record drops the name.
+ * Otherwise a power cut could bring back a reference that is not listed.
  *
- * Where the names are many, the record lists some, and buckets the others: chunks/buckets.c changes
- * these, by the same functions. chunks/burial.c looks at the names and forgets them. Enters from
- * what changes names; leaves to store/submit.c.
- */
+ * If a file has many names, link buckets list some of them; chunks/buckets.c changes those with the
+ * same functions. chunks/burial.c checks the names and drops the dead ones. */
 #include "chunks/links.h"
 #include "chunks/buckets.h"
 #include "chunks/extent_map.h"
@@ -73,11 +71,11 @@ int links_take(struct links_version *version, const struct toystore_result *resu
         return -EIO;
     if (result->status == TOYSTORE_NOT_FOUND || result->version_count == 0)
         return -ENOENT;
-    const struct toystore_version *shown = &result->versions[0];
+    const struct toystore_version *stored = &result->versions[0];
     blob_unref(&version->value);
-    version->op = shown->op;
-    version->attributes = shown->attributes;
-    version->value = blob_copy(slice_from(shown->value));
+    version->op = stored->op;
+    version->attributes = stored->attributes;
+    version->value = blob_copy(slice_from(stored->value));
     return open_names(version);
 }
 
@@ -98,8 +96,8 @@ void links_put(struct fs *fs, struct links_version *version, toystore_done_fn *d
     fs_submit(fs, &request, done, arg);
 }
 
-/* Garbage of earlier versions waits for the one that has replaced them, which this one has
- * replaced: it names the same chunks. */
+/* Garbage of earlier versions waits for the version that this put has replaced. It can wait for the
+ * new version instead, which uses the same chunks. */
 void links_put_done(struct fs *fs, const struct links_version *version,
                     const struct toystore_op *op)
 {
@@ -108,233 +106,235 @@ void links_put_done(struct fs *fs, const struct links_version *version,
                      &(struct replaced_record){.old = version->op, .now = *op, .gone = &nothing});
 }
 
-/* ---- the record says something else of a name ---- */
+/* ---- editing the list of names ---- */
 
 enum { NOTHING_TO_PUT = 1, READ_IT_FIRST };
 
-struct listing {
+struct update {
     struct fs *fs;
     struct links_version version;
-    struct slice key, leaves; /* owned */
-    /* 0, NOTHING_TO_PUT, READ_IT_FIRST or an error */
-    int (*edit)(struct listing *listing, struct file_names *names);
+    struct slice key, old_key; /* owned */
+    /* Changes `names`. Returns 0, NOTHING_TO_PUT, READ_IT_FIRST or a negative errno. */
+    int (*edit)(struct update *update, struct file_names *names);
     enum links_change change;
-    bool given;       /* the version is the caller's, not one that was read since */
-    bool may_be_gone; /* then all is said already */
-    int more;         /* names that are not in doubt any more, or are since */
-    int weight;       /* of links_weigh, links_counted */
-    bool stands;      /* of links_weigh */
+    bool from_caller; /* `version` came from the caller, and may be out of date */
+    bool may_be_gone; /* a deleted record counts as success */
+    int more;         /* change in the number of names that are not in doubt */
+    int count_arg;    /* argument of links_weigh() or links_counted() */
+    bool confirm;     /* argument of links_weigh() */
     unsigned tries;
     links_done_fn *done;
     void *arg;
 };
 
-static void listing_free(struct listing *listing)
+static void update_free(struct update *update)
 {
-    links_version_free(&listing->version);
-    slice_free(listing->key);
-    slice_free(listing->leaves);
-    free(listing);
+    links_version_free(&update->version);
+    slice_free(update->key);
+    slice_free(update->old_key);
+    free(update);
 }
 
-static void names_end(struct listing *listing, int error, const struct links_record *record)
+static void update_end(struct update *update, int error, const struct links_record *record)
 {
-    listing->done(listing->arg, error, record);
-    listing_free(listing);
+    update->done(update->arg, error, record);
+    update_free(update);
 }
 
-static void names_got_record(void *arg, const struct toystore_result *result);
+static void update_on_record_read(void *arg, const struct toystore_result *result);
 
-static void names_listed(void *arg, const struct toystore_result *result)
+static void update_on_put(void *arg, const struct toystore_result *result)
 {
-    struct listing *listing = arg;
-    struct links_version *version = &listing->version;
+    struct update *update = arg;
+    struct links_version *version = &update->version;
     if (result->status == TOYSTORE_CONFLICT) {
-        if (++listing->tries < CONFLICTS_MAX)
-            links_get(listing->fs, &version->file, 1, names_got_record, listing);
+        if (++update->tries < CONFLICTS_MAX)
+            links_get(update->fs, &version->file, 1, update_on_record_read, update);
         else
-            names_end(listing, -ETIMEDOUT, NULL);
+            update_end(update, -ETIMEDOUT, NULL);
         return;
     }
     if (result->status != TOYSTORE_OK) {
-        names_end(listing, error_of(result), NULL);
+        update_end(update, error_of(result), NULL);
         return;
     }
-    links_put_done(listing->fs, version, &result->op);
+    links_put_done(update->fs, version, &result->op);
     struct links_record record = {version->op, result->op, version->attributes, version->put,
-                                  listing->more};
+                                  update->more};
     if (is_bucket(&version->file))
-        buckets_put(listing->fs, &version->file, &record);
-    names_end(listing, 0, &record);
+        buckets_put(update->fs, &version->file, &record);
+    update_end(update, 0, &record);
 }
 
-static void edit(struct listing *listing)
+static void update_apply(struct update *update)
 {
-    struct links_version *version = &listing->version;
-    bool comes = listing->change != LINKS_UNSURE;
-    if (buckets_take(listing->fs, version, listing->key, comes) ||
-        buckets_take(listing->fs, version, listing->leaves, false)) {
-        buckets_change(listing->fs, version, listing->change, listing->key, listing->leaves,
-                       listing->done, listing->arg);
-        listing_free(listing);
+    struct links_version *version = &update->version;
+    bool may_be_new = update->change != LINKS_UNSURE;
+    if (buckets_take(update->fs, version, update->key, may_be_new) ||
+        buckets_take(update->fs, version, update->old_key, false)) {
+        buckets_change(update->fs, version, update->change, update->key, update->old_key,
+                       update->done, update->arg);
+        update_free(update);
         return;
     }
-    listing->more = 0;
-    int error = listing->edit(listing, &version->names);
+    update->more = 0;
+    int error = update->edit(update, &version->names);
     if (error == READ_IT_FIRST)
-        links_get(listing->fs, &version->file, 1, names_got_record, listing);
+        links_get(update->fs, &version->file, 1, update_on_record_read, update);
     else if (error == 0)
-        links_put(listing->fs, version, names_listed, listing);
+        links_put(update->fs, version, update_on_put, update);
     else
-        names_end(listing, error < 0 ? error : 0, NULL);
+        update_end(update, error < 0 ? error : 0, NULL);
 }
 
-static void names_got_record(void *arg, const struct toystore_result *result)
+static void update_on_record_read(void *arg, const struct toystore_result *result)
 {
-    struct listing *listing = arg;
-    listing->given = false;
-    int error = links_take(&listing->version, result);
+    struct update *update = arg;
+    update->from_caller = false;
+    int error = links_take(&update->version, result);
     if (error == 0)
-        edit(listing);
+        update_apply(update);
     else
-        names_end(listing, error == -ENOENT && listing->may_be_gone ? 0 : error, NULL);
+        update_end(update, error == -ENOENT && update->may_be_gone ? 0 : error, NULL);
 }
 
-static struct listing *listing_new(struct fs *fs, const struct seen *file, enum links_change change,
-                                   struct slice key, links_done_fn *done, void *arg)
+static struct update *update_new(struct fs *fs, const struct seen *file, enum links_change change,
+                                 struct slice key, links_done_fn *done, void *arg)
 {
-    struct listing *listing = base_alloc(sizeof *listing);
-    *listing = (struct listing){.fs = fs, .change = change, .done = done, .arg = arg};
-    listing->version = (struct links_version){.file = file->file,
-                                              .op = file->record_op,
-                                              .attributes = file->attributes,
-                                              .value = blob_ref(file->value)};
-    listing->key = slice_of(base_string(key), key.size);
-    return listing;
+    struct update *update = base_alloc(sizeof *update);
+    *update = (struct update){.fs = fs, .change = change, .done = done, .arg = arg};
+    update->version = (struct links_version){.file = file->file,
+                                             .op = file->record_op,
+                                             .attributes = file->attributes,
+                                             .value = blob_ref(file->value)};
+    update->key = slice_of(base_string(key), key.size);
+    return update;
 }
 
-static void names_begin(struct listing *listing)
+static void update_begin(struct update *update)
 {
-    struct links_version *version = &listing->version;
-    listing->given = version->value != NULL;
-    if (!listing->given)
-        links_get(listing->fs, &version->file, 1, names_got_record, listing);
+    struct links_version *version = &update->version;
+    update->from_caller = version->value != NULL;
+    if (!update->from_caller)
+        links_get(update->fs, &version->file, 1, update_on_record_read, update);
     else if (open_names(version) < 0)
-        names_end(listing, -EIO, NULL);
+        update_end(update, -EIO, NULL);
     else
-        edit(listing);
+        update_apply(update);
 }
 
-/* ---- a name comes ---- */
+/* ---- adding a name ---- */
 
-static int edit_add(struct listing *listing, struct file_names *names)
+static int edit_add(struct update *update, struct file_names *names)
 {
-    listing->version.attributes.ctime_ns = fs_wall_ns(listing->fs);
-    const struct file_name *there = file_names_find(names, listing->key);
-    listing->more = there && there->sure ? -1 : 0;
-    int error = listing->leaves.size > 0 ? file_names_add(names, listing->leaves) : 0;
-    return error < 0 ? error : file_names_add(names, listing->key);
+    update->version.attributes.ctime_ns = fs_wall_ns(update->fs);
+    const struct file_name *listed = file_names_find(names, update->key);
+    update->more = listed && listed->sure ? -1 : 0;
+    int error = update->old_key.size > 0 ? file_names_add(names, update->old_key) : 0;
+    return error < 0 ? error : file_names_add(names, update->key);
 }
 
-void links_add(struct fs *fs, const struct seen *file, struct slice key, struct slice leaves,
+void links_add(struct fs *fs, const struct seen *file, struct slice key, struct slice old_key,
                links_done_fn *done, void *arg)
 {
-    struct listing *listing = listing_new(fs, file, LINKS_ADD, key, done, arg);
-    listing->edit = edit_add;
-    listing->leaves = slice_of(base_string(leaves), leaves.size);
-    names_begin(listing);
+    struct update *update = update_new(fs, file, LINKS_ADD, key, done, arg);
+    update->edit = edit_add;
+    update->old_key = slice_of(base_string(old_key), old_key.size);
+    update_begin(update);
 }
 
-/* The doubt of links_add ends, when it is that one: in a later version somebody may be removing the
- * name already. Of buckets, and in them, it ends in any case: their last names are looked at before
- * they go, and who counts them must not miss one that was added at the same moment as another. */
-static int edit_stand(struct listing *listing, struct file_names *names)
+/* Lists the name, and ends the doubt from links_add() only if the record is still the caller's
+ * version: in a later one, another mount may already be removing the name. For a bucket, and a name
+ * in a bucket, the doubt always ends. A bucket's last names are checked before it is deleted, and
+ * its count must not miss a name that was added concurrently with another. */
+static int edit_confirm(struct update *update, struct file_names *names)
 {
-    const struct file_name *there = file_names_find(names, listing->key);
-    bool ends = names->told || file_name_is_bucket(listing->key);
-    bool ours = (listing->given && there) || ends, was = there && there->sure;
-    int error = file_names_add(names, listing->key);
+    const struct file_name *listed = file_names_find(names, update->key);
+    bool always_sure = names->told || file_name_is_bucket(update->key);
+    bool now_sure = (update->from_caller && listed) || always_sure,
+         was_sure = listed && listed->sure;
+    int error = file_names_add(names, update->key);
     if (error == 0)
-        file_names_find(names, listing->key)->sure = ours;
-    listing->more = ours - was;
+        file_names_find(names, update->key)->sure = now_sure;
+    update->more = now_sure - was_sure;
     return error;
 }
 
 void links_stand(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
                  void *arg)
 {
-    struct listing *listing = listing_new(fs, file, LINKS_STAND, key, done, arg);
-    listing->edit = edit_stand;
-    names_begin(listing);
+    struct update *update = update_new(fs, file, LINKS_STAND, key, done, arg);
+    update->edit = edit_confirm;
+    update_begin(update);
 }
 
-/* ---- a name goes ---- */
+/* ---- removing a name ---- */
 
-static int edit_unsure(struct listing *listing, struct file_names *names)
+static int edit_doubt(struct update *update, struct file_names *names)
 {
-    struct file_name *name = file_names_find(names, listing->key);
+    struct file_name *name = file_names_find(names, update->key);
     bool only = names->count == 1 && !names->told;
-    if (name == NULL || only) /* others may have linked it since it was looked at */
-        return listing->given ? READ_IT_FIRST : NOTHING_TO_PUT;
-    listing->more = name->sure ? -1 : 0;
+    if (name == NULL || only) /* another mount may have added a link since the record was read */
+        return update->from_caller ? READ_IT_FIRST : NOTHING_TO_PUT;
+    update->more = name->sure ? -1 : 0;
     name->sure = false;
-    listing->version.attributes.ctime_ns = fs_wall_ns(listing->fs);
+    update->version.attributes.ctime_ns = fs_wall_ns(update->fs);
     return 0;
 }
 
-/* The record has changed while it waited. */
-static void unsure_read_first(void *arg)
+/* Rereads the record, which has changed during the wait. */
+static void doubt_on_resume(void *arg)
 {
-    struct listing *listing = arg;
-    blob_unref(&listing->version.value);
-    names_begin(listing);
+    struct update *update = arg;
+    blob_unref(&update->version.value);
+    update_begin(update);
 }
 
 void links_unsure(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
                   void *arg)
 {
-    struct listing *listing = listing_new(fs, file, LINKS_UNSURE, key, done, arg);
-    listing->edit = edit_unsure;
-    listing->may_be_gone = true;
-    if (!links_hold(fs, &file->file, unsure_read_first, listing))
-        names_begin(listing);
+    struct update *update = update_new(fs, file, LINKS_UNSURE, key, done, arg);
+    update->edit = edit_doubt;
+    update->may_be_gone = true;
+    if (!links_hold(fs, &file->file, doubt_on_resume, update))
+        update_begin(update);
 }
 
-/* ---- how many names a bucket has ---- */
+/* ---- the number of names in a bucket ---- */
 
-static int edit_weigh(struct listing *listing, struct file_names *names)
+static int edit_adjust_count(struct update *update, struct file_names *names)
 {
-    struct file_name *bucket = file_names_find(names, listing->key);
-    if (bucket == NULL && (listing->given || !listing->stands))
-        return listing->given ? READ_IT_FIRST : NOTHING_TO_PUT;
-    int error = bucket ? 0 : file_names_add(names, listing->key);
+    struct file_name *bucket = file_names_find(names, update->key);
+    if (bucket == NULL && (update->from_caller || !update->confirm))
+        return update->from_caller ? READ_IT_FIRST : NOTHING_TO_PUT;
+    int error = bucket ? 0 : file_names_add(names, update->key);
     if (error < 0)
         return error;
-    bucket = file_names_find(names, listing->key);
+    bucket = file_names_find(names, update->key);
     bucket->sure = true;
     bucket->changed = true;
-    int64_t links = (int64_t)bucket->links + listing->weight;
+    int64_t links = (int64_t)bucket->links + update->count_arg;
     bucket->links = links > 0 ? (uint32_t)links : 0;
-    listing->version.attributes.ctime_ns = fs_wall_ns(listing->fs);
+    update->version.attributes.ctime_ns = fs_wall_ns(update->fs);
     return 0;
 }
 
 void links_weigh(struct fs *fs, const struct seen *file, const struct toystore_op *bucket, int more,
-                 bool stands, links_done_fn *done, void *arg)
+                 bool confirm, links_done_fn *done, void *arg)
 {
     struct file_key key;
     file_record_key(&key, bucket);
-    struct listing *listing = listing_new(fs, file, LINKS_WEIGH, file_key_slice(&key), done, arg);
-    listing->edit = edit_weigh;
-    listing->weight = more;
-    listing->stands = stands;
-    names_begin(listing);
+    struct update *update = update_new(fs, file, LINKS_WEIGH, file_key_slice(&key), done, arg);
+    update->edit = edit_adjust_count;
+    update->count_arg = more;
+    update->confirm = confirm;
+    update_begin(update);
 }
 
-static int edit_counted(struct listing *listing, struct file_names *names)
+static int edit_set_count(struct update *update, struct file_names *names)
 {
-    struct file_name *bucket = file_names_find(names, listing->key);
-    uint32_t count = (uint32_t)listing->weight;
+    struct file_name *bucket = file_names_find(names, update->key);
+    uint32_t count = (uint32_t)update->count_arg;
     if (bucket == NULL || (bucket->links == count && !bucket->changed))
         return NOTHING_TO_PUT;
     bucket->links = count;
@@ -347,15 +347,15 @@ void links_counted(struct fs *fs, const struct toystore_op *bucket, size_t count
 {
     struct file_key key;
     file_record_key(&key, bucket);
-    struct listing *listing = listing_new(fs, &(struct seen){.file = links_file(bucket)},
-                                          LINKS_WEIGH, file_key_slice(&key), done, arg);
-    listing->edit = edit_counted;
-    listing->may_be_gone = true;
-    listing->weight = (int)count;
-    names_begin(listing);
+    struct update *update = update_new(fs, &(struct seen){.file = links_file(bucket)}, LINKS_WEIGH,
+                                       file_key_slice(&key), done, arg);
+    update->edit = edit_set_count;
+    update->may_be_gone = true;
+    update->count_arg = (int)count;
+    update_begin(update);
 }
 
-/* ---- what the record says ---- */
+/* ---- queries ---- */
 
 bool links_lists(struct slice record_value, struct slice key)
 {
@@ -371,10 +371,10 @@ bool links_lists(struct slice record_value, struct slice key)
 
 /* ---- a record that cannot be read ---- */
 
-static void lost(void *arg, const struct toystore_result *result)
+static void lost_record_on_deleted(void *arg, const struct toystore_result *result)
 {
     (void)arg;
-    (void)result; /* it stays, and status names it */
+    (void)result; /* on failure the record remains, and `toystore status` reports it */
 }
 
 void links_lose(struct fs *fs, const struct toystore_op *file)
@@ -383,7 +383,7 @@ void links_lose(struct fs *fs, const struct toystore_op *file)
     file_record_key(&key, file);
     struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, NULL);
     request.condition = TOYSTORE_ALWAYS;
-    fs_submit(fs, &request, lost, fs);
+    fs_submit(fs, &request, lost_record_on_deleted, fs);
 }
 
 /* ---- a reference without a record ---- */
@@ -403,7 +403,7 @@ static void orphan_end(struct orphan *orphan, int error)
     free(orphan);
 }
 
-static void orphan_buried(void *arg, const struct toystore_result *result)
+static void orphan_on_deleted(void *arg, const struct toystore_result *result)
 {
     int error = result->status == TOYSTORE_OK         ? -ENOENT
                 : result->status == TOYSTORE_CONFLICT ? -EAGAIN
@@ -411,9 +411,9 @@ static void orphan_buried(void *arg, const struct toystore_result *result)
     orphan_end(arg, error);
 }
 
-/* A record that was deleted has left a tombstone. Without one it may have been lost, and the name
- * is the last trace of the file. */
-static void orphan_record(void *arg, const struct toystore_result *result)
+/* Deletes the reference if the file record has a tombstone. Without a tombstone the record may have
+ * been lost, and the name is the last trace of the file. */
+static void orphan_on_record_read(void *arg, const struct toystore_result *result)
 {
     struct orphan *orphan = arg;
     bool deleted = result->status == TOYSTORE_NOT_FOUND && !result->sloppy && !op_none(&result->op);
@@ -424,7 +424,7 @@ static void orphan_record(void *arg, const struct toystore_result *result)
     struct match match;
     match_of(&match, &orphan->name_op, NULL);
     struct toystore_request request = put_over(orphan->key, TOYSTORE_TOMBSTONE, &match);
-    fs_submit(orphan->fs, &request, orphan_buried, orphan);
+    fs_submit(orphan->fs, &request, orphan_on_deleted, orphan);
 }
 
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,
@@ -433,5 +433,5 @@ void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice ke
     struct orphan *orphan = base_alloc(sizeof *orphan);
     *orphan = (struct orphan){.fs = fs, .name_op = *name_op, .done = done, .arg = arg};
     orphan->key = slice_of(base_string(key), key.size);
-    links_get(fs, file, 1, orphan_record, orphan);
+    links_get(fs, file, 1, orphan_on_record_read, orphan);
 }

@@ -1,4 +1,4 @@
-/* record_load: see record_load.c. */
+/* record_load: builds the extent map of a file record. */
 #ifndef TOYSTORE_FS_CHUNKS_RECORD_LOAD_H
 #define TOYSTORE_FS_CHUNKS_RECORD_LOAD_H
 
@@ -6,9 +6,10 @@
 #include "chunks/file_record.h"
 #include "store/fs_priv.h"
 
-/* All that a record shows, its pages among it, becomes `map`, which is zeroed. All are borrowed
- * until `done`, which may come from inside. `known` (may be NULL): of another version of the file;
- * pages that it has are not read. -EIO: a page cannot be had; -ESTALE: it is gone. */
+/* Loads the extents of `record`, including its extent pages, into the zeroed `map`. All arguments
+ * are borrowed until `done`, which may be called before this returns. `known` (may be NULL) is the
+ * map of another version of the file, whose pages are reused. Errors: -EIO if a page cannot be
+ * read; -ESTALE if it was deleted. */
 void record_load(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
                  const struct extent_map *known, struct extent_map *map,
                  void (*done)(void *arg, int error), void *arg);

@@ -1,4 +1,4 @@
-/* segments: chunks and pages out to the store and back in. */
+/* segments: uploads and downloads chunks and extent pages. */
 #ifndef TOYSTORE_FS_CHUNKS_SEGMENTS_H
 #define TOYSTORE_FS_CHUNKS_SEGMENTS_H
 
@@ -6,56 +6,56 @@
 #include "chunks/extents.h"
 #include "store/fs_priv.h"
 
-/* What this room keeps of a file system. */
+/* This module's state for one file system. */
 struct chunks {
     unsigned sending;
-    struct list send_queue;               /* of sends */
-    struct fs_memory *memory, own_memory; /* `memory` is its own, or that of the face */
+    struct list send_queue;               /* uploads that have not started */
+    struct fs_memory *memory, own_memory; /* `memory` is `own_memory`, or the backend's budget */
     struct map durable;     /* versions of names and records that a sync has covered (firm.c) */
-    uint64_t firm_again_ns; /* until then owners are away: see firm_try */
-    struct list firm_holds; /* see firm_hold */
-    struct list firm_held;  /* of firms */
-    struct list garbage;    /* of reclaim.c: what replaced versions leave, oldest first */
-    struct list unnamed;    /* stored segments that were let go of before a record named them */
-    struct map settling;    /* burials that others may join, by the key of the file record */
+    uint64_t firm_again_ns; /* replicas count as unavailable until then; see firm_try() */
+    struct list firm_holds; /* see firm_hold() */
+    struct list firm_held;  /* syncs that wait for a hold */
+    struct list garbage;    /* left by replaced versions, oldest first (reclaim.c) */
+    struct list unnamed;    /* stored segments that were released before a record used them */
+    struct map settling;    /* link cleanups that others may join, by file record key */
     struct last_bucket last_bucket;
-    unsigned names_in_record;     /* NAMES_IN_RECORD, but for tests */
-    unsigned burials, reclaiming; /* reclaiming: its requests under way */
+    unsigned names_in_record;     /* NAMES_IN_RECORD, except in tests */
+    unsigned burials, reclaiming; /* link cleanups, and reclaim requests, in flight */
     uint64_t timer;
-    void (*finished)(void *arg); /* see reclaim_finish */
+    void (*finished)(void *arg); /* see reclaim_finish() */
     void *arg;
 };
 
-struct chunks *chunks_new(struct fs_memory *memory); /* NULL: its own */
+struct chunks *chunks_new(struct fs_memory *memory); /* NULL: use a private budget */
 
-/* What one file sends: it may be closed before all of that has arrived. */
+/* The uploads of one file. They may outlive the open file. */
 struct outbox {
     unsigned refs;
     size_t unsent; /* bytes that are in memory only */
-    int failed;    /* a chunk could not be stored: the next to ask is told */
+    int failed;    /* error of a failed upload, for the next caller */
 };
 
 struct outbox *outbox_new(void);
 struct outbox *outbox_ref(struct outbox *outbox);
 void outbox_unref(struct outbox *outbox);
 void outbox_add(struct fs *fs, struct outbox *outbox, size_t bytes);
-/* So many bytes are in no need of memory any more. */
+/* Removes `bytes` from the unsent data, because they no longer need memory. */
 void outbox_sent(struct fs *fs, struct outbox *outbox, size_t bytes);
 
-void segment_key(const struct segment *segment, struct file_key *ret); /* once it has a name */
-/* A chunk of `file`, under a new name. */
+void segment_key(const struct segment *segment, struct file_key *ret); /* it must have a chunk id */
+/* Uploads the segment as a chunk of `file`, under a new id. */
 void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                   struct segment *segment);
-/* One that is stored, or could not be, and has its bytes here: once more. */
+/* Uploads a stored or failed segment again. Its data must be in memory. */
 void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                         struct segment *segment);
-enum { PARTS_A_CHUNK = 4 }; /* were wanted: somebody reads here and there in it */
-/* So many bytes of such chunks are kept in memory. */
+enum { PARTS_A_CHUNK = 4 }; /* partial reads after which a chunk counts as randomly read */
+/* Sets the size of the cache for randomly read chunks. */
 void segments_keep(struct fs *fs, uint64_t bytes);
-/* `done` may come from inside, and may be NULL. */
+/* Downloads the segment's data. `done` may be NULL, and may be called before this returns. */
 void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *arg, int error),
                    void *arg);
-/* Its bytes are in the store, and need not be here. */
+/* Frees the in-memory copy of a stored segment. */
 void segment_forget(struct segment *segment);
 void segment_wait(struct segment *segment, void (*done)(void *arg, int error), void *arg);
 

@@ -1,4 +1,4 @@
-/* uses: a table of counts by chunk, with open addressing. */
+/* uses: reference counts of a file's chunks, in a hash table with open addressing. */
 #include "chunks/uses.h"
 #include "store/keys.h"
 
@@ -12,15 +12,15 @@ void named_free(struct named *named)
     *named = (struct named){0};
 }
 
-/* Where the chunk stands, or would. */
-static struct named_chunk *place_of(const struct named *named, const struct toystore_op *chunk)
+/* Returns the chunk's slot, or the free slot where it belongs. */
+static struct named_chunk *slot_of(const struct named *named, const struct toystore_op *chunk)
 {
     uint64_t session = hash64(slice_of(chunk->session, sizeof chunk->session));
     size_t at = (size_t)hash64_seeded(slice_of(&chunk->sequence, sizeof chunk->sequence), session);
     while (true) {
-        struct named_chunk *place = &named->places[at++ & (named->capacity - 1)];
-        if (op_none(&place->chunk) || op_equal(&place->chunk, chunk))
-            return place;
+        struct named_chunk *slot = &named->places[at++ & (named->capacity - 1)];
+        if (op_none(&slot->chunk) || op_equal(&slot->chunk, chunk))
+            return slot;
     }
 }
 
@@ -37,11 +37,11 @@ static void grow(struct named *named)
     named->places = base_alloc(named->capacity * sizeof *named->places);
     for (size_t i = 0; i < old.capacity; i++)
         if (old.places[i].times > 0)
-            *place_of(named, &old.places[i].chunk) = old.places[i];
+            *slot_of(named, &old.places[i].chunk) = old.places[i];
     free(old.places);
 }
 
-static void add(struct named *named, const struct extent *extents, size_t count)
+static void add_refs(struct named *named, const struct extent *extents, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const struct toystore_op *chunk = &extents[i].segment->chunk;
@@ -49,32 +49,32 @@ static void add(struct named *named, const struct extent *extents, size_t count)
             continue;
         if (2 * (named->used + 1) > named->capacity)
             grow(named);
-        struct named_chunk *place = place_of(named, chunk);
-        if (op_none(&place->chunk)) {
-            place->chunk = *chunk;
+        struct named_chunk *slot = slot_of(named, chunk);
+        if (op_none(&slot->chunk)) {
+            slot->chunk = *chunk;
             named->used++;
         }
-        place->times++;
+        slot->times++;
     }
 }
 
-static void drop(struct named *named, const struct extent *extents, size_t count,
-                 struct segments *gone)
+static void drop_refs(struct named *named, const struct extent *extents, size_t count,
+                      struct segments *unused)
 {
     for (size_t i = 0; i < count; i++) {
         struct segment *segment = extents[i].segment;
         if (op_none(&segment->chunk))
             continue;
-        struct named_chunk *place = place_of(named, &segment->chunk);
-        assert(place->times > 0);
-        if (--place->times == 0)
-            segments_add(gone, segment);
+        struct named_chunk *slot = slot_of(named, &segment->chunk);
+        assert(slot->times > 0);
+        if (--slot->times == 0)
+            segments_add(unused, segment);
     }
 }
 
 bool named_has(const struct named *named, const struct toystore_op *chunk)
 {
-    return named->capacity > 0 && place_of(named, chunk)->times > 0;
+    return named->capacity > 0 && slot_of(named, chunk)->times > 0;
 }
 
 void named_count(struct named *named, const struct extent_map *version)
@@ -82,23 +82,23 @@ void named_count(struct named *named, const struct extent_map *version)
     if (named->counted)
         return;
     for (size_t i = 0; i < version->page_count; i++)
-        add(named, version->pages[i]->items, version->pages[i]->count);
-    add(named, version->top.items, version->top.count);
+        add_refs(named, version->pages[i]->items, version->pages[i]->count);
+    add_refs(named, version->top.items, version->top.count);
     named->counted = true;
 }
 
 void named_replace(struct named *named, const struct extent_map *old, const struct extent_map *now,
-                   struct segments *gone)
+                   struct segments *unused)
 {
     const struct extent_page *page;
     named_count(named, old);
     for (size_t at[2] = {0}; (page = extent_map_differs(now, old, at)) != NULL;)
-        add(named, page->items, page->count);
-    add(named, now->top.items, now->top.count);
+        add_refs(named, page->items, page->count);
+    add_refs(named, now->top.items, now->top.count);
     for (size_t at[2] = {0}; (page = extent_map_differs(old, now, at)) != NULL;) {
-        drop(named, page->items, page->count, gone);
+        drop_refs(named, page->items, page->count, unused);
         if (page->stored)
-            segments_add(gone, page->stored);
+            segments_add(unused, page->stored);
     }
-    drop(named, old->top.items, old->top.count, gone);
+    drop_refs(named, old->top.items, old->top.count, unused);
 }
