@@ -1,10 +1,7 @@
-/* load: reading a version of a file, which takes the place of the one before.
+/* load: loads a version of a file, which replaces the content's base.
  *
- * Answers of the store come in any order. What was looked up before another version was known here
- * may be older than that one, and does not replace it.
- *
- * Enters from the requests on open files and from publications; leaves to chunks/segments.c,
- * entries/look.c. */
+ * Replies from the store arrive in any order. A read that started before the current version was
+ * known may return an older one, which must not replace it. */
 #include "chunks/firm.h"
 #include "chunks/record_load.h"
 #include "content/content.h"
@@ -15,17 +12,18 @@
 
 #include <stdlib.h>
 
-/* A reading of one version. */
+/* The load of one version. */
 struct loading {
     struct content *content; /* a reference */
     struct toystore_op file;
     uint64_t key; /* see struct seen */
     struct published next;
     struct file_record record;
-    bool follows; /* it is taken only if it goes on where the one before ends */
+    bool append_only; /* use the version only if it appends to the current one */
 };
 
-/* A record that was made from the same version as ours is built upon that. */
+/* Returns true if the base already contains the frozen changes. A record that was made from the
+ * same version as the one we have put is built on ours. */
 static bool includes_frozen(const struct content *content)
 {
     const struct published *base = &content->base;
@@ -33,12 +31,12 @@ static bool includes_frozen(const struct content *content)
            op_equal(&base->made_from, &content->recorded_from);
 }
 
-static void take_loaded(struct loading *loading)
+static void install_version(struct loading *loading)
 {
     struct content *content = loading->content;
     published_free(&content->base);
     content->base = loading->next;
-    if (loading->key != hash64(content->key)) /* the version is one of another name */
+    if (loading->key != hash64(content->key)) /* the version was read under another name */
         content->base.name_op = (struct toystore_op){0};
     loading->next = (struct published){0};
     content->known_ns = max_u64(content->known_ns, content->base.at_ns);
@@ -54,25 +52,26 @@ static void load_end(void *arg, int error)
 {
     struct loading *loading = arg;
     struct content *content = loading->content;
-    bool keeps = content->loaded &&
-                 (content_nameless(content) || /* the view is all there is */
-                  (loading->follows && !image_extends(&loading->next.image, &content->base.image)));
+    bool keep_current =
+        content->loaded &&
+        (content_nameless(content) || /* the view is the only copy */
+         (loading->append_only && !image_extends(&loading->next.image, &content->base.image)));
     struct published *next = &loading->next;
     if (next->reference && firm_is_whole(content->fs, &loading->file, &next->record_op))
-        extent_map_synced(&next->image.extents); /* by an fsync before it was closed */
-    if (error == 0 && !keeps)
-        take_loaded(loading);
+        extent_map_synced(&next->image.extents); /* an fsync before its last close covered it */
+    if (error == 0 && !keep_current)
+        install_version(loading);
     published_free(&loading->next);
     file_record_free(&loading->record);
     free(loading);
     content->loading = false;
     struct list woken, *link;
-    list_init(&woken); /* others may begin to wait for the next one */
+    list_init(&woken); /* callbacks may start to wait for the next load */
     while ((link = list_pop_front(&content->load_waiters)) != NULL)
         list_push_back(&woken, link);
-    LIST_EACH(woke, &woken)
+    LIST_EACH(waiter_link, &woken)
     {
-        struct waiter *waiter = container_of(woke, struct waiter, link);
+        struct waiter *waiter = container_of(waiter_link, struct waiter, link);
         waiter->done(waiter->arg, error);
         free(waiter);
     }
@@ -107,14 +106,14 @@ void content_wait_loaded(struct content *content, void (*done)(void *arg, int er
     list_push_back(&content->load_waiters, &waiter->link);
 }
 
-static void load_load(struct content *content, const struct seen *seen, bool follows,
-                      bool name_pending)
+static void load_begin(struct content *content, const struct seen *seen, bool append_only,
+                       bool name_pending)
 {
     content->loading = true;
     struct loading *loading = base_alloc(sizeof *loading);
     loading->content = content_ref(content);
     loading->file = seen->file;
-    loading->follows = follows;
+    loading->append_only = append_only;
     loading->next = (struct published){.at_ns = seen->at_ns,
                                        .born = true,
                                        .reference = seen->kind == TOYSTORE_REFERENCE,
@@ -127,7 +126,7 @@ static void load_load(struct content *content, const struct seen *seen, bool fol
                                        .image = {.attributes = seen->attributes}};
     loading->key = seen->key;
     if (!loading->next.reference) {
-        struct slice xattrs = xattr_of_extra(blob_slice(seen->extra)); /* of a link */
+        struct slice xattrs = xattr_of_extra(blob_slice(seen->extra)); /* of a symlink */
         loading->next.image.xattrs = xattrs.size ? blob_copy(xattrs) : NULL;
         take_inline(loading, blob_slice(seen->value));
         load_end(loading, 0);
@@ -150,7 +149,7 @@ void content_load(struct content *content, const struct seen *seen,
 {
     content_wait_loaded(content, done, arg);
     if (!content->loading)
-        load_load(content, seen, false, false);
+        load_begin(content, seen, false, false);
 }
 
 void content_load_record(struct content *content, const struct toystore_version *version,
@@ -167,80 +166,80 @@ void content_load_record(struct content *content, const struct toystore_version 
     seen_take_record(&seen, version);
     content_wait_loaded(content, done, arg);
     if (!content->loading)
-        load_load(content, &seen, false, content->base.name_pending);
+        load_begin(content, &seen, false, content->base.name_pending);
     seen_free(&seen);
 }
 
-/* ---- what is here is to be as new as what was seen ---- */
+/* ---- revalidation: making the base at least as new as a version that was read ---- */
 
-struct renewal {
+struct revalidation {
     struct content *content; /* a reference */
     struct seen seen;
-    bool follows;
+    bool append_only;
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-static void load_renew(struct renewal *renewal);
+static void revalidate_step(struct revalidation *revalidation);
 
-static void load_renewed(void *arg, int error)
+static void revalidate_end(void *arg, int error)
 {
-    struct renewal *renewal = arg;
-    renewal->done(renewal->arg, error);
-    seen_free(&renewal->seen);
-    content_unref(renewal->content);
-    free(renewal);
+    struct revalidation *revalidation = arg;
+    revalidation->done(revalidation->arg, error);
+    seen_free(&revalidation->seen);
+    content_unref(revalidation->content);
+    free(revalidation);
 }
 
-/* Another version was loaded, or a local one published. */
-static void compare_again(void *arg, int error)
+/* Compares again, after another version was loaded or a local one was published. */
+static void revalidate_on_base_changed(void *arg, int error)
 {
-    (void)error; /* is for those who wanted that */
-    load_renew(arg);
+    (void)error; /* reported to the callers of that operation */
+    revalidate_step(arg);
 }
 
-static void load_looked(void *arg, int error, const struct seen *seen)
+static void revalidate_on_entry_read(void *arg, int error, const struct seen *seen)
 {
-    struct renewal *renewal = arg;
-    const struct published *base = &renewal->content->base;
-    bool another = error == 0 && (!kind_is_file(seen->kind) ||
-                                  (base->born && !op_equal(&seen->file, &base->file)));
-    if (error == -ENOENT || another)
+    struct revalidation *revalidation = arg;
+    const struct published *base = &revalidation->content->base;
+    bool other_file = error == 0 && (!kind_is_file(seen->kind) ||
+                                     (base->born && !op_equal(&seen->file, &base->file)));
+    if (error == -ENOENT || other_file)
         error = -ESTALE;
     if (error < 0) {
-        load_renewed(renewal, error);
+        revalidate_end(revalidation, error);
         return;
     }
-    seen_take(&renewal->seen, seen);
-    load_renew(renewal);
+    seen_take(&revalidation->seen, seen);
+    revalidate_step(revalidation);
 }
 
-static void load_renew(struct renewal *renewal)
+static void revalidate_step(struct revalidation *revalidation)
 {
-    struct content *content = renewal->content;
-    const struct seen *seen = &renewal->seen;
+    struct content *content = revalidation->content;
+    const struct seen *seen = &revalidation->seen;
     bool older = seen->at_ns < content->known_ns;
     if (content->loading)
-        content_wait_loaded(content, compare_again, renewal);
+        content_wait_loaded(content, revalidate_on_base_changed, revalidation);
     else if (content->loaded &&
              (content_nameless(content) || older || content_matches(content, seen)))
-        load_renewed(renewal, 0);
+        revalidate_end(revalidation, 0);
     else if (content->publishing)
-        content_publish(content, compare_again, renewal);
-    else if (seen->at_ns < content->put_ns) /* before or behind the put? */
-        look(content->fs, content->key, load_looked, renewal);
+        content_publish(content, revalidate_on_base_changed, revalidation);
+    else if (seen->at_ns < content->put_ns) /* the read may predate our put */
+        look(content->fs, content->key, revalidate_on_entry_read, revalidation);
     else {
-        content_wait_loaded(content, load_renewed, renewal);
-        load_load(content, seen, renewal->follows, false);
+        content_wait_loaded(content, revalidate_end, revalidation);
+        load_begin(content, seen, revalidation->append_only, false);
     }
 }
 
-void content_renew(struct content *content, const struct seen *seen, bool follows,
+void content_renew(struct content *content, const struct seen *seen, bool append_only,
                    void (*done)(void *arg, int error), void *arg)
 {
-    struct renewal *renewal = base_alloc(sizeof *renewal);
-    *renewal = (struct renewal){.follows = follows, .done = done, .arg = arg};
-    renewal->content = content_ref(content);
-    seen_take(&renewal->seen, seen);
-    load_renew(renewal);
+    struct revalidation *revalidation = base_alloc(sizeof *revalidation);
+    *revalidation = (struct revalidation){.append_only = append_only, .done = done, .arg = arg};
+    revalidation->content = content_ref(content);
+    seen_take(&revalidation->seen, seen);
+    revalidate_step(revalidation);
 }

@@ -1,15 +1,13 @@
-/* pack: small pieces become chunks.
- *
- * Enters from content/content.c and content/publish_chunks.c; leaves to chunks/segments.c. */
+/* pack: copies small pieces of data into chunks (see content/pack.h). */
 #include "content/pack.h"
 
 enum {
-    PACKED_PIECES = 16,         /* a segment of fewer leaves as it is */
-    PACKED_MAX = 16 << 20,      /* bytes that wait to be packed, of a file */
-    PACKED_EXTENTS = 16 * 1024, /* with more on top of its map they wait no longer */
+    PACKED_PIECES = 16,         /* a segment with fewer pieces is uploaded as it is */
+    PACKED_MAX = 16 << 20,      /* bytes of one file that may wait to be packed */
+    PACKED_EXTENTS = 16 * 1024, /* top-layer extents at which packing starts */
 };
 
-static void send(struct pack *pack)
+static void send_open_chunk(struct pack *pack)
 {
     struct content *content = pack->content;
     if (pack->open == NULL)
@@ -23,7 +21,7 @@ static void send(struct pack *pack)
 void pack_add(struct pack *pack, struct extent *extent)
 {
     if (pack->open && pack->open->size + extent->size > pack->open->capacity)
-        send(pack);
+        send_open_chunk(pack);
     if (pack->open == NULL)
         pack->open = segment_new(max_size(min_size(pack->bytes, CHUNK_SIZE_MAX), extent->size));
     struct segment *to = pack->open;
@@ -37,13 +35,14 @@ void pack_add(struct pack *pack, struct extent *extent)
 
 void pack_end(struct pack *pack)
 {
-    send(pack);
+    send_open_chunk(pack);
 }
 
 /* ---- what was written since the last publication ---- */
 
-/* The log says the same when what is shown of these pieces is written at its end, in any order:
- * there is nothing in it but writes at places that they name. */
+/* Packs the waiting segments, and replaces their log entries with writes of the pieces that are
+ * still visible. Appending those in any order gives an equivalent log, because it contains only
+ * writes at fixed offsets. */
 static void pack_log(struct content *content)
 {
     struct changes *log = &content->log, packed = {0};
@@ -77,7 +76,7 @@ static void pack_log(struct content *content)
     packed.count = 0;
     changes_free(&packed);
     content->packed_bytes = 0;
-    outbox_sent(content->fs, content->outbox, pack.bytes); /* what was written over meanwhile */
+    outbox_sent(content->fs, content->outbox, pack.bytes); /* bytes that were overwritten */
 }
 
 bool pack_later(struct content *content, struct segment *segment)

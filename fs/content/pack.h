@@ -1,5 +1,5 @@
-/* pack: small pieces that are in memory become chunks, in the order in which they stand in the
- * file: who reads it from one end to the other needs few chunks at a time. */
+/* pack: copies small in-memory pieces into chunks in file order, so that a sequential reader needs
+ * few chunks at a time. */
 #ifndef TOYSTORE_FS_CONTENT_PACK_H
 #define TOYSTORE_FS_CONTENT_PACK_H
 
@@ -7,21 +7,21 @@
 
 struct pack {
     struct content *content;
-    size_t bytes; /* that are still to come */
-    bool durable; /* the chunks are stored so */
+    size_t bytes; /* bytes still to be added */
+    bool durable; /* store the chunks durably */
     struct segment *open;
 };
 
-/* Moves the extent's bytes; a chunk that is full is sent. */
+/* Moves the extent's bytes into the open chunk, and uploads that chunk when it is full. */
 void pack_add(struct pack *pack, struct extent *extent);
 void pack_end(struct pack *pack);
 
 /* ---- what was written since the last publication ---- */
 
-/* A full segment of the content: true: it stays in memory, and will be packed with others like it.
- */
+/* Offers a full segment for packing. Returns true if it stays in memory, to be packed with
+ * others. */
 bool pack_later(struct content *content, struct segment *segment);
-/* A publication begins, and packs what there is by itself. */
+/* Resets the packing state when a publication begins, because that packs the data itself. */
 void pack_frozen(struct content *content);
 
 #endif

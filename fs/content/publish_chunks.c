@@ -1,28 +1,26 @@
-/* publish_chunks: the bytes of a large file that are in no chunk yet become patches of its record,
- * or chunks when they are many.
- *
- * Enters from content/publish.c; leaves to chunks/segments.c. */
+/* publish_chunks: the publication step for data of a large file that is not in a chunk yet. A
+ * little data becomes patches in the file record; more is uploaded as chunks. */
 #include "content/pack.h"
 #include "content/publish.h"
 
-/* More patches than this are no longer small beside their bytes. */
+/* With more patches, their overhead is no longer small compared with their data. */
 enum { PATCHES_MAX = 256 };
 
-static bool unnamed(const struct extent *extent)
+static bool has_no_chunk(const struct extent *extent)
 {
     return op_none(&extent->segment->chunk);
 }
 
-/* A record of at most INLINE_SIZE_MAX is cheap to put. A quarter of that at least is for patches.
- */
-static size_t patch_room(const struct extent_map *map)
+/* Returns the space for patches. A record of up to INLINE_SIZE_MAX is cheap to put, and at least a
+ * quarter of that is available for patches. */
+static size_t patch_space(const struct extent_map *map)
 {
-    size_t rows = map->page_count * FILE_PAGE_SIZE + map->top.count * FILE_EXTENT_SIZE;
-    return INLINE_SIZE_MAX - min_size(rows, INLINE_SIZE_MAX / 4 * 3);
+    size_t index_bytes = map->page_count * FILE_PAGE_SIZE + map->top.count * FILE_EXTENT_SIZE;
+    return INLINE_SIZE_MAX - min_size(index_bytes, INLINE_SIZE_MAX / 4 * 3);
 }
 
-/* The open segment stays open for later writes, and may become a chunk at any time: what of it is
- * to be a patch gets a copy of its own. */
+/* Copies the patches out of the tail segment, which stays open for later writes and may become a
+ * chunk at any time. */
 static void keep_patches(struct publication *publication)
 {
     struct extents *top = &publication->target.extents.top;
@@ -37,21 +35,22 @@ static void keep_patches(struct publication *publication)
     }
 }
 
-static void send_patches(struct publication *publication, size_t bytes)
+static void upload_as_chunks(struct publication *publication, size_t bytes)
 {
     struct content *content = publication->content;
     struct extents *top = &publication->target.extents.top;
-    /* They must be durable before a record is replaced. Many are synced together, later. */
+    /* Chunks must be durable before a record is replaced. A single one is stored durably; several
+     * are synced together later. */
     struct pack pack = {.content = content,
                         .bytes = bytes,
                         .durable = content->base.reference && bytes <= CHUNK_SIZE_MAX};
     for (size_t i = 0; i < top->count; i++)
-        if (unnamed(&top->items[i]))
+        if (has_no_chunk(&top->items[i]))
             pack_add(&pack, &top->items[i]);
     pack_end(&pack);
 }
 
-static void segment_done(void *arg, int error)
+static void chunks_on_uploaded(void *arg, int error)
 {
     struct publication *publication = arg;
     int failed = publication->content->outbox->failed;
@@ -72,15 +71,15 @@ void publish_chunks(struct publication *publication)
     struct segments *chunks = &publication->chunks;
     size_t bytes = 0, patches = 0;
     for (size_t i = 0; i < map->top.count; i++)
-        if (unnamed(&map->top.items[i])) {
+        if (has_no_chunk(&map->top.items[i])) {
             bytes += map->top.items[i].size;
             patches++;
         }
     publication->error = 0;
     publication->pending = 1;
     publication->firm = publication->record_put = false;
-    if (bytes > patch_room(map) || patches > PATCHES_MAX)
-        send_patches(publication, bytes);
+    if (bytes > patch_space(map) || patches > PATCHES_MAX)
+        upload_as_chunks(publication, bytes);
     else
         keep_patches(publication);
     segments_free(chunks);
@@ -88,14 +87,14 @@ void publish_chunks(struct publication *publication)
     publication->anew_at = 0;
     for (size_t i = 0; i < chunks->count; i++) {
         struct segment *chunk = chunks->items[i];
-        if (chunk->state == SEGMENT_FAILED) /* by an earlier attempt */
+        if (chunk->state == SEGMENT_FAILED) /* in an earlier attempt */
             segment_send_again(content->fs, content->outbox, &content->file, chunk);
         if (chunk->state == SEGMENT_FAILED)
             publication->error = content->outbox->failed;
         if (chunk->state != SEGMENT_SENDING)
             continue;
         publication->pending++;
-        segment_wait(chunk, segment_done, publication);
+        segment_wait(chunk, chunks_on_uploaded, publication);
     }
-    segment_done(publication, 0);
+    chunks_on_uploaded(publication, 0);
 }

@@ -1,29 +1,27 @@
-/* publish_name: the put of a file's name: a small file is all of it, a large one a reference to its
- * file record. And what to do when something else stands there.
- *
- * Enters from content/publish.c; leaves to entries/look.c and store/submit.c. */
+/* publish_name: the publication step that puts a file's directory entry: the whole of an inline
+ * file, or a reference to the file record. Also handles a conflict at that name. */
 #include "chunks/links.h"
 #include "content/publish.h"
 #include "entries/look.h"
 
 #include <stdlib.h>
 
-/* The record lists this name beside others: from now on nobody passes over it. */
-static void stood(void *arg, int error, const struct links_record *record)
+/* The file record has confirmed this name beside its others, so no link cleanup can miss it. */
+static void name_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
     struct publication *publication = arg;
     (void)record;
-    if (error == -ENOENT) /* deleted with the others */
+    if (error == -ENOENT) /* the record was deleted with its other names */
         publish_next(publication, PUBLISH_CONFLICT);
     else
         publish_end(publication, error);
 }
 
-static void name_put(void *arg, const struct toystore_result *result)
+static void name_on_put(void *arg, const struct toystore_result *result)
 {
     struct publication *publication = arg;
     struct published *base = &publication->content->base;
-    if (publish_unsynced(publication, publication->content->key, result, name_put))
+    if (publish_unsynced(publication, publication->content->key, result, name_on_put))
         return;
     if (result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_TOO_LATE) {
         publish_next(publication, PUBLISH_CONFLICT);
@@ -42,22 +40,23 @@ static void name_put(void *arg, const struct toystore_result *result)
     blob_unref(&base->extra);
     base->extra = publication->extra;
     publication->extra = NULL;
-    blob_unref(&base->equal); /* these were replaced with it */
+    blob_unref(&base->equal); /* the put has replaced these versions too */
     base->born = true;
     base->file = publication->content->file;
     base->reference = publication->kind == TOYSTORE_REFERENCE;
     base->name_pending = false;
-    if (base->reference) /* who moves it from now on knows */
+    if (base->reference) /* a rename now keeps the file record */
         publication->content->unsure = false;
     if (base->reference && base->name_count > 0)
         links_stand(publication->fs, &(struct seen){.file = base->file}, publication->content->key,
-                    stood, publication);
+                    name_on_link_confirmed, publication);
     else
         publish_end(publication, 0);
 }
 
-/* What the name remembers; but it is no copy of what stood at the file's old name any more. */
-static struct blob *extra_of(const struct published *base)
+/* Returns the `extra` for the next version of the entry. It keeps the rename history, but no longer
+ * marks the entry as a copy of the version at the file's old name. */
+static struct blob *next_extra(const struct published *base)
 {
     struct came came;
     return moves_came(blob_slice(base->extra), &came)
@@ -76,14 +75,14 @@ static void put_name(struct publication *publication, enum toystore_kind kind)
         extent_map_copy_bytes(&target->extents, 0, bytes, size);
     }
     blob_unref(&publication->extra);
-    publication->extra = extra_of(&content->base);
+    publication->extra = next_extra(&content->base);
     struct match match;
     match_of(&match, &content->base.name_op, content->base.equal);
     struct toystore_request request = {
         .type = TOYSTORE_PUT,
         .key = bytes_of(content->key),
-        /* A version of nothing may become sloppy in a split, as any publication may; an if-absent
-         * could not. */
+        /* A new file uses IF_MATCH with no versions, because that can become a sloppy put during a
+         * network partition, like any publication. IF_ABSENT cannot. */
         .condition = content->exclusive ? TOYSTORE_IF_ABSENT : TOYSTORE_IF_MATCH,
         .exclusive = content->exclusive || content->never_sloppy || content->one_version,
         .op = content->locked_by,
@@ -98,7 +97,7 @@ static void put_name(struct publication *publication, enum toystore_kind kind)
     request.attributes.file = content->file;
     publish_durably(publication, &request);
     publication->kind = kind;
-    fs_submit(publication->fs, &request, name_put, publication);
+    fs_submit(publication->fs, &request, name_on_put, publication);
 }
 
 void publish_name(struct publication *publication)
@@ -111,9 +110,9 @@ void publish_reference(struct publication *publication)
     put_name(publication, TOYSTORE_REFERENCE);
 }
 
-/* ---- taken for dead, while the file is locked ---- */
+/* ---- the session was retired while the file was locked ---- */
 
-static void once_more(void *arg)
+static void retired_on_timer(void *arg)
 {
     publish_next(arg, PUBLISH_PREPARE);
 }
@@ -123,10 +122,10 @@ void publish_retired(struct publication *publication)
     struct store_face *face = &publication->fs->face;
     content_tell(publication->content, CONTENT_RETIRED);
     if (publish_again(publication))
-        face->after(face->arg, LOCKED_PAUSE_MS, once_more, publication);
+        face->after(face->arg, LOCKED_PAUSE_MS, retired_on_timer, publication);
 }
 
-/* ---- something else stands there ---- */
+/* ---- conflicts at the name ---- */
 
 void publish_rebased(void *arg, int error)
 {
@@ -138,12 +137,13 @@ void publish_rebased(void *arg, int error)
         publish_end(publication, other ? -ESTALE : error);
         return;
     }
-    if (content->included && !content->base.name_pending) { /* others have put the name, too */
+    if (content->included && !content->base.name_pending) { /* another mount has put the entry */
         image_copy(&publication->target, &content->base.image);
         publish_end(publication, 0);
         return;
     }
-    if (content->base.image.attributes.mtime_ns != publication->mtime_ns) /* not names alone */
+    /* More than names changed. */
+    if (content->base.image.attributes.mtime_ns != publication->mtime_ns)
         changes_restamp(&content->log, content->frozen, fs_wall_ns(publication->fs));
     publication->mtime_ns = content->base.image.attributes.mtime_ns;
     image_copy(&publication->target, &content->base.image);
@@ -152,20 +152,21 @@ void publish_rebased(void *arg, int error)
     publish_next(publication, PUBLISH_PREPARE);
 }
 
-static void name_load(struct publication *publication, const struct seen *seen)
+static void rebase_on(struct publication *publication, const struct seen *seen)
 {
     content_load(publication->content, seen, publish_rebased, publication);
 }
 
-/* As of a lock file: it was opened, and nothing more. */
+/* Returns true if the file was opened but not changed, as a lock file is. */
 static bool is_unchanged(const struct content *content)
 {
     return content->log.count == 0 ||
            (changes_only_empty(&content->log) && content->base.image.attributes.size == 0);
 }
 
-/* `unsure`: or it was moved by who did not know that it is open. */
-static void is_unlinked(struct publication *publication)
+/* Ends the publication of a file that has lost its name. If content->unsure is set, another mount
+ * may have renamed it without knowing that it is open, so any changes fail with -EIO. */
+static void end_as_unlinked(struct publication *publication)
 {
     struct content *content = publication->content;
     if (content->unsure && !is_unchanged(content)) {
@@ -179,18 +180,19 @@ static void is_unlinked(struct publication *publication)
     publish_end(publication, 0);
 }
 
-/* A new file finds another one at its name. A rename that may replace files has replaced it; behind
- * any other, and behind a link, it is late. One that was made there at the same moment is the same
- * file, for both: it goes on as that one, in a record, since its maker has it open, too. */
-static void name_meets(struct publication *publication, const struct seen *seen)
+/* Handles a new file that finds another entry at its name. If that entry came from a rename that
+ * may replace files, the new file counts as replaced. After any other rename, or a link, the create
+ * fails. A file that was created there concurrently becomes the same file: this content continues
+ * as that file, promoted to a file record because its creator has it open too. */
+static void handle_create_conflict(struct publication *publication, const struct seen *seen)
 {
     struct content *content = publication->content;
     struct came came;
-    bool has_come = moves_came(blob_slice(seen->extra), &came);
-    if (content->exclusive || (has_come && !came.replaces)) {
+    bool was_moved_here = moves_came(blob_slice(seen->extra), &came);
+    if (content->exclusive || (was_moved_here && !came.replaces)) {
         publish_end(publication, -EEXIST);
-    } else if (has_come) {
-        is_unlinked(publication);
+    } else if (was_moved_here) {
+        end_as_unlinked(publication);
     } else if (!kind_is_file(seen->kind)) {
         publish_end(publication, seen->kind == TOYSTORE_DIRECTORY ? -EISDIR : -EEXIST);
     } else {
@@ -199,97 +201,102 @@ static void name_meets(struct publication *publication, const struct seen *seen)
         publication->put_record = (struct toystore_op){0};
         content->recorded = false;
         content->as_record = true;
-        content->unsure = seen->kind != TOYSTORE_REFERENCE; /* its maker may move it as it is */
-        name_load(publication, seen);
+        content->unsure = seen->kind != TOYSTORE_REFERENCE; /* its creator may rename it */
+        rebase_on(publication, seen);
     }
 }
 
-/* ---- the name is not the file's any more ---- */
+/* ---- the file is no longer at its name ---- */
 
-static void go_on_in(struct publication *publication, const struct toystore_version *version)
+static void continue_in_record(struct publication *publication,
+                               const struct toystore_version *version)
 {
     struct content *content = publication->content;
-    content->base.name_pending = false; /* who moved the file has put it */
+    content->base.name_pending = false; /* the renaming mount has put the entry */
     content_load_record(content, version, publish_rebased, publication);
 }
 
-/* It is known in a moment where the file is. */
-static void name_look_again(void *arg)
+/* Retries after a pause in which a local rename can finish. */
+static void conflict_on_timer(void *arg)
 {
     publish_next(arg, PUBLISH_CONFLICT);
 }
 
-/* A rename from here is under way, or was since the name was looked at. */
-static bool is_moved_here(struct publication *publication)
+/* Returns true, and schedules a retry, if this mount is renaming the file or has done so since the
+ * name was read. */
+static bool wait_for_local_rename(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
     if (!content->moving && hash64(content->key) == publication->looked_at)
         return false;
-    fs->face.after(fs->face.arg, MOVING_PAUSE_MS, name_look_again, publication);
+    fs->face.after(fs->face.arg, MOVING_PAUSE_MS, conflict_on_timer, publication);
     return true;
 }
 
-/* The record that this publication has put itself is nobody's, unless another mount has one there,
- * too. */
-static bool is_nobodys(const struct publication *publication, const struct toystore_op *record)
+/* Returns true if `record` is an unreferenced file record that this mount has put. The record of
+ * this publication does not count if another mount has put one there too. */
+static bool is_orphan_record(const struct publication *publication,
+                             const struct toystore_op *record)
 {
     return (op_equal(record, &publication->put_record) && !publication->others_record) ||
            op_equal(record, &publication->content->orphan);
 }
 
-/* None: it was removed, or has moved as it was, to a name that nobody knows here. */
-static void names_counted(void *arg, int error, unsigned count)
+/* Continues with the number of the file's names. With none, the file was removed, or was renamed
+ * inline to a name that this mount does not know. */
+static void conflict_on_links_counted(void *arg, int error, unsigned count)
 {
     struct publication *publication = arg;
     if (error < 0) {
         publish_end(publication, error);
     } else if (count == 0) {
         publication->content->unsure = !publication->content->removed;
-        is_unlinked(publication);
+        end_as_unlinked(publication);
     } else {
         publication->is_named = true;
         publish_next(publication, PUBLISH_CONFLICT);
     }
 }
 
-static void got_own_record(void *arg, const struct toystore_result *result)
+static void conflict_on_record_read(void *arg, const struct toystore_result *result)
 {
     struct publication *publication = arg;
     bool none = result->status == TOYSTORE_NOT_FOUND ||
                 (result->status == TOYSTORE_OK && result->version_count == 0);
     if (!none && result->status != TOYSTORE_OK)
         publish_end(publication, error_of(result));
-    else if (none && is_moved_here(publication))
+    else if (none && wait_for_local_rename(publication))
         return;
-    else if (none || is_nobodys(publication, &result->versions[0].op))
-        is_unlinked(publication);
+    else if (none || is_orphan_record(publication, &result->versions[0].op))
+        end_as_unlinked(publication);
     else if (!publication->is_named &&
              (publication->content->base.name_pending || !publication->content->base.reference))
         links_settle(publication->fs, &publication->content->base.file, slice_of(NULL, 0),
-                     names_counted, publication);
+                     conflict_on_links_counted, publication);
     else
-        go_on_in(publication, &result->versions[0]);
+        continue_in_record(publication, &result->versions[0]);
 }
 
-/* Who has moved it has given it a record first (requests/own.c). There is none: it was removed. */
-static void misses(struct publication *publication)
+/* Reads the file record of a file that is missing at its name. A mount that renames the file
+ * promotes it first (requests/own.c), so a file without a record was removed. */
+static void handle_missing_file(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
     struct file_key key;
     if (!op_equal(
             &content->file,
-            &content->base.file)) { /* the record is the other file's: content/publish_record.c */
+            &content->base.file)) { /* the record is another file's; see content/publish_record.c */
         publish_end(publication, -EIO);
         return;
     }
     file_record_key(&key, &content->base.file);
     struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(fs, &request, got_own_record, publication);
+    fs_submit(fs, &request, conflict_on_record_read, publication);
 }
 
-static bool follow_move(struct publication *publication, const struct seen *seen)
+static bool follow_forwarding(struct publication *publication, const struct seen *seen)
 {
     struct content *content = publication->content;
     struct slice to;
@@ -310,11 +317,11 @@ static void same_file(struct publication *publication, const struct seen *seen)
         content->base.record_op = stale;
         publish_next(publication, PUBLISH_RECORD);
     } else {
-        name_load(publication, seen);
+        rebase_on(publication, seen);
     }
 }
 
-static void name_looked(void *arg, int error, const struct seen *seen)
+static void conflict_on_entry_read(void *arg, int error, const struct seen *seen)
 {
     struct publication *publication = arg;
     const struct content *content = publication->content;
@@ -323,15 +330,16 @@ static void name_looked(void *arg, int error, const struct seen *seen)
         publish_end(publication, error);
     else if (same)
         same_file(publication, seen);
-    else if ((content->base.born && is_moved_here(publication)) || follow_move(publication, seen))
+    else if ((content->base.born && wait_for_local_rename(publication)) ||
+             follow_forwarding(publication, seen))
         return;
     else if (content->base.born && error == 0 && seen->conflict)
-        publish_end(publication, -ESTALE); /* a sibling since a split cannot be changed there */
+        publish_end(publication, -ESTALE); /* it has become a sibling, which is read-only */
     else if (content->base.born)
-        misses(publication);
+        handle_missing_file(publication);
     else if (error == 0)
-        name_meets(publication, seen);
-    else /* made and unlinked elsewhere meanwhile */
+        handle_create_conflict(publication, seen);
+    else /* another mount created and removed a file there */
         publish_next(publication, PUBLISH_PREPARE);
 }
 
@@ -340,5 +348,5 @@ void publish_conflict(struct publication *publication)
     struct slice key = publication->content->key;
     publication->looked_at = hash64(key);
     if (publish_again(publication))
-        look(publication->fs, key, name_looked, publication);
+        look(publication->fs, key, conflict_on_entry_read, publication);
 }

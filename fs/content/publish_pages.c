@@ -1,13 +1,12 @@
-/* publish_pages: the extents of a large file stand in pages, when there are many, and the newest of
- * them in its record, on top of these. So a change writes the record anew, and a page now and then.
- *
- * Enters from content/publish.c; leaves to chunks/segments.c. */
+/* publish_pages: the publication step for extent pages. A file with many extents stores them in
+ * pages, and the newest ones in its file record. A change therefore rewrites the record, and only
+ * occasionally a page. */
 #include "content/publish.h"
 
 enum {
-    DURABLE_PAGES = 16,  /* so many are stored with an fsync each */
-    TOP_MAX = 256,       /* extents of chunks that a record has on top of its pages */
-    HIDDEN_MAX = 4 << 20 /* bytes that pages name, and so keep, below what is newer */
+    DURABLE_PAGES = 16,  /* up to this many pages are each stored durably */
+    TOP_MAX = 256,       /* chunk extents in a record that has pages */
+    HIDDEN_MAX = 4 << 20 /* overridden bytes that pages may keep allocated */
 };
 
 static size_t chunks_on_top(const struct extent_map *map)
@@ -26,9 +25,9 @@ static uint64_t hidden_bytes(const struct extent_map *map)
     return sum - map->bytes;
 }
 
-/* Members that speak protocol 1 alone take what pages have for the newest: for them no page has
- * anything below what is in the record. */
-static void arrange(const struct publication *publication, struct extent_map *map)
+/* Decides which extents go into pages. Members that support only protocol 1 let pages override the
+ * record, so for them no page may overlap an extent in the record. */
+static void arrange_extents(const struct publication *publication, struct extent_map *map)
 {
     size_t count = chunks_on_top(map);
     if (map->page_count == 0 && count <= RECORD_EXTENTS_MAX)
@@ -43,7 +42,7 @@ static void arrange(const struct publication *publication, struct extent_map *ma
         extent_map_pack(map);
 }
 
-static void page_done(void *arg, int error)
+static void pages_on_uploaded(void *arg, int error)
 {
     struct publication *publication = arg;
     if (error < 0)
@@ -56,7 +55,8 @@ static void page_done(void *arg, int error)
         publish_next(publication, PUBLISH_FIRM);
 }
 
-/* An attempt that failed may have stored it already, in this session or in another one. */
+/* Returns true if the page was already sent for this file in the current session. A failed attempt
+ * may have stored it, in this session or an earlier one. */
 static bool is_stored(const struct publication *publication, const struct extent_page *page,
                       const struct toystore_op *now)
 {
@@ -66,8 +66,9 @@ static bool is_stored(const struct publication *publication, const struct extent
            memcmp(stored->chunk.session, now->session, sizeof now->session) == 0;
 }
 
-/* Must they be durable before a record is replaced? Few are stored so, many are synced together. */
-static bool stored_durable(const struct publication *publication)
+/* Returns true if the new pages are to be stored durably. They must be durable before a record is
+ * replaced; a few are stored that way, and many are synced together later. */
+static bool should_store_durably(const struct publication *publication)
 {
     const struct content *content = publication->content;
     size_t count = 0;
@@ -98,10 +99,10 @@ void publish_pages(struct publication *publication)
     struct extent_map *map = &publication->target.extents;
     const struct extent_map *base = &publication->content->base.image.extents;
     struct toystore_op now = fs->face.op_new(fs->face.arg);
-    arrange(publication, map);
+    arrange_extents(publication, map);
     publication->pending = 1;
     publication->error = map->page_count > RECORD_PAGES_MAX ? -EFBIG : 0;
-    bool durable = stored_durable(publication);
+    bool durable = should_store_durably(publication);
     struct extent_page *page;
     for (size_t at[2] = {0};
          publication->error == 0 && (page = extent_map_differs(map, base, at)) != NULL;) {
@@ -110,7 +111,7 @@ void publish_pages(struct publication *publication)
         if (page->stored->state != SEGMENT_SENDING)
             continue;
         publication->pending++;
-        segment_wait(page->stored, page_done, publication);
+        segment_wait(page->stored, pages_on_uploaded, publication);
     }
-    page_done(publication, 0);
+    pages_on_uploaded(publication, 0);
 }
