@@ -411,6 +411,9 @@ const char *check_replicas(struct sim *sim)
             if (slice_equal(slice_str(".toystore/layouts/"),
                             slice_of(key.data, min_size(key.size, 18))))
                 continue; /* its owners are those of an older layout */
+            /* A deleted chunk that has moved may be kept for longer by its new replica. */
+            if (key_is_immutable(key) && !sim->history_is_off)
+                continue;
             const char *words = compare_key(sim, key);
             if (words != NULL)
                 return words;

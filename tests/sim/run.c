@@ -98,6 +98,7 @@ static void liveness_phase(struct sim *sim)
     sim_loop_until(sim, max_u64(sim->now_us, sim->healed_us + RECONNECTED_AFTER_US));
     snapshots_verify(sim);
     snapshots_turn_off(sim); /* deleted data must be gone in the checks below */
+    sim->history_is_off = true;
     sim_wait_for(sim, check_replicas, 120 * SECOND, "when history is off");
     if (sim->mounts != NULL) {
         sim_wait_for(sim, mounts_unswept, 600 * SECOND, "when all is quiet");
