@@ -94,6 +94,7 @@ static void note_taken(struct sim *sim, struct actor *actor)
     admin->taken = true;
     if (snapshot == NULL)
         return;
+    snapshot->requested_us = admin->requested_us;
     oracle_narrow(sim, snapshot, admin->requested_tick, admin->answered_tick);
     if (admin->name[0] != '\0')
         memcpy(snapshot->name, admin->name, sizeof snapshot->name);

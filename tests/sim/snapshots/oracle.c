@@ -9,6 +9,8 @@
 /* A timestamp may follow a clock that is this far ahead; and a node's estimate of the cluster's
  * time lags by the age of the gossip that it was computed from. */
 enum { CLOCK_SLACK_US = 6 * SECOND };
+/* A coordinator notes that its put was chosen only after it has given up on a silent replica. */
+enum { NOTED_US = 1500 * MS };
 
 struct known_snapshot *oracle_snapshot(struct sim *sim, uint64_t id, uint64_t time_us)
 {
@@ -128,7 +130,9 @@ bool oracle_has_doubt(const struct sim *sim, const struct known_snapshot *snapsh
 {
     for (size_t i = 0; i < sim->snapshots->write_count; i++) {
         const struct snapshot_write *write = &sim->snapshots->writes[i];
-        if (write->key == key && !write->refused && !is_required(snapshot, write) &&
+        bool recent =
+            snapshot->requested_us != 0 && write->acked_us + NOTED_US > snapshot->requested_us;
+        if (write->key == key && !write->refused && (recent || !is_required(snapshot, write)) &&
             !began_too_late(sim, snapshot, write))
             return true;
     }

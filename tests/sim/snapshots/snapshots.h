@@ -31,14 +31,16 @@ struct snapshot_write {
     bool refused; /* certainly not applied */
     bool has_chunk, chunk_deleted;
     uint64_t began_tick, began_us;
-    uint64_t acked_tick;     /* NEVER: in doubt, or acknowledged without a quorum */
+    uint64_t acked_tick; /* NEVER: in doubt, or acknowledged without a quorum */
+    uint64_t acked_us;
     uint64_t acked_clock_us; /* no clock of the cluster had shown a later time by then */
 };
 
 struct known_snapshot {
     uint64_t id,
         time_us; /* after a clock was set back, a new one may have the time of an expired one */
-    uint64_t requested_tick;       /* it has all writes acknowledged before; 0: automatic */
+    uint64_t requested_tick; /* it has all writes acknowledged before; 0: automatic */
+    uint64_t requested_us;
     uint64_t fixed_tick;           /* it has no write begun later */
     uint64_t read[SNAPSHOT_KEYS];  /* the write that a read returned; NEVER: no read yet */
     char name[SNAPSHOT_NAME_SIZE]; /* that nobody has tried to release; or empty */

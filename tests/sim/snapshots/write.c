@@ -73,6 +73,7 @@ static void on_put(struct sim *sim, struct actor *actor, const struct toystore_r
         check_was_sibling(sim, &result->op)) /* a sibling outlives later unconditional puts */
         return;
     write->acked_tick = ++sim->snapshots->tick;
+    write->acked_us = sim->now_us;
     write->acked_clock_us = oracle_latest_clock_us(sim);
     actor_continue(sim, actor, snapshots_between(sim, 1, sim->plan.snapshot_think_us),
                    delete_replaced_chunk);
