@@ -57,7 +57,7 @@ static json_t *copies_read(struct cli *cli)
     if (wanted != now)
         fprintf(stderr, "toystore: the layout has %lld copies, and changes soon\n", (long long)now);
     else if (members < wanted)
-        fprintf(stderr, "toystore: every key has %lld copies until more storing members join\n",
+        fprintf(stderr, "toystore: every key has %lld copies until more storage nodes join\n",
                 (long long)members);
     return json_integer(wanted);
 }

@@ -448,12 +448,12 @@ static void tell_who_gets_in(struct driver *driver)
     if (driver->guard == NULL && access(SECRET_FILE, F_OK) == 0 && access(SECRET_FILE, R_OK) != 0)
         driver_log(driver, 1,
                    SECRET_FILE " is not used, since this user may not read it: anyone who can "
-                               "reach %s:%u reads and changes everything that is stored",
+                               "reach %s:%u can read and change all data",
                    host, driver->rpc_port);
     else if (driver->guard == NULL)
         driver_log(driver, alone ? 2 : 1,
-                   "there is no secret: anyone who can reach %s:%u reads and changes everything"
-                   " that is stored. Create one with `toystore secret`, and pass it with "
+                   "authentication is off: anyone who can reach %s:%u can read and change all "
+                   "data. Create a secret with `toystore secret`, and pass it with "
                    "--secret-file",
                    host, driver->rpc_port);
     else if (guard_is_open(driver->guard))

@@ -43,8 +43,8 @@ void ledger_names_unread(struct ledger *ledger)
         names->state == NAMES_GIVEN_UP || rocksdb_names_drop(ledger->store) < 0)
         return;
     driver_log(ledger->driver, 1,
-               "a part of the index of names cannot be read: it is made anew from the records; "
-               "until then this node cannot list directories");
+               "part of the directory index is corrupt; rebuilding it from the records. "
+               "Until that is done, this node cannot list directories");
     names->state = NAMES_MADE;
     names->walk = (struct reindex_names){.by_tokens = false};
     uv_timer_start(&names->timer, rebuild_on_timer, 0, 0);

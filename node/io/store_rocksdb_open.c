@@ -39,8 +39,9 @@ static int check_format(const char *directory, bool *ret_known, char *error, siz
                  directory, format, STORE_FORMAT);
     else if (format == 0)
         snprintf(error, error_size,
-                 "%s is damaged; if no newer toystore has used this directory, create the file "
-                 "anew: echo 1 >'%s'", path, path);
+                 "%s is damaged; if no newer toystore has used this directory, recreate the "
+                 "file: echo 1 >'%s'",
+                 path, path);
     return format == 0 ? -EBADMSG : format > STORE_FORMAT ? -EPROTO : 0;
 }
 

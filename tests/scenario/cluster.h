@@ -117,7 +117,7 @@ unsigned cluster_sent(enum wire_method method);
 /* The size of all requests since the last time this was asked. */
 size_t cluster_sent_bytes(void);
 /* Lines with these words that the node has logged since this was asked last; counts from then on,
- * and moves of operations are among them (node/README.md, To debug). */
+ * and moves of operations are among them (node/README.md, Debugging). */
 unsigned cluster_logged(unsigned node, const char *words);
 /* From now on requests of this method get lost, or no more. */
 void cluster_lose(enum wire_method method, bool lost);

@@ -20,7 +20,7 @@ lists_all() { # an error is no wrong list
     ts 1 ls dir >"$work/names" || return 1
     [ "$(sort "$work/names")" = "$(seq 10000 12999)" ] || die "ls shows $(wc -l <"$work/names") names of 3000"
 }
-anew() { grep -q 'made anew from the records' "$work/n1.log"; }
+anew() { grep -q 'rebuilding it from the records' "$work/n1.log"; }
 
 start_node 1 --partitions 16
 wait_for 20 settled 1 1 || die "node 1 does not come up"

@@ -212,7 +212,7 @@ void grave_restore(struct core *core, struct slice meta_key, struct slice value)
     struct slice key;
     struct grave grave;
     if (!grave_pair(meta_key, value, &key, &grave)) {
-        core_log(core, LOG_ERROR, "a malformed grave was found in the store");
+        core_log(core, LOG_ERROR, "corrupt entry in the tombstone index");
         return;
     }
     uint32_t partition =

@@ -246,7 +246,7 @@ static void restored(struct core *core, const struct core_event *event, struct r
 {
     (void)resume;
     if (event->status != 0) {
-        core_log(core, LOG_ERROR, "the hints could not be read: %s", strerror(-event->status));
+        core_log(core, LOG_ERROR, "cannot read the stored hints: %s", strerror(-event->status));
         return;
     }
     for (size_t i = 0; i < event->pair_count; i++) {
