@@ -12,6 +12,7 @@ start_failing() {
 
 start_failing 1
 wait_for 20 settled 1 1 || die "node 1 does not come up"
+keep_no_snapshots "$(host 1)"
 put_keys 1 before 5
 head -c 100000 /dev/urandom >"$work/value"
 waits() { [ "$(grep -c "tried again until it is written" "$work/n1.log")" -gt "$1" ]; }

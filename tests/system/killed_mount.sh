@@ -7,6 +7,7 @@
 . "$(dirname "$0")/lib.sh"
 fast=(--probe-interval 50)
 start_cluster 3 "${fast[@]}"
+keep_no_snapshots "$(host 1)"
 start_mount a --seed "$(host 1)" "${fast[@]}"
 start_mount b --seed "$(host 2)" "${fast[@]}"
 directory=d1
@@ -64,6 +65,7 @@ cmp "$work/one" "$work/a/kept" && cmp "$work/one" "$work/a/replaced" || fail "fr
 # A mount with a store of its own, alone.
 directory=alone-data
 start_mount alone --data "$work/alone-data" --host "$(host 20)" "${fast[@]}"
+keep_no_snapshots "$(mount_address alone "$(host 20)")"
 cp "$work/one" "$work/alone/kept" && cp "$work/one" "$work/alone/replaced" || fail "cp to the mount that stores"
 sync "$work/alone/kept"
 before=$(used)

@@ -145,6 +145,14 @@ start_cluster() {
     done
 }
 
+# keep_no_snapshots ADDRESS: for a test that waits for deleted data to go. A new cluster takes a
+# snapshot at its first full minute, which would keep that data.
+keep_no_snapshots() { toystore --node "$1" config history off >/dev/null || die "history stays on"; }
+# The address of the node in a mount that has a store of its own.
+mount_address() { # NAME HOST
+    echo "$2:$(sed -n 's/.*"rpc_port": *\([0-9]*\).*/\1/p' "$work/$1/.toystore/members" | head -n 1)"
+}
+
 # put_keys I PREFIX COUNT, check_keys I PREFIX COUNT: values tell their keys.
 put_keys() {
     local n

@@ -4,6 +4,7 @@
 mkdir "$work/d1"
 mount -t tmpfs -o size=300m tmpfs "$work/d1" || die "no tmpfs"
 start_cluster 1
+keep_no_snapshots "$(host 1)"
 start_mount m --seed "$(host 1)"
 
 # fallocate is told at once; what df shows as free may be asked for.

@@ -5,6 +5,7 @@
 used() { du -sm "$work/data" | awk '{print $1}'; }
 at_most() { [ "$(used)" -le "$1" ]; }
 start_mount a --data "$work/data"
+keep_no_snapshots "$(mount_address a 127.0.0.1)"
 head -c 40000000 /dev/urandom >"$work/one"
 head -c 40000000 /dev/urandom >"$work/two"
 for round in 1 2 3; do

@@ -7,6 +7,7 @@ mkdir "$work/d2"
 mount -t tmpfs -o size=160m tmpfs "$work/d2" || die "no tmpfs"
 start_node 1 --http 8001 --partitions 16
 wait_for 20 settled 1 1 || die "node 1 does not come up"
+keep_no_snapshots "$(host 1)"
 start_node 2
 start_node 3
 for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layout"; done

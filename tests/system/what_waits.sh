@@ -14,6 +14,7 @@ has() { # WHAT TEXT PATTERN...: each in the text
 hints() { [ "$(ts "$1" status --json | json_number hints)" "$2" "$3" ]; }
 
 start_cluster 3 --partitions 64
+keep_no_snapshots "$(host 1)"
 put_keys 1 k 20
 kill_node 3
 for n in 0 1 2 3 4 5 6 7 8 9; do
