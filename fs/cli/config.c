@@ -1,4 +1,4 @@
-/* config: the settings of the cluster, a line each: how one is read, and how it is changed. */
+/* config: `toystore config` shows and changes the cluster's settings, one table row each. */
 #include "cli/quota.h"
 #include "cli/snapshot_settings.h"
 #include "rules/key.h"
@@ -15,7 +15,7 @@ struct wanted_copies {
     enum toystore_status status;
 };
 
-static void copies_seen(void *arg, const struct toystore_result *result)
+static void copies_on_read(void *arg, const struct toystore_result *result)
 {
     struct wanted_copies *wanted = arg;
     wanted->status = result->status == TOYSTORE_NOT_FOUND ? TOYSTORE_OK : result->status;
@@ -25,14 +25,15 @@ static void copies_seen(void *arg, const struct toystore_result *result)
         wanted->status = TOYSTORE_INVALID;
 }
 
-/* What was asked for last, else what the cluster was founded with; the layout follows. */
+/* Returns the last requested replication factor, or else the one from bootstrap. The layout may not
+ * have it yet. */
 static json_t *copies_read(struct cli *cli)
 {
     struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_COPIES), .strict = 1};
     struct wanted_copies stored = {.status = TOYSTORE_UNAVAILABLE};
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
-    if (!remote_call(cli->remote, &get, copies_seen, &stored) ||
+    if (!remote_call(cli->remote, &get, copies_on_read, &stored) ||
         !remote_report(cli->remote, "ring", slice_str(""), &status, &text)) {
         cli->exit_status = cli_finish(cli, false);
         return NULL;
@@ -77,7 +78,7 @@ static int quotas_change(struct cli *cli, const char *word)
     return EXIT_USAGE;
 }
 
-/* One a line. */
+/* Prints one line per quota. */
 static void print_quotas(const json_t *all)
 {
     const json_t *one;
@@ -92,11 +93,11 @@ static void print_quotas(const json_t *all)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- the table of settings ---- */
 
 static const struct setting {
     const char *name;
-    json_t *(*read)(struct cli *cli); /* NULL: it was said why not */
+    json_t *(*read)(struct cli *cli); /* NULL after printing the cause */
     int (*change)(struct cli *cli, const char *word);
 } settings[] = {
     {"history", config_history_read, config_history_change},
@@ -106,7 +107,7 @@ static const struct setting {
     {"history-limit", config_limit_read, config_limit_change},
 };
 
-static const struct setting *find(const char *name)
+static const struct setting *find_setting(const char *name)
 {
     for (size_t i = 0; i < ARRAY_COUNT(settings); i++)
         if (strcmp(settings[i].name, name) == 0)
@@ -140,7 +141,7 @@ static void print(json_t *values, bool json)
 
 int run_config(struct cli *cli)
 {
-    const struct setting *one = cli->argc > 1 ? find(cli->argv[1]) : NULL;
+    const struct setting *one = cli->argc > 1 ? find_setting(cli->argv[1]) : NULL;
     if (cli->argc > 1 && one == NULL)
         return EXIT_USAGE;
     if (cli->change.no_wait && (cli->argc < 3 || one->change != copies_change)) {

@@ -1,6 +1,4 @@
-/* output: see output.h.
- *
- * Enters from backup.c; leaves to the files of this machine. */
+/* output: see output.h. */
 #include "cli/output.h"
 
 #include <fcntl.h>
@@ -10,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- a signal ends the program, and what is not whole goes with it ---- */
+/* ---- a fatal signal removes the incomplete file ---- */
 
 static char *volatile unfinished;
 
@@ -28,21 +26,21 @@ static void watch_signals(void)
     for (size_t i = 0; i < ARRAY_COUNT(signals); i++)
         if (signal(signals[i], remove_unfinished) == SIG_IGN) /* nohup */
             signal(signals[i], SIG_IGN);
-    signal(SIGXFSZ, SIG_IGN); /* a file that may not grow further is an error of write */
+    signal(SIGXFSZ, SIG_IGN); /* the file size limit then makes write() fail */
 }
 
 /* ---- open ---- */
 
-/* These lead to a file that somebody has opened, and whose name may be another one by now. */
+/* Returns true for the path of an open descriptor, whose file may have been renamed since. */
 static bool is_descriptor(const char *file)
 {
     return strncmp(file, "/dev/fd/", 8) == 0 || strncmp(file, "/dev/std", 8) == 0 ||
            strncmp(file, "/proc/", 6) == 0;
 }
 
-static int open_beside(struct output *output, const char *file)
+static int open_temporary(struct output *output, const char *file)
 {
-    char *real = realpath(file, NULL); /* of a link, the file that it names is replaced */
+    char *real = realpath(file, NULL); /* for a symlink, replace its target */
     output->target = real ? real : base_string(slice_str(file));
     const char *slash = strrchr(output->target, '/');
     int directory = slash ? (int)(slash - output->target) + 1 : 0;
@@ -69,7 +67,7 @@ int output_open(struct output *output, const char *file)
     else if (is_descriptor(file) || (exists && !S_ISREG(st.st_mode)))
         output->fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
     else
-        error = open_beside(output, file);
+        error = open_temporary(output, file);
     if (error == 0 && output->fd < 0)
         error = -errno;
     output->error = error;
@@ -101,7 +99,7 @@ void output_cut(struct output *output, uint64_t end)
 {
     uint64_t blocks = end / sizeof output->block;
     off_t at = (off_t)(blocks * sizeof output->block);
-    bool held = blocks == output->blocks; /* nothing of it is in the file */
+    bool held = blocks == output->blocks; /* the discarded bytes are only in the buffer */
     output->held = end % sizeof output->block;
     if (held || output->error < 0)
         return;
@@ -125,10 +123,11 @@ int output_write(struct output *output, struct slice bytes)
     return output->error;
 }
 
-/* ---- the end ---- */
+/* ---- finish ---- */
 
-/* Whoever could read the file that is replaced can read this one. */
-static void take_rights(const struct output *output)
+/* Gives the new file the owner and mode of the one that it replaces, or the default mode. If the
+ * owner cannot be kept, group and others get no access. */
+static void copy_permissions(const struct output *output)
 {
     struct stat st;
     mode_t mask = umask(0);
@@ -176,7 +175,7 @@ int output_finish(struct output *output, const char *suffix)
     if (output->held > 0)
         output_write(output, slice_of(zeros, sizeof output->block - output->held));
     if (output->error == 0 && output->target)
-        take_rights(output);
+        copy_permissions(output);
     if (output->error == 0 && fsync(output->fd) != 0 && (output->target || errno == EIO))
         output->error = -errno; /* pipes and most devices have nothing to sync */
     if (output->error == 0 && output->target)
@@ -186,7 +185,7 @@ int output_finish(struct output *output, const char *suffix)
     return error;
 }
 
-/* What has got its name stays. */
+/* Removes the temporary file, unless it has been renamed. */
 void output_discard(struct output *output)
 {
     if (unfinished)

@@ -1,32 +1,32 @@
-/* output: the file that a backup goes to. It gets its name when it is whole; until then what stood
- * there stays. Devices, pipes and standard output are written directly, in the blocks that tapes
- * want. */
+/* output: the destination of a backup. A file is written under a temporary name and renamed when it
+ * is complete, so an existing file stays until then. Devices, pipes and standard output are written
+ * directly, in the fixed-size blocks that tapes need. */
 #ifndef TOYSTORE_FS_OUTPUT_H
 #define TOYSTORE_FS_OUTPUT_H
 
 #include "base/base.h"
 
-enum { OUTPUT_BLOCK = 20 * 512 }; /* as tar */
+enum { OUTPUT_BLOCK = 20 * 512 }; /* tar's default record size */
 
 struct output {
     int fd;
-    int error;       /* the first one: a negative errno; all later writes fail with it */
-    char *target;    /* that it will replace; NULL: it is written directly */
-    char *written;   /* meanwhile */
-    uint64_t blocks; /* that are written */
+    int error;       /* the first error, a negative errno; all later writes fail with it */
+    char *target;    /* the final path; NULL if the output is written directly */
+    char *written;   /* the temporary path */
+    uint64_t blocks; /* the number of blocks written */
     size_t held;
     uint8_t block[OUTPUT_BLOCK];
 };
 
-/* `file` "-" is standard output. 0 or a negative errno. */
+/* Opens `file`, or standard output for "-". Returns 0 or a negative errno. */
 int output_open(struct output *output, const char *file);
 int output_write(struct output *output, struct slice bytes);
-/* How much was written; and what was written behind that is taken back, of a file that has no name
- * yet. */
+/* output_end() returns the number of bytes written. output_cut() discards the bytes after `end`; it
+ * works only for a temporary file. */
 uint64_t output_end(const struct output *output);
 void output_cut(struct output *output, uint64_t end);
-/* On the disk, under its name; with a suffix, it is another one beside it. 0 or a negative errno:
- * then nothing of it is left. */
+/* Ends the archive, syncs it, and renames it to the target with `suffix` appended. Returns 0, or a
+ * negative errno after removing the temporary file. */
 int output_finish(struct output *output, const char *suffix);
 void output_discard(struct output *output);
 

@@ -15,7 +15,7 @@ enum { QUOTAS_MAX = 1000, TRIES_MAX = 10, COUNT_WAIT_MS = 10 * 60 * 1000 };
 /* The record as it was read; items borrow from `value`. */
 struct list {
     enum toystore_status status;
-    struct toystore_op op; /* none: there is none */
+    struct toystore_op op; /* its version; unset if there is no record */
     struct blob *value;
     struct quota_item items[QUOTAS_MAX + 1];
     size_t count;
@@ -85,7 +85,7 @@ static bool list_write(struct cli *cli, struct list *list)
     return alive;
 }
 
-/* ---- which directory ---- */
+/* ---- finding the directory ---- */
 
 struct directory {
     struct lookup lookup; /* of its key; its error says why there is no such directory */
@@ -317,8 +317,8 @@ static bool change(struct cli *cli, struct list *list, const struct directory *d
                    const struct quota_item *wanted)
 {
     size_t at = find_item(list, directory, wanted);
-    bool ends = wanted->bytes == 0;
-    if (ends && at == list->count) {
+    bool removes = wanted->bytes == 0;
+    if (removes && at == list->count) {
         cli->exit_status = EXIT_NO;
         cli_complain(cli->argv[1], "this directory has no quota");
         return false;
@@ -328,12 +328,12 @@ static bool change(struct cli *cli, struct list *list, const struct directory *d
         cli_complain(cli->argv[1], "the limit of 1000 quotas is reached; remove one first");
         return false;
     }
-    if (ends)
+    if (removes)
         memmove(&list->items[at], &list->items[at + 1],
                 (--list->count - at) * sizeof list->items[0]);
     else
         list->items[at] = *wanted;
-    list->count += !ends && at == list->count;
+    list->count += !removes && at == list->count;
     return true;
 }
 
@@ -344,10 +344,10 @@ static int set(struct cli *cli, const struct directory *directory, const struct 
     do {
         if (!list_read(cli, &list))
             return cli->exit_status;
-        bool goes_on = change(cli, &list, directory, wanted);
-        bool alive = !goes_on || list_write(cli, &list);
+        bool accepted = change(cli, &list, directory, wanted);
+        bool alive = !accepted || list_write(cli, &list);
         blob_unref(&list.value);
-        if (!goes_on)
+        if (!accepted)
             return cli->exit_status;
         if (!alive)
             return cli_finish_put(cli, false);

@@ -6,7 +6,8 @@
 
 #include <jansson.h>
 
-/* [{"path", "bytes", "files"}]; files 0: any number. NULL: cli->exit_status says why not. */
+/* Returns [{"path", "bytes", "files"}], where files 0 means no limit. Returns NULL after printing
+ * the cause and setting cli->exit_status. */
 json_t *quotas_read(struct cli *cli);
 
 #endif

@@ -1,55 +1,53 @@
-/* remote_methods: a node's methods other than Call, each asked and waited for.
- *
- * Enters from the commands; leaves to cli/remote.c. */
+/* remote_methods: synchronous calls of a node's RPC methods other than Call. */
 #include "cli/remote_priv.h"
 
 #include "cli/results.h"
 
 #include <stdlib.h>
 
-struct raw {
+struct method_call {
     struct remote *remote;
     bool finished;
     enum toystore_status status;
     char *text;
 };
 
-static void raw_failed(struct raw *raw, const struct frame *frame)
+static void call_failed(struct method_call *call, const struct frame *frame)
 {
-    raw->status = frame->error_status;
-    raw->text = base_string(frame->error_message);
+    call->status = frame->error_status;
+    call->text = base_string(frame->error_message);
 }
 
-static void report_answered(struct pending *pending, const struct frame *frame)
+static void report_on_reply(struct pending *pending, const struct frame *frame)
 {
-    struct raw *raw = pending->done_arg;
+    struct method_call *call = pending->done_arg;
     struct report_reply reply;
-    raw->finished = true;
+    call->finished = true;
     if (frame->failed) {
-        raw_failed(raw, frame);
+        call_failed(call, frame);
         return;
     }
     if (!report_reply_decode(frame->result, &reply)) {
-        raw->status = TOYSTORE_INVALID;
-        raw->text = base_string(slice_str("the node's report is malformed"));
+        call->status = TOYSTORE_INVALID;
+        call->text = base_string(slice_str("the node's report is malformed"));
         return;
     }
-    raw->status = (enum toystore_status)reply.status;
-    raw->text = base_string(reply.json);
+    call->status = (enum toystore_status)reply.status;
+    call->text = base_string(reply.json);
 }
 
-static bool raw_call(struct remote *remote, enum wire_method method, struct buf *params,
-                     void (*answered)(struct pending *pending, const struct frame *frame),
-                     enum toystore_status *ret_status, char **ret_text)
+static bool call_and_wait(struct remote *remote, enum wire_method method, struct buf *params,
+                          void (*answered)(struct pending *pending, const struct frame *frame),
+                          enum toystore_status *ret_status, char **ret_text)
 {
-    struct raw raw = {.remote = remote};
+    struct method_call call = {.remote = remote};
     struct pending *pending = remote_send(remote, method, buf_slice(params));
     buf_free(params);
     pending->answered = answered;
-    pending->done_arg = &raw;
-    bool alive = remote_run(remote, &raw.finished);
-    *ret_status = raw.status;
-    *ret_text = raw.text;
+    pending->done_arg = &call;
+    bool alive = remote_run(remote, &call.finished);
+    *ret_status = call.status;
+    *ret_text = call.text;
     return alive;
 }
 
@@ -59,7 +57,7 @@ bool remote_report(struct remote *remote, const char *what, struct slice argumen
     struct buf params = {0};
     report_request_encode(&params,
                           &(struct report_request){.what = slice_str(what), .argument = argument});
-    return raw_call(remote, METHOD_REPORT, &params, report_answered, ret_status, ret_text);
+    return call_and_wait(remote, METHOD_REPORT, &params, report_on_reply, ret_status, ret_text);
 }
 
 bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_status,
@@ -67,21 +65,21 @@ bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_s
 {
     struct buf params = {0};
     round_request_encode(&params, &(struct round_request){.begin = begin});
-    return raw_call(remote, METHOD_ROUND, &params, report_answered, ret_status, ret_text);
+    return call_and_wait(remote, METHOD_ROUND, &params, report_on_reply, ret_status, ret_text);
 }
 
-static void change_answered(struct pending *pending, const struct frame *frame)
+static void change_on_reply(struct pending *pending, const struct frame *frame)
 {
-    struct raw *raw = pending->done_arg;
+    struct method_call *call = pending->done_arg;
     struct change_reply reply;
-    raw->finished = true;
+    call->finished = true;
     if (frame->failed) {
-        raw_failed(raw, frame);
+        call_failed(call, frame);
         return;
     }
     bool good = change_reply_decode(frame->result, &reply);
-    raw->status = good ? (enum toystore_status)reply.status : TOYSTORE_INVALID;
-    raw->text = base_string(good ? reply.message : slice_str("the node's answer is malformed"));
+    call->status = good ? (enum toystore_status)reply.status : TOYSTORE_INVALID;
+    call->text = base_string(good ? reply.message : slice_str("the node's answer is malformed"));
 }
 
 bool remote_change(struct remote *remote, const char *what, const char *member, bool force,
@@ -92,22 +90,22 @@ bool remote_change(struct remote *remote, const char *what, const char *member, 
                                                             .member = slice_str(member),
                                                             .force = force,
                                                             .accept_loss = accept_loss});
-    return raw_call(remote, METHOD_CHANGE, &params, change_answered, ret_status, ret_message);
+    return call_and_wait(remote, METHOD_CHANGE, &params, change_on_reply, ret_status, ret_message);
 }
 
-static void hello_answered(struct pending *pending, const struct frame *frame)
+static void hello_on_reply(struct pending *pending, const struct frame *frame)
 {
-    struct raw *raw = pending->done_arg;
+    struct method_call *call = pending->done_arg;
     struct hello_reply reply;
-    raw->finished = true;
+    call->finished = true;
     if (frame->failed) {
-        raw_failed(raw, frame);
+        call_failed(call, frame);
     } else if (!hello_reply_decode(frame->result, &reply)) {
-        raw->status = TOYSTORE_INVALID;
+        call->status = TOYSTORE_INVALID;
     } else {
-        raw->status = (enum toystore_status)reply.status;
-        raw->text = base_string(reply.message);
-        raw->remote->protocol = reply.version;
+        call->status = (enum toystore_status)reply.status;
+        call->text = base_string(reply.message);
+        call->remote->protocol = reply.version;
     }
 }
 
@@ -119,7 +117,7 @@ bool remote_say_hello(struct remote *remote)
                                                           .session = remote->session});
     enum toystore_status status;
     char *text;
-    bool alive = raw_call(remote, METHOD_HELLO, &params, hello_answered, &status, &text);
+    bool alive = call_and_wait(remote, METHOD_HELLO, &params, hello_on_reply, &status, &text);
     const char *why = text != NULL && text[0] ? text : toystore_status_meaning(status);
     if (alive && (status == TOYSTORE_MISMATCH || status == TOYSTORE_INVALID))
         alive = remote_turned_away(remote, why);

@@ -1,4 +1,4 @@
-/* remote_priv: what cli/remote.c, the connection, shares with cli/remote_methods.c. */
+/* remote_priv: the connection state that cli/remote.c shares with cli/remote_methods.c. */
 #ifndef TOYSTORE_FS_REMOTE_PRIV_H
 #define TOYSTORE_FS_REMOTE_PRIV_H
 
@@ -7,7 +7,7 @@
 #include "base/list.h"
 #include "wire/frame.h"
 
-/* A request under way: who wants the bytes of its answer. */
+/* A request in flight, and the callback for its reply. */
 struct pending {
     struct list link;
     uint32_t id;
@@ -19,26 +19,26 @@ struct pending {
 struct remote {
     int fd;
     struct tls *tls;   /* NULL: the cluster has no secret */
-    struct buf sealed; /* what `out` becomes with it */
+    struct buf sealed; /* `out` after encryption */
     struct session session;
     uint64_t sequence, timers;
     uint32_t ids;
-    uint32_t protocol; /* that held for the cluster when the node was asked */
+    uint32_t protocol; /* the cluster's protocol version as of Hello */
     struct buf in, out;
     size_t sent; /* bytes of `out` that the socket has taken */
     bool strict;
-    int patience_ms; /* see remote_be_patient; 0: the usual */
-    uint64_t at_us;  /* see remote_be_at */
+    int patience_ms; /* see remote_be_patient(); 0: the default */
+    uint64_t at_us;  /* see remote_be_at() */
     struct frame_scanner scanner;
     struct list pending, timers_set;
     char error[200];
 };
 
-/* It leaves with remote_run. The caller says who wants its answer. */
+/* Queues a request, which remote_run() sends. The caller sets the callback in the result. */
 struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params);
-/* The connection is of no use any more; both return false. */
+/* These mark the connection as unusable, and return false. */
 bool remote_lost(struct remote *remote, const char *why);
-bool remote_turned_away(struct remote *remote, const char *why); /* to ask again would not help */
+bool remote_turned_away(struct remote *remote, const char *why); /* a retry would not help */
 
 bool remote_say_hello(struct remote *remote);
 

@@ -1,5 +1,6 @@
-/* secret: a new secret for a cluster; a certificate for clients, which lets them call the client
- * methods and nothing else; the password of HTTP. Both may be for one directory, or for reading. */
+/* secret: `toystore secret` generates a cluster secret, a client certificate that allows only the
+ * client methods, or the HTTP password. A certificate or password can be read-only, or limited to
+ * one directory. */
 #include "cli/secret.h"
 
 #include "cli/cli.h"
@@ -13,7 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A new file, for its owner alone when it is a key. NULL: that was said. */
+/* Creates a file and prints its path. With `secret`, only its owner can read it. Returns NULL after
+ * printing the cause. */
 static FILE *make_file(const char *directory, const char *name, bool secret)
 {
     char path[4096];
@@ -46,7 +48,7 @@ static bool write_certificate(const char *directory, const char *name, const X50
     return file && end_file(file, PEM_write_X509(file, certificate) == 1);
 }
 
-/* Whom the client is to believe: the members, whichever secret they go by. */
+/* Writes ca.crt, the authorities that the client trusts: those of the members, for every secret. */
 static bool write_authorities(const char *directory, const struct secrets *secrets)
 {
     FILE *file = make_file(directory, "ca.crt", false);
@@ -58,7 +60,7 @@ static bool write_client(const char *directory, const struct secrets *secrets, c
     enum authority_kind kind = right ? AUTHORITY_RIGHTS : AUTHORITY_CLIENTS;
     struct authority clients = {0};
     struct own_certificate own = {0};
-    mkdir(directory, 0755); /* where that fails and there is none, make_file says so */
+    mkdir(directory, 0755); /* make_file() reports a missing directory */
     bool good = authority_new(secrets->texts[0], kind, &clients) &&
                 own_certificate_new(&clients, kind, right ? right : "", &own) &&
                 write_key(directory, own.key) &&
@@ -72,7 +74,7 @@ static bool write_client(const char *directory, const struct secrets *secrets, c
     return good;
 }
 
-/* Of a right with its name, as `curl -u` takes both. */
+/* Prints the password. That of a limited scope is printed as NAME:PASSWORD, for `curl -u`. */
 static int print_password(const struct secrets *secrets, const char *right)
 {
     char *rights = right ? secret_of_rights(secrets->texts[0]) : NULL;
@@ -87,8 +89,9 @@ static int print_password(const struct secrets *secrets, const char *right)
     return EXIT_DONE;
 }
 
-/* The name of what is wanted, in `ret`. False: nobody can be given that, as was said. */
-static bool name_right(const struct secret_wanted *wanted, struct buf *ret)
+/* Appends the name of the requested scope to `ret`. Returns false after printing why it is
+ * invalid. */
+static bool scope_name(const struct secret_wanted *wanted, struct buf *ret)
 {
     struct slice below = slice_str(wanted->below ? wanted->below : "");
     if ((wanted->below && below.size == 0) || !right_name(!wanted->reads_only, below, ret)) {
@@ -102,12 +105,12 @@ static bool name_right(const struct secret_wanted *wanted, struct buf *ret)
     return true;
 }
 
-static int give(const struct secrets *secrets, const struct secret_wanted *wanted)
+static int issue_credentials(const struct secrets *secrets, const struct secret_wanted *wanted)
 {
     struct buf name = {0};
     bool limited = wanted->below || wanted->reads_only;
     int status = EXIT_USAGE;
-    if (!limited || name_right(wanted, &name)) {
+    if (!limited || scope_name(wanted, &name)) {
         const char *right = limited ? (const char *)buf_slice(&name).data : NULL;
         status = wanted->http                                   ? print_password(secrets, right)
                  : write_client(wanted->client, secrets, right) ? EXIT_DONE
@@ -133,5 +136,5 @@ int run_secret(struct cli *cli)
         fprintf(stderr, "toystore: %s\n", error);
         return EXIT_NO;
     }
-    return give(&secrets, wanted);
+    return issue_credentials(&secrets, wanted);
 }

@@ -1,4 +1,4 @@
-/* secret: see secret.c. */
+/* secret: the options of `toystore secret`; see secret.c. */
 #ifndef TOYSTORE_FS_SECRET_H
 #define TOYSTORE_FS_SECRET_H
 
@@ -6,9 +6,9 @@
 
 struct secret_wanted {
     const char *client; /* a directory for a client's key and certificates; or NULL */
-    bool http;          /* the password of HTTP requests */
-    bool reads_only;    /* either may read alone, */
-    const char *below;  /* or work below this directory alone; NULL: everywhere */
+    bool http;          /* print the HTTP password */
+    bool reads_only;    /* the certificate or password is read-only */
+    const char *below;  /* it is limited to this directory; NULL: no limit */
 };
 
 #endif

@@ -1,4 +1,4 @@
-/* verdict: a cluster in one line, for who has just been woken. */
+/* verdict: the one-line summary of a cluster's state in `toystore status`. */
 #include "cli/watch.h"
 
 #include "base/base.h"
@@ -11,7 +11,7 @@ static size_t number(const json_t *report, const char *name)
     return value > 0 ? (size_t)value : 0;
 }
 
-/* Of the fullest disk, since writes stop there first; -1: no node has said. */
+/* Returns the usage of the fullest disk, where writes fail first, or -1 if no node reports one. */
 static int percent_full(const json_t *members)
 {
     size_t index;
@@ -28,13 +28,14 @@ static int percent_full(const json_t *members)
     return fullest;
 }
 
-/* Can files be read and written? Each has as many owners as there are copies, of all members. */
-static const char *what_works(const struct health *health, const json_t *layout, size_t absent)
+/* Describes whether reads and writes succeed. Each key has `copies` replicas among the members. */
+static const char *describe_availability(const struct health *health, const json_t *layout,
+                                         size_t absent)
 {
     size_t members = json_array_size(json_object_get(layout, "members"));
     size_t copies = min_size(number(layout, "replicas"), members);
     size_t writes = number(layout, "write_quorum"), reads = number(layout, "read_quorum");
-    if (members < number(layout, "replicas")) /* reads wait for as many as meet all writes */
+    if (members < number(layout, "replicas")) /* reads need only overlap every write */
         reads = copies + 1 - min_size(writes, copies);
     size_t quorum = max_size(writes, reads);
     size_t wanted = min_size(max_size(copies / 2 + 1, quorum), copies);
@@ -71,5 +72,5 @@ void verdict_make(struct health *health, const json_t *own, const json_t *ring,
     bool well = health->why[0] == 0 && json_object_size(health->troubles) == 0;
     snprintf(health->verdict, sizeof health->verdict, "%zu of %zu node%s, %zu cop%s,%s %s",
              count - absent, count, count == 1 ? "" : "s", copies, copies == 1 ? "y" : "ies", disks,
-             well ? "all is well" : what_works(health, layout, absent));
+             well ? "all is well" : describe_availability(health, layout, absent));
 }
