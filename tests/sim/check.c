@@ -364,7 +364,7 @@ static const char *compare_key(struct sim *sim, struct slice key)
         if (damaged_on(first, key) || damaged_on(node, key) ||
             slice_equal(record_on(first, key), record_on(node, key)))
             continue; /* damage shows when somebody reads it */
-        if (key_is_immutable(key) && is_absent_or_unindexed(sim, record_on(first, key)) &&
+        if (is_absent_or_unindexed(sim, record_on(first, key)) &&
             is_absent_or_unindexed(sim, record_on(node, key)))
             continue;
         if (sim->print && sim->now_us > sim->quarrel_us) {

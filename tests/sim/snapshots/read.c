@@ -83,7 +83,9 @@ static bool is_excused(const struct sim *sim, const struct actor *actor,
         if ((actor->key == key || actor->key == SNAPSHOT_KEYS) &&
             oracle_has_doubt(sim, actor->snapshot, key))
             return true;
-    return status == TOYSTORE_EXPIRED;
+    /* A disk that needs seconds for a sync can make a read of the settings time out. */
+    return status == TOYSTORE_EXPIRED ||
+           (status == TOYSTORE_UNAVAILABLE && sim->plan.sync_max_us != 0);
 }
 
 static void on_error(struct sim *sim, const struct actor *actor, const char *what,
