@@ -69,6 +69,14 @@ static const struct snapshot_write *last_required(const struct snapshots *snapsh
     return last;
 }
 
+/* PROTOCOL 12 exempts sloppy puts: they are eventually consistent, also in snapshots. A put counts
+ * as one if no quorum has acknowledged it and its key has had a sloppy put. */
+static bool may_be_sloppy(const struct sim *sim, const struct snapshot_write *write)
+{
+    return !write->refused && write->acked_tick == NEVER &&
+           check_went_sloppy(sim, slice_public(snapshots_key(write->key)));
+}
+
 /* Returns NULL if the snapshot may contain the write, and otherwise the reason. */
 static const char *objection(const struct sim *sim, const struct known_snapshot *snapshot,
                              const struct snapshot_write *write,
@@ -76,7 +84,7 @@ static const char *objection(const struct sim *sim, const struct known_snapshot 
 {
     if (write->refused)
         return "was refused";
-    if (began_too_late(sim, snapshot, write))
+    if (began_too_late(sim, snapshot, write) && !may_be_sloppy(sim, write))
         return "began after it";
     if (required != NULL && write->acked_tick < required->began_tick)
         return "was replaced before it";
@@ -121,11 +129,6 @@ void oracle_narrow(struct sim *sim, struct known_snapshot *snapshot, uint64_t re
             check_bounds(sim, snapshot, key, snapshot->read[key]);
 }
 
-static bool is_in_doubt(const struct snapshot_write *write)
-{
-    return !write->refused && write->acked_tick == NEVER;
-}
-
 bool oracle_has_doubt(const struct sim *sim, const struct known_snapshot *snapshot, unsigned key)
 {
     for (size_t i = 0; i < sim->snapshots->write_count; i++) {
@@ -139,17 +142,13 @@ bool oracle_has_doubt(const struct sim *sim, const struct known_snapshot *snapsh
     return false;
 }
 
-/* The one change that PROTOCOL 12 allows: a sloppy put that was out of reach when the snapshot was
- * sealed appears in it later. */
-static bool may_appear_late(const struct sim *sim, const struct known_snapshot *snapshot,
-                            unsigned key, uint64_t number)
+/* Returns true if a read of the key that gave `number` may have shown a sloppy put. */
+static bool may_show_sloppy(const struct sim *sim, unsigned key, uint64_t number)
 {
-    if (!check_went_sloppy(sim, slice_public(snapshots_key(key))))
-        return false;
     for (size_t i = 0; i < sim->snapshots->write_count; i++) {
         const struct snapshot_write *write = &sim->snapshots->writes[i];
         if (write->key == key && (number == 0 ? write->deletes : number == i + 1) &&
-            is_in_doubt(write) && !began_too_late(sim, snapshot, write))
+            may_be_sloppy(sim, write))
             return true;
     }
     return false;
@@ -161,7 +160,7 @@ void oracle_check(struct sim *sim, struct known_snapshot *snapshot, unsigned key
     sim->snapshot_reads++;
     if (before == write)
         return;
-    if (before != NEVER && !may_appear_late(sim, snapshot, key, write))
+    if (before != NEVER && !may_show_sloppy(sim, key, write) && !may_show_sloppy(sim, key, before))
         sim_fail(sim, "snapshot %llu has changed: key %u had write %llu, and now has %llu",
                  (unsigned long long)snapshot->time_us, key, (unsigned long long)before,
                  (unsigned long long)write);
