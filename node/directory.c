@@ -7,7 +7,7 @@
 #include "directory.h"
 
 #include "base/base.h"
-#include "io/aside.h"
+#include "io/quarantine.h"
 #include "io/reindex.h"
 #include "io/rocks.h"
 #include "io/stores.h"

@@ -7,7 +7,7 @@
 
 #include "requests/fs.h"
 #include "secret/secrets.h"
-#include "store/node_face.h"
+#include "store/backend_node.h"
 #include "transfer/simple.h"
 
 #include <sched.h>

@@ -1,6 +1,6 @@
 /* toystored: a storing node as a process: options in, log lines out, a clean stop on SIGTERM. As a
  * service it also tells systemd when the node serves, and what the node waits for. */
-#include "notify.h"
+#include "sd_notify.h"
 #include "options.h"
 #include "process.h"
 

@@ -9,8 +9,8 @@
  *   4. or, when no name is left, what it consists of is read, the record is deleted, and its chunks
  *      are left to chunks/reclaim.c.
  *
- * Of a name in a bucket (chunks/buckets.h) all of this happens to the bucket, and then, if that
- * goes, to the record, of which it is a name.
+ * Of a name in a bucket (chunks/link_buckets.h) all of this happens to the bucket, and then, if
+ * that goes, to the record, of which it is a name.
  *
  * When somebody changes the record meanwhile, it begins anew. Of each file one burial is under way
  * in a mount, and names that go meanwhile join it. Where they are many, the next ones wait: who
@@ -19,12 +19,12 @@
  *
  * Enters from what removes and replaces names, and from stat; leaves to chunks/links.c,
  * chunks/record_load.c, store/submit.c and chunks/reclaim.c. */
-#include "chunks/buckets.h"
+#include "chunks/link_buckets.h"
 #include "chunks/links.h"
 #include "chunks/reclaim.h"
 #include "chunks/record_load.h"
 #include "chunks/segments.h"
-#include "chunks/uses.h"
+#include "chunks/chunk_refs.h"
 
 #include <stdlib.h>
 

@@ -3,12 +3,12 @@
  *     u8 format       u8 flags   u16 names   u32 extents   u32 pages   u32 patch bytes
  *     12+8 bytes      the inline version that the record was made from (none: zeroes)
  *     names           u16 size, bytes: the keys that refer to the file. Format 2: some are the keys
- * of buckets (chunks/buckets.h), each with a u32 behind it: how many names it has; bit 30: that may
- * be wrong extents         u64 offset, u32 size, u32 start, 12+8 chunk, u32 chunk size, u64
- * checksum; a chunk of zeroes means the patch bytes, `start` counted from their begin pages 12+8
- * page, u32 extents in it, u64 checksum of the page patch bytes     the last of them may be the
- * tail: tail            u64 stored bytes, extended attributes (store/xattr_row.h), u32 size of the
- * tail
+ * of buckets (chunks/link_buckets.h), each with a u32 behind it: how many names it has; bit 30:
+ * that may be wrong extents         u64 offset, u32 size, u32 start, 12+8 chunk, u32 chunk size,
+ * u64 checksum; a chunk of zeroes means the patch bytes, `start` counted from their begin pages
+ * 12+8 page, u32 extents in it, u64 checksum of the page patch bytes     the last of them may be
+ * the tail: tail            u64 stored bytes, extended attributes (store/xattr_list.h), u32 size of
+ * the tail
  *
  * Flags: bit 0: the names refer to the file, all but the last n, which are in doubt, and no other
  * name does; n is in bits 2 to 7. Without it all names are in doubt. Bit 1: there is a tail.
@@ -56,7 +56,7 @@ struct file_record {
     struct extents extents; /* those of the record itself; owned */
     uint64_t stored;        /* bytes that all extents show, those of pages too; 0: not known. It is
                                written only with pages: without them the extents say it */
-    struct slice xattrs;    /* as store/xattr_row.h has them; empty: none */
+    struct slice xattrs;    /* as store/xattr_list.h has them; empty: none */
 };
 
 /* Patches are the extents whose segment has no chunk name; their bytes must be in memory. */

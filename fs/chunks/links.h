@@ -71,7 +71,7 @@ void links_lose(struct fs *fs, const struct toystore_op *file);
 void links_count(struct fs *fs, const struct toystore_op *file, struct slice record_value,
                  links_count_fn *done, void *arg);
 
-/* Returns true if the record itself lists `key`. For link buckets, see chunks/buckets.h. */
+/* Returns true if the record itself lists `key`. For link buckets, see chunks/link_buckets.h. */
 bool links_lists(struct slice record_value, struct slice key);
 /* Handles the reference at `key`, of version `name_op`, whose file record was not found. -ENOENT:
  * the file was deleted, and now the name is too. -EAGAIN: the record exists, or the name has

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_SEGMENTS_H
 #define TOYSTORE_FS_CHUNKS_SEGMENTS_H
 
-#include "chunks/buckets.h"
+#include "chunks/link_buckets.h"
 #include "chunks/extents.h"
 #include "store/fs_priv.h"
 

@@ -4,7 +4,7 @@
 
 #include "cli/backup.h"
 #include "cli/dial.h"
-#include "cli/moment.h"
+#include "cli/snapshot_time.h"
 
 #include <getopt.h>
 #include <stdlib.h>

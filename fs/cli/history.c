@@ -2,7 +2,7 @@
  * Piped output and JSON are released formats; a terminal also gets the time zone and the space in
  * use. */
 #include "cli/file_version.h"
-#include "cli/moment.h"
+#include "cli/snapshot_time.h"
 #include "cli/snapshot_settings.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 
 #include "cli/dial.h"
 #include "cli/results.h"
-#include "store/past_face.h"
+#include "store/backend_snapshot.h"
 
 #include "secret/guard.h"
 

@@ -4,7 +4,7 @@
 #include "cli/secret.h"
 
 #include "cli/cli.h"
-#include "rules/right.h"
+#include "rules/access_scope.h"
 #include "secret/certificate.h"
 
 #include <fcntl.h>

@@ -2,7 +2,7 @@
  *
  * The node takes an instant snapshot. If it falls back to the next full minute, or the cluster
  * still has protocol version 4, the command says so and waits until that minute is listed. */
-#include "cli/moment.h"
+#include "cli/snapshot_time.h"
 #include "cli/snapshot_settings.h"
 #include "store/snapshot.h"
 

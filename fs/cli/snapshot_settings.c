@@ -2,7 +2,7 @@
  * so that this also works through a node of protocol version 4. */
 #include "cli/snapshot_settings.h"
 
-#include "cli/moment.h"
+#include "cli/snapshot_time.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
 #include "store/snapshot.h"

@@ -3,7 +3,7 @@
  * Enters from the requests on open files and from publications; leaves to chunks/segments.c. */
 #include "content/content.h"
 #include "content/pack.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 #include "base/hash.h"
 

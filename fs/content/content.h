@@ -9,7 +9,7 @@
 
 #include "chunks/file_record.h"
 #include "chunks/segments.h"
-#include "chunks/uses.h"
+#include "chunks/chunk_refs.h"
 #include "content/log.h"
 
 /* A version of a file as the store has it. */
@@ -37,7 +37,7 @@ struct contents {
 };
 
 /* The threads whose changes are in the log. A process that releases a lock publishes the files that
- * its threads have changed (locks/sight.c). */
+ * its threads have changed (locks/coherence.c). */
 enum { CHANGERS_MAX = 8 };
 struct changers {
     uint32_t threads[CHANGERS_MAX];

@@ -6,7 +6,7 @@
 #include "chunks/record_load.h"
 #include "content/content.h"
 #include "entries/look.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 #include "base/hash.h"
 

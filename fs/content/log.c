@@ -2,7 +2,7 @@
 #include "content/log.h"
 #include "store/acl.h"
 #include "store/keys.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>

@@ -11,7 +11,7 @@
 struct image {
     struct toystore_attributes attributes;
     struct extent_map extents;
-    struct blob *xattrs; /* as store/xattr_row.h has them; NULL: none */
+    struct blob *xattrs; /* as store/xattr_list.h has them; NULL: none */
 };
 
 enum change_type {

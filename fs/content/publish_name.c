@@ -279,7 +279,7 @@ static void conflict_on_record_read(void *arg, const struct toystore_result *res
 }
 
 /* Reads the file record of a file that is missing at its name. A mount that renames the file
- * promotes it first (requests/own.c), so a file without a record was removed. */
+ * promotes it first (requests/promote.c), so a file without a record was removed. */
 static void handle_missing_file(struct publication *publication)
 {
     struct fs *fs = publication->fs;

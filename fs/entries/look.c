@@ -4,9 +4,9 @@
  *
  * Enters from lookup, open, setattr and publications; leaves to store/submit.c. */
 #include "entries/look.h"
-#include "chunks/buckets.h"
+#include "chunks/link_buckets.h"
 #include "chunks/links.h"
-#include "entries/marks.h"
+#include "entries/rename_intent.h"
 
 #include "base/hash.h"
 #include "wire/file_pieces.h"

@@ -6,7 +6,7 @@
  * secret, or one that is read-only or limited to a directory. */
 #include "http/exchange.h"
 #include "http/headers.h"
-#include "rules/right.h"
+#include "rules/access_scope.h"
 
 #include <arpa/inet.h>
 #include <openssl/crypto.h>

@@ -6,7 +6,7 @@
 #include "http/escape.h"
 #include "http/headers.h"
 #include "store/budget.h"
-#include "store/node_face.h"
+#include "store/backend_node.h"
 #include "options.h"
 #include "secret/secrets.h"
 

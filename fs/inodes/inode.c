@@ -1,7 +1,7 @@
 /* inode: the lifetime of inodes, their names, their cached versions, and the indexes that find them
  * by node id, key, prefix and FILEID. */
 #include "inodes/inode.h"
-#include "entries/place.h"
+#include "entries/dir_prefix.h"
 
 #include <stdlib.h>
 
@@ -97,7 +97,8 @@ void inode_unname(struct inode *inode, struct slice key)
     inode->seen.links = 0;
 }
 
-/* Returns true for two inodes of one directory. Both may keep the same name (inodes/told.c). */
+/* Returns true for two inodes of one directory. Both may keep the same name (inodes/dir_dentry.c).
+ */
 static bool same_directory(const struct inode *inode, const struct inode *other)
 {
     return inode->seen.kind == TOYSTORE_DIRECTORY && inode_is(other, &inode->seen);

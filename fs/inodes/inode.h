@@ -29,7 +29,7 @@ struct told_at {
 };
 
 enum { WAYS = 3 };
-/* The latest lookups in a directory, for path prefetch (inodes/way.c). */
+/* The latest lookups in a directory, for path prefetch (inodes/path_prefetch.c). */
 struct way {
     uint64_t next[WAYS]; /* the nodes found, newest first; 0: none */
     bool differs;        /* a lookup has missed, or has found a different node */
@@ -74,7 +74,7 @@ struct inode {
     struct list valued;      /* in fs->inodes->valued, when seen.value is kept */
     struct content *content; /* open or with unpublished changes; else NULL */
     uint64_t told;           /* the version whose attributes the kernel has; 0: none */
-    struct told_at told_at;  /* a directory's dentry (inodes/told.c) */
+    struct told_at told_at;  /* a directory's dentry (inodes/dir_dentry.c) */
     struct way way;
     struct found_by found_by;
     bool watched;         /* an inotify or fanotify watch is, or was, on it (news/watched.c) */
@@ -106,17 +106,17 @@ struct inodes {
     struct pool all, handles;
     struct map by_key;    /* inodes, by the keys of their names */
     struct map by_prefix; /* directories */
-    struct map by_place;  /* directories, by kernel dentry (told.c) */
+    struct map by_place;  /* directories, by kernel dentry (dir_dentry.c) */
     struct map by_file;   /* inodes of files, by FILEID */
     struct map by_node;   /* inodes with a persistent node id */
-    struct map touched;   /* pending updates of directory times, by prefix (touched.c) */
-    struct map parents;   /* parent checks in progress, by prefix (revive.c) */
+    struct map touched;   /* pending updates of directory times, by prefix (dir_times.c) */
+    struct map parents;   /* parent checks in progress, by prefix (dir_recreate.c) */
     struct list unsynced; /* recently put names, oldest first (unsynced.c) */
     size_t unsynced_count;
     struct list second_looks; /* rechecks of removed directories (second_look.c) */
     struct list known;        /* non-directories that the kernel caches, in LRU order */
     size_t known_count;
-    size_t freed;        /* inodes freed since the last malloc_trim() (known.c) */
+    size_t freed;        /* inodes freed since the last malloc_trim() (evict.c) */
     uint64_t trim_timer; /* 0: no malloc_trim() is scheduled */
     struct list valued;  /* inodes that cache their value */
     size_t valued_bytes;
@@ -178,7 +178,7 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
 /* Returns a reference to the inode's content. If there is none, creates one, not yet loaded. */
 struct content *inode_content(struct inode *inode);
 
-/* ---- inodes/moving.c ---- */
+/* ---- inodes/rename_pin.c ---- */
 /* Pins the inode for a rename and stores a reference in `*ret`, until inode_let_name(). Does
  * nothing if `*ret` is already set, or if `inode` is NULL or a directory. */
 void inode_hold_name(struct inode **ret, struct inode *inode);
@@ -187,7 +187,7 @@ void inode_let_name(struct inode **held);
  * NULL. */
 bool inode_wait_moved(const struct inode *inode, void (*again)(void *arg), void *arg);
 
-/* ---- inodes/opened.c ---- */
+/* ---- inodes/open_state.c ---- */
 /* Returns true if the loaded content takes precedence over the store: it has unpublished changes,
  * is being published, or has lost its name. */
 bool inode_ahead(const struct inode *inode);
@@ -199,7 +199,7 @@ void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(voi
 void inode_published(struct inode *inode); /* call after its content was published */
 void inode_changed(struct inode *inode, int64_t ctime_ns); /* call after its names have changed */
 
-/* ---- inodes/shown.c ---- */
+/* ---- inodes/kernel_cache.c ---- */
 uint64_t inode_stored(const struct inode *inode); /* bytes that it occupies in the store */
 void inode_stat(const struct inode *inode, struct stat *attr);
 /* Like inode_stat(), for a reply to the kernel, which caches attributes briefly. Records the
@@ -217,7 +217,7 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
 /* Calls `done` when all earlier page invalidations have completed, possibly synchronously. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
 
-/* ---- inodes/twins.c: page copies, so that writeback stores only the changed bytes ---- */
+/* ---- inodes/page_diff.c: page copies, so that writeback stores only the changed bytes ---- */
 /* Starts keeping page copies, until the file is closed. Returns true if this call started it; the
  * kernel's present pages are then invalidated. */
 bool twins_begin(struct inode *inode);
@@ -229,7 +229,7 @@ void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end);
 /* Like content_write(), but skips the bytes that equal the page's copy. */
 void twins_write_back(struct inode *inode, uint64_t offset, struct slice bytes);
 
-/* ---- inodes/refresh.c ---- */
+/* ---- inodes/revalidate.c ---- */
 /* Reads the inode from the store, under any name that still leads to it: another mount may have
  * renamed it, or removed a hard link. Errors: -ENOENT if no name is left; -ESTALE if the name now
  * refers to another file (both mark a directory as `removed`); -EBUSY if other mounts rename a
@@ -241,14 +241,14 @@ void inode_glance(struct inode *inode, unsigned deadline_ms, look_done_fn *done,
  * others. */
 bool inode_is_sought(const struct inode *inode);
 
-/* ---- inodes/way.c ---- */
+/* ---- inodes/path_prefetch.c ---- */
 /* Records a lookup in the directory. `found` is NULL if the name did not exist. */
 void way_taken(struct inode *directory, const struct inode *found);
 /* Call at each request for the inode. Prefetches the lookups that followed it before, if their
  * leases have expired. */
 void way_ahead(struct inode *inode);
 
-/* ---- inodes/told.c: directories, by kernel dentry (parent node and key) ---- */
+/* ---- inodes/dir_dentry.c: directories, by kernel dentry (parent node and key) ---- */
 /* Returns the directory that the kernel last got for this dentry; NULL if none. */
 struct inode *directory_told_at(struct fs *fs, uint64_t parent, struct slice key);
 /* Records the directory's dentry, at its first lookup or after a rename by the kernel. */
@@ -262,7 +262,7 @@ uint64_t directory_shown_at(struct fs *fs, uint64_t parent, struct slice key);
  * The kernel would then mark the wrong directory as dead. */
 bool directory_mistaken(struct fs *fs, uint64_t node, const struct seen *seen);
 
-/* ---- inodes/known.c ---- */
+/* ---- inodes/evict.c ---- */
 /* Counts a lookup that returns the inode to the kernel. The first one may change `inode->id`. */
 void inode_told(struct inode *inode);
 /* Asks the kernel, asynchronously, to drop the dentries of a file. */
@@ -279,7 +279,7 @@ bool name_mounted(const struct fs *fs, struct slice name);
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
                   uint32_t thread, void (*done)(void *arg, int error), void *arg);
 
-/* ---- inodes/touched.c: batched updates of directory times; `directory` is a key prefix ---- */
+/* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
 /* Schedules an update of the directory's times, because an entry was created or removed at `at_ns`.
  * `known_ns` is the directory's present time; 0 if unknown. */
 void touch_directory(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns);
@@ -367,7 +367,7 @@ int handle_failure(const struct handle *handle);
 int handle_told(struct handle *handle, int error);
 bool handle_closes(const struct handle *handle); /* does its FLUSH or RELEASE publish? */
 
-/* ---- revive.c ---- */
+/* ---- dir_recreate.c ---- */
 /* Call after creating `key`: checks that its parent exists, and recreates it otherwise. Calls
  * `done` (may be NULL) when the parent exists or cannot be checked, possibly synchronously. */
 void parent_check(struct fs *fs, struct slice key, void (*done)(void *arg), void *arg);

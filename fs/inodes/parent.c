@@ -1,10 +1,10 @@
 /* parent: what a directory must know of its entries: that they have changed; and what those that
  * are made in it have from it.
  *
- * Enters from whoever makes and removes names; leaves to inodes/touched.c. */
+ * Enters from whoever makes and removes names; leaves to inodes/dir_times.c. */
 #include "inodes/inode.h"
 #include "store/acl.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 void parent_changed(struct fs *fs, struct slice key, int64_t at_ns)
 {

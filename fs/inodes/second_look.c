@@ -3,7 +3,7 @@
  *
  * Enters from rmdir (requests/make_remove.c); leaves to store/submit.c, and to inodes/parent.c,
  * which revives it. */
-#include "entries/marks.h"
+#include "entries/rename_intent.h"
 #include "inodes/inode.h"
 
 #include <stdlib.h>

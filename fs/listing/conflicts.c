@@ -4,7 +4,7 @@
  *
  * Enters from requests/fs.c and listing/readdir.c; leaves to store/submit.c and entries/look.c. */
 #include "listing/conflicts.h"
-#include "entries/place.h"
+#include "entries/dir_prefix.h"
 #include "listing/control.h"
 
 #include "base/hash.h"
@@ -210,7 +210,7 @@ static struct seen seen_of(const struct toystore_version *version)
                          .sibling = true,
                          .kind = version->kind,
                          .op = version->op,
-                         .file = version->op, /* its number, as inodes/shown.c has it */
+                         .file = version->op, /* its number, as inodes/kernel_cache.c has it */
                          .attributes = version->attributes};
 }
 

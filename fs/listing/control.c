@@ -3,7 +3,7 @@
  *
  *     members  ring  status  metrics  locate/KEY (with %2F for each / of the key)
  *
- * at/ and conflicts/ beside them ask the cluster: listing/moments.c, listing/conflicts.c. */
+ * at/ and conflicts/ beside them ask the cluster: listing/snapshots.c, listing/conflicts.c. */
 #include "listing/control.h"
 #include "inodes/inode.h"
 

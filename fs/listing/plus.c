@@ -12,9 +12,9 @@
  * the directory there.
  *
  * Enters from listing/readdir.c and requests/lookup.c; leaves to inodes/inode.c, and to
- * store/ahead.c for the file records. */
+ * store/prefetch.c for the file records. */
 #include "listing/readdir.h"
-#include "store/ahead.h"
+#include "store/prefetch.h"
 
 #include <stdlib.h>
 

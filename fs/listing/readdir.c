@@ -2,10 +2,10 @@
  * names, so that a name that comes or goes meanwhile moves no other.
  *
  * Enters from mount/ops.c; leaves to store/submit.c. */
-#include "entries/marks.h"
+#include "entries/rename_intent.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
-#include "listing/moments.h"
+#include "listing/snapshots.h"
 
 #include <stdlib.h>
 

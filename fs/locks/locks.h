@@ -21,8 +21,8 @@
 
 struct locks {
     struct list files;  /* files that are locked, or were recently */
-    struct map peers;   /* mounts found in lock records, by session (ended.c) */
-    struct inode *turn; /* dummy inode of the rename lock (rename/turn.c) */
+    struct map peers;   /* mounts found in lock records, by session (session_state.c) */
+    struct inode *turn; /* dummy inode of the rename lock (rename/global_lock.c) */
     uint64_t turns;
 };
 
@@ -42,7 +42,7 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock);
 void locks_end(struct fs *fs);
 void locks_free(struct fs *fs);
 
-/* ---- locks/sight.c: revalidate on lock, publish on unlock ---- */
+/* ---- locks/coherence.c: revalidate on lock, publish on unlock ---- */
 uint32_t sight_process(const struct fs *fs, uint32_t thread); /* the thread's process; 0: unknown */
 /* Publishes the file and the process's other changes. That includes mapped pages, unless
  * locks_owe() defers them. Never fails. */
@@ -56,7 +56,7 @@ void sight_publish_owed(struct inode *inode, const uint32_t *processes, size_t c
 void sight_renew(struct inode *inode, bool current, uint32_t pid,
                  void (*done)(void *arg, int error), void *arg);
 
-/* ---- locks/ended.c ---- */
+/* ---- locks/session_state.c ---- */
 enum session_state { SESSION_UNKNOWN, SESSION_LIVES, SESSION_ENDED };
 /* Returns the state of another mount's session. SESSION_UNKNOWN means that a query is in flight;
  * locks_heard() is called when it completes. */

@@ -1,8 +1,8 @@
-/* notify: see mount/notify.h. Connects watch discovery (mount/watchers.c), the feed of remote
+/* notify: see mount/notify.h. Connects watch discovery (mount/watch_scan.c), the feed of remote
  * changes (news/news.h) and the thread that replays them as system calls (mount/replay.c). */
 #include "mount/notify.h"
 #include "mount/replay.h"
-#include "mount/watchers.h"
+#include "mount/watch_scan.h"
 #include "requests/fs.h"
 #include "store/fs_priv.h"
 

@@ -5,7 +5,7 @@
 #include "mount/caller.h"
 #include "mount/identity.h"
 #include "mount/request.h"
-#include "mount/pasts.h"
+#include "mount/snapshot_fs.h"
 #include "store/acl.h"
 
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* One snapshot in a mount; see past_view.h. */
 #include "mount/past_view.h"
 #include "store/fs_priv.h"
-#include "store/past_face.h"
+#include "store/backend_snapshot.h"
 #include "store/snapshot.h"
 
 #include "base/hash.h"

@@ -1,6 +1,6 @@
 /* point: checks before a mount. */
 #include "mount/point.h"
-#include "mount/mounted.h"
+#include "mount/mount_table.h"
 
 #include <dirent.h>
 #include <limits.h>

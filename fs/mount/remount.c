@@ -1,6 +1,6 @@
 /* remount: see mount/remount.h. */
 #include "mount/remount.h"
-#include "mount/mounted.h"
+#include "mount/mount_table.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* replay: the kernel generates inotify and fanotify events only for local system calls. So a thread
  * repeats each remote change as a local call. Its lookups get the state before the change, and the
- * change itself is acknowledged without being executed (mount/untrue.c). */
+ * change itself is acknowledged without being executed (mount/replay_ops.c). */
 #ifndef TOYSTORE_FS_MOUNT_REPLAY_H
 #define TOYSTORE_FS_MOUNT_REPLAY_H
 
@@ -27,7 +27,7 @@ uint64_t replay_top(const struct replay *replay);
 int replay_error(const struct replay *replay); /* errno of the last step; 0 on success */
 void replay_free(struct replay *replay);       /* close the device first, so that its calls fail */
 
-/* ---- for mount/untrue.c, while a call is being replayed ---- */
+/* ---- for mount/replay_ops.c, while a call is being replayed ---- */
 
 /* Returns true if `thread` is the replay thread. */
 bool replay_is(const struct replay *replay, int64_t thread);

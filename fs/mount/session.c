@@ -5,18 +5,18 @@
 #include "mount/session.h"
 #include "mount/caller.h"
 #include "mount/fuse_wire.h"
-#include "mount/guard.h"
+#include "mount/watchdog.h"
 #include "mount/mappings.h"
-#include "mount/mounted.h"
+#include "mount/mount_table.h"
 #include "mount/namespace.h"
 #include "mount/notify.h"
-#include "mount/spare.h"
+#include "mount/meminfo.h"
 #include "mount/ops.h"
-#include "mount/pages.h"
-#include "mount/pasts.h"
+#include "mount/invalidate.h"
+#include "mount/snapshot_fs.h"
 #include "mount/syscalls.h"
-#include "mount/untrue.h"
-#include "store/node_face.h"
+#include "mount/replay_ops.h"
+#include "store/backend_node.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -110,7 +110,7 @@ static void drop_pages(void *arg, uint64_t node, uint64_t offset, uint64_t size,
     pages_drop(session->pages, node, offset, size, done, done_arg);
 }
 
-/* On the thread of mount/pages.c. A node that the kernel has forgotten has no pages. */
+/* On the thread of mount/invalidate.c. A node that the kernel has forgotten has no pages. */
 static void drop_now(void *arg, uint64_t node, uint64_t offset, uint64_t size)
 {
     struct session *session = arg;
@@ -126,7 +126,7 @@ struct write_back {
     void *arg;
 };
 
-/* Runs on a thread of mount/pages.c. */
+/* Runs on a thread of mount/invalidate.c. */
 static void write_back_run(void *arg)
 {
     struct write_back *request = arg;
@@ -160,7 +160,7 @@ static void forget(void *arg, uint64_t parent, const char *name)
     pages_forget(session->names, parent, name);
 }
 
-/* On a thread of mount/pages.c. The kernel may have forgotten it. */
+/* On a thread of mount/invalidate.c. The kernel may have forgotten it. */
 static void forget_now(void *arg, uint64_t parent, const char *name)
 {
     struct session *session = arg;

@@ -117,7 +117,7 @@ struct watched_file {
     unsigned hops; /* renames that checks have followed without finding it */
 };
 
-/* ---- follow.c ---- */
+/* ---- subscribe.c ---- */
 /* Returns the entry of `key`'s directory; NULL if that directory is not followed. */
 const struct followed *followed_of(const struct news *news, struct slice key);
 /* Returns the combined event mask of the watches on `key`'s directory and on the file itself. */
@@ -136,7 +136,7 @@ void watched_move(struct news *news, struct watched_file *watched, struct slice 
 /* Starts the checks that are possible now. */
 void watched_check(struct news *news);
 
-/* ---- hear.c ---- */
+/* ---- classify.c ---- */
 /* Queues a notified change of `key`, whose previous state was `was`. A later read decides whether
  * another mount made it. */
 void event_heard(struct news *news, struct slice key, uint64_t time_us,

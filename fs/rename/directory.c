@@ -1,17 +1,17 @@
 /* directory: renames a directory, or exchanges two names. This file checks the preconditions, runs
  * the rename (rename/steps.c), and then updates the local inodes.
  *
- * A directory's entries keep their keys (entries/place.h). A move to another parent takes the
+ * A directory's entries keep their keys (entries/dir_prefix.h). A move to another parent takes the
  * cluster-wide rename lock, and checks that the directory is not an ancestor of its new name. */
 #include "rename/rename.h"
 #include "chunks/links.h"
 #include "content/content.h"
-#include "entries/closing.h"
-#include "entries/decided.h"
+#include "entries/dir_seal.h"
+#include "entries/rename_committed.h"
 #include "entries/look.h"
-#include "entries/place.h"
+#include "entries/dir_prefix.h"
 #include "quotas/quotas.h"
-#include "requests/own.h"
+#include "requests/promote.h"
 #include "requests/requests.h"
 
 #include <stdlib.h>

@@ -1,21 +1,21 @@
 /* file: renames a file by putting its new name and then deleting its old name. Each put is
  * conditional on the version that was read. A crash can leave both names, but never neither.
  *
- * Only the creating session renames an inline file without promoting it (requests/own.c), and both
- * puts are tied to that session. For mounts of earlier versions, the old name's tombstone holds a
- * forwarding pointer.
+ * Only the creating session renames an inline file without promoting it (requests/promote.c), and
+ * both puts are tied to that session. For mounts of earlier versions, the old name's tombstone
+ * holds a forwarding pointer.
  *
  * A file is made durable before it replaces another, and the new name before the old one is
  * deleted, so that a power cut leaves one of the two. */
 #include "rename/rename.h"
-#include "chunks/buckets.h"
+#include "chunks/link_buckets.h"
 #include "chunks/firm.h"
 #include "chunks/links.h"
 #include "entries/look.h"
 #include "quotas/quotas.h"
-#include "requests/own.h"
+#include "requests/promote.h"
 #include "requests/requests.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 #include <stdlib.h>
 

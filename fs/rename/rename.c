@@ -6,7 +6,7 @@
  *
  * Enters from mount/ops.c; leaves to these, and to entries/look.c. */
 #include "chunks/firm.h"
-#include "entries/decided.h"
+#include "entries/rename_committed.h"
 #include "entries/look.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"

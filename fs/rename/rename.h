@@ -23,14 +23,14 @@ struct move_end {
 void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *to, unsigned flags,
              fs_done_fn *done, void *arg);
 
-/* ---- rename/climb.c ---- */
+/* ---- rename/ancestors.c ---- */
 /* Checks every ancestor directory of `key`. Errors: -EINVAL if `below` is one of them; -ENOENT if
  * one was removed; -EBUSY if concurrent renames prevent the walk. `key` and `below` must remain
  * valid until `done`. */
 void climb(struct fs *fs, struct slice key, const struct toystore_op *below,
            void (*done)(void *arg, int error), void *arg);
 
-/* ---- rename/turn.c ---- */
+/* ---- rename/global_lock.c ---- */
 struct turn;
 /* Waits for the cluster-wide rename lock. Errors: -EIO if the lock record's replicas are
  * unavailable; -ETIMEDOUT if the lock is granted too late. */

@@ -9,11 +9,11 @@
  *   5. The old name is deleted, or gets the previous entry of the new name.
  *
  * A mount that finds an intent record may undo the rename before step 3, and completes it
- * afterwards (entries/marks.c). Steps 4 and 5 are in rename/finish.c. */
+ * afterwards (entries/rename_intent.c). Steps 4 and 5 are in rename/finish.c. */
 #include "rename/steps.h"
 #include "chunks/links.h"
 #include "entries/look.h"
-#include "store/ahead.h"
+#include "store/prefetch.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_RENAME_STEPS_H
 
 #include "chunks/firm.h"
-#include "entries/decided.h"
+#include "entries/rename_committed.h"
 #include "rename/rename.h"
 
 /* One of the two names, from step 3 until its intent record is replaced. */

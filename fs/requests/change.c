@@ -1,10 +1,10 @@
 /* change: changes the attributes, size or extended attributes of an inode. For a regular file the
  * change goes into its log. For a directory, symlink or special file it is one put of the entry. */
-#include "entries/place.h"
+#include "entries/dir_prefix.h"
 #include "inodes/inode.h"
 #include "quotas/quotas.h"
 #include "store/acl.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * Enters from mount/ops.c and from writes with O_SYNC; leaves to content/publish.c, then to
  * chunks/firm.c. */
 #include "requests/fsync.h"
-#include "chunks/buckets.h"
+#include "chunks/link_buckets.h"
 #include "chunks/firm.h"
 #include "inodes/inode.h"
 #include "requests/fs.h"

@@ -5,7 +5,7 @@
  *
  * A file that was created without a name gets its first name by an exclusive put. */
 #include "chunks/links.h"
-#include "entries/marks.h"
+#include "entries/rename_intent.h"
 #include "inodes/inode.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"

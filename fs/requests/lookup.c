@@ -1,10 +1,10 @@
 /* lookup: LOOKUP, which resolves a name to an inode, and FORGET, which drops the kernel's
  * references to an inode. */
-#include "entries/decided.h"
+#include "entries/rename_committed.h"
 #include "entries/look.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
-#include "listing/moments.h"
+#include "listing/snapshots.h"
 #include "quotas/quotas.h"
 #include "requests/requests.h"
 

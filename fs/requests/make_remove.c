@@ -6,13 +6,13 @@
 #include "chunks/firm.h"
 #include "chunks/links.h"
 #include "entries/look.h"
-#include "entries/closing.h"
-#include "entries/marks.h"
+#include "entries/dir_seal.h"
+#include "entries/rename_intent.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
 #include "requests/requests.h"
-#include "store/xattr_row.h"
+#include "store/xattr_list.h"
 
 #include <stdlib.h>
 
@@ -453,7 +453,7 @@ void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
     bury_look(burying);
 }
 
-/* ---- rmdir: look at it, close it (entries/closing.c), bury it, look once more whether somebody
+/* ---- rmdir: look at it, close it (entries/dir_seal.c), bury it, look once more whether somebody
  * has made a name in it (inodes/second_look.c) ---- */
 
 static void rmdir_look(struct burying *burying);

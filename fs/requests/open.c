@@ -13,7 +13,7 @@
 #include "chunks/reclaim.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
-#include "requests/own.h"
+#include "requests/promote.h"
 #include "requests/requests.h"
 
 #include <stdlib.h>

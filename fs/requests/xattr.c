@@ -3,8 +3,8 @@
  * toystore would lose them, so they are refused until every member of the cluster supports them. */
 #include "inodes/inode.h"
 #include "requests/fs.h"
-#include "requests/sums.h"
-#include "store/xattr_row.h"
+#include "requests/dir_usage.h"
+#include "store/xattr_list.h"
 
 #include <stdlib.h>
 

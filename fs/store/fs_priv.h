@@ -34,8 +34,8 @@ enum {
     REDIRECTION_DIRTY_MAX = 4 << 20, /* of one redirection */
     VALUES_MAX = 16 << 20,           /* bytes of values that inodes keep between requests */
     MOVES_MAX = 16,                  /* a name's memory of where its files went */
-    NAMES_AT_ONCE = 32,              /* a listing of so many is remembered (core/lease/names.h) */
-    MARKS = 1024                     /* see directory_mark */
+    NAMES_AT_ONCE = 32, /* a listing of so many is remembered (core/lease/dir_cache.h) */
+    MARKS = 1024        /* see directory_mark */
 };
 
 /* A file's size at most: what an extent can say. */
@@ -118,24 +118,24 @@ struct fs {
     struct {
         uint32_t marks[MARKS];  /* see directory_mark */
         uint32_t beside[MARKS]; /* see locked_beside */
-        struct list ahead;      /* questions that nobody waits for yet (store/ahead.c) */
+        struct list ahead;      /* questions that nobody waits for yet (store/prefetch.c) */
         size_t under_way;       /* requests at the store */
         uint64_t heard_ns;      /* when it has answered one, or got the first of these */
         uint64_t now_ns;        /* as fs_now_ns said last */
         uint64_t majority_asked_ns, majority_ns; /* when one was looked for, and was there */
     } store;
-    struct chunks *chunks;       /* chunks/segments.h */
-    uint64_t moves_again_ns;     /* until then directories cannot be renamed (entries/place.c) */
-    struct list decided;         /* entries/decided.h */
-    struct contents *contents;   /* content/content.h */
-    struct inodes *inodes;       /* inodes/inode.h */
-    struct list dirs;            /* that are open (listing/readdir.c) */
-    struct locks *locks;         /* locks/locks.h */
+    struct chunks *chunks;     /* chunks/segments.h */
+    uint64_t moves_again_ns;   /* until then directories cannot be renamed (entries/dir_prefix.c) */
+    struct list decided;       /* entries/rename_committed.h */
+    struct contents *contents; /* content/content.h */
+    struct inodes *inodes;     /* inodes/inode.h */
+    struct list dirs;          /* that are open (listing/readdir.c) */
+    struct locks *locks;       /* locks/locks.h */
     uint64_t room_ns, room_free; /* when the cluster was asked for its room, and what is left of it
                                     (requests/holes.c) */
-    struct handles_left *handles_left; /* requests/handles_left.c; NULL: it does not export */
+    struct handles_left *handles_left; /* requests/export_gc.c; NULL: it does not export */
     struct quotas *quotas;             /* quotas/quotas.h; NULL: it heeds none */
-    struct counted counted;            /* the last one (requests/sums.c) */
+    struct counted counted;            /* the last one (requests/dir_usage.c) */
 };
 
 /* A waiter for a publication, a load, a segment, room. */

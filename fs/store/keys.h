@@ -29,8 +29,8 @@ int name_join(struct slice parent, struct slice name, struct slice *ret_key);
 struct slice key_parent_of(struct slice key); /* "" for a top-level key */
 struct slice key_last_of(struct slice key);
 
-/* A bucket, one of the other lists of a file's names (chunks/buckets.h), is called as the file is,
- * with its number in the first byte of the sequence, which no file gets to. */
+/* A bucket, one of the other lists of a file's names (chunks/link_buckets.h), is called as the file
+ * is, with its number in the first byte of the sequence, which no file gets to. */
 enum { BUCKET_SHIFT = 56 };
 
 static inline bool is_bucket(const struct toystore_op *file)
@@ -56,8 +56,8 @@ uint64_t ino_of_key(struct slice key); /* of what is no file in the store: the c
 
 /* With -o export: the node by which the kernel knows a file, and its generation. Both follow from
  * the file id, so that they are the same in each mount: a handle of the kernel's is made of them.
- * The highest bit tells such a node from one of a pool, the next one from those of mount/untrue.c;
- * bits 24 to 31 belong to mount/pasts.c. */
+ * The highest bit tells such a node from one of a pool, the next one from those of
+ * mount/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
 uint64_t lasting_node(const struct toystore_op *file);
 uint32_t lasting_generation(const struct toystore_op *file); /* never 0, which is the root's */
 static inline bool node_lasts(uint64_t node)

@@ -2,7 +2,7 @@
  * like any other, so that no state machine has two ways to go on.
  *
  * Enters from every request of the file layer; leaves to the store_face. */
-#include "store/ahead.h"
+#include "store/prefetch.h"
 
 #include "base/hash.h"
 

@@ -4,7 +4,7 @@
  * Enters from io/driver.c with ACTION_LOAD, ACTION_COMMIT, ACTION_SCAN; leaves to the store, and
  * to the core as EVENT_LOADED, EVENT_COMMITTED, EVENT_SCANNED. */
 #include "io/ledger.h"
-#include "io/aside.h"
+#include "io/quarantine.h"
 #include "io/rocks.h"
 #include "io/stores.h"
 #include "io/value_files.h"

@@ -8,7 +8,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "io/aside.h"
+#include "io/quarantine.h"
 #include "io/garbage.h"
 #include "io/ledger.h"
 #include "io/stores.h"

@@ -1,6 +1,6 @@
 /* log_mark: see log_mark.h. */
 #include "io/log_mark.h"
-#include "io/log_mend.h"
+#include "io/wal_repair.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -6,7 +6,7 @@
 
 #include "io/record_delta.h"
 #include "io/rocks.h"
-#include "io/table_mend.h"
+#include "io/sst_repair.h"
 
 enum {
     BLOCK_CACHE_SIZE = 12 << 20,

@@ -16,8 +16,8 @@
 #include "base/buf.h"
 #include "io/database_files.h"
 #include "io/log_mark.h"
-#include "io/log_mend.h"
-#include "io/table_mend.h"
+#include "io/wal_repair.h"
+#include "io/sst_repair.h"
 
 #ifndef RENAME_EXCHANGE
 #define RENAME_EXCHANGE (1 << 1)

@@ -10,9 +10,9 @@
 #include "io/database_files.h"
 #include "io/lock_file.h"
 #include "io/log_mark.h"
-#include "io/log_mend.h"
+#include "io/wal_repair.h"
 #include "io/store_rocksdb.h"
-#include "io/table_mend.h"
+#include "io/sst_repair.h"
 
 /* *ret_known: the file is there, so the database was once complete. */
 static int check_format(const char *directory, bool *ret_known, char *error, size_t error_size)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "io/aside.h"
+#include "io/quarantine.h"
 #include "io/lock_file.h"
 #include "io/log_mark.h"
 #include "io/salvage.h"

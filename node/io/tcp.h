@@ -40,7 +40,7 @@ void tcp_conn_arrived(struct tcp_conn *conn, struct slice bytes);
 /* Sends these as they are, and empties the buffer, which may stay. */
 void tcp_conn_send_now(struct tcp_conn *conn, struct buf *bytes);
 
-/* ---- tcp_greet.c: who is it? ---- */
+/* ---- tls_handshake.c: who is it? ---- */
 
 /* We have reached somebody: shows who we are, if that is wanted. */
 void tcp_greet(struct tcp_conn *conn);

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_RULES_JUDGE_H
 #define TOYSTORE_RULES_JUDGE_H
 
-#include "rules/past.h"
+#include "rules/old_versions.h"
 
 /* One put, as a coordinator got it. Slices are borrowed. */
 struct judge_put {

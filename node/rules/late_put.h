@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_RULES_LATE_PUT_H
 #define TOYSTORE_RULES_LATE_PUT_H
 
-#include "rules/past.h"
+#include "rules/old_versions.h"
 #include "rules/tally.h"
 
 /* Returns true if a replica that has fenced `fence_us` must refuse to accept `incoming` over `own`:

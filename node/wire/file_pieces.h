@@ -20,7 +20,7 @@ enum {
     FILE_PAGE_SIZE = 32,
     FILE_TAIL_SIZE = 12, /* without extended attributes */
     FILE_XATTRS_MAX =
-        64 * 1024 /* bytes of extended attributes, as fs/store/xattr_row.h writes them */
+        64 * 1024 /* bytes of extended attributes, as fs/store/xattr_list.h writes them */
 };
 
 /* The record's flags. An older version writes 0 and ignores what it reads. */

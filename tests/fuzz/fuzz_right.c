@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "rules/key.h"
-#include "rules/right.h"
+#include "rules/access_scope.h"
 
 void fuzz_one(struct slice bytes)
 {

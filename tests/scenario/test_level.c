@@ -1,5 +1,6 @@
 /* The protocol version that holds for the whole cluster: how it rises, who holds it up, and who has
- * no part in it any more (core/level/level.h). The simulator upgrades clusters while things fail.
+ * no part in it any more (core/level/negotiate.h). The simulator upgrades clusters while things
+ * fail.
  */
 #include "cluster.h"
 

@@ -6,7 +6,7 @@
 
 #include "rules/history_settings.h"
 #include "rules/key.h"
-#include "rules/past.h"
+#include "rules/old_versions.h"
 
 #define MINUTE_US       10000000ull
 #define SHORT_MINUTE_US 1000000ull /* where months go by */
@@ -253,8 +253,9 @@ static int is_needed(uint64_t from_us, uint64_t to_us)
     uint64_t until_us = 0, going_us = 10 * SHORT_MINUTE_US;
     for (uint64_t at_us = (from_us / SHORT_MINUTE_US + 1) * SHORT_MINUTE_US; at_us < to_us;
          at_us += SHORT_MINUTE_US)
-        until_us = max_u64(until_us, at_us + schedule_lifetime_us(&schedule_default, SHORT_MINUTE_US,
-                                                                  at_us - 1, at_us));
+        until_us =
+            max_u64(until_us, at_us + schedule_lifetime_us(&schedule_default, SHORT_MINUTE_US,
+                                                           at_us - 1, at_us));
     return until_us > now_us() + going_us ? 1 : until_us + going_us < now_us() ? 0 : -1;
 }
 

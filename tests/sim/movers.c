@@ -5,7 +5,7 @@
  *   - nothing is at two places;
  *   - the home of a directory says where it is. */
 #include "sim/movers.h"
-#include "entries/marks.h"
+#include "entries/rename_intent.h"
 #include "inodes/inode.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_TEST_REPLICA_DOUBLE_H
 #define TOYSTORE_TEST_REPLICA_DOUBLE_H
 
-#include "core/lease/follow.h"
+#include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica_priv.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "chunks/uses.h"
+#include "chunks/chunk_refs.h"
 #include "store/keys.h"
 
 #include "base/prng.h"

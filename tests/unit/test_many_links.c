@@ -9,7 +9,7 @@
 
 #include "link_file.h"
 
-#include "chunks/buckets.h"
+#include "chunks/link_buckets.h"
 #include "chunks/segments.h"
 
 #define BUCKETS_ROOM ".toystore/names/"

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "rules/history_settings.h"
-#include "rules/past.h"
+#include "rules/old_versions.h"
 
 #define MINUTE HISTORY_MINUTE_US
 #define HOUR   (60 * MINUTE)

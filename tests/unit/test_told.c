@@ -1,5 +1,5 @@
 /* Directories that one mount renames while the kernel of another knows them: each of their nodes
- * stays where that kernel has it, or it could tell ESTALE to whoever looks (told.c). */
+ * stays where that kernel has it, or it could tell ESTALE to whoever looks (dir_dentry.c). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

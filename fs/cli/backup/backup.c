@@ -5,7 +5,7 @@
 #include "cli/backup.h"
 #include "cli/backup/index_file.h"
 #include "cli/backup/passes.h"
-#include "cli/moment.h"
+#include "cli/snapshot_time.h"
 #include "cli/snapshot_settings.h"
 
 #include "rules/key.h"

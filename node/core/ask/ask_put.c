@@ -6,7 +6,7 @@
  * Enters from: ask.c. Leaves to: FORWARD at an owner (coord_put.c), coord_sloppy.c. */
 #include "core/ask/ask_put.h"
 #include "core/coord/coord_own.h"
-#include "core/lease/names.h"
+#include "core/lease/dir_cache.h"
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"

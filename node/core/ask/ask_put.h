@@ -4,7 +4,7 @@
 #define TOYSTORE_CORE_ASK_PUT_H
 
 #include "core/ask/ask_priv.h"
-#include "core/lease/memory.h"
+#include "core/lease/key_cache.h"
 
 /* One coordinator that the op was given to. */
 struct given {

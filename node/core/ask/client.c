@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "rules/right.h"
+#include "rules/access_scope.h"
 #include "wire/client.h"
 
 enum { REPLY_VALUES_MAX = 3 << 20 };

@@ -175,7 +175,8 @@ bool raw_walk_begin(struct core *core, struct raw *raw)
     return true;
 }
 
-/* ---- a component is being renamed; fs/entries/marks.h describes the intent records ---- */
+/* ---- a component is being renamed; fs/entries/rename_intent.h describes the intent records ----
+ */
 
 static void walk_encoded_entry(struct core *core, struct raw *raw, struct slice bytes)
 {

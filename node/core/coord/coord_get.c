@@ -4,7 +4,7 @@
  * Enters from: ask.c. Leaves to: GET at the owners (replica.c), coord_get_settle.c,
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
 #include "core/coord/coord_own.h"
-#include "core/lease/names.h"
+#include "core/lease/dir_cache.h"
 
 #define STATE(name) GET_##name
 #define TO(name)    (1u << GET_##name)
@@ -48,7 +48,7 @@ void get_move(struct core *core, struct coord_get *get, unsigned state)
 
 static void looked_around(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
-    (void)core, (void)handle, (void)result; /* lease/names.h has been told */
+    (void)core, (void)handle, (void)result; /* lease/dir_cache.h has been told */
 }
 
 /* Who looks for one name may look for those beside it: they are read, too, if that is worth its
@@ -365,7 +365,7 @@ static bool certain(const struct core *core, const struct coord_get *get)
 
 static void renewed(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
-    (void)core, (void)handle, (void)result; /* lease/memory.h has been told */
+    (void)core, (void)handle, (void)result; /* lease/key_cache.h has been told */
 }
 
 static void note_answer(struct core *core, const struct coord_get *get)

@@ -4,7 +4,7 @@
 #define TOYSTORE_CORE_COORD_GET_H
 
 #include "core/coord/quorum_call.h"
-#include "core/lease/memory.h"
+#include "core/lease/key_cache.h"
 
 struct coord_get {
     struct quorum_call call; /* done: NULL for a repair */

@@ -4,7 +4,7 @@
  *
  * Enters from: ask.c. Leaves to: LIST at the members (coord_list_serve.c), coord_list_merge.c. */
 #include "core/coord/coord_list.h"
-#include "core/lease/names.h"
+#include "core/lease/dir_cache.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>

@@ -22,7 +22,7 @@ struct coord_list {
     unsigned limit, r;
     bool all;       /* also the names of what is gone */
     bool sloppy;    /* a name was told without a quorum */
-    uint64_t names; /* what lease/names.h knows it by; 0: it does not */
+    uint64_t names; /* what lease/dir_cache.h knows it by; 0: it does not */
 
     unsigned page_limit; /* entries that a member is asked for */
     uint64_t after;      /* this page begins after (after, after_name) */

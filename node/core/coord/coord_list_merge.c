@@ -4,7 +4,7 @@
  *
  * Enters from: coord_list.c. Leaves to: coord_get.c for names with siblings. */
 #include "core/coord/coord_list.h"
-#include "core/lease/names.h"
+#include "core/lease/dir_cache.h"
 #include "core/view/view.h"
 #include "wire/client.h"
 

@@ -5,9 +5,9 @@
  * shrink when a node dies.
  *
  * ENDED checks whether a session has ended, so that its operations are no longer accepted. One
- * positive reply is enough (retire_asked.c).
+ * positive reply is enough (retire_on_request.c).
  *
- * FOLLOW subscribes to changes in a set of directories (lease/follow.c). */
+ * FOLLOW subscribes to changes in a set of directories (lease/subscriptions.c). */
 #include "core/coord/coord_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"

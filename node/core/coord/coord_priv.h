@@ -112,7 +112,7 @@ void coord_sloppy(struct core *core, const struct toystore_request *request,
                   const struct retry *retry, unsigned deadline_ms, ask_done_fn *done,
                   uint64_t handle);
 
-/* ---- coord_past.c ---- */
+/* ---- coord_old_versions.c ---- */
 
 /* What is kept now, as far as this node knows; without copies. */
 void past_rules_of(const struct core *core, struct past_rules *ret);

@@ -52,7 +52,7 @@ struct coord_put {
     bool durable;
     struct arena request_arena;
     struct past_rules past;
-    struct past_copy *copies; /* of what it replaces; the last one is being stored (coord_past.c) */
+    struct past_copy *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
     bool wants_copy;
 
     /* how it goes */
@@ -139,7 +139,7 @@ const struct ballot *put_promised(struct core *core, const struct coord_put *put
 /* The members to ask: those that can be reached, or all when they are too few. */
 uint32_t put_targets(struct core *core, struct coord_put *put, enum quorum quorum);
 
-/* ---- what is replaced, and kept (coord_past.c) ---- */
+/* ---- what is replaced, and kept (coord_old_versions.c) ---- */
 
 /* Sets put->past, the stamp and the plan that a judgement uses. Must directly precede it. */
 void put_follow_past(struct core *core, struct coord_put *put);

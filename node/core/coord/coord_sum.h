@@ -1,5 +1,5 @@
 /* coord_sum: the state of one directory usage count. It is shared by coord_sum.c (member selection
- * and the result), coord_sum_walk.c (directories), coord_sum_look.c (entries that need a get) and
+ * and the result), coord_sum_walk.c (directories), coord_sum_lookup.c (entries that need a get) and
  * coord_sum_files.c (files with a file record). */
 #ifndef TOYSTORE_CORE_COORD_SUM_H
 #define TOYSTORE_CORE_COORD_SUM_H
@@ -127,7 +127,7 @@ void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line
                        struct slice name);
 void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line);
 
-/* coord_sum_look.c: */
+/* coord_sum_lookup.c: */
 extern const size_t sum_look_size;
 void sum_looks_free(struct coord *coord);
 void sum_look_add(struct coord_sum *sum, struct slice prefix, struct slice name, uint32_t line);

@@ -1,6 +1,6 @@
 /* coord_sum_files: adds the sizes of files with a file record to a usage count. A file with several
  * hard links is counted once, in the first line that contains it. The records are requested in
- * index order, so that a replica reads them sequentially (repair/stored_serve.c). */
+ * index order, so that a replica reads them sequentially (repair/file_sizes_serve.c). */
 #include "core/coord/coord_sum.h"
 #include "core/view/view.h"
 #include "rules/listing.h"

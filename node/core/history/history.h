@@ -1,6 +1,6 @@
 /* history: snapshots (PROTOCOL 12). This folder reads and changes the cluster's history settings,
  * seals minutes, takes and holds snapshots, checks reads of them, and expires them. The versions
- * themselves are kept by the replicas: see rules/past.h and core/replica/retained.h. */
+ * themselves are kept by the replicas: see rules/old_versions.h and core/replica/retained.h. */
 #ifndef TOYSTORE_CORE_HISTORY_H
 #define TOYSTORE_CORE_HISTORY_H
 
@@ -16,14 +16,15 @@ void history_start(struct core *core);
 /* This node has founded a cluster, which starts with history on. */
 void history_found(struct core *core);
 
-/* Must run before each event: a process that was stopped may no longer believe that history is off. */
+/* Must run before each event: a process that was stopped may no longer believe that history is off.
+ */
 void history_on_step(struct core *core);
 void history_on_view_changed(struct core *core);
 /* A connection has closed: its holds end. */
 void history_on_closed(struct core *core);
 
-/* Serves TOYSTORE_SNAPSHOT, TOYSTORE_GET_AT and TOYSTORE_LIST_AT. `conn` is the client's connection,
- * or 0 for this process. Calls `done` exactly once, never before it returns. */
+/* Serves TOYSTORE_SNAPSHOT, TOYSTORE_GET_AT and TOYSTORE_LIST_AT. `conn` is the client's
+ * connection, or 0 for this process. Calls `done` exactly once, never before it returns. */
 void history_ask(struct core *core, const struct toystore_request *request, uint64_t conn,
                  ask_done_fn *done, uint64_t handle);
 /* Serves METHOD_SEAL. */

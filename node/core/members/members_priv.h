@@ -1,5 +1,5 @@
 /* members_priv: the table of members, and its entries, in which the failure detector (swim) and
- * level.c keep what they know of each. */
+ * negotiate.c keep what they know of each. */
 #ifndef TOYSTORE_CORE_MEMBERS_PRIV_H
 #define TOYSTORE_CORE_MEMBERS_PRIV_H
 
@@ -43,7 +43,7 @@ struct member_entry {
     uint64_t trips_us[TRIPS_KEPT]; /* of pings that it answered */
     unsigned trip_count;           /* so far */
 
-    struct spoken spoken; /* level.c */
+    struct spoken spoken; /* negotiate.c */
 };
 
 struct members {

@@ -11,7 +11,7 @@ struct sum_serves {
 };
 struct sum_serves *sum_serves_new(void);
 void sum_serves_free(struct sum_serves *serves);
-/* stored_serve.c */
+/* file_sizes_serve.c */
 void stored_serves_init(struct pool *pool);
 void stored_serves_free(struct pool *pool);
 
@@ -19,6 +19,6 @@ void stored_serves_free(struct pool *pool);
 bool sum_counts(struct core *core, uint32_t partition);
 
 void sum_handle(struct core *core, const struct rpc_request *request);
-void stored_handle(struct core *core, const struct rpc_request *request); /* stored_serve.c */
+void stored_handle(struct core *core, const struct rpc_request *request); /* file_sizes_serve.c */
 
 #endif

@@ -9,7 +9,7 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 #include "rules/listing.h"
-#include "rules/past.h"
+#include "rules/old_versions.h"
 #include "rules/version.h"
 
 /* The keys of layouts have owners of their own (all members), so they are in no partition's tree:

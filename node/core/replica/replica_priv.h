@@ -87,7 +87,7 @@ void replica_load(struct core *core, struct replica_op *op);
 void replica_work(struct core *core, struct replica_op *op);
 void replica_tell(struct core *core, struct replica_op *op);
 
-/* replica_listed.c: what the index says of a damaged key. False: it goes on at once. */
+/* replica_from_index.c: what the index says of a damaged key. False: it goes on at once. */
 bool replica_ask_index(struct core *core, struct replica_op *op);
 /* With one owner a damaged record has no other copy: a put takes its place (PROTOCOL 7). */
 bool replica_sole_owner(const struct core *core, struct slice key);

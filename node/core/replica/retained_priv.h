@@ -4,7 +4,7 @@
 
 #include "core/replica/replica_priv.h"
 #include "core/replica/retained.h"
-#include "rules/past.h"
+#include "rules/old_versions.h"
 
 /* Stored as META_RETAINED, span.last_us, since_us, key -> span.first_us, deleted_us, bytes. */
 struct retained_note {

@@ -42,7 +42,7 @@ bool retire_learned(const struct core *core, node_id from);
 /* F owners of every partition in every live layout have noted it, as far as this node has heard. */
 bool retire_in_force(const struct core *core, const struct session *session);
 
-/* ---- somebody waits for the end of a process (retire_asked.c) ---- */
+/* ---- somebody waits for the end of a process (retire_on_request.c) ---- */
 
 /* ENDED. */
 void retire_handle_ended(struct core *core, const struct rpc_request *request);

@@ -112,7 +112,7 @@ struct retire {
     size_t judged;          /* list and layout when that was looked at last, */
     uint32_t judged_newest; /* unless somebody acknowledged more since: */
     bool told_more;
-    struct retire_asked asked[RETIRE_ASKED_MAX]; /* retire_asked.c */
+    struct retire_asked asked[RETIRE_ASKED_MAX]; /* retire_on_request.c */
     /* retire_propose.c */
     struct list due; /* of struct retiring */
     size_t due_count;

@@ -4,7 +4,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/rpc/rpc_priv.h"
-#include "rules/right.h"
+#include "rules/access_scope.h"
 
 #include <stdio.h>
 #include <stdlib.h>

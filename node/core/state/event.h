@@ -77,7 +77,7 @@ struct core_event {
     struct address from;
     bool client_only; /* OPENED: who calls has a client's certificate, and is never a member */
     const char
-        *right; /* OPENED: he may do this alone (rules/right.h); NULL: all that clients may */
+        *right; /* OPENED: he may do this alone (rules/access_scope.h); NULL: all that clients may */
     struct blob *bytes; /* borrowed: the core takes a reference of its own if it keeps it */
     struct resume resume;
     int status;

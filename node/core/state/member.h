@@ -7,7 +7,7 @@
 /* What a storing member says of itself with each datagram; zero: it has not said. */
 struct condition {
     uint64_t disk_size, disk_free; /* bytes */
-    bool disk_full;                /* as this node judges it (members/condition.c) */
+    bool disk_full;                /* as this node judges it (members/disk_usage.c) */
 };
 
 enum { FAR_MAX = 15 };

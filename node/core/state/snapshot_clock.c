@@ -3,7 +3,7 @@
 #include "core/state/state.h"
 #include "rules/history_edit.h"
 #include "rules/key.h"
-#include "rules/past.h"
+#include "rules/old_versions.h"
 #include "wire/messages.h"
 
 /* The stored clock is this far ahead, so that it is written once a second at most. */

@@ -1,5 +1,5 @@
 /* Spare memory is the least that the machine and the cgroups above the process leave. */
-#include "mount/spare.h"
+#include "mount/meminfo.h"
 
 #include <ftw.h>
 #include <setjmp.h>

@@ -14,7 +14,7 @@
 #include "base/hash.h"
 #include "io/database_files.h"
 #include "io/store_rocksdb.h"
-#include "io/table_mend.h"
+#include "io/sst_repair.h"
 
 enum { KEYS = 200, VERSION_FROM_END = 12, FORMAT_UNKNOWN = 15, FILE_SIZE_MAX = 1 << 20 };
 

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "core/state/state.h"
-#include "io/aside.h"
+#include "io/quarantine.h"
 #include "io/driver_priv.h"
 #include "io/store_rocksdb.h"
 

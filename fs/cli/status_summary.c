@@ -1,0 +1,76 @@
+/* status_summary: the one-line summary of a cluster's state in `toystore status`. */
+#include "cli/watch.h"
+
+#include "base/base.h"
+
+#include <stdio.h>
+
+static size_t number(const json_t *report, const char *name)
+{
+    json_int_t value = json_integer_value(json_object_get(report, name));
+    return value > 0 ? (size_t)value : 0;
+}
+
+/* Returns the usage of the fullest disk, where writes fail first, or -1 if no node reports one. */
+static int percent_full(const json_t *members)
+{
+    size_t index;
+    const json_t *member;
+    int fullest = -1;
+    json_array_foreach(members, index, member)
+    {
+        const char *state = json_string_value(json_object_get(member, "state"));
+        size_t size = number(member, "disk_bytes"), free = number(member, "disk_free_bytes");
+        bool counts = state && strcmp(state, "alive") == 0 && size > 0 && free <= size;
+        int full = counts ? (int)((double)(size - free) * 100 / (double)size) : -1;
+        fullest = full > fullest ? full : fullest;
+    }
+    return fullest;
+}
+
+/* Describes whether reads and writes succeed. Each key has `copies` replicas among the members. */
+static const char *describe_availability(const struct health *health, const json_t *layout,
+                                         size_t absent)
+{
+    size_t members = json_array_size(json_object_get(layout, "members"));
+    size_t copies = min_size(number(layout, "replicas"), members);
+    size_t writes = number(layout, "write_quorum"), reads = number(layout, "read_quorum");
+    if (members < number(layout, "replicas")) /* reads need only overlap every write */
+        reads = copies + 1 - min_size(writes, copies);
+    size_t quorum = max_size(writes, reads);
+    size_t wanted = min_size(max_size(copies / 2 + 1, quorum), copies);
+    size_t full = 0;
+    const char *what;
+    const json_t *line;
+    json_object_foreach(health->troubles, what, line) full +=
+        strncmp(what, "disk_full ", strlen("disk_full ")) == 0;
+    if (absent + wanted > copies)
+        return copies == members || members - absent < wanted ? "reads and writes fail"
+                                                              : "some reads and writes fail";
+    if (absent + full + wanted > copies)
+        return "some writes fail";
+    return "reads and writes go on";
+}
+
+void verdict_make(struct health *health, const json_t *own, const json_t *ring,
+                  const json_t *members)
+{
+    const json_t *layouts = json_object_get(ring, "layouts");
+    const json_t *layout = json_array_get(layouts, json_array_size(layouts) - 1);
+    size_t count = json_array_size(json_object_get(layout, "members"));
+    size_t absent = min_size(json_array_size(json_object_get(own, "absent")), count);
+    health->copies = number(layout, "replicas");
+    size_t copies = min_size(health->copies, count);
+    int full = percent_full(members);
+    char disks[40] = "";
+    if (count == 0) {
+        snprintf(health->verdict, sizeof health->verdict, "not in a cluster yet");
+        return;
+    }
+    if (full >= 0)
+        snprintf(disks, sizeof disks, " %d %% full,", full);
+    bool well = health->why[0] == 0 && json_object_size(health->troubles) == 0;
+    snprintf(health->verdict, sizeof health->verdict, "%zu of %zu node%s, %zu cop%s,%s %s",
+             count - absent, count, count == 1 ? "" : "s", copies, copies == 1 ? "y" : "ies", disks,
+             well ? "all is well" : describe_availability(health, layout, absent));
+}

@@ -1,0 +1,21 @@
+/* find_by_id: finds the current name of a file or directory, given its FILEID and an old name. */
+#ifndef TOYSTORE_FS_ENTRIES_FIND_BY_ID_H
+#define TOYSTORE_FS_ENTRIES_FIND_BY_ID_H
+
+#include "entries/look.h"
+
+/* `key` is a current name and `seen` its entry; both are borrowed. If `key` is empty, the file's
+ * remaining names are in link buckets, and `seen` is its file record. Errors: -ENOENT if no name is
+ * left; -EBUSY if the file is renamed faster than the search can follow. */
+typedef void seek_done_fn(void *arg, int error, struct slice key, const struct seen *seen);
+
+enum {
+    SEEK_BRIEF = 1, /* read entries with glance() instead of look() */
+    SEEK_BESIDE = 2 /* for an inline file: as a last resort, list the directory of `key` */
+};
+
+/* Searches for `file`, starting at `key` unless that is empty. */
+void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
+          seek_done_fn *done, void *arg);
+
+#endif

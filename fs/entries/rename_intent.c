@@ -1,0 +1,347 @@
+/* rename_intent: writes the intent records of renames, and resolves those that it finds, by waiting
+ * for the rename or by completing or undoing it (see entries/rename_intent.h). */
+#include "entries/rename_intent.h"
+#include "chunks/firm.h"
+
+#include "wire/messages.h"
+
+#include <stdlib.h>
+
+enum {
+    WAIT_MS = 2,         /* polling interval for a rename in progress */
+    ABANDONED_MS = 2000, /* a rename without progress for this long is undone */
+    STEPS_MAX = 5000
+};
+
+/* ---- saved entries ---- */
+
+void standing_free(struct standing_at *standing)
+{
+    blob_unref(&standing->value);
+    blob_unref(&standing->extra);
+    *standing = (struct standing_at){0};
+}
+
+void standing_of(struct standing_at *ret, const struct seen *seen, struct slice key)
+{
+    struct file_key scratch;
+    *ret = (struct standing_at){
+        .kind = seen->kind, .attributes = seen->attributes, .extra = blob_ref(seen->extra)};
+    ret->attributes.file = seen->file;
+    if (seen->kind == TOYSTORE_DIRECTORY && !(seen->attributes.flags & TOYSTORE_FLAG_APART)) {
+        ret->attributes.flags |= TOYSTORE_FLAG_PREFIX;
+        ret->value = place_value(place_prefix(seen, key, &scratch));
+    } else if (seen->kind != TOYSTORE_REFERENCE) { /* a reference's value here is its file record */
+        ret->value = blob_ref(seen->value);
+    }
+}
+
+static struct blob *standing_encoded(const struct standing_at *standing)
+{
+    struct buf out = {0};
+    standing_encode(&out, &(struct standing){.kind = standing->kind,
+                                             .attributes = standing->attributes,
+                                             .value = blob_slice(standing->value),
+                                             .extra = blob_slice(standing->extra)});
+    return buf_take(&out);
+}
+
+static bool standing_from(struct slice bytes, struct standing_at *ret)
+{
+    struct standing standing;
+    if (!standing_decode(bytes, &standing) || standing.kind > TOYSTORE_INTERNAL)
+        return false;
+    *ret = (struct standing_at){.kind = (enum toystore_kind)standing.kind,
+                                .attributes = standing.attributes,
+                                .value = blob_copy(standing.value),
+                                .extra = blob_copy(standing.extra)};
+    return true;
+}
+
+/* ---- writing ---- */
+
+static struct blob *mark_encoded(const struct moving_mark *mark)
+{
+    struct blob *here = standing_encoded(mark->here), *comes = standing_encoded(mark->comes);
+    struct buf out = {0};
+    moving_encode(&out, &(struct moving){.state = mark->state,
+                                         .move = op_from_public(mark->move),
+                                         .other = mark->other,
+                                         .claim = op_from_public(mark->claim),
+                                         .here = blob_slice(here),
+                                         .comes = blob_slice(comes)});
+    blob_unref(&here);
+    blob_unref(&comes);
+    return buf_take(&out);
+}
+
+void moving_put(struct fs *fs, struct slice key, const struct moving_mark *mark,
+                const struct standing_at *standing, const struct match *over,
+                const struct toystore_op *session, toystore_done_fn *done, void *arg)
+{
+    struct toystore_request request =
+        put_over(key, mark ? TOYSTORE_DIRECTORY : standing->kind, over);
+    struct blob *value = NULL;
+    if (session)
+        request.op = *session;
+    if (mark) {
+        value = mark_encoded(mark);
+        request.attributes.mode = S_IFDIR;
+        request.attributes.flags = TOYSTORE_FLAG_MOVING;
+        request.value = bytes_of(blob_slice(value));
+    } else {
+        request.attributes = standing->attributes;
+        request.value = bytes_of(blob_slice(standing->value));
+        request.extra = bytes_of(blob_slice(standing->extra));
+    }
+    fs_submit(fs, &request, done, arg);
+    blob_unref(&value);
+}
+
+/* ---- recovery ---- */
+
+/* The record that was read at one of the two names of a rename. */
+struct rename_end {
+    struct toystore_op op; /* none: the key has no entry */
+    bool has_intent;
+    enum moving_state state;
+    struct toystore_op move, claim;
+    struct slice other; /* owned */
+    struct standing_at here, comes;
+};
+
+struct settling {
+    struct fs *fs;
+    struct slice key; /* owned */
+    struct rename_end end, other;
+    const struct rename_end *completing; /* `end` or `other`: the one being completed */
+    struct toystore_op waits_for;        /* the version that is expected to change */
+    uint64_t since_ns;                   /* when that version was first read */
+    unsigned steps;
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+static void end_free(struct rename_end *end)
+{
+    slice_free(end->other);
+    standing_free(&end->here);
+    standing_free(&end->comes);
+    *end = (struct rename_end){0};
+}
+
+static void settle_finish(struct settling *settling, int error)
+{
+    struct settling ended = *settling;
+    end_free(&ended.end);
+    end_free(&ended.other);
+    slice_free(ended.key);
+    free(settling);
+    ended.done(ended.arg, error);
+}
+
+/* Decodes a get result into `end`. Returns 0, the error of the get, or -EIO for a malformed intent
+ * record. */
+static int end_decode(const struct toystore_result *result, struct rename_end *end)
+{
+    struct moving moving;
+    end_free(end);
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
+        return error_of(result);
+    if (result->status == TOYSTORE_NOT_FOUND || result->version_count == 0)
+        return 0;
+    const struct toystore_version *version = &result->versions[0];
+    end->op = version->op;
+    if (version->kind != TOYSTORE_DIRECTORY || !(version->attributes.flags & TOYSTORE_FLAG_MOVING))
+        return 0;
+    if (!moving_decode(slice_from(version->value), &moving) ||
+        !standing_from(moving.here, &end->here) || !standing_from(moving.comes, &end->comes))
+        return -EIO;
+    end->has_intent = true;
+    end->state = (enum moving_state)moving.state;
+    end->move = op_to_public(moving.move);
+    end->claim = op_to_public(moving.claim);
+    end->other = slice_of(base_string(moving.other), moving.other.size);
+    return 0;
+}
+
+/* Reads `key` strictly. During a network partition, a sloppy read could return the entry that an
+ * intent record replaced, and the rename would be undone. */
+static void settle_get(struct settling *settling, struct slice key, toystore_done_fn *done)
+{
+    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(key), .strict = 1};
+    fs_submit(settling->fs, &request, done, settling);
+}
+
+static void settle_step(void *arg);
+
+static void settle_on_put(void *arg, const struct toystore_result *result)
+{
+    struct settling *settling = arg;
+    bool progressed = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT ||
+                      result->status == TOYSTORE_NOT_FOUND;
+    if (progressed)
+        settle_step(settling); /* this mount or another one has made the step */
+    else
+        settle_finish(settling, error_of(result));
+}
+
+static void settle_replace(struct settling *settling, struct slice key,
+                           const struct rename_end *end, const struct standing_at *standing)
+{
+    struct match over;
+    match_of(&over, &end->op, NULL);
+    moving_put(settling->fs, key, NULL, standing, &over, NULL, settle_on_put, settling);
+}
+
+static struct slice settle_key_of(const struct settling *settling, const struct rename_end *end)
+{
+    return end == &settling->end ? settling->key : settling->end.other;
+}
+
+static void settle_on_locations_updated(void *arg, int error)
+{
+    struct settling *settling = arg;
+    const struct rename_end *end = settling->completing;
+    if (error < 0)
+        settle_finish(settling, error);
+    else
+        settle_replace(settling, settle_key_of(settling, end), end, &end->comes);
+}
+
+static void update_location(struct settling *settling, const struct rename_end *end,
+                            void (*done)(void *arg, int error))
+{
+    if (end->comes.kind == TOYSTORE_DIRECTORY)
+        home_put(settling->fs, &end->comes.attributes.file, settle_key_of(settling, end), &end->op,
+                 done, settling);
+    else
+        done(settling, 0);
+}
+
+/* After a claim's location, updates that of the entry that goes to the old name, because that entry
+ * leaves the new name now. */
+static void settle_on_location_updated(void *arg, int error)
+{
+    struct settling *settling = arg;
+    const struct rename_end *end = settling->completing;
+    const struct rename_end *other = end == &settling->end ? &settling->other : &settling->end;
+    if (error == 0 && end->state == MOVING_CLAIM)
+        update_location(settling, other, settle_on_locations_updated);
+    else
+        settle_on_locations_updated(settling, error);
+}
+
+/* Completes one name of a committed rename: replaces its intent record with the final entry. A
+ * directory's location record is updated first. */
+static void complete_end(struct settling *settling, const struct rename_end *end)
+{
+    settling->completing = end;
+    update_location(settling, end, settle_on_location_updated);
+}
+
+/* Waits for an uncommitted rename to make progress. After ABANDONED_MS its mount is presumed dead,
+ * and the entry at the old name is restored. */
+static void wait_or_undo(struct settling *settling, struct slice key,
+                         const struct rename_end *begun)
+{
+    struct store_face *face = &settling->fs->face;
+    uint64_t now_ns = fs_now_ns(settling->fs);
+    if (!op_equal(&settling->waits_for, &begun->op)) {
+        settling->waits_for = begun->op;
+        settling->since_ns = now_ns;
+    }
+    if (now_ns - settling->since_ns >= ABANDONED_MS * 1000000ull)
+        settle_replace(settling, key, begun, &begun->here);
+    else
+        face->after(face->arg, WAIT_MS, settle_step, settling);
+}
+
+static bool counts(const struct rename_end *done, const struct rename_end *claim)
+{
+    return done->has_intent && done->state == MOVING_DONE && claim->has_intent &&
+           claim->state == MOVING_CLAIM && op_equal(&done->move, &claim->move) &&
+           op_equal(&done->claim, &claim->op);
+}
+
+/* Resolves a claim at the key. Removing a claim is safe only because the source was read after
+ * it. */
+static void resolve_claim(struct settling *settling)
+{
+    const struct rename_end *claim = &settling->end, *source = &settling->other;
+    bool begun = source->has_intent && source->state == MOVING_BEGUN;
+    if (begun && op_equal(&source->move, &claim->move))
+        wait_or_undo(settling, claim->other, source);
+    else if (counts(source, claim))
+        complete_end(settling, claim);
+    else
+        settle_replace(settling, settling->key, claim, &claim->here);
+}
+
+/* Resolves the old name of a committed rename. The new name must be completed first. */
+static void resolve_committed(struct settling *settling)
+{
+    bool stands = !counts(&settling->end, &settling->other);
+    complete_end(settling, stands ? &settling->end : &settling->other);
+}
+
+static void settle_on_other_read(void *arg, const struct toystore_result *result)
+{
+    struct settling *settling = arg;
+    int error = end_decode(result, &settling->other);
+    if (error < 0)
+        settle_finish(settling, error);
+    else if (settling->end.state == MOVING_CLAIM)
+        resolve_claim(settling);
+    else
+        resolve_committed(settling);
+}
+
+static void settle_on_key_read(void *arg, const struct toystore_result *result)
+{
+    struct settling *settling = arg;
+    int error = end_decode(result, &settling->end);
+    if (error < 0 || !settling->end.has_intent)
+        settle_finish(settling, error);
+    else if (settling->end.state == MOVING_BEGUN)
+        wait_or_undo(settling, settling->key, &settling->end);
+    else
+        settle_get(settling, settling->end.other, settle_on_other_read);
+}
+
+static void settle_step(void *arg)
+{
+    struct settling *settling = arg;
+    if (++settling->steps > STEPS_MAX)
+        settle_finish(settling, -ETIMEDOUT);
+    else
+        settle_get(settling, settling->key, settle_on_key_read);
+}
+
+static struct settling *settling_new(struct fs *fs, struct slice key,
+                                     void (*done)(void *arg, int error), void *arg)
+{
+    struct settling *settling = base_alloc(sizeof *settling);
+    *settling = (struct settling){.fs = fs, .done = done, .arg = arg};
+    settling->key = slice_of(base_string(key), key.size);
+    return settling;
+}
+
+void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+{
+    settle_step(settling_new(fs, key, done, arg));
+}
+
+static void settle_on_local_cleanup(void *arg, int error)
+{
+    (void)error;
+    settle_step(arg);
+}
+
+/* First waits for this mount's own cleanup of the key: the puts of two cleanups would conflict. */
+void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+{
+    struct settling *settling = settling_new(fs, key, done, arg);
+    if (!firm_wait(fs, key, settle_on_local_cleanup, settling))
+        settle_step(settling);
+}

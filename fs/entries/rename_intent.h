@@ -1,0 +1,68 @@
+/* rename_intent: intent records ("marks") for renames that take several puts: directory renames,
+ * and exchanges of two names. PROTOCOL 11 has the rules.
+ *
+ * During such a rename, each name holds an intent record with its old entry and its final entry,
+ * flagged so that it is not mistaken for either. A reader that finds one waits briefly. If the
+ * record remains because the renaming mount has died, the reader cleans it up. No code above
+ * entries/look.c therefore sees an intent record. */
+#ifndef TOYSTORE_FS_ENTRIES_RENAME_INTENT_H
+#define TOYSTORE_FS_ENTRIES_RENAME_INTENT_H
+
+#include "entries/dir_prefix.h"
+
+/* A copy of a directory entry, to be put at its name or another one. Kind TOMBSTONE: no entry. */
+struct standing_at {
+    enum toystore_kind kind;
+    struct toystore_attributes attributes;
+    struct blob *value, *extra; /* owned */
+};
+
+/* Copies the entry `seen` at `key`. The copy of a directory states the prefix of its entries, so it
+ * is valid under any name. */
+void standing_of(struct standing_at *ret, const struct seen *seen, struct slice key);
+void standing_free(struct standing_at *standing);
+
+enum moving_state {
+    MOVING_BEGUN = 1, /* at the old name: not yet committed */
+    MOVING_DONE = 2,  /* at the old name: committed for the recorded claim */
+    MOVING_CLAIM = 3  /* at the new name */
+};
+
+/* The intent record at one of the two names. */
+struct moving_mark {
+    enum moving_state state;
+    struct toystore_op move;  /* identifies the attempt */
+    struct slice other;       /* the key of the other name */
+    struct toystore_op claim; /* MOVING_DONE: the version of the valid claim */
+    const struct standing_at *here, *comes;
+};
+
+/* Puts `mark` at `key`, or `standing` if `mark` is NULL. The put is conditional on the versions in
+ * `over`, or on absence if there are none. If `session` is given, the put is tied to that
+ * session. */
+void moving_put(struct fs *fs, struct slice key, const struct moving_mark *mark,
+                const struct standing_at *standing, const struct match *over,
+                const struct toystore_op *session, toystore_done_fn *done, void *arg);
+
+/* Waits until no rename is in progress at `key`. Completes or undoes an abandoned one. */
+void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg);
+/* Like moving_settle(), for the renaming operation, which must not wait for its own cleanup. */
+void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                     void *arg);
+
+/* ---- directory location records (entries/dir_location.c) ---- */
+/* Receives a directory's recorded key, and the version `said` of its location record; both are
+ * borrowed. The key is empty if the directory was never renamed. */
+typedef void home_done_fn(void *arg, int error, struct slice key, const struct toystore_op *said);
+void home_of(struct fs *fs, const struct toystore_op *file, home_done_fn *done, void *arg);
+/* Records `key` as the directory's location, but only while `claim` is the version at `key`, so
+ * that an earlier rename cannot overwrite the location from a later one. */
+void home_put(struct fs *fs, const struct toystore_op *file, struct slice key,
+              const struct toystore_op *claim, void (*done)(void *arg, int error), void *arg);
+/* Records `key` as the location, conditional on the record's version `said` (none: no record).
+ * -EEXIST: the record has changed. */
+void home_say(struct fs *fs, const struct toystore_op *file, struct slice key,
+              const struct toystore_op *said, void (*done)(void *arg, int error), void *arg);
+void home_forget(struct fs *fs, const struct toystore_op *file); /* call after a removal */
+
+#endif

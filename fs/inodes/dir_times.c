@@ -1,0 +1,265 @@
+/* dir_times: batched updates of a directory's mtime and ctime, at most one put per directory every
+ * 0.5 s. The put only raises the times, so concurrent updates merge. A time far in the future is
+ * set back to the present with a conditional put.
+ *
+ * Directories are identified by the key prefix of their entries, which a rename does not change. */
+#include "entries/dir_prefix.h"
+#include "inodes/inode.h"
+
+#include <stdlib.h>
+
+/* More than the clocks of two machines may differ. */
+#define FUTURE_NS (60 * 1000000000ll)
+
+struct times_update {
+    struct fs *fs;
+    struct blob *key;
+    int64_t at_ns; /* 0: no update is pending */
+    bool lowers;   /* the stored time is far ahead of `at_ns` */
+    uint64_t timer;
+    bool may_search;    /* may search once for a renamed directory */
+    bool durable;       /* an fsync waits for the put */
+    unsigned in_flight; /* puts in flight; one can outlast the batching delay */
+    struct list waiters;
+};
+
+static struct times_update *update_get_or_create(struct fs *fs, struct slice directory)
+{
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update)
+        return update;
+    update = base_alloc(sizeof *update);
+    *update = (struct times_update){.fs = fs, .key = blob_copy(directory)};
+    list_init(&update->waiters);
+    map_put(&fs->inodes->touched, directory, update);
+    return update;
+}
+
+static void update_free(struct times_update *update)
+{
+    blob_unref(&update->key);
+    free(update);
+}
+
+/* Frees an entry without a timer or put. The root's entry keeps its time, because the root may have
+ * no record to update. */
+static void free_if_idle(struct times_update *update)
+{
+    if (update->timer || update->in_flight || (update->key->size == 0 && update->at_ns))
+        return;
+    map_remove(&update->fs->inodes->touched, blob_slice(update->key));
+    update_free(update);
+}
+
+static int64_t updated_time(const struct times_update *update, int64_t known_ns)
+{
+    bool future = update->lowers && known_ns - update->at_ns > FUTURE_NS;
+    return update->at_ns && (future || update->at_ns > known_ns) ? update->at_ns : known_ns;
+}
+
+int64_t directory_time(struct fs *fs, struct slice directory, int64_t known_ns)
+{
+    const struct times_update *update = map_get(&fs->inodes->touched, directory);
+    return update ? updated_time(update, known_ns) : known_ns;
+}
+
+static struct slice record_key(const struct times_update *update)
+{
+    const struct inode *inode = directory_at(update->fs, blob_slice(update->key));
+    return inode ? inode_key(inode) : blob_slice(update->key);
+}
+
+static void put_raised_times(struct times_update *update);
+static void update_on_put(void *arg, const struct toystore_result *result);
+
+static void update_on_revalidated(void *arg, int error, const struct seen *seen)
+{
+    struct times_update *update = arg;
+    (void)seen;
+    update->may_search = false;
+    if (error == 0)
+        put_raised_times(update);
+    else
+        update_on_put(update, NULL);
+}
+
+/* Ends a put and wakes the waiters. Errors are ignored: a removed directory needs no times, and
+ * after a lost quorum the next change updates them. */
+static void update_on_put(void *arg, const struct toystore_result *result)
+{
+    struct times_update *update = arg;
+    struct inode *inode = directory_at(update->fs, blob_slice(update->key));
+    bool elsewhere = result && result->status == TOYSTORE_NOT_FOUND && places_move(update->fs);
+    if (elsewhere && update->may_search && inode && inode != update->fs->root) {
+        inode_glance(inode, 0, update_on_revalidated, update); /* another mount has renamed it */
+        return;
+    }
+    if (--update->in_flight > 0)
+        return;
+    update->lowers = update->durable = false;
+    struct list waiting, *link;
+    list_init(&waiting);
+    while ((link = list_pop_front(&update->waiters)) != NULL)
+        list_push_back(&waiting, link);
+    free_if_idle(update);
+    while ((link = list_pop_front(&waiting)) != NULL) {
+        struct waiter *waiter = container_of(link, struct waiter, link);
+        waiter->done(waiter->arg, 0);
+        free(waiter);
+    }
+}
+
+static void lower_times_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct times_update *update = arg;
+    if (error < 0) {
+        update_on_put(update, NULL);
+        return;
+    }
+    struct match match;
+    match_of(&match, &seen->op, seen->equal);
+    struct toystore_request request = {.type = TOYSTORE_PUT,
+                                       .key = bytes_of(record_key(update)),
+                                       .condition = TOYSTORE_IF_MATCH,
+                                       .exclusive = places_move(update->fs),
+                                       .durable = update->durable,
+                                       .match = match.ops,
+                                       .match_count = match.count,
+                                       .change = TOYSTORE_SET,
+                                       .kind = seen->kind,
+                                       .attributes = seen->attributes,
+                                       .extra = bytes_of(blob_slice(seen->extra))};
+    request.attributes.flags = place_left(seen->attributes.flags);
+    request.attributes.mtime_ns = updated_time(update, seen->attributes.mtime_ns);
+    request.attributes.ctime_ns = updated_time(update, seen->attributes.ctime_ns);
+    fs_submit(update->fs, &request, update_on_put, update);
+}
+
+/* Puts the raised times. Once directories can be renamed the put is exclusive, because a sloppy put
+ * could bring an old name back. */
+static void put_raised_times(struct times_update *update)
+{
+    struct fs *fs = update->fs;
+    const struct inode *inode = directory_at(fs, blob_slice(update->key));
+    struct toystore_request request = {.type = TOYSTORE_PUT,
+                                       .key = bytes_of(record_key(update)),
+                                       .change = TOYSTORE_TOUCH,
+                                       .exclusive = places_move(fs),
+                                       .durable = update->durable,
+                                       .kind = TOYSTORE_DIRECTORY};
+    if (places_move(fs) && inode && inode != fs->root)
+        request.attributes.file = inode->seen.file;
+    request.attributes.atime_ns = INT64_MIN; /* leaves atime unchanged */
+    request.attributes.mtime_ns = request.attributes.ctime_ns = update->at_ns;
+    fs_submit(fs, &request, update_on_put, update);
+}
+
+static void update_on_timer(void *arg)
+{
+    struct times_update *update = arg;
+    update->timer = 0;
+    update->in_flight++;
+    update->may_search = true;
+    if (update->lowers)
+        look(update->fs, record_key(update), lower_times_on_read, update);
+    else
+        put_raised_times(update);
+}
+
+void touch_directory(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns)
+{
+    struct times_update *update = update_get_or_create(fs, directory);
+    update->lowers = update->lowers || known_ns - at_ns > FUTURE_NS;
+    if (at_ns > update->at_ns)
+        update->at_ns = at_ns;
+    if (update->timer == 0)
+        update->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, update_on_timer, update);
+}
+
+/* Calls `done` when no put of the times is in flight, possibly synchronously. */
+static void wait_for_puts(struct times_update *update, void (*done)(void *arg, int error),
+                          void *arg)
+{
+    if (update == NULL || update->in_flight == 0) {
+        if (update)
+            free_if_idle(update);
+        done(arg, 0);
+        return;
+    }
+    struct waiter *waiter = base_alloc(sizeof *waiter);
+    *waiter = (struct waiter){.done = done, .arg = arg};
+    list_push_back(&update->waiters, &waiter->link);
+}
+
+void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                       void *arg)
+{
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update) {
+        update->at_ns = 0;
+        update->lowers = false;
+        if (update->timer)
+            fs->face.cancel(fs->face.arg, update->timer);
+        update->timer = 0;
+    }
+    wait_for_puts(update, done, arg);
+}
+
+/* Starts the delayed put now. The reply is asynchronous, so the caller may be iterating over the
+ * map. */
+static void update_start_now(struct times_update *update)
+{
+    update->fs->face.cancel(update->fs->face.arg, update->timer);
+    update_on_timer(update);
+}
+
+void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                   void *arg)
+{
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update && update->timer) {
+        fs->face.cancel(fs->face.arg, update->timer);
+        update->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, update_on_timer, update);
+    }
+    wait_for_puts(update, done, arg);
+}
+
+void touch_now(struct fs *fs, struct slice directory)
+{
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update && update->timer)
+        update_start_now(update);
+}
+
+void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                void *arg)
+{
+    struct times_update *update = map_get(&fs->inodes->touched, directory);
+    if (update && update->timer) {
+        update->durable = true;
+        update_start_now(update);
+    }
+    wait_for_puts(update, done, arg);
+}
+
+void touches_flush(struct fs *fs)
+{
+    MAP_EACH(entry, &fs->inodes->touched)
+    {
+        struct times_update *update = entry->value;
+        if (update->timer)
+            update_start_now(update);
+    }
+}
+
+void touches_free(struct fs *fs)
+{
+    MAP_EACH(entry, &fs->inodes->touched)
+    {
+        struct times_update *update = entry->value;
+        if (update->timer)
+            fs->face.cancel(fs->face.arg, update->timer);
+        update_free(update);
+    }
+    map_free(&fs->inodes->touched);
+}

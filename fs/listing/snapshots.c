@@ -1,0 +1,219 @@
+/* The directory .toystore/at; see snapshots.h. An entry is only the top of a snapshot: the mount
+ * serves what is below it from a file system of its own.
+ *
+ * The list is the JSON of the "moments" report. We produce it ourselves: a name contains no
+ * quotation mark, and each snapshot begins with its time. */
+#include "listing/snapshots.h"
+#include "listing/control.h"
+#include "store/snapshot.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { MOMENT_NAME_SIZE = 80, DOTS = 2 };
+
+static const char *find_after(const char *text, const char *words)
+{
+    const char *found = text ? strstr(text, words) : NULL;
+    return found ? found + strlen(words) : NULL;
+}
+
+/* Copies the text up to the closing quotation mark. Returns the position after that mark, or
+ * NULL. */
+static const char *read_quoted(const char *text, char ret[MOMENT_NAME_SIZE])
+{
+    const char *end = text ? strchr(text, '"') : NULL;
+    if (end == NULL || end - text >= MOMENT_NAME_SIZE)
+        return NULL;
+    snprintf(ret, MOMENT_NAME_SIZE, "%.*s", (int)(end - text), text);
+    return end + 1;
+}
+
+/* Calls `each` for every time and every name in the list, until it returns false. */
+static void each_name(const char *list, bool (*each)(void *arg, const char *name, uint64_t us),
+                      void *arg)
+{
+    const char *at = find_after(list, "\"moments\": [");
+    bool more = true;
+    char name[MOMENT_NAME_SIZE];
+    while (more && (at = read_quoted(find_after(at, "\"time\": \""), name)) != NULL) {
+        const char *number = find_after(at, "\"us\": "), *names = find_after(at, "\"names\": [");
+        uint64_t us = number ? strtoull(number, NULL, 10) : 0;
+        more = us != 0 && names && each(arg, name, us);
+        while (more && names && names[0] == '"' && (names = read_quoted(names + 1, name)) != NULL) {
+            more = each(arg, name, us);
+            names += strncmp(names, ", ", 2) == 0 ? 2 : 0;
+        }
+    }
+}
+
+/* ---- reading the list ---- */
+
+struct moments_call {
+    struct inode *directory; /* held */
+    void (*listed)(struct moments_call *request, const char *list);
+    struct slice key; /* owned: of the name that is looked up */
+    uint64_t found_us;
+    uint64_t handle, offset, position; /* of a listing */
+    fs_entry_fn *entry;
+    fs_done_fn *done;
+    void *arg;
+};
+
+static void list_end(struct moments_call *request, int error, const char *list)
+{
+    if (error < 0)
+        answer_error(error, request->done, request->arg);
+    else
+        request->listed(request, list);
+    inode_release(request->directory);
+    slice_free(request->key);
+    free(request);
+}
+
+static void list_on_result(void *arg, const struct toystore_result *result)
+{
+    struct moments_call *request = arg;
+    bool read = result->status == TOYSTORE_OK && result->version_count > 0;
+    char *list = read ? base_string(slice_from(result->versions[0].value)) : NULL;
+    int error = error_of(result) == -ETIMEDOUT ? -ETIMEDOUT : -EIO; /* never ENOENT */
+    list_end(request, read ? 0 : error, list);
+    free(list);
+}
+
+/* Takes over request->key. */
+static void list_read(const struct moments_call *request)
+{
+    struct buf value = {0};
+    struct toystore_request list =
+        snapshot_request_of(&(struct snapshot_request){.action = SNAPSHOT_LIST}, &value);
+    inode_hold(request->directory);
+    fs_submit(request->directory->fs, &list, list_on_result, base_copy(request, sizeof *request));
+    buf_free(&value);
+}
+
+/* ---- lookup ---- */
+
+static bool find_name(void *arg, const char *name, uint64_t us)
+{
+    struct moments_call *request = arg;
+    if (slice_equal(slice_str(name), key_last_of(request->key)))
+        request->found_us = us;
+    return request->found_us == 0;
+}
+
+static void lookup_on_list(struct moments_call *request, const char *list)
+{
+    struct fs *fs = request->directory->fs;
+    struct inode *inode = inode_at(fs, request->key);
+    each_name(list, find_name, request);
+    if (request->found_us == 0) {
+        /* ENOENT would tell a program in the middle of the snapshot that a file was not in it. */
+        answer_error(inode && inode->moment_entered ? -ESTALE : -ENOENT, request->done,
+                     request->arg);
+        return;
+    }
+    if (inode && (inode->moment_us != request->found_us || inode->removed))
+        inode_unname(inode, request->key); /* its users stay with the snapshot that they entered */
+    inode = control_make(fs, request->key, CONTROL_MOMENT, S_IFDIR | 0555);
+    inode->moment_us = request->found_us;
+    inode_told(inode);
+    /* The real attributes are those of the snapshot's root. */
+    struct fs_answer answer = {.node = inode->id, .unsure = true};
+    inode_stat(inode, &answer.attr);
+    request->done(request->arg, &answer);
+    inode_release(inode);
+}
+
+void moments_lookup(struct inode *directory, const char *name, fs_done_fn *done, void *arg)
+{
+    struct moments_call request = {directory, lookup_on_list, .done = done, .arg = arg};
+    int error = name_join(inode_key(directory), slice_str(name), &request.key);
+    if (error < 0)
+        answer_error(error, done, arg);
+    else
+        list_read(&request);
+}
+
+/* ---- listing ---- */
+
+static bool list_name(void *arg, const char *name, uint64_t us)
+{
+    struct moments_call *request = arg;
+    struct slice key;
+    (void)us;
+    if (++request->position + DOTS <= request->offset)
+        return true;
+    if (name_join(inode_key(request->directory), slice_str(name), &key) < 0)
+        return false;
+    struct fs_entry entry = {.attr = {.st_ino = ino_of_key(key), .st_mode = S_IFDIR}};
+    slice_free(key);
+    return request->entry(request->arg, name, &entry, request->position + DOTS);
+}
+
+/* The handle keeps the list, so that offsets stay valid while snapshots come and go. */
+static void readdir_on_list(struct moments_call *request, const char *list)
+{
+    struct handle *handle = handle_get(request->directory->fs, request->handle);
+    if (handle == NULL) {
+        answer_error(-EBADF, request->done, request->arg);
+        return;
+    }
+    if (list != handle->text) {
+        free(handle->text);
+        handle->text = base_string(slice_str(list));
+    }
+    each_name(list, list_name, request);
+    answer_ok(request->done, request->arg);
+}
+
+void moments_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,
+                     fs_done_fn *done, void *arg)
+{
+    struct moments_call request = {handle->inode,    readdir_on_list, .handle = handle->id,
+                                   .offset = offset, .entry = entry,  .done = done,
+                                   .arg = arg};
+    if (renew || handle->text == NULL)
+        list_read(&request);
+    else
+        readdir_on_list(&request, handle->text);
+}
+
+/* ---- the top of a snapshot, for the mount ---- */
+
+uint64_t fs_moment(struct fs *fs, uint64_t node)
+{
+    const struct inode *inode = inode_get(fs, node);
+    return inode && inode->control == CONTROL_MOMENT ? inode->moment_us : 0;
+}
+
+struct slice fs_moment_enter(struct fs *fs, uint64_t node)
+{
+    struct inode *inode = inode_get(fs, node);
+    inode_hold(inode);
+    inode->moment_entered = true;
+    return key_last_of(inode_key(inode));
+}
+
+void fs_moment_leave(struct fs *fs, uint64_t node)
+{
+    struct inode *inode = inode_get(fs, node);
+    inode->moment_entered = false;
+    inode_release(inode);
+}
+
+void fs_moment_expired(struct fs *fs, uint64_t node)
+{
+    inode_get(fs, node)->removed = true;
+}
+
+void fs_moment_evict(struct fs *fs, uint64_t node)
+{
+    const struct inode *inode = inode_get(fs, node);
+    const struct inode *parent = inode_at(fs, key_parent_of(inode_key(inode)));
+    if (parent == NULL || inode->gone || fs->config.forget == NULL)
+        return;
+    char *name = base_string(key_last_of(inode_key(inode)));
+    fs->config.forget(fs->config.arg, parent->id, name);
+    free(name);
+}

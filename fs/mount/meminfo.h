@@ -1,0 +1,11 @@
+/* How much more memory this process could use. */
+#ifndef TOYSTORE_FS_MOUNT_MEMINFO_H
+#define TOYSTORE_FS_MOUNT_MEMINFO_H
+
+#include <stdint.h>
+
+/* Bytes that are available on the machine and within every cgroup limit above this process. /proc
+ * and /sys are read below `root`, which is "" except in tests. */
+uint64_t spare_memory(const char *root);
+
+#endif

@@ -1,0 +1,236 @@
+/* mount_table: see mount/mount_table.h. */
+#include "mount/mount_table.h"
+#include "mount/proc.h"
+
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define READ_AGAIN_NS (1000 * 1000000ull)
+
+struct mount_line {
+    char root[PATH_MAX], where[PATH_MAX], options[MOUNTED_OPTIONS_SIZE / 2];
+    unsigned minor;
+    const char *type; /* points to the type and the rest of the line */
+};
+
+/* Decodes mountinfo's octal escapes, such as that of a space, in place. */
+static void unescape(char *text)
+{
+    char *to = text;
+    for (const char *from = text; *from; to++) {
+        unsigned code;
+        if (from[0] == '\\' && sscanf(from + 1, "%3o", &code) == 1 && code < 256) {
+            *to = (char)code;
+            from += 4;
+        } else {
+            *to = *from++;
+        }
+    }
+    *to = 0;
+}
+
+static void read_mounts(const char *process, void (*each)(void *arg, struct mount_line *mount),
+                        void *arg)
+{
+    char path[300], *line = NULL;
+    size_t size = 0;
+    snprintf(path, sizeof path, "%s/mountinfo", process);
+    FILE *file = proc_fopen(path);
+    while (file && getline(&line, &size, file) > 0) {
+        struct mount_line mount;
+        const char *dash = strstr(line, " - ");
+        if (dash == NULL || sscanf(line, "%*s %*s %*u:%u %4095s %4095s %511s", &mount.minor,
+                                   mount.root, mount.where, mount.options) != 4)
+            continue;
+        unescape(mount.root);
+        unescape(mount.where);
+        mount.type = dash + 3;
+        each(arg, &mount);
+    }
+    free(line);
+    if (file)
+        fclose(file);
+}
+
+/* ---- one path ---- */
+
+struct mount_query {
+    const char *path;
+    unsigned device;
+    char *options; /* NULL: not wanted */
+};
+
+static void match_mount_point(void *arg, struct mount_line *mount)
+{
+    struct mount_query *wanted = arg;
+    if (strcmp(mount->where, wanted->path) == 0) /* the last one is on top */
+        wanted->device = strncmp(mount->type, "fuse.toystore ", 14) == 0 ? mount->minor : 0;
+    if (strcmp(mount->where, wanted->path) == 0 &&
+        wanted->options) /* superblock options come last */
+        snprintf(wanted->options, MOUNTED_OPTIONS_SIZE, "%s,%.500s", mount->options,
+                 strrchr(mount->type, ' ') + 1);
+}
+
+unsigned mounts_device(const char *path)
+{
+    struct mount_query wanted = {.path = path};
+    read_mounts("thread-self", match_mount_point, &wanted);
+    return wanted.device;
+}
+
+bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE])
+{
+    struct mount_query wanted = {.path = path, .options = ret};
+    read_mounts("thread-self", match_mount_point, &wanted);
+    ret[strcspn(ret, "\n")] = 0;
+    return wanted.device != 0;
+}
+
+struct subdir_query {
+    const char *path, *source, *root;
+    bool read_only, found;
+};
+
+/* Compares paths of the store, ignoring empty and "." components. */
+static bool same_path(const char *a, const char *b)
+{
+    for (;;) {
+        while (a[0] == '/' || (a[0] == '.' && (a[1] == '/' || a[1] == 0)))
+            a++;
+        while (b[0] == '/' || (b[0] == '.' && (b[1] == '/' || b[1] == 0)))
+            b++;
+        size_t size = strcspn(a, "/");
+        if (size != strcspn(b, "/") || strncmp(a, b, size) != 0)
+            return false;
+        if (size == 0)
+            return true;
+        a += size;
+        b += size;
+    }
+}
+
+static void match_subdir(void *arg, struct mount_line *mount)
+{
+    struct subdir_query *wanted = arg;
+    char source[PATH_MAX];
+    if (strcmp(mount->where, wanted->path) != 0)
+        return;
+    wanted->found =
+        sscanf(mount->type, "fuse.toystore %4095s", source) == 1; /* the last is on top */
+    if (!wanted->found)
+        return;
+    unescape(source);
+    wanted->found = strcmp(source, wanted->source) == 0 && same_path(mount->root, wanted->root) &&
+                    (strncmp(mount->options, "ro", 2) == 0) == wanted->read_only;
+}
+
+bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only)
+{
+    struct subdir_query wanted = {path, source, root, read_only, false};
+    read_mounts("thread-self", match_subdir, &wanted);
+    return wanted.found;
+}
+
+/* ---- all names ---- */
+
+static void collect_names(void *arg, struct mount_line *mount)
+{
+    struct mounts_names *names = arg;
+    char *rest = NULL;
+    for (char *name = strtok_r(mount->where, "/", &rest); name; name = strtok_r(NULL, "/", &rest))
+        map_put(&names->names, slice_str(name), names);
+}
+
+/* Reads the mounts of every mount namespace: containers and services have their own. Also calls
+ * `each_process`, if it is not NULL, with the name of each process's directory in /proc. */
+static void read_all_mounts(void (*each)(void *arg, struct mount_line *mount),
+                            void (*each_process)(void *arg, const char *process), void *arg)
+{
+    struct map namespaces = {0};
+    DIR *processes = opendir("/proc");
+    const struct dirent *process;
+    while (processes && (process = readdir(processes)) != NULL) {
+        char path[300];
+        struct stat found;
+        snprintf(path, sizeof path, "/proc/%s/ns/mnt", process->d_name);
+        if (process->d_name[0] < '0' || process->d_name[0] > '9' || stat(path, &found) != 0)
+            continue;
+        if (each_process)
+            each_process(arg, process->d_name);
+        struct slice namespace = slice_of(&found.st_ino, sizeof found.st_ino);
+        if (map_get(&namespaces, namespace))
+            continue;
+        map_put(&namespaces, namespace, arg);
+        read_mounts(process->d_name, each, arg);
+    }
+    if (processes)
+        closedir(processes);
+    map_free(&namespaces);
+}
+
+bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns)
+{
+    if (names->read_ns == 0 || now_ns - names->read_ns > READ_AGAIN_NS) {
+        names->read_ns = now_ns;
+        map_free(&names->names);
+        read_all_mounts(collect_names, NULL, names);
+    }
+    return map_get(&names->names, name) != NULL;
+}
+
+void mounts_free(struct mounts_names *names)
+{
+    map_free(&names->names);
+}
+
+/* ---- snapshots in use ---- */
+
+struct snapshot_search {
+    unsigned device;
+    void (*found)(void *arg, struct slice name);
+    void *arg;
+};
+
+static void search_path(const struct snapshot_search *search, const char *path)
+{
+    static const char at[] = "/.toystore/at/";
+    for (const char *name = path; (name = strstr(name, at)) != NULL;) {
+        name += sizeof at - 1;
+        search->found(search->arg, slice_of(name, strcspn(name, "/")));
+    }
+}
+
+static void search_mount(void *arg, struct mount_line *mount)
+{
+    const struct snapshot_search *search = arg;
+    if (mount->minor == search->device && strncmp(mount->type, "fuse.toystore ", 14) == 0)
+        search_path(search, mount->root);
+    search_path(search, mount->where);
+}
+
+/* Reading the link sends no request to any file system, so it cannot hang, as stat(2) could. */
+static void search_process(void *arg, const char *process)
+{
+    static const char *const links[] = {"cwd", "root"};
+    static const char unhashed[] = " (deleted)";
+    for (size_t i = 0; i < ARRAY_COUNT(links); i++) {
+        char path[300], target[PATH_MAX + 1];
+        snprintf(path, sizeof path, "/proc/%s/%s", process, links[i]);
+        ssize_t size = readlink(path, target, PATH_MAX), suffix = sizeof unhashed - 1;
+        if (size > suffix && memcmp(target + size - suffix, unhashed, (size_t)suffix) == 0)
+            size -= suffix;
+        target[size > 0 ? size : 0] = 0;
+        search_path(arg, target);
+    }
+}
+
+void mounts_snapshots_in_use(unsigned device, void (*found)(void *arg, struct slice name),
+                             void *arg)
+{
+    struct snapshot_search search = {device, found, arg};
+    read_all_mounts(search_mount, search_process, &search);
+}

@@ -1,0 +1,228 @@
+/* Routing to snapshots, and their lifetime in a mount; see snapshot_fs.h.
+ *
+ * A view is in use while it has open files or requests, or /proc shows a working directory or a
+ * mount in it. Its snapshot is held from the first open until LINGER_NS after the last use, which
+ * bridges the pauses of a program that opens one file after the other.
+ *
+ * The kernel keeps inodes until memory is short. So it is asked to forget a view that has been idle
+ * for a while, and the view is freed once it has. A view that the kernel still refers to is never
+ * freed: a working directory that we cannot see keeps working, and a node is never misread. */
+#include "mount/snapshot_fs.h"
+#include "mount/mount_table.h"
+#include "mount/past_view.h"
+#include "store/fs_priv.h"
+
+#include <stdlib.h>
+
+enum { VIEWS_MANY = 64, VIEWS_CROWDED = 192 };
+
+#define SECOND    1000000000ull
+#define LINGER_NS (10 * SECOND)
+#define IDLE_NS   (60 * SECOND)
+#define SCAN_NS   (2 * SECOND) /* between two scans of /proc, at least */
+enum { SCAN_COST = 200 };      /* and at least this many times the duration of a scan */
+
+struct entry {
+    struct past_view *view; /* NULL: the slot is free */
+    uint64_t top;           /* the node in .toystore/at */
+    struct slice name;      /* of that node, borrowed */
+    uint64_t used_ns;
+    bool pinned;  /* the last scan has found a working directory or a mount in it */
+    bool scanned; /* no request has come since the last scan, so `pinned` is current */
+    bool evicted; /* the kernel was asked to forget it, and no request has come since */
+};
+
+struct pasts {
+    struct fs *present;
+    struct fs_config config;
+    struct fs_memory memory; /* one cache of chunks for all views */
+    bool is_part, ending;
+    struct entry entries[PAST_VIEWS_MAX + 1]; /* by the number of the view, from 1 on */
+    size_t count;
+    uint32_t serial;
+    unsigned device;
+    uint64_t next_scan_ns;
+};
+
+struct pasts *pasts_new(struct fs *present, const struct fs_config *config, bool is_part)
+{
+    struct pasts *pasts = base_alloc(sizeof *pasts);
+    *pasts = (struct pasts){.present = present, .config = *config, .is_part = is_part};
+    fs_memory_init(&pasts->memory);
+    return pasts;
+}
+
+static uint64_t now_ns_of(const struct pasts *pasts)
+{
+    return pasts->config.face.now_ns(pasts->config.face.arg);
+}
+
+static void entry_free(struct pasts *pasts, struct entry *entry)
+{
+    past_view_free(entry->view);
+    fs_moment_leave(pasts->present, entry->top);
+    *entry = (struct entry){0};
+    pasts->count--;
+}
+
+void pasts_free(struct pasts *pasts)
+{
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
+            entry_free(pasts, &pasts->entries[i]);
+    if (pasts->count == 0) /* otherwise the node has ended first, and the process is exiting */
+        free(pasts);
+}
+
+/* ---- which views are in use ---- */
+
+static void pin(void *arg, struct slice name)
+{
+    struct pasts *pasts = arg;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view && slice_equal(pasts->entries[i].name, name))
+            pasts->entries[i].pinned = true;
+}
+
+static bool is_open(const struct pasts *pasts, const struct entry *entry)
+{
+    return pasts->is_part || fs_has_open(past_view_fs(entry->view)) || !past_view_idle(entry->view);
+}
+
+static void scan(struct pasts *pasts)
+{
+    bool needed = false;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
+        const struct entry *entry = &pasts->entries[i];
+        needed =
+            needed || (entry->view && !is_open(pasts, entry) && (entry->pinned || !entry->scanned));
+    }
+    if (!needed)
+        return;
+    uint64_t begun_ns = now_ns_of(pasts);
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
+        struct entry *entry = &pasts->entries[i];
+        entry->pinned = false;
+        /* A chdir(2) may still be completing after our last reply. */
+        entry->scanned = begun_ns - entry->used_ns > SECOND / 2;
+    }
+    mounts_snapshots_in_use(pasts->device, pin, pasts);
+    uint64_t now_ns = now_ns_of(pasts);
+    pasts->next_scan_ns =
+        now_ns + min_u64(max_u64(SCAN_NS, (now_ns - begun_ns) * SCAN_COST), LINGER_NS / 2);
+}
+
+static void sweep_entry(struct pasts *pasts, struct entry *entry, uint64_t now_ns, uint64_t idle_ns)
+{
+    if (entry->pinned || pasts->is_part || fs_has_open(past_view_fs(entry->view))) {
+        entry->used_ns = now_ns;
+        past_view_hold(entry->view);
+        return;
+    }
+    if (!entry->scanned || !past_view_idle(entry->view))
+        return;
+    if (now_ns - entry->used_ns >= min_u64(LINGER_NS, idle_ns))
+        past_view_unhold(entry->view);
+    if (now_ns - entry->used_ns < idle_ns)
+        return;
+    if (!entry->evicted)
+        fs_moment_evict(pasts->present, entry->top);
+    entry->evicted = true;
+    if (fs_forgotten(past_view_fs(entry->view)))
+        entry_free(pasts, entry);
+}
+
+void pasts_sweep(struct pasts *pasts, unsigned device)
+{
+    pasts->device = device;
+    if (pasts->count == 0 || pasts->ending)
+        return;
+    bool crowded = pasts->count >= VIEWS_CROWDED;
+    if (crowded || now_ns_of(pasts) >= pasts->next_scan_ns)
+        scan(pasts);
+    uint64_t idle_ns = crowded ? 0 : pasts->count >= VIEWS_MANY ? LINGER_NS : IDLE_NS;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view)
+            sweep_entry(pasts, &pasts->entries[i], now_ns_of(pasts), idle_ns);
+}
+
+void pasts_end(struct pasts *pasts)
+{
+    pasts->ending = true;
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view)
+            past_view_unhold(pasts->entries[i].view);
+}
+
+/* ---- requests ---- */
+
+/* Returns the entry for a node of .toystore/at, creating its view if needed. NULL: too many views
+ * are in use. */
+static struct entry *entry_at(struct pasts *pasts, uint64_t top)
+{
+    unsigned number = 0;
+    for (unsigned i = PAST_VIEWS_MAX; i >= 1; i--) {
+        if (pasts->entries[i].view == NULL)
+            number = i;
+        else if (pasts->entries[i].top == top)
+            return &pasts->entries[i];
+    }
+    if (number == 0)
+        return NULL;
+    struct entry *entry = &pasts->entries[number];
+    *entry = (struct entry){.top = top, .name = fs_moment_enter(pasts->present, top)};
+    entry->view = past_view_new(&(struct past_view_config){.present = pasts->present,
+                                                           .config = &pasts->config,
+                                                           .memory = &pasts->memory,
+                                                           .top = top,
+                                                           .name = entry->name,
+                                                           .number = number,
+                                                           .serial = ++pasts->serial});
+    pasts->count++;
+    return entry;
+}
+
+bool pasts_has(struct fs *present, uint64_t node)
+{
+    return past_view_number(node) != 0 || fs_moment(present, node) != 0;
+}
+
+size_t pasts_enter(struct pasts *pasts, struct ops *ops, void *bytes, size_t size,
+                   uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
+{
+    uint64_t *node = protocol_node(bytes, size);
+    if (node == NULL || !pasts_has(pasts->present, *node))
+        return 0;
+    unsigned number = past_view_number(*node);
+    struct entry *entry = number ? &pasts->entries[number] : entry_at(pasts, *node);
+    if (entry == NULL || entry->view == NULL)
+        return protocol_refuse(bytes, size, entry ? ESTALE : ENFILE, ret_answer);
+    *node = number ? past_view_inner_node(*node) : FS_ROOT;
+    entry->used_ns = now_ns_of(pasts);
+    entry->scanned = entry->evicted = false;
+    ops->fs = past_view_fs(entry->view);
+    ops->view = entry->view;
+    enum protocol_does does = protocol_does(bytes, size);
+    if (does != PROTOCOL_READS)
+        return protocol_refuse(bytes, size, does == PROTOCOL_LOCKS ? 0 : EROFS, ret_answer);
+    if (past_view_gone(entry->view) && !ops->extra.closes)
+        return protocol_refuse(bytes, size, ESTALE, ret_answer);
+    if ((ops->extra.opens || pasts->is_part) && !pasts->ending)
+        past_view_hold(entry->view);
+    return 0;
+}
+
+void pasts_leave(struct pasts *pasts, struct ops *ops)
+{
+    ops->fs = pasts->present;
+    ops->view = NULL;
+}
+
+void pasts_forget(struct pasts *pasts, uint64_t node, uint64_t count)
+{
+    const struct past_view *view = pasts->entries[past_view_number(node)].view;
+    if (past_view_number(node) == 0)
+        fs_forget(pasts->present, node, count);
+    else if (view)
+        fs_forget(past_view_fs(view), past_view_inner_node(node), count);
+}

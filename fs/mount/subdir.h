@@ -1,0 +1,24 @@
+/* subdir: mounts one directory of the store (--root). The whole store is mounted in a private mount
+ * namespace, and the directory is bind-mounted from there onto the mount point. So the kernel
+ * handles `..`, getcwd, renames and links, and fs/ has only one root. Nothing may keep the private
+ * mount alive afterwards, or the process would outlive its umount; mount/replay.h therefore works
+ * in the bind mount. */
+#ifndef TOYSTORE_FS_MOUNT_SUBDIR_H
+#define TOYSTORE_FS_MOUNT_SUBDIR_H
+
+#include "base/base.h"
+
+struct view {
+    int namespace; /* the mount point's namespace; see mount/namespace.h */
+    const char *mountpoint;
+    const char *directory; /* a path in the store */
+    int hidden;            /* set by view_begin(): the private namespace for the whole store */
+};
+
+/* Creates the private namespace. Returns 0, or -errno with a message in `error`. */
+int view_begin(struct view *view, char *error, size_t error_size);
+/* Attaches the directory at the mount point, once the whole store is being served. Returns as
+ * view_begin() does. The caller then closes `hidden`, which unmounts the private mount. */
+int view_show(const struct view *view, char *error, size_t error_size);
+
+#endif

@@ -1,0 +1,14 @@
+/* watchdog: a watchdog process that aborts the FUSE connection when the mount process is killed or
+ * crashes. */
+#ifndef TOYSTORE_FS_MOUNT_WATCHDOG_H
+#define TOYSTORE_FS_MOUNT_WATCHDOG_H
+
+#include "base/base.h"
+
+/* Forks the watchdog. Call it on the main thread, before other threads exist. Returns 0 or
+ * -errno. */
+int guard_begin(void);
+/* Sends the watchdog the mount's minor device number, which is also the name of its connection. */
+void guard_watch(unsigned device);
+
+#endif

@@ -1,0 +1,133 @@
+/* promote: promotes inline files that several mounts may change.
+ *
+ * A mount knows an open inline file only by its name. If another mount renamed the file, the first
+ * would write to a name that no longer belongs to it. So the second mount promotes the file, once:
+ *
+ * - Only the creating session renames an inline file directly. Any other mount first gives it a
+ *   file record, `.toystore/files/FILEID`. A publication that misses the file at its name continues
+ *   there.
+ * - A mount that opens an inline file for writing promotes it if the creating session is another
+ *   live one, which could rename the file without knowing that it is open. If that session has
+ *   ended, the entry is read again, in case the session renamed it just before. */
+#include "requests/promote.h"
+#include "locks/locks.h"
+
+#include <stdlib.h>
+
+bool own_made(struct fs *fs, const struct toystore_op *file)
+{
+    struct toystore_op now = fs->face.op_new(fs->face.arg);
+    return !fs->config.guest && session_equal(&now, file);
+}
+
+struct promote_op {
+    struct inode *inode;     /* held */
+    struct content *content; /* a reference */
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+static struct promote_op *promote_new(struct inode *inode, void (*done)(void *arg, int error),
+                                      void *arg)
+{
+    struct promote_op *op = base_alloc(sizeof *op);
+    *op = (struct promote_op){.inode = inode, .done = done, .arg = arg};
+    inode_hold(inode);
+    op->content = inode_content(inode);
+    return op;
+}
+
+static void promote_end(void *arg, int error)
+{
+    struct promote_op *op = arg;
+    op->done(op->arg, error);
+    content_unref(op->content);
+    inode_release(op->inode);
+    free(op);
+}
+
+/* ---- before a change ---- */
+
+static bool stands_in_its_name(const struct content *content)
+{
+    return content->base.born && !content->base.reference && !content_nameless(content) &&
+           !content->inode->seen.sibling;
+}
+
+/* Ends a promotion. If it failed, the file will be changed in place. If the creating session has
+ * just renamed the file, the result is -ESTALE, so that the opener looks the name up again. */
+static void promote_on_published(void *arg, int error)
+{
+    struct promote_op *op = arg;
+    op->content->unsure = error < 0;
+    op->content->one_version = false;
+    if (error < 0)
+        op->content->as_record = false;
+    op->content->astray = op->content->unlinked && !op->content->removed;
+    promote_end(op, op->content->unlinked ? -ESTALE : 0);
+}
+
+static void promote_on_renewed(void *arg, int error)
+{
+    promote_end(arg, error);
+}
+
+static void promote_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct promote_op *op = arg;
+    if (error < 0)
+        promote_end(op, error == -ENOENT ? -ESTALE : error);
+    else
+        content_renew(op->content, seen, false, promote_on_renewed, op);
+}
+
+static void promote_on_session_state(void *arg, uint64_t ended_ns)
+{
+    struct promote_op *op = arg;
+    struct fs *fs = op->inode->fs;
+    bool is_current = op->content->base.at_ns > ended_ns || inode_ahead(op->inode);
+    if (ended_ns && is_current)
+        promote_end(op, 0);
+    else if (ended_ns)
+        inode_look(op->inode, promote_on_read, op);
+    else if (fs->face.majority && !fs->face.majority(fs->face.arg))
+        promote_on_published(op, -EIO);
+    else {
+        op->content->one_version = true;
+        content_to_record(op->content, promote_on_published, op);
+    }
+}
+
+void own_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg)
+{
+    struct fs *fs = inode->fs;
+    const struct content *content = inode->content;
+    if (!stands_in_its_name(content) || own_made(fs, &content->base.file))
+        done(arg, 0);
+    else
+        session_ask(fs, content->base.file.session, promote_on_session_state,
+                    promote_new(inode, done, arg));
+}
+
+/* ---- before a rename ---- */
+
+static void promote_on_loaded(void *arg, int error)
+{
+    struct promote_op *op = arg;
+    if (error < 0)
+        promote_end(op, error);
+    else
+        content_to_record(op->content, promote_end, op);
+}
+
+bool own_before_move(struct fs *fs, struct slice key, const struct seen *seen,
+                     void (*done)(void *arg, int error), void *arg)
+{
+    if (seen->kind != TOYSTORE_FILE || seen->sibling || own_made(fs, &seen->file))
+        return false;
+    struct inode *inode = inode_for(fs, 0, key, seen);
+    struct promote_op *op = promote_new(inode, done, arg);
+    inode_release(inode);
+    content_renew(op->content, seen, false, promote_on_loaded, op);
+    return true;
+}

@@ -1,0 +1,21 @@
+/* promote: a file stays inline in its directory entry only while a single mount can change it. Any
+ * other mount first promotes it to a file record before changing or renaming it. The data then
+ * stays in place while names change (requests/promote.c). */
+#ifndef TOYSTORE_FS_REQUESTS_PROMOTE_H
+#define TOYSTORE_FS_REQUESTS_PROMOTE_H
+
+#include "inodes/inode.h"
+
+/* Returns true if this mount created the file in its current session, and is not a guest in it. */
+bool own_made(struct fs *fs, const struct toystore_op *file);
+
+/* Promotes a loaded file that is about to be changed, if it needs a file record. Calls `done`
+ * afterwards, possibly before returning. */
+void own_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg);
+
+/* Prepares the entry `seen` at `key` for a rename. Returns false if it can be renamed as it is.
+ * Otherwise promotes it and calls `done`, which must read the entry again. */
+bool own_before_move(struct fs *fs, struct slice key, const struct seen *seen,
+                     void (*done)(void *arg, int error), void *arg);
+
+#endif

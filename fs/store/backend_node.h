@@ -1,0 +1,11 @@
+/* backend_node: the file layer's backend on the node that is embedded in this process. */
+#ifndef TOYSTORE_FS_STORE_BACKEND_NODE_H
+#define TOYSTORE_FS_STORE_BACKEND_NODE_H
+
+#include "store/store_face.h"
+
+/* Returns the backend, which keeps the pointer `node`. The caller sets *node to NULL once the node,
+ * and with it its timers, is freed. */
+struct store_face node_face(struct toystore **node);
+
+#endif

@@ -1,0 +1,22 @@
+/* prefetch: metadata prefetch. Keys that a caller will soon need are requested in parallel with its
+ * current request. The node caches the results for about 2 s, so it answers the later request at
+ * once. */
+#ifndef TOYSTORE_FS_STORE_PREFETCH_H
+#define TOYSTORE_FS_STORE_PREFETCH_H
+
+#include "store/fs_priv.h"
+
+/* How long the node may cache a result, provided that the key does not change. */
+enum { REMEMBERED_MS = 1800 };
+
+void ahead_name(struct fs *fs, struct slice key);
+void ahead_record(struct fs *fs, const struct toystore_op *file);
+void ahead_home(struct fs *fs, const struct toystore_op *directory);
+void ahead_names(struct fs *fs, struct slice directory);
+
+/* If a prefetch in flight covers `request`, returns true and calls `go_on` with error 0 when the
+ * prefetch completes or is overdue, but never before returning. Otherwise returns false. */
+bool ahead_wait(struct fs *fs, const struct toystore_request *request,
+                void (*go_on)(void *arg, int error), void *arg);
+
+#endif

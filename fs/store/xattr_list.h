@@ -1,0 +1,44 @@
+/* xattr_list: the extended attributes of one file, encoded as a list that is sorted by name.
+ *
+ *     u8 size of the name   u32 size of the value   name   value
+ *
+ * Numbers are little-endian, and names are non-empty and unique. An empty list has no bytes, and
+ * equal attributes always have the same encoding. A regular file stores the list in its file
+ * record. Directories, symlinks and special files store it in the `extra` of their entry, whose
+ * first byte gives the format: 1 for forwarding pointers (store/memory_of_names.c), 2 for extended
+ * attributes. */
+#ifndef TOYSTORE_FS_STORE_XATTR_LIST_H
+#define TOYSTORE_FS_STORE_XATTR_LIST_H
+
+#include "base/blob.h"
+
+/* Limits and errors are those of Linux and of ext4. */
+enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
+
+/* Returns true if bytes from the store are a valid list. The functions below also accept invalid
+ * lists, and stop at the first malformed attribute. */
+bool xattr_check(struct slice xattrs);
+
+/* Finds an attribute's value, which is borrowed from `xattrs`. Returns 0 or -ENODATA. */
+int xattr_get(struct slice xattrs, struct slice name, struct slice *ret_value);
+
+/* Builds a new list with the attribute set. `flags` are those of setxattr(2). Errors: -EEXIST with
+ * XATTR_CREATE, -ENODATA with XATTR_REPLACE, -ERANGE for a name that is empty or too long, -E2BIG
+ * for a value that is too large for Linux, -ENOSPC if the list would be too large, -EINVAL for
+ * other flags. */
+int xattr_set(struct slice xattrs, struct slice name, struct slice value, int flags,
+              struct blob **ret_xattrs);
+/* Builds a new list without the attribute. Returns 0 or -ENODATA. */
+int xattr_remove(struct slice xattrs, struct slice name, struct blob **ret_xattrs);
+
+/* Returns the names as listxattr(2) does, each terminated by a NUL. */
+struct blob *xattr_names(struct slice xattrs);
+
+/* ---- entries without a file record, which store the list in their `extra` ---- */
+
+/* Encodes a list as an `extra`. Returns NULL for an empty list. */
+struct blob *xattr_to_extra(struct slice xattrs);
+/* Returns the list in `extra`, or an empty slice if `extra` has another format. */
+struct slice xattr_of_extra(struct slice extra);
+
+#endif

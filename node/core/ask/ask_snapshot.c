@@ -1,0 +1,327 @@
+/* ask_snapshot: gets and listings at a snapshot (PROTOCOL 12). A key's record either contains the
+ * old version or refers to a copy, which is then fetched. A listing goes through all recent names
+ * of the directory, including deleted ones, and reads each at the snapshot. A rename intent record
+ * in a snapshot is never cleaned up, so it is resolved to the entry that it represents (PROTOCOL
+ * 11). */
+#include "core/ask/ask_priv.h"
+#include "wire/messages.h"
+
+#include <stdlib.h>
+
+enum { PARALLEL_LOOKUPS_MAX = 64 }; /* entries of a page that are read concurrently */
+
+struct ask_past {
+    pool_handle handle;
+    ask_done_fn *done;
+    uint64_t done_handle;
+    struct toystore_request request; /* a copy, in the arena */
+    struct arena arena;
+    uint64_t deadline_us;
+
+    struct toystore_version version; /* is being fetched, or is an intent record */
+    struct moving mark;              /* the decoded intent record, in the arena */
+    bool returns_intent;             /* reads the other end of a rename: do not resolve */
+
+    struct toystore_entry *entries; /* of the current page; kind TOMBSTONE: not in the snapshot */
+    size_t count, at, pending;
+    enum toystore_status status; /* of the page */
+    bool more;
+};
+
+/* The read of one entry of a listing page. */
+struct entry_lookup_op {
+    pool_handle past;
+    size_t index;
+    struct toystore_request get; /* its key is in the arena of the page */
+};
+
+static void request_finish(struct core *core, struct ask_past *past,
+                           const struct toystore_result *result)
+{
+    past->done(core, past->done_handle, result);
+    arena_free(&past->arena);
+    pool_delete(&core->asks->pasts, past->handle);
+}
+
+static unsigned left_ms(const struct core *core, const struct ask_past *past)
+{
+    return until_ms(core, past->deadline_us, GET_DEADLINE_MS);
+}
+
+static struct ask_past *request_new(struct core *core, const struct toystore_request *request,
+                                    ask_done_fn *done, uint64_t handle)
+{
+    pool_handle own;
+    struct ask_past *past = pool_new(&core->asks->pasts, &own);
+    if (past == NULL) {
+        ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
+        return NULL;
+    }
+    past->handle = own;
+    past->done = done;
+    past->done_handle = handle;
+    request_copy(&past->arena, request, &past->request);
+    unsigned ms = request->deadline_ms ? request->deadline_ms : (unsigned)GET_DEADLINE_MS;
+    past->deadline_us = core->now_us + 1000ull * ms;
+    return past;
+}
+
+/* ---- renames in progress at the snapshot ---- */
+
+static void key_on_get(struct core *core, uint64_t handle, const struct toystore_result *result);
+
+static bool is_intent(const struct toystore_result *result)
+{
+    return result->status == TOYSTORE_OK && result->version_count > 0 &&
+           result->versions[0].kind == TOYSTORE_DIRECTORY &&
+           (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING);
+}
+
+static void fail_unreadable_intent(struct core *core, struct ask_past *past,
+                                   enum toystore_status status)
+{
+    request_finish(core, past,
+                   &(struct toystore_result){
+                       .status = status, .message = "a rename that was under way cannot be read"});
+}
+
+static void finish_with_intent(struct core *core, struct ask_past *past, bool decided)
+{
+    struct standing standing;
+    struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
+    if (!standing_decode(decided ? past->mark.comes : past->mark.here, &standing) ||
+        standing.kind > TOYSTORE_INTERNAL || (standing.attributes.flags & TOYSTORE_FLAG_MOVING)) {
+        fail_unreadable_intent(core, past, TOYSTORE_IO);
+        return;
+    }
+    if (standing.kind != TOYSTORE_TOMBSTONE) {
+        past->version.kind = (enum toystore_kind)standing.kind;
+        past->version.attributes = standing.attributes;
+        past->version.value = slice_to_public(standing.value);
+        past->version.extra = slice_to_public(standing.extra);
+        result.status = TOYSTORE_OK;
+        result.versions = &past->version;
+        result.version_count = 1;
+    }
+    request_finish(core, past, &result);
+}
+
+static void intent_on_other_end(struct core *core, uint64_t handle,
+                                const struct toystore_result *result)
+{
+    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct op_id claim = op_from_public(past->version.op);
+    struct moving other;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
+        fail_unreadable_intent(core, past, result->status);
+    else
+        finish_with_intent(core, past,
+                           is_intent(result) &&
+                               moving_decode(slice_public(result->versions[0].value), &other) &&
+                               other.state == MOVING_DONE && op_id_equal(&other.claim, &claim));
+}
+
+static void resolve_intent(struct core *core, struct ask_past *past, struct toystore_version mark)
+{
+    past->version = mark;
+    if (!moving_decode(arena_copy(&past->arena, slice_public(mark.value)), &past->mark)) {
+        fail_unreadable_intent(core, past, TOYSTORE_IO);
+        return;
+    }
+    if (past->mark.state != MOVING_CLAIM) {
+        finish_with_intent(core, past, past->mark.state == MOVING_DONE);
+        return;
+    }
+    struct toystore_request get = {.type = TOYSTORE_GET_AT,
+                                   .key = slice_to_public(past->mark.other),
+                                   .op = past->request.op,
+                                   .strict = 1,
+                                   .deadline_ms = left_ms(core, past)};
+    struct ask_past *other = request_new(core, &get, intent_on_other_end, past->handle);
+    if (other == NULL)
+        return;
+    other->returns_intent = true;
+    coord_get(core, &other->request, key_on_get, other->handle);
+}
+
+/* ---- one key ---- */
+
+static void key_finish(struct core *core, struct ask_past *past,
+                       const struct toystore_result *result)
+{
+    if (is_intent(result) && !past->returns_intent)
+        resolve_intent(core, past, result->versions[0]);
+    else
+        request_finish(core, past, result);
+}
+
+static void key_on_copy_fetched(struct core *core, uint64_t handle,
+                                const struct toystore_result *result)
+{
+    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct toystore_result found = *result;
+    if (result->status == TOYSTORE_OK && result->version_count > 0) {
+        past->version.value = result->versions[0].value;
+        past->version.extra = result->versions[0].extra;
+        found.versions = &past->version;
+        found.version_count = 1;
+    } else if (result->status == TOYSTORE_NOT_FOUND) { /* the version existed: it is not absent */
+        found = (struct toystore_result){.status = TOYSTORE_IO,
+                                         .message = "the snapshot has lost this version"};
+    }
+    key_finish(core, past, &found);
+}
+
+static void key_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    if (result->status != TOYSTORE_OK || !result->more) {
+        key_finish(core, past, result);
+        return;
+    }
+    char text[PART_KEY_SIZE_MAX];
+    past->version = result->versions[0];
+    struct op_id op = op_from_public(past->version.op);
+    struct op_id name = past_copy_name(&op, slice_public(past->version.value));
+    struct toystore_request fetch = {.type = TOYSTORE_FETCH,
+                                     .key = key_part(text, KEY_CHUNKS, &op, &name),
+                                     .deadline_ms = left_ms(core, past)};
+    coord_fetch(core, &fetch, key_on_copy_fetched, handle);
+}
+
+/* ---- a directory ---- */
+
+static void list_page(struct core *core, struct ask_past *past);
+
+static void page_finish(struct core *core, struct ask_past *past)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < past->count; i++)
+        if (past->entries[i].kind != TOYSTORE_TOMBSTONE)
+            past->entries[kept++] = past->entries[i];
+    if (past->status == TOYSTORE_OK && kept == 0 && past->more) {
+        past->request.after = past->entries[past->count - 1].cookie;
+        list_page(core, past);
+        return;
+    }
+    request_finish(core, past,
+                   &(struct toystore_result){.status = past->status,
+                                             .message = past->status == TOYSTORE_OK
+                                                            ? ""
+                                                            : "a name could not be looked up",
+                                             .entries = past->entries,
+                                             .entry_count = past->status == TOYSTORE_OK ? kept : 0,
+                                             .more = past->more});
+}
+
+static void start_lookups(struct core *core, struct ask_past *past);
+
+static void entry_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    const struct entry_lookup_op *lookup = pool_get(&core->asks->past_looks, handle);
+    struct ask_past *past = pool_get(&core->asks->pasts, lookup->past);
+    struct toystore_entry *entry = &past->entries[lookup->index];
+    if (is_intent(result)) {
+        ask_past(core, &lookup->get, entry_on_get, handle);
+        return;
+    }
+    pool_delete(&core->asks->past_looks, handle);
+    entry->kind = TOYSTORE_TOMBSTONE;
+    if (result->status == TOYSTORE_OK) {
+        entry->kind = result->versions[0].kind;
+        entry->op = result->versions[0].op;
+        entry->attributes = result->versions[0].attributes;
+    } else if (result->status != TOYSTORE_NOT_FOUND) {
+        past->status = result->status;
+    }
+    past->pending--;
+    start_lookups(core, past);
+}
+
+/* False: there are too many under way. */
+static bool entry_lookup(struct core *core, struct ask_past *past, size_t index)
+{
+    pool_handle own;
+    struct entry_lookup_op *lookup = pool_new(&core->asks->past_looks, &own);
+    if (lookup == NULL)
+        return false;
+    struct slice directory = slice_public(past->request.key);
+    struct slice name = slice_public(past->entries[index].name);
+    struct buf key = {0};
+    buf_append(&key, directory.data, directory.size);
+    if (directory.size > 0)
+        buf_append(&key, "/", 1);
+    buf_append(&key, name.data, name.size);
+    struct toystore_request get = {.type = TOYSTORE_GET_AT,
+                                   .key =
+                                       slice_to_public(arena_copy(&past->arena, buf_slice(&key))),
+                                   .op = past->request.op,
+                                   .strict = 1,
+                                   .deadline_ms = left_ms(core, past)};
+    *lookup = (struct entry_lookup_op){past->handle, index, get};
+    past->pending++;
+    coord_get(core, &get, entry_on_get, own);
+    buf_free(&key);
+    return true;
+}
+
+static void start_lookups(struct core *core, struct ask_past *past)
+{
+    while (past->at < past->count && past->pending < PARALLEL_LOOKUPS_MAX &&
+           past->status == TOYSTORE_OK)
+        if (!entry_lookup(core, past, past->at++))
+            past->status = TOYSTORE_BUSY;
+    if (past->pending == 0)
+        page_finish(core, past);
+}
+
+static void page_on_listed(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    past->status = result->status;
+    past->more = result->more;
+    past->count = result->entry_count;
+    past->at = 0;
+    past->entries = arena_alloc(&past->arena, past->count * sizeof *past->entries + 1);
+    for (size_t i = 0; i < past->count; i++) {
+        past->entries[i] = result->entries[i];
+        past->entries[i].name =
+            slice_to_public(arena_copy(&past->arena, slice_public(result->entries[i].name)));
+    }
+    start_lookups(core, past);
+}
+
+static void list_page(struct core *core, struct ask_past *past)
+{
+    past->request.deadline_ms = left_ms(core, past);
+    coord_list(core, &past->request, page_on_listed, past->handle);
+}
+
+/* ---- entry point ---- */
+
+void ask_past(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+              uint64_t handle)
+{
+    struct ask_past *past = request_new(core, request, done, handle);
+    if (past == NULL)
+        return;
+    if (request->type == TOYSTORE_LIST_AT)
+        list_page(core, past);
+    else
+        coord_get(core, &past->request, key_on_get, past->handle);
+}
+
+void ask_past_init(struct asks *asks)
+{
+    pool_init(&asks->pasts, sizeof(struct ask_past), COORD_OPS_MAX);
+    pool_init(&asks->past_looks, sizeof(struct entry_lookup_op), COORD_OPS_MAX);
+}
+
+void ask_past_free(struct asks *asks)
+{
+    struct ask_past *past;
+    POOL_EACH(past, &asks->pasts)
+    arena_free(&past->arena);
+    pool_free(&asks->pasts);
+    pool_free(&asks->past_looks);
+}

@@ -1,0 +1,416 @@
+/* dir_cache: the cache of recently listed directories and their entries. For a large directory it
+ * holds one range in cookie order, which is the order in which a tree walk visits the entries.
+ *
+ * Replicas do not recall a lease for this node's own puts. Each such put updates the cache when it
+ * ends. */
+#include "core/lease/dir_cache.h"
+#include "core/lease/grant.h"
+#include "core/lease/key_cache.h"
+
+#include "base/hash.h"
+#include "base/map.h"
+#include "core/state/state.h"
+#include "rules/key.h"
+
+#include <stdlib.h>
+
+enum {
+    DIRECTORIES_MAX = 4096,
+    TOTAL_ENTRIES_MAX = 1 << 16, /* over all directories, about 250 bytes each */
+    ENTRIES_MIN = 64,            /* the smallest page worth prefetching */
+    ENTRIES_PER_GET = 32,        /* this many entries cost little more than one get */
+    TRIAL_ENTRIES = 4096,        /* beyond this, cache hits must pay for the prefetching */
+    COUNTERS = 1024,             /* lookup statistics; directories share them by hash */
+    RECALL_BACKOFF_MS = 1000,    /* no caching after another session's change */
+    REFUSAL_BACKOFF_MS = 100,
+    EXPIRE_INTERVAL_MS = 1000
+};
+
+struct entry {
+    bool certain;     /* the entry matches the replicas */
+    bool put;         /* written by this node, so a listing page may be older */
+    bool was_certain; /* it was certain before the pending put */
+    bool absent;      /* the name was absent before the pending put */
+    bool concurrent;  /* several puts have overlapped */
+    unsigned puts;
+    uint8_t kind;
+    struct op_id op;
+    struct toystore_attributes attributes;
+};
+
+struct directory {
+    struct list link; /* in names->order, the oldest first */
+    struct slice key; /* owned */
+    struct memory_ask ask;
+    struct op_id asker;
+    uint64_t listing;
+    uint64_t from, upto; /* all entries with cookies in [from, upto) are cached */
+    bool reading;        /* a request for the next page is pending */
+    bool granted;        /* all required replicas granted a lease with the first page */
+    struct map entries;  /* name -> struct entry */
+};
+
+/* Statistics of a directory for one lease term. */
+struct term_stats {
+    size_t lookups, known; /* all lookups, and those that were cache hits */
+    size_t read;           /* entries read by listings */
+};
+
+struct counter {
+    uint64_t since_us, backoff_until_us;
+    struct term_stats now, before;
+    bool is_large; /* it has more than one page of entries */
+};
+
+struct names {
+    struct map directories; /* key -> struct directory */
+    struct list order;
+    size_t entries;    /* over all directories */
+    uint64_t listings; /* the last listing id */
+    struct counter counters[COUNTERS];
+    struct timer expire;
+};
+
+struct names *names_new(void)
+{
+    struct names *names = base_alloc(sizeof *names);
+    list_init(&names->order);
+    return names;
+}
+
+static void directory_free(struct names *names, struct directory *directory)
+{
+    names->entries -= directory->entries.count;
+    list_remove(&directory->link);
+    map_remove(&names->directories, directory->key);
+    MAP_EACH(entry, &directory->entries)
+    free(entry->value);
+    map_free(&directory->entries);
+    free(directory);
+}
+
+void names_free(struct names *names)
+{
+    LIST_EACH(link, &names->order)
+    directory_free(names, container_of(link, struct directory, link));
+    map_free(&names->directories);
+    free(names);
+}
+
+/* Evicts expired directories, and the oldest ones while the cache exceeds its limits. */
+static void evict_old(const struct core *core)
+{
+    struct names *names = core->names;
+    LIST_EACH(link, &names->order)
+    {
+        struct directory *oldest = container_of(link, struct directory, link);
+        if (names->directories.count <= DIRECTORIES_MAX && names->entries <= TOTAL_ENTRIES_MAX &&
+            memory_holds(core, &oldest->ask))
+            return;
+        directory_free(names, oldest);
+    }
+}
+
+static void expire(struct core *core, struct timer *timer)
+{
+    evict_old(core);
+    if (core->names->directories.count > 0)
+        timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
+}
+
+/* ---- lookups ---- */
+
+/* Returns the key's cached directory if its lease is valid, or NULL. */
+static const struct directory *leased_directory(const struct core *core, struct slice key)
+{
+    const struct directory *directory =
+        key.size > 0 ? map_get(&core->names->directories, key_parent(key)) : NULL;
+    bool holds = directory != NULL && directory->granted && memory_holds(core, &directory->ask);
+    return holds ? directory : NULL;
+}
+
+bool names_holds(const struct core *core, struct slice key)
+{
+    return leased_directory(core, key) != NULL;
+}
+
+static bool covers(const struct directory *directory, struct slice key)
+{
+    uint64_t cookie = key_cookie(key_name(key));
+    return cookie >= directory->from && cookie < directory->upto;
+}
+
+bool names_lack(const struct core *core, struct slice key)
+{
+    const struct directory *directory = leased_directory(core, key);
+    return directory != NULL && covers(directory, key) &&
+           map_get(&directory->entries, key_name(key)) == NULL;
+}
+
+bool names_show(const struct core *core, struct slice key, struct listing *ret)
+{
+    const struct directory *directory = leased_directory(core, key);
+    const struct entry *entry =
+        directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
+    if (entry == NULL || !entry->certain)
+        return false;
+    *ret = (struct listing){.kind = entry->kind, .op = entry->op, .attributes = entry->attributes};
+    return true;
+}
+
+static int compare_listed(const void *left, const void *right)
+{
+    const struct listing *a = left, *b = right;
+    if (a->cookie != b->cookie)
+        return a->cookie < b->cookie ? -1 : 1;
+    return slice_compare(a->name, b->name);
+}
+
+struct listing *names_list(const struct core *core, struct slice directory, uint64_t after,
+                           size_t max, size_t *ret_count)
+{
+    const struct directory *known = map_get(&core->names->directories, directory);
+    size_t count = 0;
+    if (known == NULL || !known->granted || !memory_holds(core, &known->ask) ||
+        known->from > after + 1 || known->upto < UINT64_MAX)
+        return NULL;
+    struct listing *entries =
+        base_alloc((min_size(max, known->entries.count) + 1) * sizeof *entries);
+    MAP_EACH(item, &known->entries)
+    {
+        const struct entry *entry = item->value;
+        uint64_t cookie = key_cookie(map_key(item));
+        if (cookie <= after)
+            continue;
+        if (!entry->certain || (entry->kind != TOYSTORE_TOMBSTONE && count == max)) {
+            free(entries);
+            return NULL;
+        }
+        if (entry->kind != TOYSTORE_TOMBSTONE)
+            entries[count++] = (struct listing){.cookie = cookie,
+                                                .name = map_key(item),
+                                                .kind = entry->kind,
+                                                .op = entry->op,
+                                                .attributes = entry->attributes};
+    }
+    qsort(entries, count, sizeof *entries, compare_listed);
+    *ret_count = count;
+    return entries;
+}
+
+/* ---- prefetch decisions ---- */
+
+static struct counter *counter_of(const struct core *core, struct slice directory)
+{
+    return &core->names->counters[hash64(directory) % COUNTERS];
+}
+
+void names_asked(struct core *core, struct slice key, bool known)
+{
+    struct counter *counter = counter_of(core, key_parent(key));
+    uint64_t terms = (core->now_us - counter->since_us) / (LEASE_TERM_MS * 1000);
+    if (terms > 0) {
+        counter->before = terms == 1 ? counter->now : (struct term_stats){0};
+        counter->now = (struct term_stats){0};
+        counter->since_us = core->now_us;
+    }
+    counter->now.lookups++;
+    counter->now.known += known;
+}
+
+static size_t prefetch_budget(const struct counter *counter)
+{
+    const struct term_stats *now = &counter->now, *before = &counter->before;
+    size_t read = now->read + before->read;
+    size_t gets =
+        read < TRIAL_ENTRIES ? now->lookups + before->lookups : now->known + before->known;
+    size_t entries = gets * ENTRIES_PER_GET;
+    return entries >= read + max_size(ENTRIES_MIN, read / 2) ? entries - read : 0;
+}
+
+size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_after)
+{
+    const struct counter *counter = counter_of(core, key_parent(key));
+    const struct directory *known = map_get(&core->names->directories, key_parent(key));
+    uint64_t cookie = key_cookie(key_name(key));
+    *ret_after = counter->is_large ? cookie - 1 : 0;
+    /* A listing with a quorum of its own takes no lease, so each of its gets would ask for another.
+     */
+    if (core->config.read_quorum_given)
+        return 0;
+    if (known != NULL && memory_holds(core, &known->ask)) {
+        if (known->reading || covers(known, key))
+            return 0;
+        *ret_after = cookie >= known->upto ? known->upto - 1 : 0;
+    }
+    return core->now_us < counter->backoff_until_us
+               ? 0
+               : min_size(prefetch_budget(counter), LIST_ENTRIES_MAX);
+}
+
+/* ---- filling the cache ---- */
+
+static struct entry *entry_get(const struct core *core, struct directory *directory,
+                               struct slice name)
+{
+    struct entry *entry = map_get(&directory->entries, name);
+    if (entry != NULL)
+        return entry;
+    entry = base_alloc(sizeof *entry);
+    map_put(&directory->entries, name, entry);
+    core->names->entries++;
+    return entry;
+}
+
+static uint64_t listing_begin(struct core *core, struct slice key, uint64_t after)
+{
+    struct names *names = core->names;
+    struct names_key all;
+    struct directory *old = map_get(&names->directories, key);
+    if (old != NULL)
+        directory_free(names, old);
+    struct directory *directory = base_alloc(sizeof *directory + key.size);
+    uint8_t *bytes = (uint8_t *)(directory + 1);
+    if (key.size > 0)
+        memcpy(bytes, key.data, key.size);
+    directory->key = slice_of(bytes, key.size);
+    directory->reading = true;
+    directory->from = directory->upto = after > 0 ? after + 1 : 0;
+    directory->asker = (struct op_id){core->session, memory_sure_after(core)};
+    memory_ask(core, names_key(&all, key), &directory->ask);
+    if (names->directories.count == 0)
+        timer_set_after_ms(core, &names->expire, EXPIRE_INTERVAL_MS, expire);
+    map_put(&names->directories, key, directory);
+    list_push_back(&names->order, &directory->link);
+    LIST_EACH(link, memory_puts(core))
+    {
+        struct slice put = container_of(link, struct memory_put, link)->key;
+        if (put.size > 0 && slice_equal(key_parent(put), key))
+            entry_get(core, directory, key_name(put))->put = true;
+    }
+    return directory->listing = ++names->listings;
+}
+
+uint64_t names_page(struct core *core, struct slice directory, uint64_t after)
+{
+    if (key_is_internal(directory) || !memory_asks(core, directory) ||
+        core->now_us < counter_of(core, directory)->backoff_until_us)
+        return 0;
+    struct directory *known = map_get(&core->names->directories, directory);
+    bool holds = known != NULL && memory_holds(core, &known->ask);
+    if (after == 0 || !holds || after + 1 < known->from || after + 1 > known->upto)
+        return listing_begin(core, directory, after);
+    if (known->reading)
+        return 0;
+    known->reading = true;
+    return known->listing;
+}
+
+/* Returns the cached directory that `listing` fills, or NULL if it was evicted or replaced. */
+static struct directory *listing_find(const struct core *core, uint64_t listing, struct slice key)
+{
+    struct directory *directory = listing != 0 ? map_get(&core->names->directories, key) : NULL;
+    return directory != NULL && directory->listing == listing ? directory : NULL;
+}
+
+struct op_id names_asker(const struct core *core, uint64_t listing, struct slice directory)
+{
+    const struct directory *known = listing_find(core, listing, directory);
+    return known != NULL ? known->asker : (struct op_id){core->session, core->sequence};
+}
+
+static void back_off(struct core *core, struct slice directory, unsigned ms)
+{
+    struct directory *known = map_get(&core->names->directories, directory);
+    counter_of(core, directory)->backoff_until_us = core->now_us + ms * 1000ull;
+    if (known != NULL)
+        directory_free(core->names, known);
+}
+
+void names_refused(struct core *core, uint64_t listing, struct slice directory)
+{
+    if (listing_find(core, listing, directory) != NULL)
+        back_off(core, directory, REFUSAL_BACKOFF_MS);
+}
+
+void names_seen(struct core *core, uint64_t listing, struct slice directory,
+                const struct listing *entry, bool certain)
+{
+    struct directory *known = listing_find(core, listing, directory);
+    if (known == NULL)
+        return;
+    struct entry *to = entry_get(core, known, entry->name);
+    counter_of(core, directory)->now.read++;
+    if (!to->put)
+        *to = (struct entry){.certain = certain,
+                             .kind = entry->kind,
+                             .op = entry->op,
+                             .attributes = entry->attributes};
+}
+
+void names_read(struct core *core, uint64_t listing, struct slice directory, uint64_t upto)
+{
+    struct directory *known = listing_find(core, listing, directory);
+    if (known == NULL)
+        return;
+    known->granted = true;
+    known->upto = max_u64(known->upto, upto);
+    known->reading = false;
+    counter_of(core, directory)->is_large =
+        known->from > 0 || known->upto < UINT64_MAX || known->entries.count > LIST_ENTRIES_MAX;
+    evict_old(core);
+}
+
+/* ---- invalidation ---- */
+
+uint64_t names_put_begins(struct core *core, struct slice key)
+{
+    struct directory *directory =
+        key.size > 0 ? map_get(&core->names->directories, key_parent(key)) : NULL;
+    if (directory == NULL)
+        return 0;
+    bool absent = covers(directory, key) && map_get(&directory->entries, key_name(key)) == NULL;
+    struct entry *entry = entry_get(core, directory, key_name(key));
+    entry->absent = absent;
+    entry->was_certain = absent || entry->certain;
+    entry->concurrent = entry->concurrent || entry->puts > 0;
+    entry->certain = false;
+    entry->put = true;
+    entry->puts++;
+    return directory->listing;
+}
+
+bool names_put_stood(const struct core *core, uint64_t listing, struct slice key,
+                     struct listing *ret)
+{
+    const struct directory *directory =
+        listing != 0 ? listing_find(core, listing, key_parent(key)) : NULL;
+    const struct entry *entry =
+        directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
+    if (entry == NULL || !entry->was_certain || entry->absent || entry->concurrent)
+        return false;
+    *ret = (struct listing){.kind = entry->kind, .op = entry->op, .attributes = entry->attributes};
+    return true;
+}
+
+/* A change by another session would have recalled the lease, so `listing` would no longer match. */
+void names_put_ends(struct core *core, uint64_t listing, struct slice key,
+                    const struct listing *entry, bool all)
+{
+    const struct directory *directory = listing_find(core, listing, key_parent(key));
+    struct entry *to = directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
+    if (to == NULL || --to->puts > 0)
+        return;
+    if (entry != NULL && !to->concurrent && (to->was_certain || all)) {
+        to->certain = true;
+        to->kind = entry->kind;
+        to->op = entry->op;
+        to->attributes = entry->attributes;
+    }
+    to->concurrent = to->was_certain = false;
+}
+
+void names_forget(struct core *core, struct slice directory)
+{
+    back_off(core, directory, RECALL_BACKOFF_MS);
+}

@@ -1,0 +1,354 @@
+/* key_cache: the cache of records that this node has read under leases (PROTOCOL 10).
+ *
+ * Every event that may end a lease increments a counter in the key's hash slot. A get whose slot
+ * has changed since it was sent caches nothing. A recall that overtakes the reply is therefore not
+ * lost, and pending gets need no per-key state. */
+#include "core/lease/key_cache.h"
+#include "core/lease/grant.h"
+#include "core/lease/dir_cache.h"
+
+#include "base/hash.h"
+#include "base/json.h"
+#include "base/map.h"
+#include "core/members/protocol.h"
+#include "core/state/state.h"
+#include "core/view/view.h"
+#include "rules/key.h"
+#include "rules/listing.h"
+#include "wire/record.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+enum {
+    SLOTS = 4096,
+    BYTES_MAX = 32 << 20,
+    /* Counted from the request by this node's clock. That clock may be 5% slow, and the replica's
+     * 5% fast. */
+    CACHE_TERM_MS = LEASE_TERM_MS * 9 / 10,
+    RENEW_AFTER_MS = CACHE_TERM_MS * 2 / 3, /* age at which a lease is renewed, */
+    RENEW_HITS_MIN = 4,                     /* if it has had this many hits */
+    EXPIRE_INTERVAL_MS = 1000
+};
+
+struct cached {
+    struct list link; /* in memory->by_age */
+    struct memory_ask ask;
+    struct slice key; /* owned */
+    struct slice record;
+    struct blob *frame;
+    unsigned hits;
+};
+
+struct slot {
+    uint32_t changes;
+    uint32_t puts; /* pending puts from this node */
+};
+
+struct memory {
+    struct map cached; /* key -> struct cached */
+    struct list by_age;
+    size_t bytes;
+    struct list puts;    /* struct memory_put */
+    uint64_t unsure;     /* no op after this sequence has an unknown outcome */
+    struct list watches; /* struct memory_watch */
+    uint64_t hits, recalls;
+    struct slot slots[SLOTS];
+    struct timer expire;
+};
+
+struct memory *memory_new(void)
+{
+    struct memory *memory = base_alloc(sizeof *memory);
+    list_init(&memory->by_age);
+    list_init(&memory->puts);
+    list_init(&memory->watches);
+    return memory;
+}
+
+static size_t size_of(const struct cached *cached)
+{
+    return sizeof *cached + cached->key.size + cached->frame->size;
+}
+
+static void evict(struct memory *memory, struct cached *cached)
+{
+    if (cached == NULL)
+        return;
+    memory->bytes -= size_of(cached);
+    list_remove(&cached->link);
+    map_remove(&memory->cached, cached->key);
+    blob_unref(&cached->frame);
+    free(cached);
+}
+
+void memory_free(struct memory *memory)
+{
+    LIST_EACH(link, &memory->by_age)
+    evict(memory, container_of(link, struct cached, link));
+    map_free(&memory->cached);
+    free(memory);
+}
+
+/* Evicts expired records, and the oldest ones while the cache exceeds BYTES_MAX. */
+static void evict_old(const struct core *core, struct memory *memory)
+{
+    LIST_EACH(link, &memory->by_age)
+    {
+        struct cached *cached = container_of(link, struct cached, link);
+        if (memory_holds(core, &cached->ask) && memory->bytes <= BYTES_MAX)
+            return;
+        evict(memory, cached);
+    }
+}
+
+static void expire(struct core *core, struct timer *timer)
+{
+    evict_old(core, core->memory);
+    if (core->memory->bytes > 0)
+        timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
+}
+
+static struct slot *slot_of(const struct core *core, struct slice key)
+{
+    return &core->memory->slots[hash64(key) % SLOTS];
+}
+
+/* ---- gets ---- */
+
+/* Whether any two read quorums overlap. Otherwise the replicas of a later layout might know none of
+ * the lease holders. */
+static bool read_quorums_overlap(const struct core *core)
+{
+    struct electorate electorate; /* the same for all partitions */
+    electorate_init(&electorate, view_oldest(core), view_newest(core), 0, 0, 0);
+    return electorate_reads_meet(&electorate);
+}
+
+bool memory_watches(const struct core *core)
+{
+    return protocol_allows(core, PROTOCOL_WATCHES) && !core->config.asks_always &&
+           read_quorums_overlap(core);
+}
+
+/* All members must support leases. Immutable keys need none. */
+bool memory_asks(const struct core *core, struct slice key)
+{
+    return protocol_allows(core, PROTOCOL_LEASES) && !core->config.asks_always &&
+           !key_is_immutable(key) && !key_is_durable(key) && read_quorums_overlap(core) &&
+           !(key_has_prefix(key, KEY_LOCKS) && protocol_allows(core, PROTOCOL_WATCHES));
+}
+
+void memory_ask(struct core *core, struct slice key, struct memory_ask *ret_ask)
+{
+    *ret_ask = (struct memory_ask){core->now_us, slot_of(core, key)->changes, false};
+}
+
+bool memory_unchanged(const struct core *core, struct slice key, const struct memory_ask *ask)
+{
+    return slot_of(core, key)->changes == ask->changes;
+}
+
+/* A node that has announced that it leaves gets no more recalls (grant.c). */
+bool memory_holds(const struct core *core, const struct memory_ask *ask)
+{
+    return ask->asked_us + CACHE_TERM_MS * 1000 > core->now_us && !core->config.asks_always &&
+           !core->clean_marked;
+}
+
+void memory_keep(struct core *core, struct slice key, const struct memory_ask *ask,
+                 struct slice record, struct blob *frame)
+{
+    struct memory *memory = core->memory;
+    struct memory_ask from = *ask;
+    if (!memory_unchanged(core, key, ask) || slot_of(core, key)->puts > 0 ||
+        !memory_holds(core, &from))
+        return;
+    evict(memory, map_get(&memory->cached, key));
+    struct cached *cached = base_alloc(sizeof *cached + key.size);
+    uint8_t *bytes = (uint8_t *)(cached + 1);
+    if (key.size > 0)
+        memcpy(bytes, key.data, key.size);
+    *cached = (struct cached){.key = slice_of(bytes, key.size), .record = record};
+    cached->ask = from;
+    cached->frame = blob_ref(frame);
+    map_put(&memory->cached, key, cached);
+    list_push_back(&memory->by_age, &cached->link);
+    if (memory->bytes == 0)
+        timer_set_after_ms(core, &memory->expire, EXPIRE_INTERVAL_MS, expire);
+    memory->bytes += size_of(cached);
+    evict_old(core, memory);
+}
+
+static const struct cached *find_valid(const struct core *core, struct slice key)
+{
+    const struct cached *cached = map_get(&core->memory->cached, key);
+    return cached != NULL && !cached->ask.watches && memory_holds(core, &cached->ask) ? cached
+                                                                                      : NULL;
+}
+
+bool memory_knows(const struct core *core, struct slice key)
+{
+    return find_valid(core, key) != NULL;
+}
+
+bool memory_shows(const struct core *core, struct slice key, struct slice *ret_record)
+{
+    const struct cached *cached = find_valid(core, key);
+    if (cached != NULL)
+        *ret_record = cached->record;
+    return cached != NULL;
+}
+
+bool memory_answers(struct core *core, struct slice key)
+{
+    struct cached *cached = map_get(&core->memory->cached, key);
+    core->memory->hits++;
+    if (cached == NULL || cached->hits == UINT_MAX)
+        return false;
+    bool renews = ++cached->hits >= RENEW_HITS_MIN &&
+                  core->now_us - cached->ask.asked_us >= RENEW_AFTER_MS * 1000;
+    if (renews)
+        cached->hits = UINT_MAX;
+    return renews;
+}
+
+/* ---- invalidation ---- */
+
+static void invalidate(struct core *core, struct slice key)
+{
+    struct slot *slot = slot_of(core, key);
+    slot->changes++;
+    evict(core->memory, map_get(&core->memory->cached, key));
+    LIST_EACH(link, &core->memory->watches)
+    {
+        struct memory_watch *watch = container_of(link, struct memory_watch, link);
+        if (watch->slot == slot)
+            timer_set(core, watch->timer, core->now_us, watch->fire);
+    }
+}
+
+uint64_t memory_until(const struct core *core, struct slice key)
+{
+    const struct cached *cached = map_get(&core->memory->cached, key);
+    return cached && memory_holds(core, &cached->ask) ? cached->ask.asked_us + CACHE_TERM_MS * 1000
+                                                      : 0;
+}
+
+void memory_watch(struct core *core, struct slice key, struct memory_watch *watch)
+{
+    watch->slot = slot_of(core, key);
+    list_push_back(&core->memory->watches, &watch->link);
+}
+
+void memory_unwatch(struct memory_watch *watch)
+{
+    if (list_linked(&watch->link))
+        list_remove(&watch->link);
+}
+
+void memory_put_begins(struct core *core, struct memory_put *put, struct slice key, uint64_t after)
+{
+    put->key = key;
+    put->after = after;
+    list_push_back(&core->memory->puts, &put->link);
+    const struct cached *cached = find_valid(core, key);
+    put->held = cached != NULL && slot_of(core, key)->puts == 0;
+    if (put->held) {
+        put->ask = cached->ask;
+        put->stood = cached->record;
+        put->frame = blob_ref(cached->frame);
+    }
+    invalidate(core, key);
+    slot_of(core, key)->puts++;
+    put->ask.changes = slot_of(core, key)->changes;
+    put->listing = names_put_begins(core, key);
+}
+
+const struct memory_put *memory_touched(const struct core *core, struct slice key)
+{
+    const struct memory_put *found = NULL;
+    if (slot_of(core, key)->puts != 1)
+        return NULL;
+    LIST_EACH(link, &core->memory->puts)
+    {
+        const struct memory_put *put = container_of(link, struct memory_put, link);
+        if (slice_equal(put->key, key))
+            found = put;
+    }
+    if (found == NULL || !found->touches)
+        return NULL;
+    struct listing listing;
+    bool certain =
+        found->held
+            ? memory_unchanged(core, key, &found->ask) && memory_holds(core, &found->ask)
+            : names_holds(core, key) && names_put_stood(core, found->listing, key, &listing);
+    return certain ? found : NULL;
+}
+
+bool memory_put_stood(const struct core *core, const struct memory_put *put, struct arena *arena,
+                      struct record *ret)
+{
+    struct listing listing;
+    if (put->held)
+        return put->stood.size > 0 && record_decode(arena, put->stood, ret) == 0;
+    if (!names_put_stood(core, put->listing, put->key, &listing))
+        return false;
+    *ret = (struct record){
+        .has_register = true,
+        .reg.version = {.kind = listing.kind, .op = listing.op, .attributes = listing.attributes}};
+    return true;
+}
+
+/* Another replica may still be applying the put, so gets sent before now must not be cached. */
+void memory_put_ends(struct core *core, struct memory_put *put, bool sure, struct blob *record)
+{
+    list_remove(&put->link);
+    if (!sure)
+        core->memory->unsure = core->sequence;
+    /* The lease stays valid if no other session has changed the key. */
+    bool keeps = put->held && record != NULL && memory_unchanged(core, put->key, &put->ask);
+    invalidate(core, put->key);
+    slot_of(core, put->key)->puts--;
+    put->ask.changes = slot_of(core, put->key)->changes;
+    if (keeps)
+        memory_keep(core, put->key, &put->ask, blob_slice(record), record);
+    blob_unref(&put->frame);
+}
+
+struct list *memory_puts(const struct core *core)
+{
+    return &core->memory->puts;
+}
+
+uint64_t memory_sure_after(const struct core *core)
+{
+    uint64_t after = core->sequence;
+    LIST_EACH(link, &core->memory->puts)
+    after = min_u64(after, container_of(link, struct memory_put, link)->after);
+    return max_u64(after, core->memory->unsure);
+}
+
+void memory_handle_recall(struct core *core, const struct rpc_request *request)
+{
+    struct recall_request recall;
+    if (!recall_request_decode(request->params, &recall)) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed recall");
+        return;
+    }
+    core->memory->recalls++;
+    invalidate(core, recall.key);
+    if (recall.key.size > 0 && recall.key.data[recall.key.size - 1] == '/')
+        names_forget(core, slice_of(recall.key.data, recall.key.size - 1));
+    RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});
+}
+
+/* ---- metrics ---- */
+
+void memory_report(const struct core *core, struct json *json)
+{
+    const struct memory *memory = core->memory;
+    json_u64(json, "leases_held", memory->cached.count);
+    json_u64(json, "lease_answers", memory->hits);
+    json_u64(json, "lease_recalls", memory->recalls);
+}

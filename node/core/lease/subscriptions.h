@@ -1,0 +1,21 @@
+/* subscriptions: change notification. A mount that watches a directory is notified of other
+ * sessions' changes in it shortly after they happen (PROTOCOL 13). A lost notification is not
+ * resent. */
+#ifndef TOYSTORE_CORE_LEASE_SUBSCRIPTIONS_H
+#define TOYSTORE_CORE_LEASE_SUBSCRIPTIONS_H
+
+#include "core/rpc/rpc.h"
+
+struct follows;
+struct follows *follows_new(void);
+void follows_free(struct follows *follows);
+
+/* Notifies the subscribers after an operation has changed the key's record at this replica.
+ * `before` is the previous record as it was stored. */
+void follow_changed(struct core *core, struct slice key, struct slice before,
+                    const struct record *now);
+
+void follow_handle(struct core *core, const struct rpc_request *request);
+void follow_handle_changed(struct core *core, const struct rpc_request *request);
+
+#endif

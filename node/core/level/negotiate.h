@@ -1,0 +1,35 @@
+/* negotiate: negotiation of the cluster's active protocol version. All members understand the data
+ * that the active version allows to be stored (wire/allows.def).
+ *
+ * While a member supports a newer version than the active one, it polls the others for the versions
+ * that they support and accept. Once every process that it knows supports V, it permanently rejects
+ * peers below V. These processes are the members, mounts included, and their *guests*: the
+ * non-members connected to them. Once all members reject such peers, V is active, and a member that
+ * knows this announces it in each Hello.
+ *
+ * An older process is therefore always known to the member that accepted it, and that member keeps
+ * accepting its version until it has gone. A member that is down blocks the upgrade, unless it has
+ * already reported that it rejects older peers. A member reports this only after storing it, in a
+ * format that an older toystore refuses to read. A member that missed the upgrade must learn V
+ * before its requests are accepted (hello_outdated).
+ *
+ * The version is not part of the layout, because a new layout makes every replica catch up on all
+ * of its partitions. */
+#ifndef TOYSTORE_CORE_LEVEL_NEGOTIATE_H
+#define TOYSTORE_CORE_LEVEL_NEGOTIATE_H
+
+#include "base/json.h"
+#include "core/rpc/rpc.h"
+
+struct levels;
+struct levels *levels_new(void);
+void levels_free(struct levels *levels);
+void level_start(struct core *core);
+/* Serves METHOD_PROTOCOL. */
+void level_handle(struct core *core, const struct rpc_request *request);
+/* Serves METHOD_WANT. It only replies, because this node activates all versions automatically. */
+void level_handle_want(struct core *core, const struct rpc_request *request);
+/* Adds the active version, and the processes that block the next one, to "status". */
+void level_report(const struct core *core, struct json *json);
+
+#endif

@@ -1,0 +1,362 @@
+/* health: health checks, each with a message that names the remedy; see health.h. The periodic
+ * check also measures this node's disk. */
+#include "core/report/health.h"
+
+#include "base/json.h"
+#include "core/history/history.h"
+#include "core/members/members.h"
+#include "core/move/move.h"
+#include "core/report/corrupt_files.h"
+#include "core/replica/tree.h"
+#include "core/swim/swim_priv.h"
+#include "core/view/view.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    CHECK_INTERVAL_PROBES = 5, /* probe intervals between two checks */
+    CHECK_SOON_MS = 100,       /* delay of a check after an event */
+    LATE_CHECKS = 4, /* a surplus of this many late checks means that the machine is too slow */
+    LATE_CHECKS_MAX = 8
+};
+
+struct logged {
+    const char *what;
+    node_id member;
+    bool active;
+};
+
+struct troubles {
+    struct timer check;
+    struct logged *logged; /* warnings that were logged and are still active */
+    size_t logged_count;
+    char *aside;        /* the quarantine directory of a repair at startup, or NULL */
+    bool damaged;       /* a part of the store cannot be read */
+    bool names_missing; /* the listing index is being rebuilt */
+    unsigned late;      /* late checks minus punctual ones */
+};
+
+struct troubles *troubles_new(void)
+{
+    return base_alloc(sizeof(struct troubles));
+}
+
+void troubles_free(struct troubles *troubles)
+{
+    free(troubles->logged);
+    free(troubles->aside);
+    free(troubles);
+}
+
+/* ---- the checks ---- */
+
+struct sink {
+    trouble_fn *callback;
+    void *arg;
+};
+
+__attribute__((format(printf, 4, 5))) static void emit(const struct sink *sink, const char *what,
+                                                       const struct member *member,
+                                                       const char *format, ...)
+{
+    struct trouble trouble = {.what = what, .member = member->id};
+    va_list args;
+    va_start(args, format);
+    vsnprintf(trouble.text, sizeof trouble.text, format, args);
+    va_end(args);
+    trouble.holds = strcmp(what, "disk_full") == 0;
+    trouble.ends = strcmp(what, "copies_mending") == 0 || strcmp(what, "names_mending") == 0 ||
+                   strcmp(what, "machine_slow") == 0;
+    sink->callback(sink->arg, &trouble);
+}
+
+static void find_full_disks(const struct core *core, const struct sink *sink)
+{
+    char names[330];
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
+            continue;
+        if (history_describe_named_space(core, names, sizeof names))
+            emit(sink, "disk_full", member,
+                 "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
+                 "(toystore snapshot --release NAME), delete files, or add a node",
+                 member->name, names);
+        else
+            emit(sink, "disk_full", member,
+                 "the disk of %s is full and accepts no more writes; delete files (toystore rm "
+                 "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
+                 member->name, member->gossip.host);
+    }
+}
+
+static void find_expired_snapshots(const struct core *core, const struct sink *sink)
+{
+    char text[400];
+    if (history_describe_expiry(core, text, sizeof text))
+        emit(sink, "snapshots_expired", &(struct member){.id = 0}, "%s", text);
+}
+
+enum { FILES_NAMED = 3 };
+
+/* Formats the names as "a, b, c and others". */
+static void format_file_names(const struct damaged_files *files, char *ret, size_t size)
+{
+    size_t used = 0;
+    for (size_t i = 0; i < files->count && i < FILES_NAMED; i++)
+        used += (size_t)snprintf(ret + used, size - used, "%s%.100s", i > 0 ? ", " : "",
+                                 files->names[i]);
+    if (files->count > FILES_NAMED)
+        snprintf(ret + used, size - used, " and others");
+}
+
+static void find_damage(const struct core *core, const struct sink *sink)
+{
+    const struct damaged_files *files = damage_files(core);
+    const struct layout *newest = view_newest(core);
+    char names[FILES_NAMED * 104 + 20];
+    if (files->count == 0 || tree_marked_count(core) == 0 || newest == NULL)
+        return;
+    format_file_names(files, names, sizeof names);
+    if (layout_owner_count(newest) > 1)
+        emit(
+            sink, "copies_mending", &core->self,
+            "%s has corrupt copies of %s; it repairs them from the other replicas as soon as those "
+            "answer (toystore repair waits for that)",
+            core->self.name, names);
+    else if (strcmp(files->names[0], DAMAGED_UNNAMED) == 0)
+        emit(sink, "copies_damaged", &core->self,
+             "%s has the only copy of %s, and it is corrupt: reading it in a mount fails with "
+             "Input/output error; restore it from a backup (toystore restore FILE), or delete it "
+             "there (rm)",
+             core->self.name, names);
+    else
+        emit(sink, "copies_damaged", &core->self,
+             "%s has the only copy of %s, and it is corrupt; restore it from a backup (toystore "
+             "restore FILE), or delete it (toystore rm '%.100s')",
+             core->self.name, names, files->names[0]);
+}
+
+static void find_damaged_store(const struct core *core, const struct sink *sink)
+{
+    if (core->reports->troubles->damaged)
+        emit(sink, "store_damaged", &core->self,
+             "part of the database of %s cannot be read; restart the node to salvage the rest "
+             "(systemctl restart toystored)",
+             core->self.name);
+    if (core->reports->troubles->names_missing)
+        emit(sink, "names_mending", &core->self,
+             "part of the directory index of %s cannot be read; the node is rebuilding it from the "
+             "files, and listings may fail until then",
+             core->self.name);
+}
+
+static void find_slow_machine(const struct core *core, const struct sink *sink)
+{
+    if (core->reports->troubles->late >= LATE_CHECKS)
+        emit(
+            sink, "machine_slow", &core->self,
+            "the machine of %s is too slow for its load, and requests are waiting; run less on it, "
+            "or give it more processors",
+            core->self.name);
+}
+
+static void find_quarantine(const struct core *core, const struct sink *sink)
+{
+    const char *path = core->reports->troubles->aside;
+    if (path != NULL)
+        emit(sink, "kept_aside", &core->self,
+             "%s repaired its database at startup, and the original is in %.200s; once you know "
+             "that no data is missing, delete it (rm -r %.200s)",
+             core->self.name, path, path);
+}
+
+/* Warns about dead members that are out of the ring but not permanently removed. They may have the
+ * only copy of a write, so they block tombstone collection and protocol upgrades. */
+static void find_blocking_members(const struct core *core, const struct sink *sink)
+{
+    size_t count = 0;
+    const struct layout *newest = view_newest(core), *oldest = view_oldest(core);
+    node_id *members = newest ? view_everybody(core, &count) : NULL;
+    for (size_t i = 0; i < count; i++) {
+        const struct member *member = members_find(core, members[i]);
+        if (member == NULL || members_alive(core, members[i]) || layout_find(newest, members[i]) ||
+            layout_find(oldest, members[i]))
+            continue;
+        emit(
+            sink, "member_waited_for", member,
+            "%s is out of the ring and dead, but may have the only copy of some writes, so garbage "
+            "collection and upgrades wait for it; start it once more, or if it will never return, "
+            "run: toystore --node %s:%u remove %016llx --force",
+            member->name, core->self.rpc.host, core->self.rpc.port, (unsigned long long)member->id);
+    }
+    free(members);
+}
+
+static void find_outside(struct core *core, const struct sink *sink)
+{
+    const struct member *self = &core->self;
+    const struct layout *newest = view_newest(core);
+    if (core->config.storing && newest && move_came_outside(core))
+        emit(sink, "member_outside", self,
+             "%s has left the ring and stores nothing; make it a storage node again (toystore "
+             "--node %s:%u join), or stop it",
+             self->name, self->rpc.host, self->rpc.port);
+}
+
+/* Returns a storage node that has left or was removed and could rejoin, or NULL. */
+static const struct member *find_former_member(const struct core *core)
+{
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (member->storing && !layout_find(view_newest(core), member->id))
+            return member;
+    }
+    return NULL;
+}
+
+static void find_too_few_members(const struct core *core, const struct sink *sink)
+{
+    const struct layout *newest = view_newest(core);
+    char remedy[300];
+    if (!core->config.storing || !move_shrunk(core))
+        return;
+    const struct member *former = find_former_member(core);
+    if (former != NULL)
+        snprintf(remedy, sizeof remedy,
+                 "rejoin %s while its node is running: toystore --node %s:%u join", former->name,
+                 former->rpc.host, former->rpc.port);
+    else
+        snprintf(remedy, sizeof remedy,
+                 "add a node (toystored --data DIR --seed %s), or keep fewer copies (toystore "
+                 "config copies N)",
+                 core->self.gossip.host);
+    emit(sink, "few_members", &(struct member){.id = 0},
+         "only %zu storage node%s left for %u copies, so writes will stop if one more fails; %s",
+         newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
+}
+
+void troubles_tell(struct core *core, trouble_fn *callback, void *arg)
+{
+    struct sink sink = {callback, arg};
+    find_full_disks(core, &sink);
+    find_expired_snapshots(core, &sink);
+    find_damage(core, &sink);
+    find_damaged_store(core, &sink);
+    find_slow_machine(core, &sink);
+    find_quarantine(core, &sink);
+    find_blocking_members(core, &sink);
+    find_outside(core, &sink);
+    find_too_few_members(core, &sink);
+}
+
+/* ---- reports ---- */
+
+static void report_warning(void *arg, const struct trouble *trouble)
+{
+    struct json *json = arg;
+    json_open(json, NULL, '{');
+    json_text(json, "what", trouble->what);
+    json_hex64(json, "member", trouble->member);
+    json_bool(json, "holds", trouble->holds);
+    json_bool(json, "ends", trouble->ends);
+    json_text(json, "text", trouble->text);
+    json_close(json, '}');
+}
+
+void troubles_report(struct core *core, struct json *json)
+{
+    json_open(json, "troubles", '[');
+    troubles_tell(core, report_warning, json);
+    json_close(json, ']');
+}
+
+/* ---- logging ---- */
+
+static void log_new(void *arg, const struct trouble *trouble)
+{
+    struct core *core = arg;
+    struct troubles *troubles = core->reports->troubles;
+    for (size_t i = 0; i < troubles->logged_count; i++) {
+        struct logged *logged = &troubles->logged[i];
+        if (strcmp(logged->what, trouble->what) == 0 && logged->member == trouble->member) {
+            logged->active = true;
+            return;
+        }
+    }
+    troubles->logged =
+        base_realloc(troubles->logged, (troubles->logged_count + 1) * sizeof *troubles->logged);
+    troubles->logged[troubles->logged_count++] =
+        (struct logged){trouble->what, trouble->member, true};
+    core_log(core, LOG_WARNING, "%s", trouble->text);
+}
+
+static void log_all(struct core *core)
+{
+    struct troubles *troubles = core->reports->troubles;
+    size_t kept = 0;
+    for (size_t i = 0; i < troubles->logged_count; i++)
+        troubles->logged[i].active = false;
+    troubles_tell(core, log_new, core);
+    for (size_t i = 0; i < troubles->logged_count; i++)
+        if (troubles->logged[i].active)
+            troubles->logged[kept++] = troubles->logged[i];
+    troubles->logged_count = kept;
+}
+
+void troubles_measured(struct core *core, const struct core_event *event)
+{
+    if (event->status == 0)
+        condition_heard(&core->condition, &(struct condition){.disk_size = event->room_size,
+                                                              .disk_free = event->room_free});
+    core->reports->troubles->damaged = event->damaged;
+    core->reports->troubles->names_missing = event->names_missing;
+    free(core->reports->troubles->aside);
+    core->reports->troubles->aside =
+        event->aside != NULL ? base_string(slice_str(event->aside)) : NULL;
+    log_all(core);
+}
+
+static void check_on_disk_result(struct core *core, const struct core_event *event,
+                                 struct resume resume)
+{
+    (void)resume;
+    troubles_measured(core, event);
+}
+
+/* Counts late checks, so that a single pause of the process causes no warning. */
+static void note_late(struct troubles *troubles, uint64_t late_us)
+{
+    if (late_us >= SILENT_MS * 1000) /* long enough for peers to consider it silent */
+        troubles->late += troubles->late < LATE_CHECKS_MAX;
+    else
+        troubles->late -= troubles->late > 0;
+}
+
+static void check(struct core *core, struct timer *timer)
+{
+    if (timer->fire != NULL) /* not the first check */
+        note_late(core->reports->troubles, core->now_us - timer->node.at);
+    timer_set(core, timer, core->now_us + CHECK_INTERVAL_PROBES * swim_interval_us(core), check);
+    damage_look(core);
+    if (core->config.on_disk)
+        disk_room(core, resume_to(check_on_disk_result, 0, 0));
+    else
+        log_all(core);
+}
+
+void troubles_soon(struct core *core)
+{
+    struct timer *timer = &core->reports->troubles->check;
+    uint64_t soon_us = core->now_us + CHECK_SOON_MS * 1000;
+    if (timer->fire != NULL && timer->node.at > soon_us)
+        timer_set(core, timer, soon_us, check);
+}
+
+void troubles_start(struct core *core)
+{
+    if (core->config.storing)
+        check(core, &core->reports->troubles->check);
+}

@@ -1,0 +1,32 @@
+/* health: the cluster's health warnings and their remedies, as this node sees them. This one list
+ * feeds `status`, the log, the dashboard, the health endpoint and the metrics. */
+#ifndef TOYSTORE_CORE_REPORT_HEALTH_H
+#define TOYSTORE_CORE_REPORT_HEALTH_H
+
+#include "core/state/state.h"
+
+struct trouble {
+    const char *what; /* machine-readable identifier */
+    node_id member;   /* the affected member, or 0 */
+    bool holds;       /* blocks other pending work until it is fixed */
+    bool ends;        /* resolves itself, so a caller may wait for it */
+    char text[600];   /* one line for people: the problem and the command that fixes it */
+};
+
+typedef void trouble_fn(void *arg, const struct trouble *trouble);
+void troubles_tell(struct core *core, trouble_fn *tell, void *arg);
+
+/* Starts the periodic check, which logs new warnings. Does nothing on a client. */
+void troubles_start(struct core *core);
+void troubles_soon(struct core *core); /* checks early, after a corrupt copy was found */
+/* Records the state of this node's disk from an EVENT_ROOM, and logs new warnings. */
+void troubles_measured(struct core *core, const struct core_event *event);
+
+struct json;
+void troubles_report(struct core *core, struct json *json);
+
+struct troubles;
+struct troubles *troubles_new(void);
+void troubles_free(struct troubles *troubles);
+
+#endif

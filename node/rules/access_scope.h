@@ -1,0 +1,28 @@
+/* access_scope: the access scope of a client that has no cluster secret, but a password or
+ * certificate that is read-only or limited to one directory. The credential is issued for a name
+ * that encodes the whole scope: r/photos may read below photos, w/photos may also write there, and
+ * r/ may read everything. */
+#ifndef TOYSTORE_RULES_ACCESS_SCOPE_H
+#define TOYSTORE_RULES_ACCESS_SCOPE_H
+
+#include "base/buf.h"
+
+enum { RIGHT_BELOW_MAX = 1000, RIGHT_NAME_MAX = 2 + 3 * RIGHT_BELOW_MAX };
+
+struct right {
+    bool writes;
+    uint16_t size;                  /* length of `below`; 0: the whole tree */
+    uint8_t below[RIGHT_BELOW_MAX]; /* the directory's key */
+};
+
+/* Appends the scope's name to `ret`. Bytes other than visible ASCII, '%', and ':' (which ends a
+ * user name in HTTP) are written as %XX. Returns false for an invalid scope; write access to the
+ * whole tree requires the secret. */
+bool right_name(bool writes, struct slice below, struct buf *ret);
+/* Parses a scope name. Returns false if it is invalid. */
+bool right_read(struct slice name, struct right *ret);
+/* Whether the scope permits reading the key or, with `writes`, changing it. The scope's directory
+ * itself can only be read. */
+bool right_allows(const struct right *right, bool writes, struct slice key);
+
+#endif

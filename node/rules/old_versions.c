@@ -1,0 +1,375 @@
+/* old_versions: see old_versions.h. Each entry of a register's history was current from its own
+ * stamp until that of the next one, and the last one until the register's stamp. */
+#include "rules/old_versions.h"
+
+#include "wire/messages.h"
+
+enum {
+    /* Limit for the values in one record when a copy has failed. The rest is for other fields. */
+    INLINE_BYTES_MAX = RECORD_SIZE_MAX - 64 * 1024,
+    /* Puts that follow each other this closely may all have missed their quorum: a round that
+     * comes later finds the earlier one sealed, and deals with it first. */
+    UNSEALED_US = 120 * 1000000
+};
+
+static uint64_t sloppy_since_us(const struct sloppy *sloppy)
+{
+    return sloppy->since_us != 0 ? sloppy->since_us : sloppy->version.time_us;
+}
+
+static uint64_t sloppy_first_us(const struct sloppy *sloppy)
+{
+    return sloppy->since_us != 0 ? sloppy->first_us : sloppy->version.time_us;
+}
+
+static bool is_absorbed(const struct record *record, const struct sloppy *sloppy)
+{
+    return record->has_register && register_has(&record->reg, &sloppy->version.op);
+}
+
+static uint64_t stamp(const struct past_rules *rules, const struct record *base, uint64_t asker_us)
+{
+    uint64_t base_us = base->has_register ? base->reg.since_us : 0;
+    if (rules->monotonic) {
+        for (size_t i = 0; i < base->sloppy_count; i++)
+            base_us = max_u64(base_us, base->sloppy[i].since_us);
+        return max_u64(rules->now_us, base_us + 1);
+    }
+    uint64_t most_us = rules->now_us + PAST_FOLLOW_US_MAX;
+    uint64_t since_us = max_u64(rules->now_us, min_u64(asker_us, most_us));
+    return base_us >= since_us && base_us <= most_us ? base_us + 1 : since_us;
+}
+
+/* ---- reading ---- */
+
+/* Finds the version that was visible at a time when the register, if any, was already current. */
+static enum past_sight current_at(struct arena *arena, const struct record *record, uint64_t at_us,
+                                  const struct version **ret_version)
+{
+    struct record then = *record;
+    then.sloppy = record->sloppy_count > 0
+                      ? arena_alloc(arena, record->sloppy_count * sizeof *then.sloppy)
+                      : NULL;
+    then.sloppy_count = 0;
+    for (size_t i = 0; i < record->sloppy_count; i++) {
+        const struct sloppy *sloppy = &record->sloppy[i];
+        if (sloppy_since_us(sloppy) <= at_us)
+            then.sloppy[then.sloppy_count++] = *sloppy;
+        else if (sloppy_first_us(sloppy) <= at_us && !is_absorbed(record, sloppy))
+            return PAST_UNKNOWN; /* it has replaced the sloppy put of that time */
+    }
+    struct visible visible;
+    record_visible(&then, &visible);
+    if (visible.count == 0)
+        return PAST_NOTHING;
+    *ret_version = visible.sloppy[0] ? visible.versions[0] : &record->reg.version;
+    return PAST_SEEN;
+}
+
+static uint64_t end_of(const struct past *list, size_t count, size_t index, uint64_t last_end_us)
+{
+    return index + 1 < count ? list[index + 1].since_us : last_end_us;
+}
+
+static struct op_id file_of(const struct past_rules *rules, const struct version *version)
+{
+    return rules->file.sequence != 0 ? rules->file : op_from_public(version->attributes.file);
+}
+
+static bool is_forgotten(const struct past_rules *rules, const struct past *past, uint64_t end_us)
+{
+    struct op_id file = file_of(rules, &past->version);
+    return past->version.kind != TOYSTORE_TOMBSTONE &&
+           retention_forgets(rules->plan, &past->version.op, &file, end_us);
+}
+
+static enum past_sight replaced_at(const struct past_rules *rules, const struct reg *reg,
+                                   uint64_t at_us, const struct version **ret_version)
+{
+    for (size_t i = reg->past_count; i-- > 0;) {
+        const struct past *past = &reg->past[i];
+        if (past->since_us > at_us)
+            continue;
+        if (is_forgotten(rules, past, end_of(reg->past, reg->past_count, i, reg->since_us)))
+            return PAST_NOTHING;
+        *ret_version = &past->version;
+        return past->how == PAST_GAP                      ? PAST_UNKNOWN
+               : past->version.kind == TOYSTORE_TOMBSTONE ? PAST_NOTHING
+               : past->how == PAST_COPY                   ? PAST_COPIED
+                                                          : PAST_SEEN;
+    }
+    return PAST_NOTHING;
+}
+
+enum past_sight past_at(struct arena *arena, const struct past_rules *rules,
+                        const struct record *record, uint64_t at_us,
+                        const struct version **ret_version)
+{
+    enum past_sight sight = record->has_register && record->reg.since_us > at_us
+                                ? replaced_at(rules, &record->reg, at_us, ret_version)
+                                : current_at(arena, record, at_us, ret_version);
+    if (sight != PAST_SEEN && sight != PAST_COPIED)
+        return sight;
+    /* The name of a large file does not change with its contents. It must go with them. */
+    struct op_id file = file_of(rules, *ret_version);
+    return at_us < retention_visible_from(rules->plan, &file) ? PAST_NOTHING : sight;
+}
+
+struct op_id past_copy_name(const struct op_id *op, struct slice value)
+{
+    struct cursor cursor = cursor_of(value);
+    struct op_id name;
+    return value.size > 0 && wire_get_OPID(&cursor, &name) ? name : *op;
+}
+
+/* ---- the list ---- */
+
+static struct past entry_without_value(uint64_t since_us, enum past_how how)
+{
+    struct past past = {.since_us = since_us, .how = (uint8_t)how};
+    past.version.kind = TOYSTORE_TOMBSTONE;
+    past.version.checksum = version_checksum(&past.version);
+    return past;
+}
+
+static void leave_out_value(struct past *past, enum past_how how)
+{
+    past->how = (uint8_t)how;
+    past->version.value = past->version.extra = slice_of(NULL, 0);
+}
+
+/* An absence needs no entry if no older entry precedes it. */
+static bool is_redundant(const struct past *past, size_t older_count)
+{
+    return older_count == 0 && past->how != PAST_GAP && past->version.kind == TOYSTORE_TOMBSTONE;
+}
+
+bool past_is_needed(const struct past_rules *rules, const struct reg *reg, size_t index,
+                    struct snapshot_span *ret_span)
+{
+    const struct past *past = &reg->past[index];
+    uint64_t end_us = end_of(reg->past, reg->past_count, index, reg->since_us);
+    return retention_needs(rules->plan, past->since_us, end_us, ret_span) &&
+           !is_forgotten(rules, past, end_us);
+}
+
+/* Cuts the list to PAST_VERSIONS_MAX entries and returns the new count. Only a node that cannot
+ * read the settings exceeds it. The oldest entries belong to listed snapshots, so the gap is made
+ * among the newest. */
+static size_t limit_count(struct past *list, size_t count)
+{
+    if (count <= PAST_VERSIONS_MAX)
+        return count;
+    struct past *gap = &list[PAST_VERSIONS_MAX - 2];
+    *gap = entry_without_value(gap->since_us, PAST_GAP);
+    gap[1] = list[count - 1];
+    return PAST_VERSIONS_MAX;
+}
+
+/* Sets the history of `reg` to the entries that snapshots need. Its stamp must be set. */
+static void keep_needed(const struct past_rules *rules, struct past *list, size_t count,
+                        struct reg *reg)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t end_us = end_of(list, count, i, reg->since_us);
+        if (is_forgotten(rules, &list[i], end_us))
+            list[i] = entry_without_value(list[i].since_us, PAST_WHOLE);
+        if (retention_needs(rules->plan, list[i].since_us, end_us, NULL) &&
+            !is_redundant(&list[i], kept))
+            list[kept++] = list[i];
+    }
+    reg->past = list;
+    reg->past_count = limit_count(list, kept);
+}
+
+static struct past *copy_list(struct arena *arena, const struct reg *reg, size_t more)
+{
+    struct past *list = arena_alloc(arena, (reg->past_count + more + 1) * sizeof *list);
+    if (reg->past_count > 0)
+        memcpy(list, reg->past, reg->past_count * sizeof *list);
+    return list;
+}
+
+void past_let_go(struct arena *arena, const struct past_rules *rules, struct reg *reg)
+{
+    if (reg->past_count > 0)
+        keep_needed(rules, copy_list(arena, reg, 0), reg->past_count, reg);
+}
+
+/* ---- a put ---- */
+
+/* Returns the next time after `after_us` at which a sloppy put changes the visible version. */
+static uint64_t next_change_us(const struct record *base, uint64_t after_us)
+{
+    uint64_t next_us = UINT64_MAX;
+    for (size_t i = 0; i < base->sloppy_count; i++) {
+        const struct sloppy *sloppy = &base->sloppy[i];
+        uint64_t first_us = sloppy_first_us(sloppy);
+        uint64_t at_us = first_us > after_us ? first_us : sloppy_since_us(sloppy);
+        if (at_us > after_us && !is_absorbed(base, sloppy))
+            next_us = min_u64(next_us, at_us);
+    }
+    return next_us;
+}
+
+static struct past entry_at(struct arena *arena, const struct past_rules *rules,
+                            const struct record *base, uint64_t at_us)
+{
+    const struct version *version = NULL;
+    enum past_sight sight = current_at(arena, base, at_us, &version);
+    if (sight != PAST_SEEN)
+        return entry_without_value(at_us, sight == PAST_UNKNOWN ? PAST_GAP : PAST_WHOLE);
+    struct past past = {.since_us = at_us, .how = PAST_WHOLE, .version = *version};
+    past.version.covers = NULL;
+    past.version.cover_count = 0;
+    if (rules->unread)
+        leave_out_value(&past, PAST_GAP);
+    return past;
+}
+
+/* Gives `reg` the history of `base`, followed by the versions that were visible in `base` until the
+ * stamp of `reg`. Returns that list. */
+static struct past *inherit(struct arena *arena, const struct past_rules *rules,
+                            const struct record *base, struct reg *reg)
+{
+    static const struct reg none;
+    const struct reg *old = base->has_register ? &base->reg : &none;
+    struct past *list = copy_list(arena, old, 2 * base->sloppy_count);
+    size_t count = old->past_count;
+    /* Under protocol 4, a stamp from a clock far ahead is followed by an earlier one. */
+    uint64_t at_us = max_u64(count > 0 ? list[count - 1].since_us : 0,
+                             min_u64(old->since_us, reg->since_us - 1));
+    do {
+        list[count++] = entry_at(arena, rules, base, at_us);
+        at_us = next_change_us(base, at_us);
+    } while (at_us < reg->since_us);
+    keep_needed(rules, list, count, reg);
+    return list;
+}
+
+static size_t size_of(const struct past *past)
+{
+    return past->how == PAST_WHOLE ? past->version.value.size + past->version.extra.size : 0;
+}
+
+static size_t inline_bytes(const struct reg *reg)
+{
+    size_t bytes = reg->version.value.size + reg->version.extra.size;
+    for (size_t i = 0; i < reg->past_count; i++)
+        bytes += size_of(&reg->past[i]);
+    return bytes;
+}
+
+/* Values without a copy stay in the record as long as it has room for them. */
+static void fit_record(struct past *list, const struct reg *reg)
+{
+    for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > INLINE_BYTES_MAX;)
+        if (size_of(&list[i]) > PAST_VALUE_MAX)
+            leave_out_value(&list[i], PAST_GAP);
+}
+
+static const struct past_copy *copy_of(const struct past_rules *rules, const struct op_id *op)
+{
+    for (size_t i = 0; i < rules->copy_count; i++)
+        if (op_id_equal(&rules->copies[i].op, op))
+            return &rules->copies[i];
+    return NULL;
+}
+
+/* Describes the copy to store for list[first]. A sloppy put can have several entries, which share
+ * one copy. */
+static struct past_copy wanted_copy(const struct past *list, size_t count, size_t first)
+{
+    size_t last = count - 1;
+    while (!op_id_equal(&list[last].version.op, &list[first].version.op))
+        last--;
+    return (struct past_copy){.op = list[first].version.op,
+                              .since_us = list[first].since_us,
+                              .until_us = end_of(list, count, last, 0),
+                              .version = &list[first].version};
+}
+
+static void refer_to_copy(struct arena *arena, struct past *past, const struct past_copy *copy)
+{
+    struct buf name = {0};
+    leave_out_value(past, PAST_COPY);
+    if (op_id_equal(&copy->name, &copy->op))
+        return;
+    wire_put_OPID(&name, copy->name);
+    past->version.value = arena_copy(arena, buf_slice(&name));
+    buf_free(&name);
+}
+
+/* Moves large values to copies, because every put of a live register carries its whole history.
+ * Returns false if the copy *ret_copy must be stored first. */
+static bool move_to_copies(struct arena *arena, const struct past_rules *rules, struct past *list,
+                           const struct reg *reg, struct past_copy *ret_copy)
+{
+    bool deleted = reg->version.kind == TOYSTORE_TOMBSTONE;
+    size_t carried = 0;
+    for (size_t i = 0; i < reg->past_count; i++)
+        carried += size_of(&list[i]);
+    for (size_t i = 0; i < reg->past_count; i++) {
+        if (size_of(&list[i]) <= PAST_VALUE_MAX || (deleted && carried <= PAST_BURIED_MAX))
+            continue;
+        carried -= size_of(&list[i]);
+        const struct past_copy *copy = copy_of(rules, &list[i].version.op);
+        if (copy == NULL) {
+            *ret_copy = wanted_copy(list, reg->past_count, i);
+            return false;
+        }
+        if (!copy->lost)
+            refer_to_copy(arena, &list[i], copy);
+    }
+    fit_record(list, reg);
+    return true;
+}
+
+bool past_follow(struct arena *arena, const struct past_rules *rules, const struct record *base,
+                 uint64_t asker_us, struct reg *reg, struct past_copy *ret_copy)
+{
+    reg->since_us = 0;
+    reg->past = NULL;
+    reg->past_count = 0;
+    if (rules->now_us == 0)
+        return true;
+    reg->since_us = stamp(rules, base, asker_us);
+    return move_to_copies(arena, rules, inherit(arena, rules, base, reg), reg, ret_copy);
+}
+
+void past_stamp_sloppy(const struct past_rules *rules, const struct record *base,
+                       struct sloppy *sloppy)
+{
+    if (rules->now_us == 0 || !rules->monotonic)
+        return;
+    sloppy->since_us = sloppy->first_us = stamp(rules, base, 0);
+    for (size_t i = 0; i < base->sloppy_count; i++) {
+        const struct sloppy *other = &base->sloppy[i];
+        if (version_covers(&sloppy->version, &other->version.op) && !is_absorbed(base, other))
+            sloppy->first_us = min_u64(sloppy->first_us, sloppy_first_us(other));
+    }
+}
+
+/* ---- a put that is found after its stamp was sealed ---- */
+
+void past_restamp(struct arena *arena, const struct past_rules *rules, const struct record *chosen,
+                  struct reg *reg)
+{
+    reg->since_us = max_u64(stamp(rules, chosen, 0), reg->since_us + 1);
+    fit_record(inherit(arena, rules, chosen, reg), reg);
+}
+
+void past_disown(struct arena *arena, const struct past_rules *rules, const struct record *older,
+                 struct reg *reg)
+{
+    struct past *list = copy_list(arena, reg, 1);
+    size_t count = reg->past_count;
+    uint64_t gap_us = reg->since_us, older_us = older->has_register ? older->reg.since_us : 0;
+    while (count > 0 && list[count - 1].since_us > older_us &&
+           list[count - 1].since_us + UNSEALED_US > reg->since_us)
+        gap_us = list[--count].since_us;
+    list[count++] = entry_without_value(gap_us, PAST_GAP);
+    reg->since_us = max_u64(rules->now_us, reg->since_us + 1);
+    keep_needed(rules, list, count, reg);
+}
