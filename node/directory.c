@@ -7,10 +7,10 @@
 #include "directory.h"
 
 #include "base/base.h"
-#include "io/quarantine.h"
-#include "io/reindex.h"
-#include "io/rocks.h"
-#include "io/stores.h"
+#include "io/recovery/quarantine.h"
+#include "io/recovery/reindex.h"
+#include "io/store/rocks.h"
+#include "io/store/stores.h"
 #include "unmounted.h"
 
 #include <ctype.h>

@@ -7,7 +7,7 @@
 #include "core/collect/collect.h"
 #include "core/coord/coord.h"
 #include "core/coord/lead.h"
-#include "core/level/negotiate.h"
+#include "core/version/negotiate.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/move/move.h"

@@ -1,6 +1,6 @@
 /* cli: see cli.h. */
 #include "cli/cli.h"
-#include "cli/lookup.h"
+#include "cli/client/lookup.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -3,9 +3,9 @@
 #ifndef TOYSTORE_CLI_H
 #define TOYSTORE_CLI_H
 
-#include "cli/change.h"
-#include "cli/remote.h"
-#include "cli/secret.h"
+#include "cli/cmd/change.h"
+#include "cli/client/remote.h"
+#include "cli/cmd/secret.h"
 
 struct json_t; /* jansson.h conflicts with base/json.h */
 

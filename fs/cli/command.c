@@ -3,8 +3,8 @@
 #include "cli/command.h"
 
 #include "cli/backup.h"
-#include "cli/dial.h"
-#include "cli/snapshot_time.h"
+#include "cli/client/dial.h"
+#include "cli/client/snapshot_time.h"
 
 #include <getopt.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * and so is one that cannot be checked. */
 #include "cli/path_argument.h"
 
-#include "cli/lookup.h"
+#include "cli/client/lookup.h"
 #include "cli/parse/path.h"
 #include "rules/key.h"
 #include "secret/secrets.h"

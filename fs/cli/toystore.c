@@ -1,6 +1,6 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
 #include "cli/command.h"
-#include "cli/snapshot_time.h"
+#include "cli/client/snapshot_time.h"
 #include "cli/path_argument.h"
 #include "secret/guard.h"
 

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_WATCH_H
 #define TOYSTORE_FS_WATCH_H
 
-#include "remote.h"
+#include "cli/client/remote.h"
 
 #include <jansson.h>
 #include <time.h>

@@ -77,7 +77,7 @@ struct inode {
     struct told_at told_at;  /* a directory's dentry (inodes/dir_dentry.c) */
     struct way way;
     struct found_by found_by;
-    bool watched;         /* an inotify or fanotify watch is, or was, on it (news/watched.c) */
+    bool watched;         /* an inotify or fanotify watch is, or was, on it (changes/watched.c) */
     bool shown;           /* the last lookup at `told_at` returned this inode */
     uint64_t pages;       /* the version in the kernel's page cache; 0: unknown */
     unsigned paged_opens; /* handles that use the page cache */

@@ -1,7 +1,7 @@
 /* readdir: readdir: a directory's entries in the order of their cookies, which are hashes of the
  * names, so that a name that comes or goes meanwhile moves no other.
  *
- * Enters from mount/ops.c; leaves to store/submit.c. */
+ * Enters from mount/fuse/ops.c; leaves to store/submit.c. */
 #include "entries/rename_intent.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"

@@ -418,10 +418,11 @@ char *mount_options_fuse(const struct mount_options *options)
         *to++ = *from;
     }
     bool root = geteuid() == 0;
-    int size = asprintf(&all, "fsname=%s,subtype=toystore,default_permissions%s%s%s%s", name,
-                        options->allow_other && root ? ",allow_other" : "",
-                        options->read_only && !root ? ",ro" : "", /* else mount/session.c does it */
-                        options->fuse[0] ? "," : "", options->fuse);
+    int size =
+        asprintf(&all, "fsname=%s,subtype=toystore,default_permissions%s%s%s%s", name,
+                 options->allow_other && root ? ",allow_other" : "",
+                 options->read_only && !root ? ",ro" : "", /* else mount/fuse/session.c does it */
+                 options->fuse[0] ? "," : "", options->fuse);
     free(name);
     return size < 0 ? NULL : all;
 }

@@ -2,7 +2,7 @@
  *
  * No FUSE notification writes dirty pages back without also dropping the file's other pages, which
  * is slow for a large mapped database. But close(2) writes them back and waits for our replies. So
- * we open and close each mapped file, on a thread of mount/invalidate.c. */
+ * we open and close each mapped file, on a thread of mount/fuse/invalidate.c. */
 #include "mount/mappings.h"
 #include "mount/caller.h"
 #include "mount/proc.h"

@@ -11,7 +11,7 @@
 #include "mount/namespace.h"
 #include "mount/point.h"
 #include "mount/proc.h"
-#include "mount/session.h"
+#include "mount/fuse/session.h"
 #include "mount/subdir.h"
 
 #include "process.h"

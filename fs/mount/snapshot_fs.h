@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_MOUNT_SNAPSHOT_FS_H
 #define TOYSTORE_FS_MOUNT_SNAPSHOT_FS_H
 
-#include "mount/ops.h"
+#include "mount/fuse/ops.h"
 
 struct pasts;
 /* `config` is that of `present`. `is_part`: the mount shows one directory (--root), so a snapshot

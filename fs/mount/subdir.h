@@ -1,8 +1,8 @@
 /* subdir: mounts one directory of the store (--root). The whole store is mounted in a private mount
  * namespace, and the directory is bind-mounted from there onto the mount point. So the kernel
  * handles `..`, getcwd, renames and links, and fs/ has only one root. Nothing may keep the private
- * mount alive afterwards, or the process would outlive its umount; mount/replay.h therefore works
- * in the bind mount. */
+ * mount alive afterwards, or the process would outlive its umount; mount/notify/replay.h therefore
+ * works in the bind mount. */
 #ifndef TOYSTORE_FS_MOUNT_SUBDIR_H
 #define TOYSTORE_FS_MOUNT_SUBDIR_H
 

@@ -1,9 +1,9 @@
 /* watchdog: see mount/watchdog.h.
  *
- * A thread of mount/invalidate.c can block in the kernel on a lock held by a program that waits for
- * our reply. If this process is killed then, the reply never comes and the thread cannot exit.
- * /dev/fuse stays open, so the kernel does not notice that the server is dead. The watchdog does
- * not hold the device. It aborts the connection, which fails all waiting requests. */
+ * A thread of mount/fuse/invalidate.c can block in the kernel on a lock held by a program that
+ * waits for our reply. If this process is killed then, the reply never comes and the thread cannot
+ * exit. /dev/fuse stays open, so the kernel does not notice that the server is dead. The watchdog
+ * does not hold the device. It aborts the connection, which fails all waiting requests. */
 #include "mount/watchdog.h"
 #include "mount/syscalls.h"
 

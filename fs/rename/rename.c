@@ -4,7 +4,7 @@
  *   2. names that change places, and directories, go to rename/directory.c, files to rename/file.c;
  *   3. a sibling (store/siblings.h) goes onto its own name in one put, and nowhere else.
  *
- * Enters from mount/ops.c; leaves to these, and to entries/look.c. */
+ * Enters from mount/fuse/ops.c; leaves to these, and to entries/look.c. */
 #include "chunks/firm.h"
 #include "entries/rename_committed.h"
 #include "entries/look.h"

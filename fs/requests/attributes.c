@@ -1,6 +1,6 @@
 /* attributes: getattr, setattr, readlink.
  *
- * Enters from mount/ops.c; leaves to entries/look.c and requests/change.c. */
+ * Enters from mount/fuse/ops.c; leaves to entries/look.c and requests/change.c. */
 #include "inodes/inode.h"
 #include "requests/fs.h"
 

@@ -2,7 +2,7 @@
  * directories above it, its record and pages, and its chunks that no fsync has covered yet. And
  * fsync of a directory: what was put in it, its entries' names, its own record and its times.
  *
- * Enters from mount/ops.c and from writes with O_SYNC; leaves to content/publish.c, then to
+ * Enters from mount/fuse/ops.c and from writes with O_SYNC; leaves to content/publish.c, then to
  * chunks/firm.c. */
 #include "requests/fsync.h"
 #include "chunks/link_buckets.h"

@@ -2,7 +2,7 @@
  *
  * Making is if-absent, burying is if-match on the version that was seen: one winner, always.
  *
- * Enters from mount/ops.c; leaves to entries/look.c, chunks/links.c and store/submit.c. */
+ * Enters from mount/fuse/ops.c; leaves to entries/look.c, chunks/links.c and store/submit.c. */
 #include "chunks/firm.h"
 #include "chunks/links.h"
 #include "entries/look.h"

@@ -8,7 +8,7 @@
  * it to write alone goes around them, since each write would fill fresh ones before it leaves;
  * where others have the file open, they are told of each such write (requests/write.c).
  *
- * Enters from mount/ops.c; leaves to entries/look.c, content/content.c, content/publish.c. */
+ * Enters from mount/fuse/ops.c; leaves to entries/look.c, content/content.c, content/publish.c. */
 #include "chunks/links.h"
 #include "chunks/reclaim.h"
 #include "listing/control.h"

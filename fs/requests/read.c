@@ -4,7 +4,7 @@
  * (chunks/reclaim.c); who reads it longer and misses one goes on with the newest version of the
  * file, and is told ESTALE when the file is no more.
  *
- * Enters from mount/ops.c; leaves to chunks/segments.c. */
+ * Enters from mount/fuse/ops.c; leaves to chunks/segments.c. */
 #include "entries/look.h"
 #include "locks/locks.h"
 #include "requests/fs.h"

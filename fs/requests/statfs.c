@@ -1,6 +1,6 @@
 /* statfs: how large the file system is: what the cluster's disks can hold.
  *
- * Enters from mount/ops.c; leaves to the store_face. */
+ * Enters from mount/fuse/ops.c; leaves to the store_face. */
 #include "inodes/inode.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"

@@ -3,7 +3,7 @@
  * A handle that gets a FLUSH before its first WRITE is a shell's redirection: bash, dash and awk
  * never look at the result of close, so each small WRITE reaches its quorum before it is answered.
  *
- * Enters from mount/ops.c; leaves to content/publish.c. */
+ * Enters from mount/fuse/ops.c; leaves to content/publish.c. */
 #include "locks/locks.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"

@@ -57,7 +57,7 @@ uint64_t ino_of_key(struct slice key); /* of what is no file in the store: the c
 /* With -o export: the node by which the kernel knows a file, and its generation. Both follow from
  * the file id, so that they are the same in each mount: a handle of the kernel's is made of them.
  * The highest bit tells such a node from one of a pool, the next one from those of
- * mount/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
+ * mount/notify/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
 uint64_t lasting_node(const struct toystore_op *file);
 uint32_t lasting_generation(const struct toystore_op *file); /* never 0, which is the root's */
 static inline bool node_lasts(uint64_t node)

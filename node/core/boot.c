@@ -9,7 +9,7 @@
 #include "core/coord/lead.h"
 #include "core/core.h"
 #include "core/lease/grant.h"
-#include "core/level/negotiate.h"
+#include "core/version/negotiate.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/move/move.h"

@@ -10,7 +10,7 @@
 #include "core/lease/grant.h"
 #include "core/lease/key_cache.h"
 #include "core/lease/dir_cache.h"
-#include "core/level/negotiate.h"
+#include "core/version/negotiate.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"

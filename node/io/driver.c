@@ -1,6 +1,6 @@
 /* driver: one core on one libuv loop: feeds events in, carries actions out, turn by turn.
  *
- * Enters from io/tcp.c, io/udp.c, io/ledger.c, io/loop.c with events; leaves to them with actions.
+ * Enters from io/net/tcp.c, io/net/udp.c, io/store/ledger.c, io/loop.c with events; leaves to them with actions.
  *
  * A turn: everything that arrived since the last one has gone through core_step; now the actions
  * are carried out, the commits among them in one store write, whose results are events again,

@@ -10,8 +10,8 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "io/driver.h"
-#include "io/reindex.h"
-#include "io/start_file.h"
+#include "io/recovery/reindex.h"
+#include "io/recovery/start_file.h"
 #include "secret/guard.h"
 
 /* The named maximum of every queue here. */

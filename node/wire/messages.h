@@ -8,7 +8,7 @@
 #include "wire/types.h"
 
 /* The protocol versions spoken here; which of them holds for the whole cluster is agreed on by its
- * members (core/level/negotiate.h). Tests build nodes of other versions: each above this one has one
+ * members (core/version/negotiate.h). Tests build nodes of other versions: each above this one has one
  * field more at the end of every message. */
 #ifndef PROTOCOL_LOW
 #define PROTOCOL_LOW  1

@@ -4,7 +4,16 @@
 top=$1 build=$2 release=3154f3d
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || exit 77
-mapfile -t new < <(git diff --name-only --diff-filter=A -M -l 0 "$release" -- '*.c' '*.h')
+new=()
+while read -r file; do
+    # git does not recognize a file that was moved into a subfolder and has also changed much.
+    case $file in
+    fs/cli/cmd/* | fs/cli/client/* | node/io/*/* | node/core/coord/*/*)
+        git cat-file -e "$release:${file%/*/*}/${file##*/}" 2>/dev/null && continue
+        ;;
+    esac
+    new+=("$file")
+done < <(git diff --name-only --diff-filter=A -M -l 0 "$release" -- '*.c' '*.h')
 sources=()
 for file in "${new[@]}"; do
     [[ $file == *.h ]] || sources+=("$file")

@@ -1,7 +1,7 @@
 /* Requests as they come from the kernel's device, of every kind and cut anywhere. */
 #include "fuzz.h"
 
-#include "mount/fuse_wire.h"
+#include "mount/fuse/fuse_wire.h"
 
 #include <linux/fuse.h>
 

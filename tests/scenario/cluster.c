@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "io/stores.h"
+#include "io/store/stores.h"
 #include "wire/frame.h"
 
 enum { REFUSED_US = 500, LINKS_MAX = 65536, CALL_MS = 30000, PORT = 1000 };

@@ -1,5 +1,5 @@
 /* The protocol version that holds for the whole cluster: how it rises, who holds it up, and who has
- * no part in it any more (core/level/negotiate.h). The simulator upgrades clusters while things
+ * no part in it any more (core/version/negotiate.h). The simulator upgrades clusters while things
  * fail.
  */
 #include "cluster.h"

@@ -65,7 +65,7 @@ static uint64_t sync_end(struct sim *sim, struct sim_node *node)
     return node->synced_at;
 }
 
-/* As in io/ledger.c, the reserve is kept for the node's own state and for tiny records. */
+/* As in io/store/ledger.c, the reserve is kept for the node's own state and for tiny records. */
 static bool exceeds_reserve(const struct batch *batch)
 {
     enum { TINY = 512 };

@@ -1,5 +1,5 @@
 /* versions: a cluster of an older protocol version whose processes are replaced by newer ones, one
- * after the other, while things fail; and what must hold (core/level/negotiate.h):
+ * after the other, while things fail; and what must hold (core/version/negotiate.h):
  *   - no node ever answers a lower version than before, also after a restart;
  *   - once one answers the new version, every storing member refuses the old one, those that are
  *     down too, and nothing that is asked of an old process from then on is done, however long it

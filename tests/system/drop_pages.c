@@ -3,7 +3,7 @@
  * last: a dropped page was written back first. A deadlock ends with the test's time.
  *
  *     drop_pages MOUNTPOINT */
-#include "mount/invalidate.h"
+#include "mount/fuse/invalidate.h"
 
 #define FUSE_USE_VERSION 35
 #include <fuse3/fuse_lowlevel.h>

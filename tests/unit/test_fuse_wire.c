@@ -1,5 +1,5 @@
 /* protocol: what is read from a request's bytes, and what is changed in them. */
-#include "mount/fuse_wire.h"
+#include "mount/fuse/fuse_wire.h"
 
 #include <linux/fuse.h>
 

@@ -1,5 +1,5 @@
 /* ino32: each large one has a small one of its own, for good, and leads back. */
-#include "mount/ino32.h"
+#include "mount/fuse/ino32.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "news/news.h"
+#include "changes/news.h"
 
 #include <sys/inotify.h>
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "io/record_cache.h"
+#include "io/store/record_cache.h"
 
 static struct record_cache cache;
 

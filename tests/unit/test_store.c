@@ -3,7 +3,7 @@
 
 #include "base/base.h"
 #include "base/prng.h"
-#include "io/store_rocksdb.h"
+#include "io/store/store_rocksdb.h"
 
 #include <dirent.h>
 #include <fcntl.h>

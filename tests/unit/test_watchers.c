@@ -1,5 +1,5 @@
 /* watchers: what /proc says of those who watch. */
-#include "mount/watch_scan.h"
+#include "mount/notify/watch_scan.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

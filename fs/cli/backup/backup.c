@@ -5,8 +5,8 @@
 #include "cli/backup.h"
 #include "cli/backup/index_file.h"
 #include "cli/backup/passes.h"
-#include "cli/snapshot_time.h"
-#include "cli/snapshot_settings.h"
+#include "cli/client/snapshot_time.h"
+#include "cli/client/snapshot_settings.h"
 
 #include "rules/key.h"
 

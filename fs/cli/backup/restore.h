@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_CLI_BACKUP_RESTORE_H
 #define TOYSTORE_CLI_BACKUP_RESTORE_H
 
-#include "cli/remote.h"
+#include "cli/client/remote.h"
 #include "transfer/vfs.h"
 
 struct restore_request {

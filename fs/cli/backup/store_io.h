@@ -8,7 +8,7 @@
 
 #include "cli/backup/owned.h"
 #include "cli/backup/paths.h"
-#include "cli/remote.h"
+#include "cli/client/remote.h"
 #include "transfer/vfs.h"
 
 enum store_io_state {

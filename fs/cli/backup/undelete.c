@@ -6,7 +6,7 @@
 #include "cli/backup/backup.h"
 #include "cli/backup/restore.h"
 #include "cli/backup/scan.h"
-#include "cli/snapshot_time.h"
+#include "cli/client/snapshot_time.h"
 
 #include <stdio.h>
 #include <stdlib.h>

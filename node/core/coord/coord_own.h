@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CORE_COORD_OWN_H
 #define TOYSTORE_CORE_COORD_OWN_H
 
-#include "core/coord/coord_get.h"
+#include "core/coord/get/coord_get.h"
 
 enum {
     OWN_KEYS_MAX = 65536,

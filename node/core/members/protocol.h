@@ -1,6 +1,6 @@
 /* protocol: the lowest protocol version that this node accepts (`lets_in`) and the cluster's active
  * version (`agreed`). Both are stored with the identity of the data directory, and neither ever
- * decreases. core/level/negotiate.h describes the negotiation. */
+ * decreases. core/version/negotiate.h describes the negotiation. */
 #ifndef TOYSTORE_CORE_PROTOCOL_H
 #define TOYSTORE_CORE_PROTOCOL_H
 

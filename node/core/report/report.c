@@ -7,7 +7,7 @@
 #include "core/history/history.h"
 #include "core/lease/grant.h"
 #include "core/lease/key_cache.h"
-#include "core/level/negotiate.h"
+#include "core/version/negotiate.h"
 #include "core/move/move.h"
 #include "core/repair/entropy.h"
 #include "core/replica/hint.h"

@@ -51,7 +51,7 @@ bool rpc_reachable(const struct core *core, node_id id);
 /* Within so many milliseconds this member answers all but a twentieth of the small requests. */
 unsigned rpc_p95_ms(const struct core *core, node_id id);
 
-/* ---- protocol versions: core/level/negotiate.h has the rule ---- */
+/* ---- protocol versions: core/version/negotiate.h has the rule ---- */
 
 /* Refuses from now on who speaks less than `version`. */
 void rpc_let_in(struct core *core, uint32_t version);

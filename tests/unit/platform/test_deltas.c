@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "io/database_files.h"
-#include "io/store_rocksdb.h"
+#include "io/recovery/database_files.h"
+#include "io/store/store_rocksdb.h"
 
 enum { KEYS = 20, PAYLOAD = 20000, HEAD_MAX = 300, STEPS = 600, BATCH_MAX = 4 };
 

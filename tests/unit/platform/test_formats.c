@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "base/hash.h"
-#include "io/database_files.h"
-#include "io/store_rocksdb.h"
-#include "io/sst_repair.h"
+#include "io/recovery/database_files.h"
+#include "io/store/store_rocksdb.h"
+#include "io/recovery/sst_repair.h"
 
 enum { KEYS = 200, VERSION_FROM_END = 12, FORMAT_UNKNOWN = 15, FILE_SIZE_MAX = 1 << 20 };
 

@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "core/state/state.h"
-#include "io/quarantine.h"
+#include "io/recovery/quarantine.h"
 #include "io/driver_priv.h"
-#include "io/store_rocksdb.h"
+#include "io/store/store_rocksdb.h"
 
 enum { SMALL = 200, LARGE = 100000, NEEDLE = 32, KEYS_MAX = 8, FOLDERS_OPEN = 8 };
 

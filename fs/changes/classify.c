@@ -1,0 +1,381 @@
+/* classify: turns a change notification into the old and the new state of a directory entry.
+ *
+ * Several replicas notify each change, possibly before it is chosen, and a later change may have
+ * followed. So the entry is read with an ordinary get. Changes between two reads merge into one. */
+#include "changes/news_priv.h"
+#include "chunks/links.h"
+#include "entries/rename_intent.h"
+
+#include <stdlib.h>
+
+enum {
+    HOPS_MAX = 16, /* forwarding pointers may form a cycle */
+    READS_MAX = 9,
+    READS_ABSENT_MAX = 4,
+    REREAD_MS = 4 /* doubles at each retry */,
+    REREAD_MS_MAX = 500
+};
+
+/* ---- the last reported state of each name ---- */
+
+struct told_name *told_of(const struct news *news, struct slice key)
+{
+    return map_get(&news->told_by_key, key);
+}
+
+static void reported_free(struct news *news, struct told_name *reported)
+{
+    map_remove(&news->told_by_key, reported->key);
+    list_remove(&reported->link);
+    slice_free(reported->key);
+    free(reported);
+}
+
+void tell(struct news *news, const struct event *event)
+{
+    struct told_name *reported = told_of(news, event->key);
+    if (reported == NULL) {
+        reported = base_alloc(sizeof *reported);
+        reported->key = slice_of(base_string(event->key), event->key.size);
+        map_put(&news->told_by_key, reported->key, reported);
+    }
+    list_remove(&reported->link);
+    list_push_back(&news->told, &reported->link);
+    reported->is = event->is;
+    reported->at_ns = fs_now_ns(news->fs);
+    for (struct list *link; (link = news->told.next) != &news->told;) {
+        struct told_name *oldest = container_of(link, struct told_name, link);
+        if (reported->at_ns - oldest->at_ns < TOLD_MS * 1000000ull)
+            break;
+        reported_free(news, oldest);
+    }
+}
+
+/* ---- one change ---- */
+
+void event_free(struct event *event)
+{
+    struct news *news = event->news;
+    if (event->timer != 0)
+        news->fs->face.cancel(news->fs->face.arg, event->timer);
+    if (map_get(&news->by_key, event->key) == event)
+        map_remove(&news->by_key, event->key);
+    if (event->before)
+        event->before->behind = event->behind;
+    if (event->behind)
+        event->behind->before = event->before;
+    list_remove(&event->link);
+    news->event_count--;
+    slice_free(event->key);
+    slice_free(event->went);
+    slice_free(event->other_name);
+    free(event);
+}
+
+static void event_classified(struct event *event)
+{
+    struct news *news = event->news;
+    if (event->left || event->arrived || event->written || event->changed) {
+        event->state = EVENT_KNOWN;
+    } else {
+        if (!event->check)
+            tell(news, event);
+        event_free(event);
+    }
+    news->config.ready(news->config.arg);
+}
+
+static struct stood state_from_read(int error, const struct seen *seen)
+{
+    struct stood is = {.kind = TOYSTORE_TOMBSTONE, .op = seen->op};
+    if (error == 0)
+        is = (struct stood){seen->kind, seen->op, seen->record_op, seen->file, seen->attributes};
+    return is;
+}
+
+static bool is_op(const struct stood *state, const struct toystore_op *op)
+{
+    return !op_none(op) && (op_equal(&state->op, op) || op_equal(&state->record_op, op));
+}
+
+static bool same_version(const struct stood *a, const struct stood *b)
+{
+    return a->kind == b->kind && op_equal(&a->op, &b->op) && op_equal(&a->record_op, &b->record_op);
+}
+
+/* Returns true if this mount made the change, which the kernel has then reported itself. Never true
+ * for a directory: this mount may finish another mount's rename (entries/rename_intent.c). */
+static bool is_own(const struct news *news, const struct stood *is)
+{
+    return is->kind != TOYSTORE_DIRECTORY && session_equal(&is->op, &news->session) &&
+           (op_none(&is->record_op) || session_equal(&is->record_op, &news->session));
+}
+
+static void classify(struct event *event)
+{
+    const struct stood *was = &event->was, *is = &event->is;
+    bool same_file = stands(was) && stands(is) && op_equal(&was->file, &is->file);
+    event->left = stands(was) && !same_file;
+    event->arrived = stands(is) && !same_file && !event->check;
+    if (!same_file)
+        return;
+    const struct toystore_attributes *a = &was->attributes, *b = &is->attributes;
+    bool directory = is->kind == TOYSTORE_DIRECTORY; /* its times only reflect its entries */
+    bool atime_set = a->atime_ns != b->atime_ns;     /* no write changes atime */
+    /* Other explicit times may hide a write, as those of `cp -p` do. */
+    bool touched = atime_set && b->atime_ns == b->mtime_ns && b->mtime_ns == b->ctime_ns;
+    event->written = !directory && (a->size != b->size || (a->mtime_ns != b->mtime_ns && !touched));
+    event->changed = (atime_set && !directory) || (a->mode & 07777) != (b->mode & 07777) ||
+                     a->uid != b->uid || a->gid != b->gid;
+}
+
+/* ---- directories: the location record shows whether and where one was renamed ---- */
+
+static void arrival_on_location(void *arg, int error, struct slice key,
+                                const struct toystore_op *version)
+{
+    struct event *event = arg;
+    (void)version;
+    event->came = error == 0 && key.size > 0;
+    event_classified(event);
+}
+
+static void check_arrival(struct event *event)
+{
+    if (event->arrived && event->is.kind == TOYSTORE_DIRECTORY)
+        home_of(event->news->fs, &event->is.file, arrival_on_location, event);
+    else
+        event_classified(event);
+}
+
+static void departure_on_location(void *arg, int error, struct slice key,
+                                  const struct toystore_op *version);
+
+/* Reads the location record again if the directory is not at its new name. It may be moving on, and
+ * a rename that takes over another's intent record is not notified. */
+static void departure_on_entry(void *arg, int error, const struct seen *seen)
+{
+    struct event *event = arg;
+    event->heard_ns = fs_now_ns(event->news->fs); /* restart the wait for the other half */
+    if (error == 0 && op_equal(&seen->file, &event->was.file))
+        check_arrival(event);
+    else
+        home_of(event->news->fs, &event->was.file, departure_on_location, event);
+}
+
+static void departure_on_location(void *arg, int error, struct slice key,
+                                  const struct toystore_op *version)
+{
+    struct event *event = arg;
+    if (error < 0 || key.size == 0 || slice_equal(key, event->key) ||
+        op_equal(version, &event->home)) {
+        check_arrival(event);
+        return;
+    }
+    event->home = *version;
+    slice_free(event->went);
+    event->went = slice_of(base_string(key), key.size);
+    glance(event->news->fs, event->went, 0, departure_on_entry, event);
+}
+
+/* ---- the watch on a file ends only with its last name ---- */
+
+/* A new file at the old name has erased the forwarding pointer, but the new name still records the
+ * rename. */
+static void other_name_on_seen(void *arg, int error, const struct seen *seen)
+{
+    struct event *event = arg;
+    struct came came;
+    if (error == 0 && op_equal(&seen->file, &event->was.file) &&
+        moves_came(blob_slice(seen->extra), &came) && !op_none(&came.copy_of))
+        event->went = slice_of(base_string(event->other_name), event->other_name.size);
+    check_arrival(event);
+}
+
+static void other_names_on_record(void *arg, const struct toystore_result *result)
+{
+    struct event *event = arg;
+    struct links_version version = {.file = event->was.file};
+    int error = links_take(&version, result);
+    event->survives = error < 0 && error != -ENOENT;
+    for (size_t i = 0; error == 0 && i < version.names.count && !event->other_name.data; i++) {
+        struct slice name = version.names.items[i].key;
+        if (slice_equal(name, event->key))
+            continue;
+        event->survives = true;
+        if (!file_name_is_bucket(name))
+            event->other_name = slice_of(base_string(name), name.size);
+    }
+    links_version_free(&version);
+    struct fs *fs = event->news->fs;
+    const struct inode *inode = inode_of_file(fs, &event->was.file);
+    if (event->other_name.data && inode && inode->seen.links <= 1)
+        glance(fs, event->other_name, 0, other_name_on_seen, event);
+    else
+        check_arrival(event);
+}
+
+/* ---- reading the entry ---- */
+
+static void event_read(void *arg);
+
+static void event_read_after(struct event *event, unsigned ms)
+{
+    struct fs *fs = event->news->fs;
+    event->state = EVENT_WAITS;
+    event->timer = fs->face.after(fs->face.arg, ms, event_read, event);
+}
+
+static void event_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct event *event = arg;
+    struct news *news = event->news;
+    struct came came = {0};
+    struct slice to;
+    bool answered = error == 0 || error == -ENOENT;
+    if (event->outdated) {
+        event_read(event);
+        return;
+    }
+    event->is = state_from_read(error, seen);
+    /* No entry before or now: it has been removed already, or is not visible yet. */
+    bool absent = answered && !stands(&event->was) && !stands(&event->is);
+    bool unchanged = absent || (answered && is_op(&event->is, &event->was.op));
+    unsigned reads_max = !absent ? READS_MAX : event->several ? 0 : READS_ABSENT_MAX;
+    if ((!answered || unchanged) && ++event->looks < reads_max) { /* not chosen yet */
+        event_read_after(event,
+                         (unsigned)min_u64((uint64_t)REREAD_MS << event->looks, REREAD_MS_MAX));
+        return;
+    }
+    const struct told_name *reported = told_of(news, event->key);
+    const struct stood *last = event->before ? &event->before->is : reported ? &reported->is : NULL;
+    if (event->check)
+        last = NULL;
+    if (last && is_op(last, &event->was.op))
+        event->was = *last;
+    if (answered && !unchanged && !(last && same_version(last, &event->is)) &&
+        !is_own(news, &event->is))
+        classify(event);
+    struct watched_file *watched = watched_get(news, &event->was.file);
+    if (event->check && watched)
+        watched->hops = event->left ? watched->hops + 1 : 0;
+    bool circles = event->check && watched && watched->hops > HOPS_MAX;
+    /* An unlink keeps the mark of the last arrival; a rename leaves none. */
+    bool unlinked = !stands(&event->is) && moves_came(blob_slice(seen->extra), &came);
+    if (event->left && !circles && !unlinked &&
+        moves_find(blob_slice(seen->extra), &event->was.file, &to))
+        event->went = slice_of(base_string(to), to.size);
+    if (event->arrived && event->is.kind != TOYSTORE_DIRECTORY)
+        event->came = moves_came(blob_slice(seen->extra), &came);
+    /* In the middle of a rename the file has two names too, but a link marks its name differently.
+     */
+    bool renamed = event->came && (came.replaces || !op_none(&came.copy_of));
+    event->linked = seen->links > 1 && !renamed;
+    if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
+        home_of(news->fs, &event->was.file, departure_on_location, event);
+    else if (event->left && watched && !event->went.data && !circles)
+        links_get(news->fs, &event->was.file, 0, other_names_on_record, event);
+    else
+        check_arrival(event);
+}
+
+static void event_read(void *arg)
+{
+    struct event *event = arg;
+    event->timer = 0;
+    event->outdated = false;
+    event->state = EVENT_LOOKS;
+    glance(event->news->fs, event->key, 0, event_on_read, event);
+}
+
+/* Inserts the event by its time, because notifications from different replicas arrive out of
+ * order. */
+static void insert_by_time(struct news *news, struct event *event)
+{
+    struct list *before = news->events.prev;
+    while (before != &news->events &&
+           container_of(before, struct event, link)->time_us > event->time_us)
+        before = before->prev;
+    list_push_back(before->next, &event->link);
+}
+
+static bool queue_has_space(struct news *news)
+{
+    bool has_space = news->event_count < EVENTS_WAIT_MAX;
+    if (!has_space && !news->full)
+        fs_log(news->fs, 1,
+               "other machines change watched files faster than the changes can be reported, so "
+               "inotify events are being dropped; rescan the watched directories");
+    news->full = !has_space;
+    return has_space;
+}
+
+void event_heard(struct news *news, struct slice key, uint64_t time_us,
+                 const struct toystore_op *op, const struct stood *was)
+{
+    const struct told_name *reported = told_of(news, key);
+    struct event *known = map_get(&news->by_key, key);
+    if ((reported && is_op(&reported->is, op)) || followed_of(news, key) == NULL)
+        return;
+    if (known && (known->state != EVENT_KNOWN || is_op(&known->is, op))) {
+        bool another = !op_equal(&known->op, op);
+        /* A file record may list a name before the entry exists, so the entry's own notification
+         * takes precedence. */
+        if (known->state != EVENT_KNOWN && known->was.kind == TOYSTORE_INTERNAL &&
+            was->kind != TOYSTORE_INTERNAL && !op_equal(&known->was.file, &was->file))
+            known->was = *was;
+        known->several = known->several || another;
+        known->outdated = known->outdated || (another && known->state == EVENT_LOOKS);
+        return; /* the pending read, or its repeat, covers this change */
+    }
+    if (!queue_has_space(news))
+        return;
+    struct event *event = base_alloc(sizeof *event);
+    *event = (struct event){.news = news,
+                            .key = slice_of(base_string(key), key.size),
+                            .time_us = time_us,
+                            .heard_ns = fs_now_ns(news->fs),
+                            .op = *op,
+                            .was = *was};
+    if (known) {
+        event->before = known;
+        known->behind = event;
+    }
+    insert_by_time(news, event);
+    map_put(&news->by_key, event->key, event);
+    news->event_count++;
+    event_read_after(event, HEAR_MS);
+}
+
+void event_check(struct news *news, struct slice key, const struct stood *was)
+{
+    struct event *event = base_alloc(sizeof *event);
+    *event = (struct event){
+        .news = news,
+        .key = slice_of(base_string(key), key.size),
+        .check = true,
+        .was = {.kind = was->kind, .file = was->file, .attributes = was->attributes}};
+    list_push_back(&news->events, &event->link);
+    news->event_count++;
+    event_read_after(event, 0);
+}
+
+void news_heard(struct news *news, const struct toystore_changed *changed)
+{
+    struct stood was = {.kind = changed->kind, .op = changed->was};
+    if (changed->attributes.flags & TOYSTORE_FLAG_MOVING)
+        return; /* a later step of a rename that has already been notified */
+    was.attributes = changed->attributes;
+    was.file = op_none(&changed->attributes.file) ? changed->was : changed->attributes.file;
+    event_heard(news, slice_from(changed->key), changed->time_us, &changed->op, &was);
+}
+
+void hear_free(struct news *news)
+{
+    LIST_EACH(link, &news->events)
+    event_free(container_of(link, struct event, link));
+    LIST_EACH(link, &news->told)
+    reported_free(news, container_of(link, struct told_name, link));
+    map_free(&news->by_key);
+    map_free(&news->told_by_key);
+}

@@ -1,0 +1,151 @@
+/* news_priv: declarations shared within this module. */
+#ifndef TOYSTORE_FS_NEWS_NEWS_PRIV_H
+#define TOYSTORE_FS_NEWS_NEWS_PRIV_H
+
+#include "inodes/inode.h"
+#include "changes/news.h"
+
+#include "base/list.h"
+#include "base/map.h"
+
+enum {
+    EVENTS_WAIT_MAX = 16384, /* further events are dropped */
+    HEAR_MS = 10,            /* delay before a read: earlier changes may be notified later */
+    MOVES_HERE_MS = 3000,    /* wait for a rename's other half, if its directory is followed */
+    MOVES_MS = 250,          /* if it may be followed */
+    MOVES_ALONE_MS = 20,     /* if such a wait has just been in vain */
+    TOLD_MS = 30000          /* the slowest replica notifies within this time */
+};
+
+/* The state of a directory entry. */
+struct stood {
+    enum toystore_kind kind; /* TOMBSTONE: no entry */
+    struct toystore_op op, record_op, file;
+    struct toystore_attributes attributes;
+};
+
+static inline bool stands(const struct stood *standing)
+{
+    return standing->kind != TOYSTORE_TOMBSTONE;
+}
+
+enum event_state {
+    EVENT_WAITS, /* for the read of its entry */
+    EVENT_LOOKS,
+    EVENT_KNOWN
+};
+
+/* A change of one directory entry. */
+struct event {
+    struct list link; /* in news->events, in the order of the changes */
+    struct news *news;
+    struct event *before, *behind; /* the previous and next queued events of this key */
+    struct slice key;              /* owned */
+    uint64_t time_us;              /* hybrid logical clock */
+    uint64_t heard_ns;
+    uint64_t timer;
+    unsigned looks;
+    struct toystore_op op; /* the first operation that was notified */
+    bool several;          /* other operations were notified since */
+    bool outdated;         /* one was notified during the read, which may miss it */
+    enum event_state state;
+    struct stood was, is;
+    /* Steps that remain to be taken: */
+    bool left, arrived, written, changed;
+    struct slice went;       /* owned: new key of the file that left; NULL: none, or unknown */
+    struct toystore_op home; /* version of the location record that gave `went` */
+    bool came;               /* the arrived file had another name before */
+    bool linked;             /* it still has another name: a hard link */
+    /* No change was reported: the name of a watched file is being checked (watched.c). Such an
+     * event concerns only that file, and is in no map. */
+    bool check;
+    bool survives;           /* a watched file that has left has other names */
+    struct slice other_name; /* owned: one of them; NULL: none is known */
+    bool unwanted;           /* not watched yet; a new watch may still need it */
+};
+
+/* The last reported state of a name. */
+struct told_name {
+    struct list link; /* in news->told, the oldest first */
+    struct slice key; /* owned */
+    struct stood is;
+    uint64_t at_ns;
+};
+
+/* A followed directory: we subscribe to its changes, because it or an entry in it is watched. */
+struct followed {
+    uint32_t events;  /* the directory's event mask; 0: only an entry is watched */
+    bool was_watched; /* `events` was not 0 before the last news_watched() */
+    int64_t since_ns; /* list it for changes since this time; 0: already listed */
+    bool still;       /* present in the last news_watched() */
+};
+
+struct news {
+    struct news_config config;
+    struct fs *fs;
+    uint64_t top; /* the node at the mount point */
+    struct list events;
+    size_t event_count;
+    struct map by_key; /* key -> its latest queued event */
+    struct list told;
+    struct map told_by_key;
+    struct map followed;   /* key prefix -> struct followed */
+    struct map files;      /* FILEID -> struct watched_file */
+    struct list unchecked; /* watched files that wait for a check */
+    uint64_t ask_timer, pump_timer;
+    uint64_t asked_ns;          /* when all subscriptions were last renewed; 0: renewal is due */
+    int64_t told_until_ns;      /* wall clock: all earlier changes have been notified */
+    uint64_t alone_ns;          /* when a wait for a rename's other half last timed out */
+    struct toystore_op session; /* this mount's session; the kernel reports its changes itself */
+    bool full;                  /* the queue is full, and that was logged */
+};
+
+/* A file or directory that has a watch of its own, or a directory above one. */
+struct watched_file {
+    uint32_t events;
+    /* Held. A watch pins neither the dentry nor the directories above it, and without their inodes
+     * the path of a change would be unknown once the kernel has shrunk its caches. */
+    struct inode *inode;
+    bool still;        /* present in the last news_watched() */
+    uint64_t named_ns; /* of the inode, when its names were last followed */
+    /* The rest is used for files only. */
+    struct list link;      /* in news->unchecked */
+    struct slice key;      /* owned: where the watcher believes it is; NULL: nowhere */
+    uint64_t moved_ns;     /* when `key` was set */
+    struct stood reported; /* the state that the watcher knows */
+    uint64_t reported_ns;
+    unsigned hops; /* renames that checks have followed without finding it */
+};
+
+/* ---- subscribe.c ---- */
+/* Returns the entry of `key`'s directory; NULL if that directory is not followed. */
+const struct followed *followed_of(const struct news *news, struct slice key);
+/* Returns the combined event mask of the watches on `key`'s directory and on the file itself. */
+uint32_t events_wanted(const struct news *news, struct slice key, const struct toystore_op *file);
+/* Follows the directory of a name that a watched file has got. */
+void follow_name(struct news *news, struct slice key);
+void follow_free(struct news *news);
+
+/* ---- watched.c ---- */
+struct watched_file *watched_get(const struct news *news, const struct toystore_op *file);
+/* Adds `events` to the entry of the inode, which is created if necessary, and marks it `still`. */
+struct watched_file *watched_add(struct news *news, struct inode *inode, uint32_t events);
+void watched_sweep(struct news *news); /* frees the entries that are not `still` */
+/* The file is at `key` now (NULL: nowhere), and is to be checked there. */
+void watched_move(struct news *news, struct watched_file *watched, struct slice key);
+/* Starts the checks that are possible now. */
+void watched_check(struct news *news);
+
+/* ---- classify.c ---- */
+/* Queues a notified change of `key`, whose previous state was `was`. A later read decides whether
+ * another mount made it. */
+void event_heard(struct news *news, struct slice key, uint64_t time_us,
+                 const struct toystore_op *op, const struct stood *was);
+/* Compares what is at `key` with `was`; see event->check. */
+void event_check(struct news *news, struct slice key, const struct stood *was);
+void event_free(struct event *event);
+struct told_name *told_of(const struct news *news, struct slice key);
+void tell(struct news *news, const struct event *event); /* records the event's state as reported */
+void hear_free(struct news *news);
+
+#endif

@@ -1,0 +1,445 @@
+/* The command line's connection to a node. It sends requests, including the file layer's through
+ * the store face, matches the replies, and runs timers. */
+#include "cli/client/remote_priv.h"
+
+#include "cli/client/dial.h"
+#include "cli/client/results.h"
+#include "store/backend_snapshot.h"
+
+#include "secret/guard.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { READ_SIZE = 1 << 18, ANSWER_WAIT_MS = 30000 /* unless something else is said */ };
+
+struct later {
+    struct list link;
+    uint64_t id, at_ns;
+    void (*fire)(void *arg);
+    void *arg;
+};
+
+static struct guard *guard; /* of all connections of this process */
+static bool refused;        /* see remote_refused */
+
+void remote_guard(struct guard *wanted)
+{
+    guard = wanted;
+}
+
+const char *remote_error(const struct remote *remote)
+{
+    return remote->error;
+}
+
+static uint64_t now_ns(void *arg)
+{
+    (void)arg;
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
+}
+
+static int64_t wall_ns(void *arg)
+{
+    (void)arg;
+    struct timespec t;
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
+}
+
+void remote_be_at(struct remote *remote, uint64_t at_us)
+{
+    remote->at_us = at_us;
+}
+
+uint64_t remote_at_us(const struct remote *remote)
+{
+    return remote->at_us;
+}
+
+bool remote_is_past(const struct remote *remote)
+{
+    return remote->at_us != 0;
+}
+
+void remote_be_patient(struct remote *remote, unsigned ms)
+{
+    remote->patience_ms = (int)ms;
+}
+
+void remote_be_strict(struct remote *remote)
+{
+    remote->strict = true;
+}
+
+/* ---- how long to wait ---- */
+
+static uint64_t give_up_ns; /* 0: never */
+
+void remote_give_up_after(unsigned ms)
+{
+    give_up_ns = now_ns(NULL) + ms * UINT64_C(1000000);
+}
+
+unsigned remote_left_ms(void)
+{
+    uint64_t now = now_ns(NULL);
+    return give_up_ns > now ? (unsigned)((give_up_ns - now) / 1000000) : 0;
+}
+
+/* ---- requests ---- */
+
+struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params)
+{
+    struct pending *pending = base_alloc(sizeof *pending);
+    pending->id = remote->ids++;
+    list_push_back(&remote->pending, &pending->link);
+    frame_request_head(&remote->out, pending->id, method);
+    buf_append(&remote->out, params.data, params.size);
+    return pending;
+}
+
+static void call_answered(struct pending *pending, const struct frame *frame)
+{
+    struct remote_result decoded;
+    remote_result_decode(frame, &decoded);
+    pending->done(pending->done_arg, &decoded.result);
+    remote_result_free(&decoded);
+}
+
+static int face_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
+                       void *done_arg)
+{
+    struct remote *remote = arg;
+    struct buf params = {0};
+    struct toystore_request asked = *request;
+    if (remote->strict)
+        asked.strict = 1;
+    if (asked.type == TOYSTORE_STAT) /* Call has neither this nor PART */
+        asked.type = TOYSTORE_GET;
+    if (asked.type == TOYSTORE_PART) {
+        asked.type = TOYSTORE_FETCH;
+        asked.after = asked.limit = 0;
+    }
+    if (remote->at_us != 0 && !past_request(&asked, remote->at_us))
+        return -EROFS;
+    remote_request_encode(&params, &asked);
+    if (params.size + 64 > FRAME_SIZE_MAX) {
+        buf_free(&params);
+        return -EINVAL;
+    }
+    struct pending *pending = remote_send(remote, METHOD_CALL, buf_slice(&params));
+    pending->answered = call_answered;
+    pending->done = done;
+    pending->done_arg = done_arg;
+    buf_free(&params);
+    return 0;
+}
+
+static struct toystore_op face_op_new(void *arg)
+{
+    struct remote *remote = arg;
+    return op_to_public((struct op_id){remote->session, ++remote->sequence});
+}
+
+static uint64_t face_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
+{
+    struct remote *remote = arg;
+    struct later *later = base_alloc(sizeof *later);
+    later->id = ++remote->timers;
+    later->at_ns = now_ns(NULL) + (uint64_t)ms * 1000000u;
+    later->fire = fire;
+    later->arg = fire_arg;
+    list_push_back(&remote->timers_set, &later->link);
+    return later->id;
+}
+
+static void face_cancel(void *arg, uint64_t timer)
+{
+    struct remote *remote = arg;
+    LIST_EACH(link, &remote->timers_set)
+    {
+        struct later *later = container_of(link, struct later, link);
+        if (later->id == timer) {
+            list_remove(link);
+            free(later);
+        }
+    }
+}
+
+static unsigned face_protocol(void *arg)
+{
+    const struct remote *remote = arg;
+    return remote->protocol;
+}
+
+struct store_face remote_face(struct remote *remote)
+{
+    return (struct store_face){.arg = remote,
+                               .submit = face_submit,
+                               .op_new = face_op_new,
+                               .after = face_after,
+                               .cancel = face_cancel,
+                               .now_ns = now_ns,
+                               .wall_ns = wall_ns,
+                               .protocol = face_protocol};
+}
+
+/* ---- bytes in and out ---- */
+
+bool remote_lost(struct remote *remote, const char *why)
+{
+    if (remote->error[0] == '\0')
+        snprintf(remote->error, sizeof remote->error, "%s", why);
+    return false;
+}
+
+bool remote_turned_away(struct remote *remote, const char *why)
+{
+    refused = true;
+    return remote_lost(remote, why);
+}
+
+/* What can be sent now: with a secret, once both have shown who they are. */
+static struct buf *to_send(struct remote *remote)
+{
+    if (remote->tls == NULL)
+        return &remote->out;
+    if (tls_ready(remote->tls) && remote->out.size > 0) {
+        if (!tls_write(remote->tls, buf_slice(&remote->out), &remote->sealed))
+            remote_lost(remote, "the connection cannot be encrypted");
+        remote->out.size = 0;
+    }
+    return &remote->sealed;
+}
+
+static bool write_some(struct remote *remote)
+{
+    struct buf *out = to_send(remote);
+    struct slice left = buf_slice(out);
+    ssize_t n = send(remote->fd, left.data + remote->sent, left.size - remote->sent, MSG_NOSIGNAL);
+    if (n < 0 && errno == EPIPE)
+        return remote_lost(remote, "the node closed the connection");
+    if (n < 0 && errno != EAGAIN && errno != EINTR)
+        return remote_lost(remote, strerror(errno));
+    remote->sent += n > 0 ? (size_t)n : 0;
+    if (remote->sent == out->size)
+        out->size = remote->sent = 0;
+    return true;
+}
+
+static bool take_frame(struct remote *remote, struct slice bytes)
+{
+    struct frame frame;
+    if (!frame_decode(bytes, &frame))
+        return remote_turned_away(
+            remote, "the node's reply is not MessagePack-RPC; is --node its RPC port?");
+    if (frame.type != FRAME_ANSWER)
+        return true;
+    LIST_EACH(link, &remote->pending)
+    {
+        struct pending *pending = container_of(link, struct pending, link);
+        if (pending->id != frame.id)
+            continue;
+        list_remove(link);
+        pending->answered(pending, &frame);
+        free(pending);
+        return true;
+    }
+    return true;
+}
+
+static bool take_frames(struct remote *remote)
+{
+    uint8_t *data = remote->in.blob->data;
+    size_t at = 0;
+    ssize_t size;
+    while ((size = frame_scan(&remote->scanner, slice_of(data + at, remote->in.size - at))) > 0) {
+        if (!take_frame(remote, slice_of(data + at, (size_t)size)))
+            return false;
+        at += (size_t)size;
+    }
+    if (size < 0)
+        return remote_turned_away(
+            remote, "the node's reply is not MessagePack-RPC; is --node its RPC port?");
+    memmove(data, data + at, remote->in.size - at);
+    remote->in.size -= at;
+    return true;
+}
+
+/* Appends to `in` what the bytes say. */
+static bool take_sealed(struct remote *remote, struct slice bytes)
+{
+    ssize_t got;
+    do {
+        buf_reserve(&remote->in, READ_SIZE);
+        got = tls_read(remote->tls, &bytes, remote->in.blob->data + remote->in.size, READ_SIZE,
+                       &remote->sealed);
+        remote->in.size += got > 0 ? (size_t)got : 0;
+    } while (got > 0 && tls_holds(remote->tls));
+    return got >= 0 ||
+           remote_turned_away(remote,
+                              "the node has another secret; give its secret with --secret-file");
+}
+
+static bool read_some(struct remote *remote)
+{
+    static uint8_t sealed[READ_SIZE];
+    buf_reserve(&remote->in, READ_SIZE);
+    uint8_t *to = remote->tls ? sealed : remote->in.blob->data + remote->in.size;
+    ssize_t n = read(remote->fd, to, READ_SIZE);
+    if (n < 0)
+        return errno == EAGAIN || errno == EINTR || remote_lost(remote, strerror(errno));
+    if (n == 0 && remote->tls && !tls_ready(remote->tls))
+        return remote_turned_away(
+            remote,
+            "the node has another secret, or none; check --secret-file and /etc/toystore/secret");
+    if (n == 0)
+        return remote_lost(remote, "the node closed the connection");
+    if (remote->tls == NULL)
+        remote->in.size += (size_t)n;
+    else if (!take_sealed(remote, slice_of(sealed, (size_t)n)))
+        return false;
+    return take_frames(remote);
+}
+
+static int answer_wait_ms(const struct remote *remote)
+{
+    return remote->patience_ms ? remote->patience_ms : ANSWER_WAIT_MS;
+}
+
+/* Fires what is due; returns how long poll may wait. */
+static int fire_timers(struct remote *remote)
+{
+    int wait = answer_wait_ms(remote);
+    LIST_EACH(link, &remote->timers_set)
+    {
+        struct later *later = container_of(link, struct later, link);
+        uint64_t now = now_ns(NULL);
+        if (later->at_ns > now) {
+            uint64_t ms = (later->at_ns - now) / 1000000u + 1;
+            wait = ms < (uint64_t)wait ? (int)ms : wait;
+            continue;
+        }
+        list_remove(link);
+        struct later due = *later;
+        free(later);
+        due.fire(due.arg);
+        return 0; /* the list may have changed: look again */
+    }
+    return wait;
+}
+
+bool remote_run(struct remote *remote, const bool *finished)
+{
+    while (!*finished) {
+        int wait = fire_timers(remote);
+        if (*finished)
+            break;
+        bool ends = give_up_ns != 0 && remote_left_ms() < (unsigned)wait;
+        wait = ends ? (int)remote_left_ms() : wait;
+        struct pollfd poller = {.fd = remote->fd, .events = POLLIN};
+        if (to_send(remote)->size > remote->sent)
+            poller.events |= POLLOUT;
+        int n = poll(&poller, 1, wait);
+        if (n < 0 && errno != EINTR)
+            return remote_lost(remote, strerror(errno));
+        if (n == 0 && (wait == answer_wait_ms(remote) || ends))
+            return remote_lost(remote, "the node does not answer");
+        if (n <= 0)
+            continue;
+        if ((poller.revents & POLLOUT) != 0 && !write_some(remote))
+            return false;
+        if ((poller.revents & (POLLIN | POLLHUP | POLLERR)) != 0 && !read_some(remote))
+            return false;
+    }
+    return true;
+}
+
+/* ---- one call, waited for ---- */
+
+struct waiting {
+    toystore_done_fn *seen;
+    void *arg;
+    bool finished;
+};
+
+static void waited_for(void *arg, const struct toystore_result *result)
+{
+    struct waiting *waiting = arg;
+    waiting->seen(waiting->arg, result);
+    waiting->finished = true;
+}
+
+bool remote_call(struct remote *remote, const struct toystore_request *request,
+                 toystore_done_fn *seen, void *arg)
+{
+    struct waiting waiting = {.seen = seen, .arg = arg};
+    int error = face_submit(remote, request, waited_for, &waiting);
+    if (error != 0)
+        return remote_lost(remote, error == -EROFS
+                                       ? "this request cannot be made in a snapshot"
+                                       : "the request is larger than the protocol allows");
+    return remote_run(remote, &waiting.finished);
+}
+
+/* ---- beginning and end ---- */
+
+static struct remote *open_with(const char *node, const struct guard *with, char *error,
+                                size_t error_size)
+{
+    int fd = dial_node(node, error, error_size);
+    if (fd < 0)
+        return NULL;
+    struct remote *remote = base_alloc(sizeof *remote);
+    remote->fd = fd;
+    list_init(&remote->pending);
+    list_init(&remote->timers_set);
+    remote->tls = with ? tls_new(with, false) : NULL;
+    if (remote->tls)
+        take_sealed(remote, slice_of(NULL, 0)); /* begins */
+    if (getrandom(remote->session.bytes, SESSION_SIZE, 0) != SESSION_SIZE ||
+        !remote_say_hello(remote)) {
+        snprintf(error, error_size, "%s: %s", node,
+                 remote->error[0] ? remote->error : "cannot get random numbers from the kernel");
+        remote_close(remote);
+        return NULL;
+    }
+    return remote;
+}
+
+bool remote_refused(void)
+{
+    return refused;
+}
+
+/* While a cluster gets its first secret some nodes have none yet. */
+struct remote *remote_open(const char *node, char *error, size_t error_size)
+{
+    refused = false;
+    struct remote *remote = open_with(node, guard, error, error_size);
+    if (remote == NULL && guard && guard_is_open(guard))
+        remote = open_with(node, NULL, error, error_size);
+    return remote;
+}
+
+void remote_close(struct remote *remote)
+{
+    while (!list_empty(&remote->pending))
+        free(container_of(list_pop_front(&remote->pending), struct pending, link));
+    while (!list_empty(&remote->timers_set))
+        free(container_of(list_pop_front(&remote->timers_set), struct later, link));
+    buf_free(&remote->in);
+    buf_free(&remote->out);
+    buf_free(&remote->sealed);
+    tls_free(remote->tls);
+    close(remote->fd);
+    free(remote);
+}

@@ -1,0 +1,46 @@
+/* remote_priv: the connection state that cli/client/remote.c shares with
+ * cli/client/remote_methods.c. */
+#ifndef TOYSTORE_FS_REMOTE_PRIV_H
+#define TOYSTORE_FS_REMOTE_PRIV_H
+
+#include "cli/client/remote.h"
+
+#include "base/list.h"
+#include "wire/frame.h"
+
+/* A request in flight, and the callback for its reply. */
+struct pending {
+    struct list link;
+    uint32_t id;
+    void (*answered)(struct pending *pending, const struct frame *frame);
+    toystore_done_fn *done;
+    void *done_arg;
+};
+
+struct remote {
+    int fd;
+    struct tls *tls;   /* NULL: the cluster has no secret */
+    struct buf sealed; /* `out` after encryption */
+    struct session session;
+    uint64_t sequence, timers;
+    uint32_t ids;
+    uint32_t protocol; /* the cluster's protocol version as of Hello */
+    struct buf in, out;
+    size_t sent; /* bytes of `out` that the socket has taken */
+    bool strict;
+    int patience_ms; /* see remote_be_patient(); 0: the default */
+    uint64_t at_us;  /* see remote_be_at() */
+    struct frame_scanner scanner;
+    struct list pending, timers_set;
+    char error[200];
+};
+
+/* Queues a request, which remote_run() sends. The caller sets the callback in the result. */
+struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params);
+/* These mark the connection as unusable, and return false. */
+bool remote_lost(struct remote *remote, const char *why);
+bool remote_turned_away(struct remote *remote, const char *why); /* a retry would not help */
+
+bool remote_say_hello(struct remote *remote);
+
+#endif

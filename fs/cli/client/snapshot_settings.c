@@ -1,0 +1,301 @@
+/* snapshot_settings: see snapshot_settings.h. The record is changed by a conditional put from here,
+ * so that this also works through a node of protocol version 4. */
+#include "cli/client/snapshot_settings.h"
+
+#include "cli/client/snapshot_time.h"
+#include "cli/parse/size.h"
+#include "rules/key.h"
+#include "store/snapshot.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { CONFLICTS_MAX = 50 };
+
+bool cluster_allows(struct cli *cli, enum protocol_allows feature)
+{
+    struct store_face face = remote_face(cli->remote);
+    return face.protocol(face.arg) >= (unsigned)feature;
+}
+
+bool cluster_must_allow(struct cli *cli, enum protocol_allows feature, const char *what)
+{
+    if (cluster_allows(cli, feature))
+        return true;
+    cli->exit_status =
+        cli_complain(what, "a member runs an older version of toystore; upgrade the members that "
+                           "toystore status -v lists under protocol_waits_for");
+    return false;
+}
+
+/* ---- reading ---- */
+
+struct fetch {
+    struct stored_settings *stored;
+    enum toystore_status status;
+    bool malformed;
+};
+
+static void fetch_on_result(void *arg, const struct toystore_result *result)
+{
+    struct fetch *fetch = arg;
+    fetch->status = result->status;
+    if (result->status != TOYSTORE_OK || result->version_count == 0)
+        return;
+    fetch->stored->version = result->versions[0].op;
+    fetch->malformed =
+        !history_settings_decode(slice_public(result->versions[0].value), &fetch->stored->settings);
+}
+
+/* Asking also makes the founder of a new cluster write its first settings. */
+static bool fetch_clocks(struct cli *cli, struct stored_settings *stored)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    bool alive = remote_report(cli->remote, "moments", slice_str(""), &status, &text);
+    json_t *report = alive && status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
+    const json_t *clock = json_object_get(report, "clock_us");
+    stored->wall_us = (uint64_t)json_integer_value(json_object_get(report, "now_us"));
+    stored->clock_us = clock != NULL ? (uint64_t)json_integer_value(clock) : stored->wall_us;
+    bool too_old = alive && status == TOYSTORE_INVALID; /* such a node keeps no history */
+    if (!alive)
+        cli->exit_status = cli_finish(cli, false);
+    else if (report == NULL && !too_old)
+        cli->exit_status = moments_say_unreadable(status, text);
+    free(text);
+    json_decref(report);
+    return report != NULL || too_old;
+}
+
+struct stored_settings *settings_fetch(struct cli *cli)
+{
+    struct fetch fetch = {.stored = base_alloc(sizeof *fetch.stored)};
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_HISTORY), .strict = 1};
+    struct history_settings *settings = &fetch.stored->settings;
+    history_settings_init(settings);
+    bool known = fetch_clocks(cli, fetch.stored);
+    if (known && !remote_call(cli->remote, &get, fetch_on_result, &fetch)) {
+        cli->exit_status = cli_finish(cli, false);
+        known = false;
+    } else if (known && (fetch.malformed ||
+                         (fetch.status != TOYSTORE_OK && fetch.status != TOYSTORE_NOT_FOUND))) {
+        cli->exit_status = cli_complain(
+            "the history settings", fetch.malformed ? "this version of toystore cannot read them"
+                                                    : toystore_status_meaning(fetch.status));
+        known = false;
+    }
+    if (!known) {
+        free(fetch.stored);
+        return NULL;
+    }
+    if (settings->generation == 0)
+        history_derive_listed(settings, fetch.stored->wall_us);
+    return fetch.stored;
+}
+
+/* ---- changing ---- */
+
+static void on_status(void *arg, const struct toystore_result *result)
+{
+    *(enum toystore_status *)arg = result->status;
+}
+
+static bool settings_write(struct cli *cli, const struct stored_settings *stored,
+                           enum toystore_status *ret_status)
+{
+    struct buf value = {0};
+    history_settings_encode(&stored->settings, &value);
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = cli_key(KEY_HISTORY),
+                                   .condition = TOYSTORE_IF_MATCH,
+                                   .match = &stored->version,
+                                   .match_count = stored->version.sequence != 0,
+                                   .exclusive = true,
+                                   .durable = true,
+                                   .kind = TOYSTORE_INTERNAL,
+                                   .value = slice_to_public(buf_slice(&value))};
+    bool alive = remote_call(cli->remote, &put, on_status, ret_status);
+    buf_free(&value);
+    return alive;
+}
+
+static void announce_on_result(void *arg, const struct toystore_result *result)
+{
+    if (result->status == TOYSTORE_OK && result->version_count > 0)
+        *(json_t **)arg =
+            json_loadb(result->versions[0].value.data, result->versions[0].value.size, 0, NULL);
+}
+
+json_t *settings_announce(struct cli *cli)
+{
+    struct buf value = {0};
+    json_t *nodes = NULL;
+    struct toystore_request request =
+        snapshot_request_of(&(struct snapshot_request){.action = SNAPSHOT_ANNOUNCE}, &value);
+    remote_call(cli->remote, &request, announce_on_result, &nodes);
+    buf_free(&value);
+    return nodes;
+}
+
+int settings_change(struct cli *cli, settings_change_fn *change, void *arg)
+{
+    enum toystore_status status = TOYSTORE_CONFLICT;
+    bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
+    for (unsigned tries = 0; status == TOYSTORE_CONFLICT && tries < CONFLICTS_MAX; tries++) {
+        struct stored_settings *stored = settings_fetch(cli);
+        if (stored == NULL)
+            return cli->exit_status;
+        /* The cluster may have reached protocol version 5 since this command has connected. */
+        sealed = sealed || stored->settings.generation != 0;
+        history_begin_edit(&stored->settings, sealed, stored->wall_us, 0);
+        bool changed = change(cli, stored, arg);
+        bool alive = !changed || settings_write(cli, stored, &status);
+        free(stored);
+        if (!changed)
+            return cli->exit_status;
+        if (!alive)
+            return cli_finish_put(cli, false);
+    }
+    if (status == TOYSTORE_OK && sealed) /* a node that misses this reads them within 10 s */
+        json_decref(settings_announce(cli));
+    cli_explain(cli, status, NULL);
+    return cli_exit_of(status);
+}
+
+/* ---- config history ---- */
+
+json_t *config_history_read(struct cli *cli)
+{
+    struct stored_settings *stored = settings_fetch(cli);
+    bool on = stored && stored->settings.minute_us != 0 && cluster_allows(cli, PROTOCOL_PAST);
+    json_t *value = stored != NULL ? json_string(on ? "on" : "off") : NULL;
+    free(stored);
+    return value;
+}
+
+static bool turn_on(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    struct history_settings *settings = &stored->settings;
+    if (settings->minute_us != 0) {
+        puts("history is on already");
+        cli->exit_status = EXIT_DONE;
+        return false;
+    }
+    history_turn_on(settings, stored->clock_us);
+    history_time_text(settings->minute_us, history_next_minute(settings, 0).time_us, arg);
+    return true;
+}
+
+static bool turn_off(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    struct history_settings *settings = &stored->settings;
+    (void)arg;
+    /* Without a record, the founder may be about to turn history on. */
+    if (settings->minute_us == 0 && stored->version.sequence != 0) {
+        puts("history is off already");
+        cli->exit_status = EXIT_DONE;
+        return false;
+    }
+    if (settings->name_count > 0) {
+        fputs("toystore: cannot turn history off, because named snapshots would be lost:", stderr);
+        for (size_t i = 0; i < settings->name_count; i++)
+            fprintf(stderr, "%s %s", i > 0 ? "," : "", settings->names[i].text);
+        fputs("; release each first with toystore snapshot --release NAME\n", stderr);
+        cli->exit_status = EXIT_NO;
+        return false;
+    }
+    history_turn_off(settings);
+    return true;
+}
+
+int config_history_change(struct cli *cli, const char *word)
+{
+    char first[SNAPSHOT_TEXT_SIZE] = "";
+    bool on = strcmp(word, "on") == 0;
+    if (!on && strcmp(word, "off") != 0) {
+        fprintf(stderr, "toystore: history is on or off, not %s\n", word);
+        return EXIT_USAGE;
+    }
+    if (on && !cluster_must_allow(cli, PROTOCOL_PAST, "cannot turn history on"))
+        return cli->exit_status;
+    int status = settings_change(cli, on ? turn_on : turn_off, first);
+    if (status == EXIT_DONE && first[0] != '\0')
+        fprintf(stderr, "toystore: the first automatic snapshot is taken at %s UTC\n", first);
+    return status;
+}
+
+/* ---- config retention ---- */
+
+json_t *config_retention_read(struct cli *cli)
+{
+    struct stored_settings *stored = settings_fetch(cli);
+    char text[SCHEDULE_TEXT_SIZE];
+    if (stored == NULL)
+        return NULL;
+    schedule_format(&stored->settings.schedule, text);
+    free(stored);
+    return json_string(text);
+}
+
+static bool set_schedule(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    const struct schedule *schedule = arg;
+    const struct history_settings *settings = &stored->settings;
+    if (history_set_schedule(&stored->settings, schedule) == HISTORY_DONE)
+        return true;
+    fprintf(stderr,
+            "toystore: this schedule keeps up to %llu snapshots, beside %zu named ones and %zu "
+            "holds, but the limit is %d snapshots; use longer intervals or shorter ages\n",
+            (unsigned long long)schedule_capacity(schedule), settings->name_count,
+            settings->hold_count, SNAPSHOTS_MAX);
+    cli->exit_status = EXIT_NO;
+    return false;
+}
+
+int config_retention_change(struct cli *cli, const char *word)
+{
+    struct schedule schedule;
+    const char *why = schedule_parse(word, &schedule);
+    if (why != NULL) {
+        fprintf(stderr, "toystore: invalid retention \"%s\": %s\n", word, why);
+        return EXIT_USAGE;
+    }
+    if (!cluster_must_allow(cli, PROTOCOL_SEALS, "cannot change the retention"))
+        return cli->exit_status;
+    return settings_change(cli, set_schedule, &schedule);
+}
+
+/* ---- config history-limit ---- */
+
+json_t *config_limit_read(struct cli *cli)
+{
+    struct stored_settings *stored = settings_fetch(cli);
+    if (stored == NULL)
+        return NULL;
+    uint64_t bytes = stored->settings.limit_bytes;
+    free(stored);
+    return bytes != 0 ? json_integer((json_int_t)bytes) : json_string("none");
+}
+
+static bool set_limit(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    (void)cli;
+    stored->settings.limit_bytes = *(const uint64_t *)arg;
+    return true;
+}
+
+int config_limit_change(struct cli *cli, const char *word)
+{
+    uint64_t bytes = 0;
+    bool none = strcmp(word, "none") == 0;
+    const char *why = none ? NULL : size_parse(word, &bytes);
+    if (why == NULL && !none && bytes == 0)
+        why = "use `none` for no limit, or `config retention none` for no automatic snapshots";
+    if (why != NULL) {
+        fprintf(stderr, "toystore: invalid size \"%s\": %s\n", word, why);
+        return EXIT_USAGE;
+    }
+    if (!cluster_must_allow(cli, PROTOCOL_SEALS, "cannot limit the space of snapshots"))
+        return cli->exit_status;
+    return settings_change(cli, set_limit, &bytes);
+}

@@ -1,0 +1,515 @@
+/* change: enters from toystore.c, leaves to a node by remote.h and to the terminal by watch.h. */
+#include "change.h"
+
+#include "cli/render.h"
+#include "cli/watch.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    DONE = 0,
+    NOT_WELL = 1,
+    WRONG = 2,
+    NO_NODE = 3,
+    UNKNOWN = 4,
+    POLL_MS = 250,
+    JOIN_S = 60,
+    LAST_ASK_MS = 2000
+};
+
+static void pause_a_little(void)
+{
+    struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
+    nanosleep(&pause, NULL);
+}
+
+static int64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static int lost(const char *node, const struct remote *remote)
+{
+    fprintf(stderr, "toystore: %s: %s\n", node, remote_error(remote));
+    return NO_NODE;
+}
+
+/* ---- status ---- */
+
+/* For people, on a terminal, one line; for who reads standard output all that the node knows, and
+ * the line on standard error. Programs that want JSON are told of what is the matter alone. */
+static void print_status(const struct health *health, const struct change_options *options)
+{
+    bool terminal = isatty(STDOUT_FILENO) && !options->json;
+    if (!health->alive || !health->status)
+        return;
+    if ((!terminal || options->verbose) && (options->json || !render(health->status)))
+        puts(health->status);
+    fflush(stdout);
+    if (terminal)
+        puts(health->verdict);
+    else if (!options->json)
+        fprintf(stderr, "toystore: %s\n", health->verdict);
+}
+
+static void say_all(const struct health *health)
+{
+    const char *key;
+    json_t *line;
+    json_object_foreach(health->troubles, key, line)
+        fprintf(stderr, "toystore: %s\n", json_string_value(line));
+    if (health->why[0] != 0)
+        fprintf(stderr, "toystore: %s\n", health->why);
+}
+
+/* What is left to do behind a change. */
+static void say_troubles(struct remote *remote)
+{
+    struct health health;
+    fflush(stdout);
+    health_ask(remote, &health);
+    health.why[0] = 0;
+    say_all(&health);
+    health_free(&health);
+}
+
+/* In a terminal a movement is watched to its end, below the status, and the verdict comes once more
+ * behind it; whoever does not want that has Ctrl-C and --no-wait. With --wait the status comes
+ * behind it. */
+int change_status(struct remote *remote, const char *node, const struct change_options *options)
+{
+    int64_t end = now_ms() + (options->wait ? remote_left_ms() : 0);
+    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
+    bool live = watch.terminal && !options->json && !options->wait && !options->no_wait;
+    bool printed = false;
+    struct health health;
+    for (;;) {
+        if (options->wait && remote_left_ms() < LAST_ASK_MS)
+            remote_give_up_after(LAST_ASK_MS); /* a node that is well gets to say so */
+        health_ask(remote, &health);
+        bool waits =
+            options->wait && (health.why[0] != 0 || health.ends) && !health.holds && now_ms() < end;
+        if (!health.alive || !(waits || (live && health.moves)))
+            break;
+        if (live && !printed)
+            print_status(&health, options);
+        printed = live;
+        if (!options->json)
+            watch_show(&watch, &health);
+        health_free(&health);
+        pause_a_little();
+    }
+    watch_end(&watch);
+    if (!printed)
+        print_status(&health, options);
+    else if (health.alive && health.status)
+        puts(health.verdict);
+    fflush(stdout);
+    bool well = health.why[0] == 0 && json_object_size(health.troubles) == 0;
+    int status = well ? DONE : NOT_WELL;
+    if (!health.alive || !health.status)
+        status = lost(node, remote);
+    else
+        say_all(&health);
+    health_free(&health);
+    return status;
+}
+
+/* ---- leave and remove ---- */
+
+static int refused(enum toystore_status status)
+{
+    switch (status) {
+    case TOYSTORE_NOT_FOUND:
+    case TOYSTORE_CONFLICT:
+        return NOT_WELL;
+    case TOYSTORE_INVALID:
+        return WRONG;
+    case TOYSTORE_INDETERMINATE:
+    case TOYSTORE_TIMEOUT: /* of a change that was passed on to a storage node */
+        return UNKNOWN;
+    default:
+        return NO_NODE;
+    }
+}
+
+static int ask(struct remote *remote, const char *node, const char *what, const char *member,
+               const struct change_options *options)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *message = NULL;
+    int result = DONE;
+    if (!remote_change(remote, what, member, options->force, options->accept_loss, &status,
+                       &message)) {
+        fprintf(stderr,
+                "toystore: %s: %s; the node may have accepted the change, and it is safe to repeat "
+                "the command\n",
+                node, remote_error(remote));
+        return UNKNOWN;
+    }
+    if (status != TOYSTORE_OK)
+        result = refused(status);
+    bool of_member = member[0] && strcmp(what, "copies") != 0;
+    if (message && message[0])
+        fprintf(stderr, "toystore: %s: %s\n", of_member ? member : node, message);
+    else if (result != DONE)
+        fprintf(stderr, "toystore: %s: %s\n", node, toystore_status_meaning(status));
+    free(message);
+    return result;
+}
+
+static bool has_left(const struct health *health)
+{
+    return strcmp(health->place, "left") == 0 || strcmp(health->place, "removed") == 0;
+}
+
+static bool has_joined(const struct health *health)
+{
+    return strcmp(health->place, "in") == 0 && !health->moves;
+}
+
+static bool is_settled(const struct health *health)
+{
+    return !health->moves;
+}
+
+/* The wish is durable and goes on without us: whoever loses the node may simply ask again. */
+static int watch_until(struct remote *remote, const char *node, const char *again,
+                       bool (*done)(const struct health *health))
+{
+    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
+    struct health health;
+    int status = DONE;
+    bool explained = false;
+    for (bool first = true;; first = false) {
+        if (!first)
+            pause_a_little();
+        health_ask(remote, &health);
+        watch_show(&watch, &health);
+        bool over = !health.alive || !health.status || done(&health);
+        if (over && (!health.alive || !health.status)) {
+            status = lost(node, remote);
+            fprintf(stderr,
+                    "toystore: the change was accepted and continues in the cluster; to follow it, "
+                    "run %s\n",
+                    again);
+        }
+        if (!over && !health.moves && health.why[0] != 0 && !explained) {
+            fprintf(stderr, "toystore: waiting: %s\n", health.why);
+            explained = true;
+        }
+        health_free(&health);
+        if (over)
+            break;
+    }
+    watch_end(&watch);
+    return status;
+}
+
+static json_t *ask_report(struct remote *remote, const char *what)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    bool alive = remote_report(remote, what, slice_str(""), &status, &text);
+    json_t *root = alive && status == TOYSTORE_OK ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    return root;
+}
+
+/* Who leaves gives away what it has, which needs the others. */
+static void say_who_is_away(const json_t *status)
+{
+    const json_t *absent = json_object_get(status, "absent");
+    for (size_t i = 0; i < json_array_size(absent); i++)
+        fprintf(stderr, "toystore: %s does not answer; the decommission may have to wait for it\n",
+                json_string_value(json_array_get(absent, i)));
+}
+
+/* Returns DONE to go ahead. Without a terminal, the warning that was printed has to do. */
+static int confirm(const char *question)
+{
+    char answer[16] = "";
+    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+        return DONE;
+    fprintf(stderr, "%s [y/N] ", question);
+    if (fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
+        return DONE;
+    fputs("toystore: nothing was changed\n", stderr);
+    return NOT_WELL;
+}
+
+static int cannot_check(const struct remote *remote, const char *node, const char *fact)
+{
+    const char *why = remote_error(remote);
+    fprintf(stderr, "toystore: %s: cannot find out %s: %s; nothing was changed\n", node, fact,
+            why[0] ? why : "the node is not in a cluster yet");
+    return NO_NODE;
+}
+
+/* Asks before a decommission that leaves too few nodes, because people mistake `leave` for a step
+ * of maintenance. Returns DONE to go ahead. */
+static int confirm_leave(struct remote *remote, const char *node)
+{
+    json_t *status = ask_report(remote, "status"), *ring = ask_report(remote, "ring");
+    bool known = status != NULL && ring != NULL;
+    json_t *layouts = json_object_get(ring, "layouts");
+    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
+    const char *place = json_string_value(json_object_get(status, "place"));
+    size_t members = json_array_size(json_object_get(newest, "members"));
+    json_int_t copies = json_integer_value(json_object_get(newest, "replicas"));
+    bool few = place && strcmp(place, "in") == 0 && members > 1 && (json_int_t)members <= copies;
+    say_who_is_away(status);
+    json_decref(status);
+    json_decref(ring);
+    if (!known)
+        return cannot_check(remote, node, "how many storage nodes would remain");
+    if (!few)
+        return DONE;
+    fprintf(stderr,
+            "toystore: this leaves %zu storage nodes for %lld copies: writes will stop if one more "
+            "fails. For maintenance, stop the node instead; it catches up when it returns.\n",
+            members - 1, (long long)copies);
+    return confirm("Decommission the node anyway?");
+}
+
+int change_leave(struct remote *remote, const char *node, const struct change_options *options)
+{
+    int status = confirm_leave(remote, node);
+    if (status == DONE)
+        status = ask(remote, node, "leave", "", options);
+    if (status == DONE && !options->no_wait)
+        status = watch_until(remote, node, "toystore leave", has_left);
+    if (status != DONE)
+        return status;
+    if (!options->no_wait)
+        puts(WORDING("The node is decommissioned: its data is on other nodes, and you can stop it.",
+                     "It has left: all that it had has another home, and it may be stopped."));
+    printf(WORDING("To make it a storage node again: toystore --node %s join\n",
+                   "To make it a storing member again: toystore --node %s join\n"),
+           node);
+    return DONE;
+}
+
+int change_join(struct remote *remote, const char *node, const struct change_options *options)
+{
+    int status = ask(remote, node, "join", "", options);
+    if (status != DONE || options->no_wait)
+        return status;
+    status = watch_until(remote, node, "toystore status --wait SECONDS", has_joined);
+    if (status == DONE)
+        puts(WORDING("The node is a storage node again, and the rebalance is complete.",
+                     "It is a storing member, and has taken its share."));
+    return status;
+}
+
+static bool is_called(const json_t *member, const char *word)
+{
+    const char *name = json_string_value(json_object_get(member, "name"));
+    const char *id = json_string_value(json_object_get(member, "id"));
+    return (name && strcmp(name, word) == 0) || (id && strcmp(id, word) == 0);
+}
+
+static bool listens_at(const json_t *member, const char *word)
+{
+    const char *host = json_string_value(json_object_get(member, "host"));
+    char address[300];
+    if (host == NULL || !json_is_true(json_object_get(member, "storing")))
+        return false;
+    snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
+             json_integer_value(json_object_get(member, "rpc_port")));
+    return strcmp(word, host) == 0 || strcmp(word, address) == 0;
+}
+
+/* A name or an id as it is; of an address, the id of the only member that is alive there. */
+static void name_newcomer(struct remote *remote, const char *word, char *ret, size_t size)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *body = NULL;
+    size_t index, found = 0;
+    json_t *member;
+    bool known = remote_report(remote, "members", slice_str(""), &status, &body);
+    json_t *root = known && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    snprintf(ret, size, "%s", word);
+    json_array_foreach(root, index, member)
+    {
+        const char *state = json_string_value(json_object_get(member, "state"));
+        const char *id = json_string_value(json_object_get(member, "id"));
+        if (listens_at(member, word) && state && strcmp(state, "alive") == 0 && id)
+            snprintf(ret, size, "%s", found++ == 0 ? id : word);
+    }
+    json_decref(root);
+    free(body);
+}
+
+/* Is it in the newest layout that the node knows? */
+static bool in_ring(struct remote *remote, const char *word, bool *ret_alive)
+{
+    char newcomer[300];
+    name_newcomer(remote, word, newcomer, sizeof newcomer);
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *body = NULL;
+    bool found = false;
+    size_t index;
+    *ret_alive = remote_report(remote, "ring", slice_str(""), &status, &body);
+    json_t *root = *ret_alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    json_t *layouts = json_object_get(root, "layouts"), *member;
+    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
+    json_array_foreach(json_object_get(newest, "members"), index, member) found =
+        found || is_called(member, newcomer);
+    json_decref(root);
+    free(body);
+    return found;
+}
+
+/* Refuses if NODE and NEW are the same member, which the node's plan of the removal shows. Before
+ * NEW has joined there may be no plan, as for the only member of a cluster. */
+static int may_replace(struct remote *remote, const char *member, const char *word, bool joined)
+{
+    char newcomer[300];
+    name_newcomer(remote, word, newcomer, sizeof newcomer);
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char change[300], *text = NULL;
+    json_t *root = NULL, *one;
+    int result = DONE;
+    size_t index;
+    snprintf(change, sizeof change, "remove %s", member);
+    if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
+        root = json_loads(text, 0, NULL);
+    if (status == TOYSTORE_NOT_FOUND) {
+        fprintf(stderr, "toystore: %s\n", text && text[0] ? text : "no such member");
+        result = NOT_WELL;
+    } else if (root == NULL && joined) {
+        fprintf(stderr, "toystore: cannot check that %s and %s are different members: %s\n", member,
+                word,
+                text && text[0]           ? text
+                : remote_error(remote)[0] ? remote_error(remote)
+                                          : toystore_status_meaning(status));
+        result = refused(status);
+    }
+    json_array_foreach(json_object_get(root, "members"), index, one)
+    {
+        bool goes = json_integer_value(json_object_get(one, "will_own")) == 0 &&
+                    json_integer_value(json_object_get(one, "owns")) != 0;
+        if (!goes || !is_called(one, newcomer))
+            continue;
+        fprintf(stderr,
+                "toystore: replace %s %s: both name the same member; use the ids from toystore "
+                "members\n",
+                member, word);
+        result = WRONG;
+    }
+    json_decref(root);
+    free(text);
+    return result;
+}
+
+static int wait_for(struct remote *remote, const char *node, const char *newcomer, int64_t end)
+{
+    bool alive = true, said = false;
+    while (!in_ring(remote, newcomer, &alive)) {
+        if (!alive)
+            return lost(node, remote);
+        if (now_ms() >= end) {
+            fprintf(stderr,
+                    "toystore: %s has not joined the ring; start it with --seed and an empty data "
+                    "directory\n",
+                    newcomer);
+            return NOT_WELL;
+        }
+        if (!said)
+            printf("waiting for %s to join\n", newcomer);
+        fflush(stdout);
+        said = true;
+        pause_a_little();
+    }
+    return DONE;
+}
+
+int change_replace(struct remote *remote, const char *node, const char *member,
+                   const char *newcomer, const struct change_options *options)
+{
+    int64_t end = now_ms() + (options->wait ? (int64_t)options->wait_s : JOIN_S) * 1000;
+    int status = may_replace(remote, member, newcomer, false);
+    if (status == DONE)
+        status = wait_for(remote, node, newcomer, end);
+    if (status == DONE)
+        status = may_replace(remote, member, newcomer, true); /* it may have the same name */
+    return status == DONE ? change_remove(remote, node, member, options) : status;
+}
+
+int change_remove(struct remote *remote, const char *node, const char *member,
+                  const struct change_options *options)
+{
+    int status = ask(remote, node, "remove", member, options);
+    if (status != DONE || options->no_wait)
+        return status;
+    status = watch_until(remote, node, "toystore status --wait SECONDS", is_settled);
+    if (status != DONE)
+        return status;
+    printf(WORDING("%s is removed, and the rebalance is complete.\n",
+                   "%s is removed, and nothing moves any more.\n"),
+           member);
+    say_troubles(remote);
+    return status;
+}
+
+/* ---- the number of copies ---- */
+
+static size_t copies_wanted; /* by this command */
+
+static bool has_copies(const struct health *health)
+{
+    return !health->moves && health->copies == copies_wanted;
+}
+
+/* Asks before going below three replicas. A current node refuses a change that would lose the
+ * quorum by itself, but an older one does not. Returns DONE to go ahead. */
+static int confirm_copies(struct remote *remote, const char *node, size_t copies)
+{
+    struct health health;
+    health_ask(remote, &health);
+    size_t now = health.copies;
+    health_free(&health);
+    if (copies == 0 || copies > 2)
+        return DONE;
+    if (now == 0)
+        return cannot_check(remote, node, "the present number of copies");
+    if (copies >= now)
+        return DONE;
+    if (health.down[0] != 0) {
+        fprintf(
+            stderr,
+            "toystore: cannot change copies to %zu while %s is down: some keys would lose their "
+            "quorum, and the change could not be undone; start or remove that member first\n",
+            copies, health.down);
+        return NOT_WELL;
+    }
+    fprintf(stderr, "toystore: %s\n",
+            copies == 1 ? "with one copy, a failed disk loses its files for good"
+                        : "with two copies, writes stop when a member fails");
+    return confirm("Continue?");
+}
+
+int change_copies(struct remote *remote, const char *node, const char *copies,
+                  const struct change_options *options)
+{
+    copies_wanted = strtoul(copies, NULL, 10);
+    int status = confirm_copies(remote, node, copies_wanted);
+    if (status == DONE)
+        status = ask(remote, node, "copies", copies, options);
+    if (status != DONE || options->no_wait)
+        return status;
+    status = watch_until(remote, node, "toystore status --wait SECONDS", has_copies);
+    if (status == DONE)
+        printf(
+            WORDING("The cluster now keeps %zu cop%s of each key, at most one per storage node.\n",
+                    "The cluster keeps %zu cop%s of everything, as far as it has members.\n"),
+            copies_wanted, copies_wanted == 1 ? "y" : "ies");
+    return status;
+}

@@ -1,0 +1,122 @@
+/* The commands that print a node's reports, and the entry points of those that change the cluster's
+ * membership (change.h) or repair it (repair.h). */
+#include "cli/client/lookup.h"
+#include "cli/render.h"
+#include "cli/cmd/repair.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { WORDS_SIZE = 1024 };
+
+/* ---- reports ---- */
+
+/* The report of a missing key succeeds and shows its tombstones, so the exit status comes from its
+ * field "found". Older nodes omit that field. */
+static enum toystore_status status_of_stat(const char *report)
+{
+    json_t *root = json_loads(report, JSON_ALLOW_NUL, NULL);
+    json_t *found = json_object_get(root, "found");
+    enum toystore_status status = json_is_false(found)  ? TOYSTORE_NOT_FOUND
+                                  : json_is_null(found) ? TOYSTORE_UNAVAILABLE
+                                                        : TOYSTORE_OK;
+    json_decref(root);
+    return status;
+}
+
+/* Gossip calls a member "left" after any clean stop. Readers would take that for a decommission. */
+static void print_members(const char *report)
+{
+    json_t *members = json_loads(report, 0, NULL), *member;
+    size_t index;
+    json_array_foreach(members, index, member)
+    {
+        const char *state = json_string_value(json_object_get(member, "state"));
+        if (state && strcmp(state, "left") == 0)
+            json_object_set_new(member, "state", json_string("stopped"));
+    }
+    char *text = members ? json_dumps(members, 0) : NULL;
+    if (text == NULL || !render(text))
+        puts(report);
+    free(text);
+    json_decref(members);
+}
+
+static int print_report(struct cli *cli, const char *what, const char *argument)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    bool alive = remote_report(cli->remote, what, slice_str(argument), &status, &text);
+    bool answered = alive && status == TOYSTORE_OK;
+    if (answered && !cli->json && strcmp(what, "members") == 0)
+        print_members(text);
+    else if (answered && (cli->json || !render(text)))
+        puts(text);
+    if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {
+        status = status_of_stat(text);
+        cli_explain(cli, status, NULL);
+    } else if (alive) {
+        cli_explain(cli, status, text);
+    }
+    free(text);
+    cli->exit_status = cli_exit_of(status);
+    return cli_finish(cli, alive);
+}
+
+int run_report(struct cli *cli)
+{
+    struct lookup found = {0};
+    const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    /* A top-level name is its own key. That includes .toystore, which holds the root's attributes.
+     */
+    if (strchr(path, '/') != NULL && !lookup_run(cli, LOOKUP_KEY, path, &found))
+        return lookup_fail(cli, path, &found);
+    int status = print_report(cli, cli->argv[0], found.key ? found.key : path);
+    lookup_free(&found);
+    return status;
+}
+
+/* The report "plan" takes the words of CHANGE as one argument. */
+int run_ring(struct cli *cli)
+{
+    char change[WORDS_SIZE] = "";
+    for (int i = 1; i < cli->argc; i++) {
+        size_t used = strlen(change);
+        snprintf(change + used, sizeof change - used, "%s%s", i > 1 ? " " : "", cli->argv[i]);
+    }
+    return print_report(cli, cli->plan ? "plan" : "ring", change);
+}
+
+int run_repair(struct cli *cli)
+{
+    return repair_run(cli->remote, cli->node, cli->json);
+}
+
+/* ---- status, leave, remove ---- */
+
+int run_status(struct cli *cli)
+{
+    cli->change.json = cli->json;
+    return change_status(cli->remote, cli->node, &cli->change);
+}
+
+int run_leave(struct cli *cli)
+{
+    return change_leave(cli->remote, cli->node, &cli->change);
+}
+
+int run_join(struct cli *cli)
+{
+    return change_join(cli->remote, cli->node, &cli->change);
+}
+
+int run_remove(struct cli *cli)
+{
+    return change_remove(cli->remote, cli->node, cli->argv[1], &cli->change);
+}
+
+int run_replace(struct cli *cli)
+{
+    return change_replace(cli->remote, cli->node, cli->argv[1], cli->argv[2], &cli->change);
+}

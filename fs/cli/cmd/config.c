@@ -1,0 +1,167 @@
+/* config: `toystore config` shows and changes the cluster's settings, one table row each. */
+#include "cli/cmd/quota.h"
+#include "cli/client/snapshot_settings.h"
+#include "rules/key.h"
+#include "wire/messages.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* ---- copies ---- */
+
+struct wanted_copies {
+    struct copies_setting setting; /* 0: never set */
+    enum toystore_status status;
+};
+
+static void copies_on_read(void *arg, const struct toystore_result *result)
+{
+    struct wanted_copies *wanted = arg;
+    wanted->status = result->status == TOYSTORE_NOT_FOUND ? TOYSTORE_OK : result->status;
+    if (result->status == TOYSTORE_OK &&
+        (result->version_count == 0 ||
+         !copies_setting_decode(slice_public(result->versions[0].value), &wanted->setting)))
+        wanted->status = TOYSTORE_INVALID;
+}
+
+/* Returns the last requested replication factor, or else the one from bootstrap. The layout may not
+ * have it yet. */
+static json_t *copies_read(struct cli *cli)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_COPIES), .strict = 1};
+    struct wanted_copies stored = {.status = TOYSTORE_UNAVAILABLE};
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    if (!remote_call(cli->remote, &get, copies_on_read, &stored) ||
+        !remote_report(cli->remote, "ring", slice_str(""), &status, &text)) {
+        cli->exit_status = cli_finish(cli, false);
+        return NULL;
+    }
+    if (stored.status != TOYSTORE_OK) {
+        free(text);
+        cli->exit_status = cli_complain("copies", toystore_status_meaning(stored.status));
+        return NULL;
+    }
+    json_t *ring = status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
+    json_t *layouts = json_object_get(ring, "layouts");
+    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
+    json_int_t now = json_integer_value(json_object_get(newest, "replicas"));
+    json_int_t members = (json_int_t)json_array_size(json_object_get(newest, "members"));
+    json_int_t wanted = stored.setting.copies != 0 ? (json_int_t)stored.setting.copies : now;
+    json_decref(ring);
+    free(text);
+    if (now == 0) {
+        cli->exit_status = cli_complain(cli->node, "this node is not in a cluster yet");
+        return NULL;
+    }
+    if (wanted != now)
+        fprintf(stderr, "toystore: the layout has %lld copies, and changes soon\n", (long long)now);
+    else if (members < wanted)
+        fprintf(stderr, "toystore: every key has %lld copies until more storage nodes join\n",
+                (long long)members);
+    return json_integer(wanted);
+}
+
+static int copies_change(struct cli *cli, const char *word)
+{
+    return change_copies(cli->remote, cli->node, word, &cli->change);
+}
+
+/* ---- quotas ---- */
+
+static int quotas_change(struct cli *cli, const char *word)
+{
+    (void)cli;
+    (void)word;
+    fputs("toystore: quota DIR SIZE sets a quota, and quota DIR none ends it\n", stderr);
+    return EXIT_USAGE;
+}
+
+/* Prints one line per quota. */
+static void print_quotas(const json_t *all)
+{
+    const json_t *one;
+    for (size_t i = 0; (one = json_array_get(all, i)) != NULL; i++) {
+        const json_t *path = json_object_get(one, "path");
+        json_int_t files = json_integer_value(json_object_get(one, "files"));
+        printf("quotas %s %lld", json_string_length(path) ? json_string_value(path) : "/",
+               (long long)json_integer_value(json_object_get(one, "bytes")));
+        if (files != 0)
+            printf(" %lld", (long long)files);
+        puts("");
+    }
+}
+
+/* ---- the table of settings ---- */
+
+static const struct setting {
+    const char *name;
+    json_t *(*read)(struct cli *cli); /* NULL after printing the cause */
+    int (*change)(struct cli *cli, const char *word);
+} settings[] = {
+    {"history", config_history_read, config_history_change},
+    {"copies", copies_read, copies_change},
+    {"quotas", quotas_read, quotas_change},
+    {"retention", config_retention_read, config_retention_change},
+    {"history-limit", config_limit_read, config_limit_change},
+};
+
+static const struct setting *find_setting(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(settings); i++)
+        if (strcmp(settings[i].name, name) == 0)
+            return &settings[i];
+    fprintf(stderr, "toystore: no such setting: %s. There are:", name);
+    for (size_t i = 0; i < ARRAY_COUNT(settings); i++)
+        fprintf(stderr, " %s", settings[i].name);
+    fputs("\n", stderr);
+    return NULL;
+}
+
+static void print(json_t *values, bool json)
+{
+    const char *name;
+    json_t *value;
+    if (json) {
+        json_dumpf(values, stdout, 0);
+        puts("");
+        return;
+    }
+    json_object_foreach(values, name, value)
+    {
+        if (json_is_integer(value))
+            printf("%s %lld\n", name, (long long)json_integer_value(value));
+        else if (json_is_array(value))
+            print_quotas(value);
+        else
+            printf("%s %s\n", name, json_string_value(value));
+    }
+}
+
+int run_config(struct cli *cli)
+{
+    const struct setting *one = cli->argc > 1 ? find_setting(cli->argv[1]) : NULL;
+    if (cli->argc > 1 && one == NULL)
+        return EXIT_USAGE;
+    if (cli->change.no_wait && (cli->argc < 3 || one->change != copies_change)) {
+        fputs("toystore: --no-wait goes with config copies N alone\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (cli->argc > 2)
+        return one->change(cli, cli->argv[2]);
+    json_t *values = json_object();
+    bool known = true;
+    for (size_t i = 0; known && i < ARRAY_COUNT(settings); i++) {
+        if (one != NULL && one != &settings[i])
+            continue;
+        json_t *value = settings[i].read(cli);
+        known = value != NULL;
+        if (known)
+            json_object_set_new(values, settings[i].name, value);
+    }
+    if (known)
+        print(values, cli->json);
+    json_decref(values);
+    return known ? EXIT_DONE : cli->exit_status;
+}

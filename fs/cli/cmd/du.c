@@ -1,0 +1,100 @@
+/* The command du: disk usage of a directory and of each subdirectory, counted by the nodes. */
+#include "base/json.h"
+#include "cli/client/lookup.h"
+
+#include "wire/messages.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { DU_WAIT_MS = 10 * 60 * 1000, DU_LINES_MAX = 8192 };
+
+struct du {
+    struct cli *cli;
+    const char *path;
+};
+
+static void print_line(uint64_t bytes, uint64_t files, uint64_t directories, const char *path,
+                       struct slice name)
+{
+    printf("%15llu %10llu %10llu  %s%s", (unsigned long long)bytes, (unsigned long long)files,
+           (unsigned long long)directories, path, path[0] && name.size ? "/" : "");
+    fwrite(name.data, 1, name.size, stdout);
+    puts(path[0] || name.size ? "" : "/");
+}
+
+static void print_table(const struct du *du, const struct sums *sums)
+{
+    struct cursor cursor = cursor_of(sums->lines.items);
+    struct sums_line line;
+    printf("%15s %10s %10s\n", "bytes", "files", "dirs");
+    print_line(sums->bytes, sums->files, sums->directories, du->path, slice_of(NULL, 0));
+    for (uint32_t i = 0; i < sums->lines.count && sums_line_read(&cursor, &line); i++)
+        print_line(line.bytes, line.files, line.directories, du->path, line.name);
+    if (sums->more)
+        printf("and %llu smaller directories\n", (unsigned long long)sums->more);
+}
+
+static void put_counts(struct json *json, uint64_t bytes, uint64_t files, uint64_t directories)
+{
+    json_u64(json, "bytes", bytes);
+    json_u64(json, "files", files);
+    json_u64(json, "directories", directories);
+}
+
+static void print_json(const struct sums *sums)
+{
+    struct buf out = {0};
+    struct json json = {.out = &out};
+    struct cursor cursor = cursor_of(sums->lines.items);
+    struct sums_line line;
+    json_open(&json, NULL, '{');
+    put_counts(&json, sums->bytes, sums->files, sums->directories);
+    json_open(&json, "below", '[');
+    for (uint32_t i = 0; i < sums->lines.count && sums_line_read(&cursor, &line); i++) {
+        json_open(&json, NULL, '{');
+        json_bytes(&json, "name", line.name);
+        put_counts(&json, line.bytes, line.files, line.directories);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    json_u64(&json, "more", sums->more);
+    json_close(&json, '}');
+    printf("%.*s\n", (int)out.size, (const char *)buf_slice(&out).data);
+    buf_free(&out);
+}
+
+static void du_on_sums(void *arg, const struct toystore_result *result)
+{
+    const struct du *du = arg;
+    struct cli *cli = du->cli;
+    struct sums sums;
+    cli->exit_status = cli_exit_of(result->status);
+    if (result->status == TOYSTORE_INVALID) /* an older node */
+        cli->exit_status = cli_complain(cli->node, "this node does not support du; upgrade it");
+    else if (result->status != TOYSTORE_OK)
+        cli_explain(cli, result->status, result->message);
+    else if (result->version_count == 0 ||
+             !sums_decode(slice_public(result->versions[0].value), &sums))
+        cli->exit_status = cli_complain(cli->node, "the node's reply is malformed");
+    else if (cli->json)
+        print_json(&sums);
+    else
+        print_table(du, &sums);
+}
+
+int run_du(struct cli *cli)
+{
+    struct du du = {.cli = cli, .path = cli->argc > 1 ? cli->argv[1] : ""};
+    struct lookup directory = {0};
+    if (du.path[0] != '\0' && !lookup_run(cli, LOOKUP_DIRECTORY, du.path, &directory))
+        return lookup_fail(cli, du.path, &directory);
+    remote_be_patient(cli->remote, DU_WAIT_MS);
+    struct toystore_request request = {.type = TOYSTORE_SUM,
+                                       .key = cli_key(directory.prefix ? directory.prefix : ""),
+                                       .limit = DU_LINES_MAX,
+                                       .deadline_ms = DU_WAIT_MS - 1000};
+    bool alive = remote_call(cli->remote, &request, du_on_sums, &du);
+    lookup_free(&directory);
+    return cli_finish(cli, alive);
+}

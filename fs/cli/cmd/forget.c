@@ -1,0 +1,328 @@
+/* forget: `toystore history --forget PATH` (PROTOCOL 12).
+ *
+ * Collects every file that a snapshot shows at the path, and enters the files in the history
+ * settings. Their old versions then leave all snapshots, under whichever name. The command waits
+ * until every storage node has erased them from its disk, and otherwise says what remains. */
+#include "cli/client/file_version.h"
+#include "cli/client/snapshot_settings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define SECOND_US 1000000ull
+enum {
+    RECLAIM_S = 8,        /* a mount deletes the chunks that it has replaced within this time */
+    OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
+    ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
+    POLL_US = 300000,
+    BURIAL_POLLS = 10, /* a file's record is deleted shortly after its last name */
+    PURGES_MAX = 2,
+    POLLS_MAX = 2000
+};
+
+struct forget {
+    struct file_version now;
+    struct forgotten list[SNAPSHOT_FORGOTTEN_MAX]; /* until_us is relative to the time of entry */
+    size_t count;
+    bool too_many, was_directory, has_old_version, history_is_off;
+    bool stays;      /* one of the files has contents now, at this path or another */
+    uint64_t serial; /* of the settings, once it is entered */
+    struct file_version
+        deleted[SNAPSHOTS_MAX + 1]; /* a version of each deleted file with a record */
+    size_t deleted_count;
+};
+
+static struct forgotten *find(struct forget *forget, const struct op_id *id)
+{
+    for (size_t i = 0; i < forget->count; i++)
+        if (op_id_equal(&forget->list[i].id, id))
+            return &forget->list[i];
+    return NULL;
+}
+
+static void add(struct forget *forget, struct forgotten item)
+{
+    if (item.id.sequence == 0 || find(forget, &item.id) != NULL)
+        return;
+    forget->too_many = forget->too_many || forget->count == SNAPSHOT_FORGOTTEN_MAX;
+    if (!forget->too_many)
+        forget->list[forget->count++] = item;
+}
+
+/* A file with a record may live on under any name. It stays in the snapshots that show it as it is
+ * now. UINT64_MAX stands for the time of entry. */
+static bool add_file_with_record(struct cli *cli, struct forget *forget,
+                                 const struct stored_settings *stored,
+                                 const struct file_version *old)
+{
+    const struct history_settings *settings = &stored->settings;
+    const struct op_id id = op_from_public(old->attributes.file), *file = &id;
+    struct file_version now, then;
+    struct forgotten item = {id, OPEN_S * SECOND_US, UINT64_MAX};
+    bool unlinked = forget->now.state == VERSION_ABSENT && !forget->now.renamed;
+    for (unsigned polls = 0;; polls++) {
+        if (!file_record_at(cli, file, 0, &now))
+            return false;
+        if (now.state == VERSION_ABSENT || !unlinked || polls == BURIAL_POLLS)
+            break;
+        usleep(POLL_US);
+    }
+    if (now.state == VERSION_ABSENT) {
+        forget->deleted[forget->deleted_count++] = *old;
+    } else {
+        uint64_t age_us = stored->wall_us - min_u64(stored->wall_us, now.changed_us);
+        if (age_us < RECLAIM_S * SECOND_US)
+            usleep((useconds_t)(RECLAIM_S * SECOND_US - age_us));
+        forget->stays = true;
+        item.until_us = 0;
+    }
+    for (size_t i = settings->snapshot_count; now.state == VERSION_PRESENT && i-- > 0;) {
+        if (settings->snapshots[i].state != SNAPSHOT_SEALED)
+            continue;
+        if (!file_record_at(cli, file, settings->snapshots[i].time_us, &then))
+            return false;
+        if (then.state == VERSION_PRESENT && op_id_equal(&then.record_op, &now.record_op))
+            item.visible_from_us = settings->snapshots[i].at_us;
+        else if (then.state != VERSION_EXPIRED)
+            break;
+    }
+    struct forgotten *known = find(forget, file);
+    if (known != NULL)
+        *known = item;
+    add(forget, item);
+    return true;
+}
+
+static bool collect_at(struct cli *cli, struct forget *forget, const struct stored_settings *stored,
+                       uint64_t time_us)
+{
+    struct file_version then;
+    if (!file_version_at(cli, cli->argv[1], time_us, &then))
+        return false;
+    if (then.state != VERSION_PRESENT)
+        return true;
+    struct op_id file = op_from_public(then.attributes.file);
+    bool same_name =
+        forget->now.state == VERSION_PRESENT && op_id_equal(&then.name_op, &forget->now.name_op);
+    forget->was_directory = forget->was_directory || then.kind == TOYSTORE_DIRECTORY;
+    if (same_name && op_id_equal(&then.record_op, &forget->now.record_op))
+        return true;
+    forget->has_old_version = true;
+    const struct forgotten *known = find(forget, &file);
+    if (then.record_op.sequence != 0 && (known == NULL || known->visible_from_us == 1) &&
+        !add_file_with_record(cli, forget, stored, &then))
+        return false;
+    add(forget, (struct forgotten){.id = file, .visible_from_us = 1});
+    /* Protocol version 4 matches versions, not files. So do the copies that it has made. */
+    if (!same_name && !cluster_allows(cli, PROTOCOL_SEALS))
+        add(forget, (struct forgotten){.id = then.name_op});
+    add(forget, (struct forgotten){.id = then.record_op});
+    return true;
+}
+
+static bool collect(struct cli *cli, struct forget *forget)
+{
+    struct stored_settings *stored = settings_fetch(cli);
+    bool known = stored != NULL && file_version_at(cli, cli->argv[1], 0, &forget->now);
+    for (size_t i = 0; known && i < stored->settings.snapshot_count; i++)
+        if (stored->settings.snapshots[i].state == SNAPSHOT_SEALED)
+            known = collect_at(cli, forget, stored, stored->settings.snapshots[i].time_us);
+    /* The last minute may not be listed yet; a read of it waits for that. */
+    uint64_t minute_us = known ? stored->settings.minute_us : 0;
+    forget->history_is_off = minute_us == 0;
+    if (minute_us != 0)
+        known = collect_at(cli, forget, stored, stored->wall_us / minute_us * minute_us);
+    forget->stays = forget->stays || forget->now.state == VERSION_PRESENT || forget->now.renamed;
+    free(stored);
+    return known;
+}
+
+static bool enter(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    struct forget *forget = arg;
+    struct history_settings *settings = &stored->settings;
+    uint64_t oldest_us = stored->clock_us - min_u64(stored->clock_us, ENTRY_KEPT_S * SECOND_US);
+    size_t kept = 0;
+    if (settings->snapshot_count > 0)
+        oldest_us = min_u64(oldest_us, settings->snapshots[0].at_us);
+    for (size_t i = 0; i < settings->forgotten_count; i++)
+        if (settings->forgotten[i].until_us >= oldest_us)
+            settings->forgotten[kept++] = settings->forgotten[i];
+    if (forget->too_many || kept + forget->count > SNAPSHOT_FORGOTTEN_MAX) {
+        cli_complain(cli->argv[1], "the list of forgotten versions is full; `toystore config "
+                                   "history off` erases all snapshots");
+        cli->exit_status = EXIT_NO;
+        return false;
+    }
+    for (size_t i = 0; i < forget->count; i++) {
+        struct forgotten item = forget->list[i];
+        item.until_us += stored->clock_us;
+        item.visible_from_us = min_u64(item.visible_from_us, item.until_us);
+        settings->forgotten[kept++] = item;
+    }
+    settings->forgotten_count = kept;
+    forget->serial = ++settings->forget_serial;
+    return true;
+}
+
+/* ---- the disks ---- */
+
+static const char *text_of(const json_t *node, const char *key)
+{
+    const char *text = json_string_value(json_object_get(node, key));
+    return text != NULL ? text : "";
+}
+
+static bool has_purged(const json_t *node, uint64_t serial)
+{
+    return (uint64_t)json_integer_value(json_object_get(node, "purged_serial")) >= serial;
+}
+
+static bool is_working(const json_t *node, uint64_t serial)
+{
+    return json_is_true(json_object_get(node, "answered")) && !has_purged(node, serial) &&
+           text_of(node, "remains")[0] == '\0';
+}
+
+/* Prints what remains on each node. Returns true if nothing does. */
+static bool report_remains(const json_t *nodes, uint64_t serial)
+{
+    const json_t *node;
+    size_t i;
+    bool clean = nodes != NULL;
+    if (nodes == NULL)
+        fputs("toystore: no snapshot shows the old versions any more, but the storage nodes cannot "
+              "be asked whether they have erased them; see toystore status\n",
+              stderr);
+    json_array_foreach(nodes, i, node)
+    {
+        const char *why = !json_is_true(json_object_get(node, "answered"))
+                              ? "it does not answer, and erases them when it is back"
+                          : is_working(node, serial) ? "it is still compacting its database"
+                                                     : text_of(node, "remains");
+        if (why[0] != '\0')
+            fprintf(stderr, "toystore: old versions remain on the disk of %s: %s\n",
+                    text_of(node, "name"), why);
+        clean = clean && why[0] == '\0';
+    }
+    return clean;
+}
+
+static bool wait_for_disks(struct cli *cli, uint64_t serial)
+{
+    for (unsigned polls = 1;; polls++) {
+        json_t *nodes = settings_announce(cli);
+        const json_t *node;
+        size_t i, working = 0;
+        json_array_foreach(nodes, i, node)
+        {
+            working += is_working(node, serial);
+        }
+        bool clean = (working == 0 || polls == POLLS_MAX) && report_remains(nodes, serial);
+        json_decref(nodes);
+        if (working == 0 || polls == POLLS_MAX)
+            return clean;
+        usleep(POLL_US);
+    }
+}
+
+/* Sets *ret_remain to whether a deleted file still has chunks, which no snapshot keeps any more. */
+static bool chunks_remain(struct cli *cli, const struct forget *forget, bool *ret_remain)
+{
+    *ret_remain = false;
+    for (size_t i = 0; i < forget->deleted_count && !*ret_remain; i++)
+        if (!file_piece_exists(cli, &forget->deleted[i], ret_remain))
+            return false;
+    return true;
+}
+
+static bool ask_purge_again(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    struct forget *forget = arg;
+    (void)cli;
+    forget->serial = ++stored->settings.forget_serial;
+    return true;
+}
+
+/* Whoever deletes a file deletes its chunks later, so a purge may come too early for them. */
+static int erase(struct cli *cli, struct forget *forget)
+{
+    bool remain = false;
+    for (unsigned purges = 1; wait_for_disks(cli, forget->serial); purges++) {
+        if (!chunks_remain(cli, forget, &remain))
+            return cli->exit_status;
+        if (!remain)
+            return EXIT_DONE;
+        if (purges == PURGES_MAX) {
+            fputs(
+                "toystore: the deleted file's data remains on the disks, because a mount still "
+                "has it open or has not finished deleting it; close it, and repeat this command\n",
+                stderr);
+            break;
+        }
+        sleep(RECLAIM_S);
+        int status = settings_change(cli, ask_purge_again, forget);
+        if (status != EXIT_DONE)
+            return status;
+    }
+    return EXIT_NO;
+}
+
+static int say_no_old_version(struct cli *cli, const struct forget *forget, bool compacted)
+{
+    char why[300];
+    snprintf(
+        why, sizeof why, "%s%s",
+        forget->now.state == VERSION_PRESENT
+            ? "no snapshot has an old version, and the current contents are not erased; delete "
+              "or replace the file first"
+            : "no snapshot has a file at this path",
+        compacted ? " (the databases were compacted, so they hold no earlier contents)" : "");
+    cli_complain(cli->argv[1], why);
+    return EXIT_NO;
+}
+
+static int forget_collected(struct cli *cli, struct forget *forget)
+{
+    bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
+    if (forget->was_directory) {
+        cli_complain(cli->argv[1], "this was a directory; forget its files one by one");
+        return EXIT_NO;
+    }
+    /* A version that no snapshot has shown may still be in the logs of the databases. A path that
+     * nothing is known of is more likely mistyped, and not worth a compaction. */
+    bool known = forget->now.name_op.sequence != 0 || forget->history_is_off;
+    if (!forget->has_old_version && (!sealed || !known))
+        return say_no_old_version(cli, forget, false);
+    if (sealed && forget->deleted_count > 0)
+        sleep(RECLAIM_S);
+    int status = settings_change(cli, enter, forget);
+    if (status != EXIT_DONE)
+        return status;
+    if (!sealed) {
+        fputs(
+            "toystore: the old versions leave the snapshots within half a minute. A member runs an "
+            "older version of toystore, so they remain under earlier names of a small file, and "
+            "in the logs of the databases\n",
+            stderr);
+        return EXIT_DONE;
+    }
+    status = erase(cli, forget);
+    if (status != EXIT_DONE)
+        return status;
+    if (!forget->has_old_version)
+        return say_no_old_version(cli, forget, true);
+    fprintf(stderr, "toystore: the old versions are erased from all snapshots and disks%s\n",
+            forget->stays ? "; if the file still exists under any name, its current contents stay"
+                          : "");
+    return EXIT_DONE;
+}
+
+int run_forget(struct cli *cli)
+{
+    struct forget *forget = base_alloc(sizeof *forget);
+    int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->exit_status;
+    free(forget);
+    return status;
+}

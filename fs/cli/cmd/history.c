@@ -1,0 +1,182 @@
+/* history: `toystore history` lists the snapshots, or the versions that they have of one path.
+ * Piped output and JSON are released formats; a terminal also gets the time zone and the space in
+ * use. */
+#include "cli/client/file_version.h"
+#include "cli/client/snapshot_time.h"
+#include "cli/client/snapshot_settings.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static uint64_t number_of(const json_t *object, const char *key)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, key));
+}
+
+static void print_json(const json_t *value)
+{
+    json_dumpf(value, stdout, 0);
+    puts("");
+}
+
+/* ---- the snapshots ---- */
+
+static const char *size_text(uint64_t bytes, char ret[24])
+{
+    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB"};
+    double size = (double)bytes / 1024;
+    size_t unit = 0;
+    for (; size >= 1000 && unit + 1 < ARRAY_COUNT(units); unit++)
+        size /= 1024;
+    snprintf(ret, 24, size < 10 && bytes > 0 ? "%.1f %s" : "%.0f %s", size, units[unit]);
+    return ret;
+}
+
+static void print_space(const json_t *report)
+{
+    const json_t *named;
+    char all[24], own[24];
+    size_t i;
+    if (json_object_get(report, "bytes") == NULL) /* this member stores nothing, or is older */
+        return;
+    printf("\nSnapshots keep about %s of deleted and replaced data, before replication.\n",
+           size_text(number_of(report, "bytes"), all));
+    json_array_foreach(json_object_get(report, "named"), i, named)
+    {
+        printf("Releasing %s would free about %s", text_of(named, "name"),
+               size_text(number_of(named, "exclusive_bytes"), own));
+        if (number_of(named, "bytes") > number_of(named, "exclusive_bytes"))
+            printf(", and %s more once other snapshots are gone",
+                   size_text(number_of(named, "bytes") - number_of(named, "exclusive_bytes"), all));
+        puts(".");
+    }
+}
+
+static void print_snapshots(const json_t *report, bool terminal)
+{
+    const json_t *snapshot, *name;
+    size_t i, j;
+    json_array_foreach(json_object_get(report, "moments"), i, snapshot)
+    {
+        printf("%s%s", text_of(snapshot, "time"), terminal ? " UTC" : "");
+        json_array_foreach(json_object_get(snapshot, "names"), j, name)
+        {
+            printf("  %s", json_string_value(name));
+        }
+        puts("");
+    }
+    if (terminal)
+        print_space(report);
+}
+
+/* ---- the versions of a path ---- */
+
+static bool same_version(const struct file_version *a, const struct file_version *b)
+{
+    struct op_id file = op_from_public(a->attributes.file);
+    struct op_id other = op_from_public(b->attributes.file);
+    return a->state == b->state &&
+           (a->state != VERSION_PRESENT ||
+            (a->kind == b->kind && a->attributes.size == b->attributes.size &&
+             a->attributes.mtime_ns == b->attributes.mtime_ns && op_id_equal(&file, &other)));
+}
+
+static json_t *version_json(const json_t *snapshot, const struct file_version *version)
+{
+    const char *kind = version->state == VERSION_ABSENT      ? "nothing"
+                       : version->state == VERSION_LOST      ? "lost"
+                       : version->kind == TOYSTORE_DIRECTORY ? "directory"
+                                                             : "file";
+    return json_pack("{s:O, s:O, s:s, s:I}", "time", json_object_get(snapshot, "time"), "us",
+                     json_object_get(snapshot, "us"), "kind", kind, "size",
+                     (json_int_t)version->attributes.size);
+}
+
+static void print_version(const json_t *snapshot, const struct file_version *version)
+{
+    printf("%s%s  ", text_of(snapshot, "time"), isatty(STDOUT_FILENO) ? " UTC" : "");
+    if (version->state == VERSION_ABSENT)
+        puts("nothing");
+    else if (version->state == VERSION_LOST)
+        puts("was not kept");
+    else if (version->kind == TOYSTORE_DIRECTORY)
+        puts("a directory");
+    else
+        printf("%llu bytes\n", (unsigned long long)version->attributes.size);
+}
+
+static int list_versions(struct cli *cli, const json_t *snapshots)
+{
+    struct file_version before = {.state = VERSION_ABSENT}, version;
+    json_t *versions = json_array();
+    const json_t *snapshot;
+    size_t i;
+    json_array_foreach(snapshots, i, snapshot)
+    {
+        if (!file_version_at(cli, cli->argv[1], number_of(snapshot, "us"), &version)) {
+            json_decref(versions);
+            return cli->exit_status;
+        }
+        if (version.state == VERSION_EXPIRED || same_version(&version, &before))
+            continue;
+        if (!cli->json)
+            print_version(snapshot, &version);
+        json_array_append_new(versions, version_json(snapshot, &version));
+        before = version;
+    }
+    bool none = json_array_size(versions) == 0;
+    if (cli->json)
+        print_json(versions);
+    json_decref(versions);
+    if (none)
+        cli_complain(cli->argv[1], "no snapshot has a file at this path");
+    return none ? EXIT_NO : EXIT_DONE;
+}
+
+/* ---- the command ---- */
+
+static bool acknowledge(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    bool warned = stored->settings.expired_early.count != 0;
+    (void)arg;
+    stored->settings.expired_early.count = 0;
+    if (!warned)
+        fputs("toystore: there is no warning about expired snapshots\n", stderr);
+    cli->exit_status = EXIT_DONE;
+    return warned;
+}
+
+int run_history(struct cli *cli)
+{
+    if ((cli->acknowledge && (cli->forget || cli->argc > 1)) || (cli->forget && cli->argc == 1)) {
+        fputs("toystore: --forget needs a path, and --acknowledge takes none\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (cli->acknowledge)
+        return settings_change(cli, acknowledge, NULL);
+    if (cli->forget && cluster_allows(cli, PROTOCOL_SEALS)) /* also with history off */
+        return run_forget(cli);
+    json_t *report = moments_ask(cli);
+    if (report == NULL)
+        return cli->exit_status;
+    const json_t *snapshots = json_object_get(report, "moments");
+    int status = EXIT_DONE;
+    if (cli->forget)
+        status = run_forget(cli);
+    else if (cli->argc > 1)
+        status = list_versions(cli, snapshots);
+    else if (cli->json)
+        print_json(snapshots);
+    else
+        print_snapshots(report, isatty(STDOUT_FILENO));
+    if (cli->argc == 1 && json_array_size(snapshots) == 0)
+        moment_say_none();
+    json_decref(report);
+    return status;
+}

@@ -1,0 +1,398 @@
+/* The command quota (PROTOCOL 15). All quotas are in one record of the cluster's settings, which
+ * is changed by a conditional put. Mounts read that record and enforce the limits. */
+#include "cli/cmd/quota.h"
+
+#include "cli/client/lookup.h"
+#include "cli/parse/size.h"
+#include "rules/key.h"
+#include "wire/messages.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { QUOTAS_MAX = 1000, TRIES_MAX = 10, COUNT_WAIT_MS = 10 * 60 * 1000 };
+
+/* The record as it was read; items borrow from `value`. */
+struct list {
+    enum toystore_status status;
+    struct toystore_op op; /* its version; unset if there is no record */
+    struct blob *value;
+    struct quota_item items[QUOTAS_MAX + 1];
+    size_t count;
+    bool malformed;
+};
+
+static void list_on_read(void *arg, const struct toystore_result *result)
+{
+    struct list *list = arg;
+    struct quota_list stored;
+    *list = (struct list){.status = result->status};
+    if (result->status != TOYSTORE_OK || result->version_count == 0)
+        return;
+    list->op = result->versions[0].op;
+    list->value = blob_copy(slice_public(result->versions[0].value));
+    list->malformed = !quota_list_decode(blob_slice(list->value), &stored);
+    if (list->malformed)
+        return;
+    struct cursor cursor = cursor_of(stored.quotas.items);
+    while (list->count < QUOTAS_MAX && list->count < stored.quotas.count &&
+           quota_item_read(&cursor, &list->items[list->count]))
+        list->count++;
+    list->malformed = list->count != stored.quotas.count;
+}
+
+/* Returns false after printing the cause and setting cli->exit_status. */
+static bool list_read(struct cli *cli, struct list *ret)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_QUOTAS), .strict = 1};
+    if (!remote_call(cli->remote, &get, list_on_read, ret)) {
+        cli->exit_status = cli_finish(cli, false);
+        return false;
+    }
+    bool known = ret->status == TOYSTORE_OK || ret->status == TOYSTORE_NOT_FOUND;
+    if (!known || ret->malformed)
+        cli->exit_status =
+            cli_complain("cannot read the quotas",
+                         ret->malformed ? "a newer toystore wrote them; upgrade this program"
+                                        : toystore_status_meaning(ret->status));
+    return known && !ret->malformed;
+}
+
+static void list_on_written(void *arg, const struct toystore_result *result)
+{
+    ((struct list *)arg)->status = result->status;
+}
+
+static bool list_write(struct cli *cli, struct list *list)
+{
+    struct buf items = {0}, value = {0};
+    for (size_t i = 0; i < list->count; i++)
+        quota_item_encode(&items, &list->items[i]);
+    quota_list_encode(&value,
+                      &(struct quota_list){.quotas = {(uint32_t)list->count, buf_slice(&items)}});
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = cli_key(KEY_QUOTAS),
+                                   .condition = TOYSTORE_IF_MATCH,
+                                   .match = &list->op,
+                                   .match_count = list->op.sequence != 0,
+                                   .exclusive = true,
+                                   .durable = true,
+                                   .kind = TOYSTORE_INTERNAL,
+                                   .value = slice_to_public(buf_slice(&value))};
+    bool alive = remote_call(cli->remote, &put, list_on_written, list);
+    buf_free(&items);
+    buf_free(&value);
+    return alive;
+}
+
+/* ---- finding the directory ---- */
+
+struct directory {
+    struct lookup lookup; /* of its key; its error says why there is no such directory */
+    struct op_id file;
+    struct buf prefix;
+};
+
+static void directory_on_record(void *arg, const struct toystore_result *result)
+{
+    struct directory *directory = arg;
+    const struct toystore_version *version =
+        result->status == TOYSTORE_OK && result->version_count > 0 ? &result->versions[0] : NULL;
+    struct vfs_result failure = {.why = ""};
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        failure = (struct vfs_result){.error = -EIO,
+                                      .status = result->status,
+                                      .why = toystore_status_meaning(result->status)};
+    } else if (version == NULL || version->kind != TOYSTORE_DIRECTORY) {
+        failure.error = version ? -ENOTDIR : -ENOENT;
+    } else {
+        const struct toystore_op *file = &version->attributes.file;
+        directory->file = op_from_public(file->sequence ? *file : version->op);
+        key_entries(&directory->prefix, slice_str(directory->lookup.key), version->attributes.flags,
+                    &directory->file, slice_public(version->value));
+    }
+    lookup_take_error(&directory->lookup, &failure);
+}
+
+/* A quota names its directory by the id in its record, which a majority must confirm. Prints
+ * nothing. The caller frees *ret whatever the result. */
+static bool directory_find(struct cli *cli, const char *path, struct directory *ret)
+{
+    *ret = (struct directory){0};
+    if (!lookup_run(cli, LOOKUP_TARGET, path, &ret->lookup))
+        return false;
+    if (ret->lookup.key[0] == '\0') /* the root has no id, and its prefix is empty */
+        return true;
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = cli_key(ret->lookup.key), .strict = 1};
+    if (!remote_call(cli->remote, &get, directory_on_record, ret)) {
+        ret->lookup.error = -EPIPE;
+        ret->lookup.exit_status = EXIT_NO_QUORUM;
+    }
+    return ret->lookup.error == 0;
+}
+
+/* The path certainly leads to no directory, as opposed to a lookup that failed. */
+static bool directory_is_gone(const struct directory *directory)
+{
+    int error = directory->lookup.error;
+    return lookup_is_absent(&directory->lookup) || error == -EXDEV || error == -ELOOP;
+}
+
+static void directory_free(struct directory *directory)
+{
+    lookup_free(&directory->lookup);
+    buf_free(&directory->prefix);
+}
+
+/* ---- showing ---- */
+
+struct use {
+    enum toystore_status status;
+    bool counted;
+    uint64_t bytes, files;
+};
+
+static void use_on_sums(void *arg, const struct toystore_result *result)
+{
+    struct sums found;
+    *(struct use *)arg = (struct use){.status = result->status};
+    if (result->status == TOYSTORE_OK && result->version_count > 0 &&
+        sums_decode(slice_public(result->versions[0].value), &found))
+        *(struct use *)arg =
+            (struct use){TOYSTORE_OK, true, found.bytes, found.files + found.directories};
+}
+
+static bool use_of(struct cli *cli, const struct quota_item *item, struct use *ret)
+{
+    struct toystore_request sum = {.type = TOYSTORE_SUM,
+                                   .key = slice_to_public(item->prefix),
+                                   .deadline_ms = COUNT_WAIT_MS - 1000};
+    *ret = (struct use){.counted = false};
+    remote_be_patient(cli->remote, COUNT_WAIT_MS);
+    return remote_call(cli->remote, &sum, use_on_sums, ret);
+}
+
+/* Whether the quota's directory is known to have left the path under which the quota was set. */
+static bool has_moved(struct cli *cli, const struct quota_item *item)
+{
+    struct directory directory;
+    char *path = base_string(item->path);
+    bool found = directory_find(cli, path, &directory);
+    bool moved = found ? !op_id_equal(&directory.file, &item->file) : directory_is_gone(&directory);
+    if (!found && !moved)
+        fprintf(stderr, "toystore: %s: cannot check whether the quota is still at this path: %s\n",
+                path,
+                directory.lookup.error == -EPIPE ? remote_error(cli->remote)
+                                                 : directory.lookup.why);
+    directory_free(&directory);
+    free(path);
+    return moved;
+}
+
+static void print_number(uint64_t number, bool known)
+{
+    if (known)
+        printf("%15llu ", (unsigned long long)number);
+    else
+        printf("%15s ", "-");
+}
+
+static void print_item(const struct quota_item *item, const struct use *use, bool moved)
+{
+    print_number(use->bytes, use->counted);
+    print_number(item->bytes, true);
+    print_number(use->files, use->counted);
+    print_number(item->files, item->files != 0);
+    printf(" %.*s%s\n", (int)item->path.size, (const char *)item->path.data,
+           item->path.size == 0 ? "/"
+           : moved              ? " (renamed or removed since)"
+                                : "");
+}
+
+static json_t *item_json(const struct quota_item *item)
+{
+    return json_pack("{s:o, s:I, s:I}", "path",
+                     json_stringn_nocheck((const char *)item->path.data, item->path.size), "bytes",
+                     (json_int_t)item->bytes, "files", (json_int_t)item->files);
+}
+
+/* Prints all quotas, or that of the directory `file` under its current path. */
+static int show(struct cli *cli, const struct list *list, const struct op_id *file,
+                const char *path)
+{
+    json_t *all = json_array();
+    size_t shown = 0;
+    bool alive = true;
+    for (size_t i = 0; alive && i < list->count; i++) {
+        struct quota_item named = list->items[i];
+        const struct quota_item *item = &named;
+        struct use use;
+        if (file != NULL && !op_id_equal(file, &item->file))
+            continue;
+        if (file != NULL)
+            named.path = slice_str(path);
+        alive = use_of(cli, item, &use);
+        if (alive && !use.counted)
+            fprintf(stderr, "toystore: %.*s/: cannot count its usage: %s\n", (int)item->path.size,
+                    (const char *)item->path.data,
+                    use.status == TOYSTORE_OK ? "the node's reply is malformed"
+                                              : toystore_status_meaning(use.status));
+        if (alive && !cli->json && shown == 0)
+            printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
+        if (alive && !cli->json)
+            print_item(item, &use, has_moved(cli, item));
+        json_t *one = item_json(item);
+        json_object_set_new(one, "bytes_used", json_integer((json_int_t)use.bytes));
+        json_object_set_new(one, "files_used", json_integer((json_int_t)use.files));
+        json_object_set_new(one, "counted", json_boolean(use.counted));
+        json_array_append_new(all, one);
+        shown++;
+    }
+    if (alive && cli->json) {
+        json_dumpf(all, stdout, 0);
+        puts("");
+    } else if (alive && shown == 0 && file != NULL) {
+        cli_complain(cli->argv[1], "this directory has no quota");
+    } else if (alive && shown == 0) {
+        fprintf(stderr, "toystore: no quotas are set\n");
+    }
+    json_decref(all);
+    if (!alive)
+        return cli_finish(cli, false);
+    return file != NULL && shown == 0 ? EXIT_NO : EXIT_DONE;
+}
+
+json_t *quotas_read(struct cli *cli)
+{
+    static struct list list;
+    if (!list_read(cli, &list))
+        return NULL;
+    json_t *all = json_array();
+    for (size_t i = 0; i < list.count; i++)
+        json_array_append_new(all, item_json(&list.items[i]));
+    blob_unref(&list.value);
+    return all;
+}
+
+/* ---- setting ---- */
+
+/* Reads SIZE and FILES. Returns false after printing the cause. */
+static bool read_limits(const struct cli *cli, struct quota_item *ret)
+{
+    bool removes = strcmp(cli->argv[2], "none") == 0;
+    const char *why = removes ? NULL : size_parse(cli->argv[2], &ret->bytes);
+    if (why == NULL && !removes && ret->bytes == 0)
+        why = "a quota is at least 1 byte; \"none\" removes it";
+    if (why != NULL) {
+        fprintf(stderr, "toystore: invalid size \"%s\": %s\n", cli->argv[2], why);
+        return false;
+    }
+    if (cli->argc < 4)
+        return true;
+    why = removes ? "\"none\" removes both limits" : size_parse_count(cli->argv[3], &ret->files);
+    if (why == NULL && ret->files == 0)
+        why = "omit it to allow any number of files";
+    if (why != NULL)
+        fprintf(stderr, "toystore: invalid number of files \"%s\": %s\n", cli->argv[3], why);
+    return why == NULL;
+}
+
+/* The index of the directory's quota, or list->count. A quota can also be removed by the path under
+ * which it is listed, because its directory may be gone. */
+static size_t find_item(const struct list *list, const struct directory *directory,
+                        const struct quota_item *wanted)
+{
+    for (size_t i = 0; directory->lookup.error == 0 && i < list->count; i++)
+        if (op_id_equal(&list->items[i].file, &directory->file))
+            return i;
+    for (size_t i = 0; wanted->bytes == 0 && i < list->count; i++)
+        if (slice_equal(list->items[i].path, wanted->path))
+            return i;
+    return list->count;
+}
+
+/* Applies the change to the list in memory. Returns false after printing a refusal. */
+static bool change(struct cli *cli, struct list *list, const struct directory *directory,
+                   const struct quota_item *wanted)
+{
+    size_t at = find_item(list, directory, wanted);
+    bool removes = wanted->bytes == 0;
+    if (removes && at == list->count) {
+        cli->exit_status = EXIT_NO;
+        cli_complain(cli->argv[1], "this directory has no quota");
+        return false;
+    }
+    if (at == QUOTAS_MAX) {
+        cli->exit_status = EXIT_NO;
+        cli_complain(cli->argv[1], "the limit of 1000 quotas is reached; remove one first");
+        return false;
+    }
+    if (removes)
+        memmove(&list->items[at], &list->items[at + 1],
+                (--list->count - at) * sizeof list->items[0]);
+    else
+        list->items[at] = *wanted;
+    list->count += !removes && at == list->count;
+    return true;
+}
+
+static int set(struct cli *cli, const struct directory *directory, const struct quota_item *wanted)
+{
+    static struct list list;
+    unsigned tries = 0;
+    do {
+        if (!list_read(cli, &list))
+            return cli->exit_status;
+        bool accepted = change(cli, &list, directory, wanted);
+        bool alive = !accepted || list_write(cli, &list);
+        blob_unref(&list.value);
+        if (!accepted)
+            return cli->exit_status;
+        if (!alive)
+            return cli_finish_put(cli, false);
+    } while (list.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
+    cli_explain(cli, list.status, NULL);
+    return cli_exit_of(list.status);
+}
+
+/* Older members would ignore quotas. */
+static bool cluster_has_quotas(struct cli *cli)
+{
+    struct store_face face = remote_face(cli->remote);
+    if (face.protocol(face.arg) >= PROTOCOL_QUOTAS)
+        return true;
+    cli->exit_status = cli_complain(
+        cli->argv[0], "a node or mount is too old to enforce quotas; upgrade the members that "
+                      "toystore status -v lists under protocol_waits_for");
+    return false;
+}
+
+int run_quota(struct cli *cli)
+{
+    static struct list list;
+    struct quota_item wanted = {.bytes = 0};
+    bool removes = cli->argc > 2 && strcmp(cli->argv[2], "none") == 0;
+    if (cli->argc > 2 && !read_limits(cli, &wanted))
+        return EXIT_USAGE;
+    if (!cluster_has_quotas(cli))
+        return cli->exit_status;
+    const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    struct directory directory;
+    int status;
+    if (!directory_find(cli, path, &directory) && !(removes && directory_is_gone(&directory))) {
+        status = lookup_fail(cli, path, &directory.lookup);
+    } else if (cli->argc > 2) {
+        wanted.file = directory.file;
+        wanted.prefix = buf_slice(&directory.prefix);
+        wanted.path = slice_str(path);
+        status = set(cli, &directory, &wanted);
+    } else if (list_read(cli, &list)) {
+        status = show(cli, &list, cli->argc > 1 ? &directory.file : NULL, path);
+        blob_unref(&list.value);
+    } else {
+        status = cli->exit_status;
+    }
+    directory_free(&directory);
+    return status;
+}

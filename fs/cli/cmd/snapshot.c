@@ -1,0 +1,225 @@
+/* snapshot: `toystore snapshot`, and the snapshots that other commands take or hold while they run.
+ *
+ * The node takes an instant snapshot. If it falls back to the next full minute, or the cluster
+ * still has protocol version 4, the command says so and waits until that minute is listed. */
+#include "cli/client/snapshot_time.h"
+#include "cli/client/snapshot_settings.h"
+#include "store/snapshot.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    TAKE_TIMEOUT_MS = 120000,
+    POLL_US = 250000,
+    OVERDUE_US = 120000000, /* the minute has passed, and has not been sealed for this long */
+    POLLS_MAX = 4 * 600     /* should the clock stand still */
+};
+
+struct taken {
+    enum toystore_status status;
+    uint64_t at_us;
+    char why[300]; /* why it failed, or why it is delayed */
+};
+
+static void take_on_result(void *arg, const struct toystore_result *result)
+{
+    struct taken *taken = arg;
+    struct snapshot_reply reply;
+    taken->status = result->status;
+    if (result->status == TOYSTORE_OK && result->version_count > 0 &&
+        snapshot_reply_decode(slice_public(result->versions[0].value), &reply)) {
+        taken->at_us = reply.at_us;
+        snprintf(taken->why, sizeof taken->why, "%.*s", (int)min_size(reply.delayed.size, 256),
+                 (const char *)reply.delayed.data);
+        return;
+    }
+    if (result->status == TOYSTORE_OK)
+        taken->status = TOYSTORE_INVALID;
+    snprintf(taken->why, sizeof taken->why, "%s",
+             result->message[0] ? result->message : toystore_status_meaning(taken->status));
+}
+
+/* An empty name takes a held snapshot. Returns false if the connection is lost. */
+static bool take_at_node(struct cli *cli, const char *name, struct taken *ret)
+{
+    struct buf value = {0};
+    struct toystore_request request = snapshot_request_of(
+        &(struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str(name)}, &value);
+    remote_be_patient(cli->remote, TAKE_TIMEOUT_MS);
+    bool alive = remote_call(cli->remote, &request, take_on_result, ret);
+    remote_be_patient(cli->remote, 0);
+    buf_free(&value);
+    return alive;
+}
+
+/* Returns true once the snapshot is listed. Otherwise *taken says why not, unless the settings
+ * could not be read, which has been printed. */
+static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *ret_time_us,
+                              char ret_text[SNAPSHOT_TEXT_SIZE])
+{
+    for (unsigned polls = 0;; polls++) {
+        struct stored_settings *stored = settings_fetch(cli);
+        const struct snapshot *found =
+            stored != NULL ? history_find_at(&stored->settings, taken->at_us) : NULL;
+        bool listed = found != NULL && found->state == SNAPSHOT_SEALED;
+        bool overdue =
+            found != NULL && (stored->clock_us > taken->at_us + OVERDUE_US || polls == POLLS_MAX);
+        if (found != NULL) {
+            *ret_time_us = found->time_us;
+            history_time_text(stored->settings.minute_us, found->time_us, ret_text);
+        }
+        if (found != NULL && polls == 0 && taken->why[0] != '\0')
+            fprintf(stderr,
+                    "toystore: %s, so the snapshot is taken at the next full minute; waiting for "
+                    "%s UTC%s\n",
+                    taken->why, ret_text,
+                    history_is_named(&stored->settings, taken->at_us)
+                        ? " (an interrupt does not cancel it; --release does)"
+                        : "");
+        snprintf(taken->why, sizeof taken->why, "%s",
+                 stored == NULL  ? "the history settings cannot be read"
+                 : found == NULL ? "the snapshot was released before it was complete"
+                                 : "too few storage nodes have sealed it; see toystore status");
+        free(stored);
+        if (listed || found == NULL || overdue)
+            return listed;
+        usleep(POLL_US);
+    }
+}
+
+/* ---- for other commands ---- */
+
+bool moment_take(struct cli *cli, char *why, size_t why_size)
+{
+    struct taken taken = {.status = TOYSTORE_UNAVAILABLE};
+    struct stored_settings *stored = settings_fetch(cli);
+    bool on =
+        stored != NULL && stored->settings.minute_us != 0 && cluster_allows(cli, PROTOCOL_PAST);
+    char text[SNAPSHOT_TEXT_SIZE];
+    uint64_t time_us = 0;
+    snprintf(why, why_size, "%s", stored == NULL ? "the history settings cannot be read" : "");
+    free(stored);
+    if (on && !cluster_allows(cli, PROTOCOL_SEALS))
+        snprintf(why, why_size, "a member runs an older version of toystore");
+    else if (on && !take_at_node(cli, "", &taken))
+        snprintf(why, why_size, "%s", remote_error(cli->remote));
+    else if (on && (taken.status != TOYSTORE_OK || !wait_until_listed(cli, &taken, &time_us, text)))
+        snprintf(why, why_size, "%s", taken.why);
+    else if (on)
+        remote_be_at(cli->remote, time_us);
+    cli->exit_status = EXIT_DONE; /* the caller decides whether it can do without */
+    return remote_is_past(cli->remote);
+}
+
+static void hold_on_result(void *arg, const struct toystore_result *result)
+{
+    struct taken *held = arg;
+    held->status = result->status;
+    snprintf(held->why, sizeof held->why, "%s",
+             result->message[0] ? result->message : toystore_status_meaning(result->status));
+}
+
+bool moment_hold(struct cli *cli, uint64_t time_us)
+{
+    struct taken held = {.status = TOYSTORE_OK};
+    struct buf value = {0};
+    struct toystore_request request = snapshot_request_of(
+        &(struct snapshot_request){.action = SNAPSHOT_HOLD, .time_us = time_us}, &value);
+    bool alive = !cluster_allows(cli, PROTOCOL_SEALS) ||
+                 remote_call(cli->remote, &request, hold_on_result, &held);
+    buf_free(&value);
+    if (!alive) {
+        cli->exit_status = cli_finish(cli, false);
+        return false;
+    }
+    if (held.status == TOYSTORE_EXPIRED) {
+        fputs("toystore: the snapshot has just expired; toystore history lists the others\n",
+              stderr);
+        cli->exit_status = EXIT_NO;
+        return false;
+    }
+    if (held.status != TOYSTORE_OK) /* reads are checked in any case */
+        fprintf(stderr,
+                "toystore: cannot hold the snapshot, so it may expire while it is read: %s\n",
+                held.why);
+    remote_be_at(cli->remote, time_us);
+    return true;
+}
+
+/* ---- the command ---- */
+
+static bool refuse(struct cli *cli, const char *why)
+{
+    cli_complain(cli->argv[1], why);
+    cli->exit_status = EXIT_NO;
+    return false;
+}
+
+static bool release_name(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    (void)arg;
+    return history_release(&stored->settings, cli->argv[1]) == HISTORY_DONE ||
+           refuse(cli, "no snapshot has this name; toystore history lists them");
+}
+
+/* Under protocol version 4 no node takes part: all of them keep every full minute for a while. */
+static bool name_next_minute(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    struct taken *taken = arg;
+    struct snapshot_owner owner = {.name = cli->argv[1]};
+    enum history_refusal refusal = history_check_add(&stored->settings, &owner);
+    if (refusal != HISTORY_DONE)
+        return refuse(cli, history_refusal_text(refusal));
+    struct snapshot minute = history_next_minute(&stored->settings, stored->clock_us);
+    taken->at_us = minute.at_us;
+    snprintf(taken->why, sizeof taken->why, "a member runs an older version of toystore");
+    refusal = history_add(&stored->settings, &owner, minute);
+    return refusal == HISTORY_DONE || refuse(cli, history_refusal_text(refusal));
+}
+
+/* A snapshot that came about later would not be the one that the user asked for. */
+static bool withdraw_name(struct cli *cli, struct stored_settings *stored, void *arg)
+{
+    const struct taken *taken = arg;
+    const struct snapshot_name *name = history_find_name(&stored->settings, cli->argv[1]);
+    return name != NULL && name->at_us == taken->at_us &&
+           history_release(&stored->settings, cli->argv[1]) == HISTORY_DONE;
+}
+
+static int request_snapshot(struct cli *cli, struct taken *taken)
+{
+    if (!cluster_must_allow(cli, PROTOCOL_PAST, "cannot take a snapshot"))
+        return cli->exit_status;
+    if (!cluster_allows(cli, PROTOCOL_SEALS))
+        return settings_change(cli, name_next_minute, taken);
+    if (!take_at_node(cli, cli->argv[1], taken))
+        return cli_finish_put(cli, false);
+    if (taken->status != TOYSTORE_OK)
+        cli_complain(cli->argv[1], taken->why);
+    return cli_exit_of(taken->status);
+}
+
+int run_snapshot(struct cli *cli)
+{
+    struct taken taken = {.status = TOYSTORE_UNAVAILABLE};
+    char text[SNAPSHOT_TEXT_SIZE];
+    uint64_t time_us;
+    if (cli->release)
+        return settings_change(cli, release_name, NULL);
+    if (!history_name_is_valid(slice_str(cli->argv[1]))) {
+        fputs("toystore: invalid name: " HISTORY_NAME_RULE "\n", stderr);
+        return EXIT_USAGE;
+    }
+    int status = request_snapshot(cli, &taken);
+    if (status != EXIT_DONE)
+        return status;
+    if (!wait_until_listed(cli, &taken, &time_us, text)) {
+        cli_complain(cli->argv[1], taken.why);
+        settings_change(cli, withdraw_name, &taken);
+        return EXIT_NO_QUORUM;
+    }
+    printf("%s%s\n", text, isatty(STDOUT_FILENO) ? " UTC" : "");
+    return EXIT_DONE;
+}

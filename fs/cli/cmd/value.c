@@ -1,0 +1,205 @@
+/* The commands put, get and rm. They work through transfer/vfs.h, and so act like `cat > KEY`,
+ * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
+ * atomic, and is not refused by quotas. */
+#include "cli/client/lookup.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* One command, and the result of its latest call. */
+struct command {
+    struct cli *cli;
+    struct vfs *vfs;
+    struct vfs_path path;
+    bool answered;
+    bool disconnected;
+    struct vfs_result result; /* of its pointers only `file` is valid */
+    struct lookup outcome;    /* the message and exit status for it */
+    char key[TOYSTORE_KEY_SIZE_MAX + 1];
+};
+
+static void command_on_result(void *arg, const struct vfs_result *result)
+{
+    struct command *command = arg;
+    command->answered = true;
+    command->result = *result;
+    lookup_take_error(&command->outcome, result);
+    if (result->bytes.size > 0)
+        snprintf(command->key, sizeof command->key, "%s", (const char *)result->bytes.data);
+}
+
+/* Waits for the call that was just started. True if it succeeded. */
+static bool command_wait(struct command *command)
+{
+    command->answered = false;
+    command->disconnected = !remote_run(command->cli->remote, &command->answered);
+    return !command->disconnected && command->result.error == 0;
+}
+
+static struct command command_begin(struct cli *cli, unsigned path_flags)
+{
+    return (struct command){.cli = cli,
+                            .vfs = lookup_vfs_open(cli),
+                            .path = {.text = cli->argv[1], .flags = path_flags}};
+}
+
+/* Reports a failure of the latest call, and returns the exit status. */
+static int command_end(struct command *command, bool writes)
+{
+    struct cli *cli = command->cli;
+    if (command->disconnected) /* calls are in progress, so the vfs cannot be freed */
+        return writes ? cli_finish_put(cli, false) : cli_finish(cli, false);
+    if (command->result.error < 0)
+        lookup_fail(cli, cli->argv[1], &command->outcome);
+    else if (writes && command->result.sloppy)
+        cli_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
+                                   "replicas can be reached");
+    lookup_vfs_close(cli, command->vfs);
+    bool reserved_name = writes && command->result.error == -EPERM;
+    return reserved_name ? EXIT_USAGE : command->outcome.exit_status;
+}
+
+/* ---- put ---- */
+
+/* Fills the buffer unless the input ends. Returns the size, or a negative errno. */
+static ssize_t read_input(uint8_t *buffer, size_t size)
+{
+    size_t done = 0;
+    while (done < size) {
+        ssize_t n = read(STDIN_FILENO, buffer + done, size - done);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return -errno;
+        if (n == 0)
+            break;
+        done += (size_t)n;
+    }
+    return (ssize_t)done;
+}
+
+/* Stores the full buffer, and then the rest of standard input. Returns an error of the input. */
+static int put_stream(struct command *command, uint8_t *buffer)
+{
+    vfs_create(command->vfs, command->path, VFS_OVERWRITE, NULL, command_on_result, command);
+    if (!command_wait(command))
+        return 0;
+    struct vfs_file *file = command->result.file;
+    ssize_t size = VFS_PUT_MAX;
+    for (uint64_t offset = 0; size > 0; size = read_input(buffer, VFS_PUT_MAX)) {
+        vfs_write(file, offset, slice_of(buffer, (size_t)size), command_on_result, command);
+        if (!command_wait(command))
+            break;
+        offset += (uint64_t)size;
+    }
+    if (size == 0) {
+        vfs_commit(file, NULL, command_on_result, command);
+        command_wait(command);
+    } else if (!command->disconnected) {
+        vfs_close(file);
+    }
+    return size < 0 ? (int)size : 0;
+}
+
+static void put_whole(struct command *command, struct slice value)
+{
+    vfs_put(command->vfs, command->path, VFS_OVERWRITE, NULL, value, command_on_result, command);
+    command_wait(command);
+}
+
+static int put_input(struct command *command)
+{
+    uint8_t *buffer = base_alloc(VFS_PUT_MAX);
+    ssize_t size = read_input(buffer, VFS_PUT_MAX);
+    int error = size < 0 ? (int)size : 0;
+    if (size == VFS_PUT_MAX)
+        error = put_stream(command, buffer);
+    else if (size >= 0)
+        put_whole(command, slice_of(buffer, (size_t)size));
+    free(buffer);
+    return error;
+}
+
+int run_put(struct cli *cli)
+{
+    if (cli->argc == 3 && strlen(cli->argv[2]) > VFS_PUT_MAX) {
+        cli_complain(cli->argv[1], "the value is larger than 1 MiB; give it on standard input");
+        return EXIT_USAGE;
+    }
+    struct command command = command_begin(cli, VFS_FOLLOW | VFS_MAKE_PARENTS);
+    int input_error = 0;
+    if (cli->argc == 3)
+        put_whole(&command, slice_str(cli->argv[2]));
+    else
+        input_error = put_input(&command);
+    int status = command_end(&command, input_error == 0);
+    return input_error < 0 ? cli_complain_of_file("standard input", input_error) : status;
+}
+
+/* ---- get ---- */
+
+static void get_on_versions(void *arg, const struct toystore_result *result)
+{
+    const struct cli *cli = arg;
+    if (result->status == TOYSTORE_OK && result->version_count > 1)
+        fprintf(stderr,
+                "toystore: %s: %zu versions exist after a network partition; this is the first. A "
+                "mount shows all of them in .toystore/conflicts\n",
+                cli->argv[1], result->version_count);
+}
+
+/* False if the connection was lost. */
+static bool get_warn(struct command *command)
+{
+    struct cli *cli = command->cli;
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(command->key)};
+    if (command->result.sloppy)
+        cli_complain(cli->argv[1], "no quorum; this may not be the newest value");
+    if (command->result.siblings)
+        command->disconnected = !remote_call(cli->remote, &get, get_on_versions, cli);
+    return !command->disconnected;
+}
+
+/* Returns an error of the output. */
+static int get_copy(struct command *command, struct vfs_file *file, uint64_t size)
+{
+    enum { PIECE_SIZE = 512 * 1024 };
+    size_t piece_size = (size_t)min_u64(size, PIECE_SIZE);
+    uint8_t *piece = base_alloc(piece_size + 1);
+    int error = 0;
+    for (uint64_t offset = 0; offset < size && error == 0; offset += command->result.size) {
+        vfs_read(file, offset, piece, piece_size, command_on_result, command);
+        if (!command_wait(command))
+            break;
+        if (fwrite(piece, 1, command->result.size, stdout) != command->result.size)
+            error = -errno;
+    }
+    free(piece);
+    return error;
+}
+
+int run_get(struct cli *cli)
+{
+    struct command command = command_begin(cli, VFS_FOLLOW);
+    vfs_open(command.vfs, command.path, command_on_result, &command);
+    if (command_wait(&command)) {
+        struct vfs_file *file = command.result.file;
+        if (get_warn(&command))
+            cli->output_error = get_copy(&command, file, (uint64_t)command.result.attr.st_size);
+        if (!command.disconnected)
+            vfs_close(file);
+    }
+    int status = command_end(&command, false);
+    return cli->output_error < 0 ? cli_complain_of_file("-", cli->output_error) : status;
+}
+
+/* ---- rm ---- */
+
+int run_rm(struct cli *cli)
+{
+    struct command command = command_begin(cli, VFS_FOLLOW_PARENTS);
+    vfs_remove(command.vfs, command.path, VFS_REMOVE, NULL, command_on_result, &command);
+    command_wait(&command);
+    return command_end(&command, true);
+}

@@ -1,0 +1,182 @@
+/* fuse_wire: see mount/fuse/fuse_wire.h. This is the only file that uses the kernel's FUSE
+ * structures. */
+#include "mount/fuse/fuse_wire.h"
+
+#include <fcntl.h>
+#include <linux/fuse.h>
+
+/* Bit 36 of the INIT flags, since Linux 6.6: allows mmap of a file opened with direct_io. */
+enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
+
+/* Returns the body that follows the request's header; NULL if it is shorter than `wanted`. */
+static void *body_of(void *bytes, size_t size, size_t wanted)
+{
+    return size >= sizeof(struct fuse_in_header) + wanted
+               ? (uint8_t *)bytes + sizeof(struct fuse_in_header)
+               : NULL;
+}
+
+/* Converts an extended SETXATTR to the short form that libfuse expects. Returns the removed
+ * flags. */
+static uint32_t shorten_setxattr(void *bytes, size_t size)
+{
+    struct fuse_setxattr_in *in = body_of(bytes, size, sizeof *in);
+    if (in == NULL)
+        return 0;
+    uint32_t flags = in->setxattr_flags;
+    uint8_t *to = (uint8_t *)in + FUSE_COMPAT_SETXATTR_IN_SIZE;
+    const uint8_t *from = (const uint8_t *)in + sizeof *in;
+    memmove(to, from, (size_t)((const uint8_t *)bytes + size - from));
+    return flags;
+}
+
+static uint32_t open_flags(void *bytes, size_t size)
+{
+    const struct fuse_open_in *in = body_of(bytes, size, sizeof *in);
+    return in ? in->open_flags : 0;
+}
+
+static uint32_t create_flags(void *bytes, size_t size)
+{
+    const struct fuse_create_in *in = body_of(bytes, size, sizeof *in);
+    return in ? in->open_flags : 0;
+}
+
+static uint32_t write_flags(void *bytes, size_t size)
+{
+    const struct fuse_write_in *in = body_of(bytes, size, sizeof *in);
+    return in ? in->write_flags : 0;
+}
+
+static uint32_t setattr_valid(void *bytes, size_t size)
+{
+    const struct fuse_setattr_in *in = body_of(bytes, size, sizeof *in);
+    return in ? in->valid : 0;
+}
+
+static uint32_t init_flags(void *bytes, size_t size)
+{
+    const struct fuse_init_in *in = body_of(bytes, size, offsetof(struct fuse_init_in, flags2));
+    return in ? in->flags : 0;
+}
+
+struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, size_t size)
+{
+    struct protocol_extra extra = {0};
+    struct fuse_in_header *header = bytes;
+    if (size < sizeof *header)
+        return extra;
+    extra.opens = header->opcode == FUSE_OPEN || header->opcode == FUSE_OPENDIR;
+    extra.closes = header->opcode == FUSE_FLUSH || header->opcode == FUSE_RELEASE ||
+                   header->opcode == FUSE_RELEASEDIR;
+    switch (header->opcode) {
+    case FUSE_INIT:
+        protocol->long_setxattr = (init_flags(bytes, size) & FUSE_SETXATTR_EXT) != 0;
+        break;
+    case FUSE_TMPFILE:
+        header->opcode = FUSE_CREATE;
+        extra.tmpfile = true;
+        break;
+    case FUSE_CREATE:
+        extra.kills_set_id = (create_flags(bytes, size) & FUSE_OPEN_KILL_SUIDGID) != 0;
+        break;
+    case FUSE_OPEN:
+        extra.kills_set_id = (open_flags(bytes, size) & FUSE_OPEN_KILL_SUIDGID) != 0;
+        extra.repeatable = protocol_does(bytes, size) == PROTOCOL_READS;
+        break;
+    case FUSE_WRITE:
+        extra.kills_set_id = (write_flags(bytes, size) & FUSE_WRITE_KILL_SUIDGID) != 0;
+        break;
+    case FUSE_SETATTR:
+        extra.kills_set_id = (setattr_valid(bytes, size) & FATTR_KILL_SUIDGID) != 0;
+        break;
+    case FUSE_SETXATTR:
+        if (protocol->long_setxattr)
+            extra.kills_set_gid =
+                (shorten_setxattr(bytes, size) & FUSE_SETXATTR_ACL_KILL_SGID) != 0;
+        break;
+    case FUSE_LOOKUP:
+    case FUSE_GETATTR:
+    case FUSE_READLINK:
+    case FUSE_OPENDIR:
+    case FUSE_READDIR:
+    case FUSE_READDIRPLUS:
+    case FUSE_STATFS:
+    case FUSE_GETXATTR:
+    case FUSE_LISTXATTR:
+        extra.repeatable = true;
+        break;
+    default:
+        break;
+    }
+    return extra;
+}
+
+size_t protocol_refuse(const void *bytes, size_t size, int error,
+                       uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
+{
+    static_assert(sizeof(struct fuse_out_header) == PROTOCOL_REFUSAL_SIZE, "an answer of a header");
+    const struct fuse_in_header *header = bytes;
+    if (size < sizeof *header || header->opcode == FUSE_FORGET ||
+        header->opcode == FUSE_BATCH_FORGET || header->opcode == FUSE_INTERRUPT)
+        return 0;
+    struct fuse_out_header answer = {
+        .len = sizeof answer, .error = -error, .unique = header->unique};
+    memcpy(ret_answer, &answer, sizeof answer);
+    return sizeof answer;
+}
+
+uint64_t *protocol_node(void *bytes, size_t size)
+{
+    struct fuse_in_header *header = bytes;
+    bool has = size >= sizeof *header && header->opcode != FUSE_FORGET &&
+               header->opcode != FUSE_BATCH_FORGET && header->opcode != FUSE_INTERRUPT &&
+               header->opcode != FUSE_INIT && header->opcode != FUSE_DESTROY;
+    return has ? &header->nodeid : NULL;
+}
+
+enum protocol_does protocol_does(void *bytes, size_t size)
+{
+    const struct fuse_in_header *header = bytes;
+    const struct fuse_open_in *open = body_of(bytes, size, sizeof *open);
+    switch (header->opcode) {
+    case FUSE_OPEN:
+        return open && (open->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY ? PROTOCOL_CHANGES
+                                                                         : PROTOCOL_READS;
+    case FUSE_SETLK:
+    case FUSE_SETLKW:
+        return PROTOCOL_LOCKS;
+    case FUSE_SETATTR:
+    case FUSE_SYMLINK:
+    case FUSE_MKNOD:
+    case FUSE_MKDIR:
+    case FUSE_UNLINK:
+    case FUSE_RMDIR:
+    case FUSE_RENAME:
+    case FUSE_RENAME2:
+    case FUSE_LINK:
+    case FUSE_CREATE:
+    case FUSE_TMPFILE:
+    case FUSE_WRITE:
+    case FUSE_FALLOCATE:
+    case FUSE_SETXATTR:
+    case FUSE_REMOVEXATTR:
+        return PROTOCOL_CHANGES;
+    default:
+        return PROTOCOL_READS;
+    }
+}
+
+/* PARALLEL_DIROPS: lookups in one directory do not wait for each other. HANDLE_KILLPRIV_V2:
+ * requests say when to clear set-id bits; without it, the kernel reads security.capability at each
+ * write. */
+void protocol_init_answer(const struct protocol *protocol, void *bytes, size_t size)
+{
+    struct fuse_init_out *out = bytes;
+    if (size < sizeof *out)
+        return;
+    out->flags |= FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | FUSE_INIT_EXT;
+    if (protocol->long_setxattr)
+        out->flags |= FUSE_SETXATTR_EXT;
+    out->flags2 |= INIT2_DIRECT_IO_ALLOW_MMAP;
+}

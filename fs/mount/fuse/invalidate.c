@@ -1,0 +1,176 @@
+/* invalidate: a queue of invalidations, and one worker thread.
+ *
+ * The kernel locks a page before it drops it. A reader that holds the lock may be waiting for our
+ * reply, so invalidating from the thread that replies would deadlock. */
+#include "mount/fuse/invalidate.h"
+
+#include "base/list.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <stdlib.h>
+
+struct job {
+    struct list link;
+    uint64_t node, offset, size;
+    char *name;              /* dentry to drop in the directory `node`; NULL: drop pages */
+    void (*call)(void *arg); /* if set, run this instead: see pages_call() */
+    bool skip;               /* only post `done` */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+struct pages {
+    struct pages_config config;
+    pthread_t thread;
+    pthread_mutex_t mutex; /* protects all below */
+    pthread_cond_t changed;
+    struct list queue; /* of jobs, oldest first */
+    bool dropping;     /* a job has left the queue and is in progress */
+    bool ending;       /* pages_end() was called */
+    bool closed;       /* pages_close() was called */
+};
+
+/* Waits for the next job. Returns NULL if the thread must end. */
+static struct job *next_job(struct pages *pages)
+{
+    pthread_mutex_lock(&pages->mutex);
+    pages->dropping = false;
+    while (list_empty(&pages->queue) && !pages->closed)
+        pthread_cond_wait(&pages->changed, &pages->mutex);
+    struct list *link = pages->closed ? NULL : list_pop_front(&pages->queue);
+    pages->dropping = link != NULL;
+    pthread_mutex_unlock(&pages->mutex);
+    return link ? container_of(link, struct job, link) : NULL;
+}
+
+/* Posts the job's `done`; returns false if that must be retried. Holds the mutex, so that nothing
+ * is posted once pages_close() has returned. */
+static bool post_done(struct pages *pages, const struct job *job)
+{
+    int error = 0;
+    pthread_mutex_lock(&pages->mutex);
+    if (job->done && !pages->closed)
+        error = pages->config.post(pages->config.arg, job->done, job->arg);
+    pthread_mutex_unlock(&pages->mutex);
+    return error != -EBUSY;
+}
+
+static void run_job(const struct pages_config *config, const struct job *job)
+{
+    if (job->skip)
+        return;
+    if (job->call)
+        job->call(job->arg);
+    else if (job->name)
+        config->forget(config->arg, job->node, job->name);
+    else
+        config->drop(config->arg, job->node, job->offset, job->size);
+}
+
+static void job_free(struct job *job)
+{
+    free(job->name);
+    free(job);
+}
+
+static void *worker_main(void *arg)
+{
+    struct pages *pages = arg;
+    struct job *job;
+    while ((job = next_job(pages)) != NULL) {
+        run_job(&pages->config, job);
+        while (!post_done(pages, job))
+            sched_yield();
+        job_free(job);
+    }
+    return NULL;
+}
+
+int pages_new(const struct pages_config *config, struct pages **ret_pages)
+{
+    struct pages *pages = base_alloc(sizeof *pages);
+    *pages = (struct pages){.config = *config};
+    pthread_mutex_init(&pages->mutex, NULL);
+    pthread_cond_init(&pages->changed, NULL);
+    list_init(&pages->queue);
+    int error = pthread_create(&pages->thread, NULL, worker_main, pages);
+    if (error == 0) {
+        *ret_pages = pages;
+        return 0;
+    }
+    pthread_cond_destroy(&pages->changed);
+    pthread_mutex_destroy(&pages->mutex);
+    free(pages);
+    return -error;
+}
+
+static void enqueue(struct pages *pages, struct job *job)
+{
+    pthread_mutex_lock(&pages->mutex);
+    job->skip |= pages->ending;
+    list_push_back(&pages->queue, &job->link);
+    pthread_cond_signal(&pages->changed);
+    pthread_mutex_unlock(&pages->mutex);
+}
+
+void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t size,
+                void (*done)(void *done_arg), void *done_arg)
+{
+    struct job *job = base_alloc(sizeof *job);
+    *job =
+        (struct job){.node = node, .offset = offset, .size = size, .done = done, .arg = done_arg};
+    enqueue(pages, job);
+}
+
+void pages_call(struct pages *pages, void (*call)(void *arg), void (*done)(void *arg), void *arg)
+{
+    struct job *job = base_alloc(sizeof *job);
+    *job = (struct job){.call = call, .done = done, .arg = arg};
+    enqueue(pages, job);
+}
+
+void pages_forget(struct pages *pages, uint64_t parent, const char *name)
+{
+    struct job *job = base_alloc(sizeof *job);
+    *job = (struct job){.node = parent, .name = base_string(slice_str(name))};
+    enqueue(pages, job);
+}
+
+void pages_end(struct pages *pages, void (*ended)(void *ended_arg), void *ended_arg)
+{
+    struct job *last = base_alloc(sizeof *last);
+    *last = (struct job){.skip = true, .done = ended, .arg = ended_arg};
+    enqueue(pages, last);
+    pthread_mutex_lock(&pages->mutex);
+    pages->ending = true;
+    pthread_mutex_unlock(&pages->mutex);
+}
+
+void pages_close(struct pages *pages)
+{
+    pthread_mutex_lock(&pages->mutex);
+    pages->closed = true;
+    pthread_cond_signal(&pages->changed);
+    pthread_mutex_unlock(&pages->mutex);
+}
+
+bool pages_idle(struct pages *pages)
+{
+    pthread_mutex_lock(&pages->mutex);
+    bool idle = pages->closed && !pages->dropping;
+    pthread_mutex_unlock(&pages->mutex);
+    return idle;
+}
+
+void pages_free(struct pages *pages)
+{
+    pthread_join(pages->thread, NULL);
+    LIST_EACH(link, &pages->queue)
+    {
+        job_free(container_of(link, struct job, link));
+    }
+    pthread_cond_destroy(&pages->changed);
+    pthread_mutex_destroy(&pages->mutex);
+    free(pages);
+}

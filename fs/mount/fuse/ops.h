@@ -1,0 +1,52 @@
+/* ops: the table of FUSE's low-level requests, each unpacked, started and answered once. */
+#ifndef TOYSTORE_FS_MOUNT_OPS_H
+#define TOYSTORE_FS_MOUNT_OPS_H
+
+#define FUSE_USE_VERSION 35
+#include <fuse3/fuse_lowlevel.h>
+
+#include "mount/fuse/fuse_wire.h"
+#include "mount/fuse/ino32.h"
+#include "requests/fs.h"
+
+#include "base/list.h"
+
+/* What the handlers find behind fuse_req_userdata. */
+struct pasts;
+struct past_view;
+struct notify;
+struct ops {
+    struct fs *fs;
+    struct past_view *view; /* the snapshot that `fs` shows; NULL: the present */
+    struct pasts *pasts;
+    struct notify *notify; /* NULL: with notify=off */
+    struct store_face face;
+    struct toystore *node;
+    const char *secret_file; /* an absolute path; NULL: none */
+    struct list requests;    /* under way, oldest first */
+    unsigned timeout_ms;
+    enum locks_where locks;
+    bool acl;                     /* the kernel enforces access control lists */
+    bool small_numbers;           /* -o inode32 */
+    struct ino32 inodes, offsets; /* with it: those of files, and of places in directories */
+    bool exports;                 /* -o export */
+    uint32_t generation;          /* of nodes that end with this mount */
+    /* The thread that opens and closes files to have the kernel write them back (mount/mappings.h).
+     */
+    _Atomic(pid_t) writer_back;  /* 0: it never has */
+    struct protocol_extra extra; /* of the request that libfuse is calling a handler for */
+};
+
+extern const struct fuse_lowlevel_ops ops_table;
+
+void ops_init(struct ops *ops);
+/* As the kernel is to see them. */
+struct stat ops_attr(struct ops *ops, const struct stat *attr);
+/* A handle is a node and this: one of an earlier mount must lead to no other file. */
+uint32_t ops_generation(const struct ops *ops, uint64_t node);
+/* Answers what has waited longer than any request may; nobody is left unkillable. */
+void ops_sweep(struct ops *ops);
+/* Answers all that is under way: the file layer has ended before it. */
+void ops_refuse(struct ops *ops, int error);
+
+#endif

@@ -1,0 +1,357 @@
+/* request: the lifetime of a FUSE request. It gets exactly one reply: the file layer's answer,
+ * EINTR if its caller is being killed, or ETIMEDOUT from the sweep. If an answer comes after the
+ * reply, the lookups, handle or lock that it carries are released. */
+#include "mount/fuse/request.h"
+#include "mount/caller.h"
+#include "mount/past_view.h"
+
+#include "base/buf.h"
+
+#include <stdlib.h>
+#include <sys/statvfs.h>
+
+enum { CALLER_CHECK_MS = 200, HIDDEN_GRACE_MS = 1000, SWEEP_GRACE_MS = 5000, STATFS_BLOCK = 4096 };
+
+/* How long the kernel may cache the attributes that come with a lookup, in seconds. This saves
+ * GETATTR requests between open and close. A reader never sees new data cut at an old size, because
+ * each path walk looks up its last component again, and `invalidate` covers other changes. */
+#define ATTR_SECONDS 0.02
+
+/* ---- lifetime and interruption ---- */
+
+static void mark_replied(struct request *request)
+{
+    request->req = NULL;
+    list_remove(&request->link);
+    if (request->timer)
+        request->ops->face.cancel(request->ops->face.arg, request->timer);
+    request->timer = 0;
+}
+
+static void caller_check_schedule(struct request *request);
+
+/* Polls an interrupted caller, and replies EINTR only if it is being killed: any other caller would
+ * retry, although the first request still takes effect. The kernel reports only the first signal,
+ * so we keep polling from then on.
+ *
+ * If the caller is hidden, a kill looks like any other signal. A request that changes nothing then
+ * fails after a grace period; one that changes something must run to its end. */
+static void caller_check_on_timer(void *arg)
+{
+    struct request *request = arg;
+    request->timer = 0;
+    request->interrupted_ms += CALLER_CHECK_MS;
+    enum caller_state state = caller_state((uint32_t)fuse_req_ctx(request->req)->pid);
+    if (state == CALLER_KILLED || (state == CALLER_HIDDEN && request->repeatable &&
+                                   request->interrupted_ms >= HIDDEN_GRACE_MS)) {
+        fuse_reply_err(request->req, EINTR);
+        mark_replied(request);
+    } else {
+        caller_check_schedule(request);
+    }
+}
+
+static void caller_check_schedule(struct request *request)
+{
+    struct store_face *face = &request->ops->face;
+    request->timer = face->after(face->arg, CALLER_CHECK_MS, caller_check_on_timer, request);
+}
+
+static void request_on_interrupt(fuse_req_t req, void *arg)
+{
+    struct request *request = arg;
+    if (request->waits) { /* cancel the wait; the caller may retry */
+        fs_lock_forget(request->fs, request);
+        return;
+    }
+    if (request->req == req && request->timer == 0)
+        caller_check_schedule(request);
+}
+
+struct request *request_begin(fuse_req_t req, enum reply reply, const struct fuse_file_info *file)
+{
+    struct ops *ops = fuse_req_userdata(req);
+    struct request *request = base_alloc(sizeof *request);
+    *request =
+        (struct request){.ops = ops, .fs = ops->fs, .view = ops->view, .req = req, .reply = reply};
+    if (file)
+        request->file = *file;
+    if (request->view)
+        past_view_request_begin(request->view);
+    request->repeatable = ops->extra.repeatable;
+    request->begun_ns = ops->face.now_ns(ops->face.arg);
+    list_push_back(&ops->requests, &request->link);
+    fuse_req_interrupt_func(req, request_on_interrupt, request);
+    return request;
+}
+
+void ops_sweep(struct ops *ops)
+{
+    uint64_t now_ns = ops->face.now_ns(ops->face.arg);
+    uint64_t limit_ns = (uint64_t)(ops->timeout_ms + SWEEP_GRACE_MS) * 1000000;
+    LIST_EACH(link, &ops->requests)
+    {
+        struct request *request = container_of(link, struct request, link);
+        if (now_ns - request->begun_ns < limit_ns)
+            break;
+        if (request->waits)
+            continue;
+        fuse_reply_err(request->req, ETIMEDOUT);
+        mark_replied(request);
+    }
+}
+
+void ops_refuse(struct ops *ops, int error)
+{
+    LIST_EACH(link, &ops->requests)
+    {
+        struct request *request = container_of(link, struct request, link);
+        fuse_reply_err(request->req, error);
+        mark_replied(request);
+    }
+}
+
+struct fs *fs_of(fuse_req_t req)
+{
+    return ((struct ops *)fuse_req_userdata(req))->fs;
+}
+
+struct fs_caller caller_of(fuse_req_t req)
+{
+    const struct ops *ops = fuse_req_userdata(req);
+    const struct fuse_ctx *context = fuse_req_ctx(req);
+    return (struct fs_caller){.uid = context->uid,
+                              .gid = context->gid,
+                              .pid = (uint32_t)context->pid,
+                              .umask = context->umask,
+                              .kills_set_id = ops->extra.kills_set_id};
+}
+
+/* ---- replies ---- */
+
+uint64_t request_node(const struct request *request, uint64_t node)
+{
+    return node && request->view ? past_view_kernel_node(request->view, node) : node;
+}
+
+uint32_t request_generation(const struct request *request, uint64_t node)
+{
+    if (request->view)
+        return past_view_generation(request->view, node, request->ops->generation);
+    return ops_generation(request->ops, node);
+}
+
+uint64_t request_ino(const struct request *request, uint64_t ino)
+{
+    return request->view ? past_view_ino(request->view, ino) : ino;
+}
+
+struct stat request_attr(const struct request *request, const struct stat *attr)
+{
+    struct stat shown = *attr;
+    shown.st_ino = request_ino(request, attr->st_ino);
+    return ops_attr(request->ops, &shown);
+}
+
+static struct fuse_entry_param entry_of(const struct request *request,
+                                        const struct fs_answer *answer)
+{
+    return (struct fuse_entry_param){.ino = request_node(request, answer->node),
+                                     .generation = request_generation(request, answer->node),
+                                     .attr = request_attr(request, &answer->attr),
+                                     .attr_timeout = answer->unsure ? 0 : ATTR_SECONDS};
+}
+
+/* Only a directory's attributes may be cached. A file's GETATTR comes from a program that has it
+ * open, and that may be waiting for it to grow. */
+static int reply_attr(fuse_req_t req, const struct stat *attr)
+{
+    return fuse_reply_attr(req, attr, S_ISDIR(attr->st_mode) ? ATTR_SECONDS : 0);
+}
+
+static void set_open(struct fuse_file_info *file, const struct fs_answer *answer)
+{
+    file->fh = answer->handle;
+    file->direct_io = (answer->open & FS_OPEN_DIRECT) != 0;
+    file->keep_cache = (answer->open & FS_OPEN_KEEP_CACHE) != 0;
+    file->noflush = (answer->open & FS_OPEN_NO_FLUSH) != 0;
+}
+
+static void ignore_answer(void *arg, const struct fs_answer *answer)
+{
+    (void)arg;
+    (void)answer;
+}
+
+/* Releases the lookups, handle and lock of an answer that the kernel did not receive. */
+static void undo_answer(struct request *request, const struct fs_answer *answer)
+{
+    struct fs *fs = request->fs;
+    for (size_t i = 0; i < request->node_count; i++)
+        fs_forget(fs, request->nodes[i], 1);
+    if (answer->error < 0)
+        return;
+    if (request->reply == REPLY_CREATE || request->reply == REPLY_OPEN)
+        fs_release(fs, answer->handle, ignore_answer, NULL);
+    if (request->reply == REPLY_CREATE || request->reply == REPLY_ENTRY)
+        fs_forget(fs, answer->node, 1);
+    if (request->reply == REPLY_RENAMED) {
+        fs_rename_untold(fs, answer->node);
+        fs_rename_untold(fs, answer->exchanged);
+    }
+    if (request->lock.type != FS_UNLOCK) { /* its process has ended */
+        request->lock.type = FS_UNLOCK;
+        fs_lock(fs, request->node, &request->lock, false, ignore_answer, NULL);
+    }
+}
+
+/* Without a quota on files, reports one inode per block. */
+static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
+{
+    struct statvfs st = {.f_bsize = STATFS_BLOCK,
+                         .f_frsize = STATFS_BLOCK,
+                         .f_blocks = answer->room_size / STATFS_BLOCK,
+                         .f_bfree = answer->room_free / STATFS_BLOCK,
+                         .f_namemax = TOYSTORE_COMPONENT_SIZE_MAX};
+    st.f_bavail = st.f_bfree;
+    st.f_files = answer->files ? answer->files : st.f_blocks;
+    st.f_ffree = st.f_favail = answer->files ? answer->files_free : st.f_bfree;
+    return fuse_reply_statfs(req, &st);
+}
+
+/* A buffer size of 0 asks for the size of the value. */
+static int reply_xattr(fuse_req_t req, struct slice bytes, size_t buffer_size)
+{
+    if (buffer_size == 0)
+        return fuse_reply_xattr(req, bytes.size);
+    if (bytes.size > buffer_size)
+        return fuse_reply_err(req, ERANGE);
+    return fuse_reply_buf(req, (const char *)bytes.data, bytes.size);
+}
+
+/* Omits "system." names without -o acl. ACLs are refused then (mount/fuse/ops.c), so a program that
+ * copies all listed attributes would fail. */
+static int reply_xattr_names(struct request *request, struct slice returns_node)
+{
+    struct buf kept = {0};
+    for (size_t at = 0; at < returns_node.size;) {
+        const char *name = (const char *)returns_node.data + at;
+        size_t size = strlen(name) + 1;
+        if (request->ops->acl || strncmp(name, "system.", 7) != 0)
+            buf_append(&kept, name, size);
+        at += size;
+    }
+    int result = reply_xattr(request->req, buf_slice(&kept), request->room);
+    buf_free(&kept);
+    return result;
+}
+
+/* Replies to GETLK. A length of 0 means up to the end of the file. */
+static int reply_lock(fuse_req_t req, const struct fs_lock *lock)
+{
+    struct flock found = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
+    if (lock->type != FS_UNLOCK)
+        found.l_type = lock->type == FS_LOCK_SHARED ? F_RDLCK : F_WRLCK;
+    found.l_start = (off_t)lock->first;
+    if (lock->last != UINT64_MAX)
+        found.l_len = (off_t)(lock->last - lock->first + 1);
+    found.l_pid = (pid_t)lock->pid;
+    return fuse_reply_lock(req, &found);
+}
+
+static int reply(struct request *request, const struct fs_answer *answer)
+{
+    fuse_req_t req = request->req;
+    struct fuse_entry_param entry;
+    struct stat attr;
+    if (answer->error < 0)
+        return fuse_reply_err(req, -answer->error);
+    switch (request->reply) {
+    case REPLY_ENTRY:
+        entry = entry_of(request, answer);
+        return fuse_reply_entry(req, &entry);
+    case REPLY_ATTR:
+        attr = request_attr(request, &answer->attr);
+        return reply_attr(req, &attr);
+    case REPLY_OPEN:
+        set_open(&request->file, answer);
+        return fuse_reply_open(req, &request->file);
+    case REPLY_CREATE:
+        entry = entry_of(request, answer);
+        set_open(&request->file, answer);
+        return fuse_reply_create(req, &entry, &request->file);
+    case REPLY_WRITE:
+        return fuse_reply_write(req, answer->size);
+    case REPLY_READ:
+        return fuse_reply_iov(req, answer->iov, (int)answer->iov_count);
+    case REPLY_TEXT:
+        return fuse_reply_readlink(req, answer->text);
+    case REPLY_STATFS:
+        return reply_statfs(req, answer);
+    case REPLY_SEEK:
+        return fuse_reply_lseek(req, (off_t)answer->offset);
+    case REPLY_LOCK:
+        return reply_lock(req, &answer->lock);
+    case REPLY_XATTR:
+        return reply_xattr(req, answer->bytes, request->room);
+    case REPLY_XATTR_NAMES:
+        return reply_xattr_names(request, answer->bytes);
+    case REPLY_DIR:
+    case REPLY_DIR_PLUS:
+        return fuse_reply_buf(req, request->entries, request->entries_used);
+    case REPLY_ERROR:
+    case REPLY_RENAMED:
+        break;
+    }
+    return fuse_reply_err(req, 0);
+}
+
+static void request_end(struct request *request, const struct fs_answer *answer)
+{
+    if (request->req && request->view && request->reply != REPLY_ERROR &&
+        past_view_gone(request->view)) {
+        fuse_reply_err(request->req, ESTALE);
+        mark_replied(request);
+    }
+    if (request->req == NULL) {
+        undo_answer(request, answer);
+    } else {
+        if (reply(request, answer) == -ENOENT)
+            undo_answer(request, answer);
+        mark_replied(request);
+    }
+    if (request->view)
+        past_view_request_end(request->view);
+    free(request->entries);
+    free(request->nodes);
+    free(request->kept);
+    free(request);
+}
+
+static void send_deferred_reply(void *arg)
+{
+    struct request *request = arg;
+    request_end(request, request->kept);
+}
+
+/* With -o export, the kernel can make an NFS handle of any node that it gets, so the reply waits
+ * for fs_note_node(). */
+void request_done(void *arg, const struct fs_answer *answer)
+{
+    struct request *request = arg;
+    bool returns_node = request->reply == REPLY_ENTRY || request->reply == REPLY_CREATE;
+    /* The snapshot must be held before an open returns, or the stat of a --root directory. */
+    bool enters = request->reply == REPLY_OPEN || request->reply == REPLY_ATTR;
+    if (request->view && enters && answer->error == 0 &&
+        past_view_wait_hold(request->view, send_deferred_reply, request)) {
+        request->kept = base_copy(answer, sizeof *answer);
+        return;
+    }
+    if (!request->ops->exports || !returns_node || answer->error < 0) {
+        request_end(request, answer);
+        return;
+    }
+    request->kept = base_alloc(sizeof *answer);
+    *request->kept = *answer;
+    fs_note_node(request->fs, answer->node, send_deferred_reply, request);
+}

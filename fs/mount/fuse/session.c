@@ -1,0 +1,524 @@
+/* session: the FUSE device on the node's loop: requests in as they come, answers when they are
+ * ready, and the end: everything that is open is published first.
+ *
+ * Enters from the loop; leaves to mount/fuse/ops.c. */
+#include "mount/fuse/session.h"
+#include "mount/caller.h"
+#include "mount/fuse/fuse_wire.h"
+#include "mount/watchdog.h"
+#include "mount/mappings.h"
+#include "mount/mount_table.h"
+#include "mount/namespace.h"
+#include "mount/notify/notify.h"
+#include "mount/meminfo.h"
+#include "mount/fuse/ops.h"
+#include "mount/fuse/invalidate.h"
+#include "mount/snapshot_fs.h"
+#include "mount/syscalls.h"
+#include "mount/notify/replay_ops.h"
+#include "store/backend_node.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { REQUESTS_A_TURN = 64, SWEEP_MS = 1000, READ_AHEAD_KIB = 1024, REFUSE_POLL_MS = 10 };
+
+struct session {
+    struct session_config config;
+    struct ops ops;
+    struct protocol protocol;
+    struct pages *pages;
+    struct pages *names;    /* that the kernel is to forget */
+    struct pages *mappings; /* that it is to write back */
+    struct fuse_session *fuse;
+    struct fuse_buf buffer;
+    uint64_t sweep_timer;
+    bool init_answered, read_ahead_set, ending, unmounted;
+    unsigned device; /* the minor number of what is mounted */
+    struct mounts_names mounts;
+    struct toystore *node; /* NULL: it has been freed */
+};
+
+/* ---- the device ---- */
+
+static ssize_t device_writev(int fd, struct iovec *iov, int count, void *userdata)
+{
+    struct ops *ops = userdata;
+    struct session *session = container_of(ops, struct session, ops);
+    if (!session->init_answered) { /* the first answer is that to INIT */
+        if (count >= 2)
+            protocol_init_answer(&session->protocol, iov[1].iov_base, iov[1].iov_len);
+        session->init_answered = true;
+    }
+    return writev(fd, iov, count);
+}
+
+static ssize_t device_read(int fd, void *buffer, size_t size, void *userdata)
+{
+    (void)userdata;
+    return read(fd, buffer, size);
+}
+
+static void device_ended(struct session *session);
+
+static void log_line(void *arg, int level, const char *line);
+
+static void device_ready(void *arg, int fd)
+{
+    struct session *session = arg;
+    for (int i = 0; i < REQUESTS_A_TURN; i++) {
+        int size = fuse_session_receive_buf(session->fuse, &session->buffer);
+        if (size == -EAGAIN || size == -EINTR)
+            return;
+        if (size <= 0 || fuse_session_exited(session->fuse)) {
+            device_ended(session);
+            return;
+        }
+        session->ops.extra =
+            protocol_request(&session->protocol, session->buffer.mem, (size_t)size);
+        uint8_t answer[PROTOCOL_REFUSAL_SIZE];
+        size_t answered = pasts_enter(session->ops.pasts, &session->ops, session->buffer.mem,
+                                      (size_t)size, answer);
+        if (answered == 0)
+            fuse_session_process_buf(session->fuse, &session->buffer);
+        else if (write(fd, answer, answered) < 0)
+            log_line(session, 3, "a request was abandoned before it was answered");
+        pasts_leave(session->ops.pasts, &session->ops);
+    }
+}
+
+static char *report(void *arg, const char *what)
+{
+    struct session *session = arg;
+    return toystore_report(session->config.node, what);
+}
+
+/* Attributes only: pages would need the kernel's locks, which the caller may hold. */
+static void invalidate(void *arg, uint64_t node)
+{
+    struct session *session = arg;
+    fuse_lowlevel_notify_inval_inode(session->fuse, node, -1, 0);
+}
+
+static void drop_pages(void *arg, uint64_t node, uint64_t offset, uint64_t size,
+                       void (*done)(void *done_arg), void *done_arg)
+{
+    struct session *session = arg;
+    pages_drop(session->pages, node, offset, size, done, done_arg);
+}
+
+/* On the thread of mount/fuse/invalidate.c. A node that the kernel has forgotten has no pages. */
+static void drop_now(void *arg, uint64_t node, uint64_t offset, uint64_t size)
+{
+    struct session *session = arg;
+    fuse_lowlevel_notify_inval_inode(session->fuse, node, (off_t)offset, (off_t)size);
+}
+
+/* One request to write back the shared mappings of a process. */
+struct write_back {
+    struct session *session;
+    uint32_t process;
+    bool complete; /* every mapping of the process was found and written back */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+/* Runs on a thread of mount/fuse/invalidate.c. */
+static void write_back_run(void *arg)
+{
+    struct write_back *request = arg;
+    request->session->ops.writer_back = gettid();
+    request->complete = mappings_write_back(request->process, request->session->device);
+}
+
+static void write_back_on_done(void *arg)
+{
+    struct write_back request = *(struct write_back *)arg;
+    free(arg);
+    if (request.complete)
+        request.done(request.arg);
+    else
+        fs_write_back_all(request.session->ops.fs, request.done, request.arg);
+}
+
+static void write_back(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
+                       void *done_arg)
+{
+    struct session *session = arg;
+    struct write_back *request = base_alloc(sizeof *request);
+    (void)node; /* it is among the mappings of the process, or among all files */
+    *request = (struct write_back){session, process, .done = done, .arg = done_arg};
+    pages_call(session->mappings, write_back_run, write_back_on_done, request);
+}
+
+static void forget(void *arg, uint64_t parent, const char *name)
+{
+    struct session *session = arg;
+    pages_forget(session->names, parent, name);
+}
+
+/* On a thread of mount/fuse/invalidate.c. The kernel may have forgotten it. */
+static void forget_now(void *arg, uint64_t parent, const char *name)
+{
+    struct session *session = arg;
+    fuse_lowlevel_notify_inval_entry(session->fuse, parent, name, strlen(name));
+}
+
+static bool mounted(void *arg, struct slice name)
+{
+    struct session *session = arg;
+    return mounts_have(&session->mounts, name, toystore_now_ns());
+}
+
+static int post(void *arg, void (*call)(void *call_arg), void *call_arg)
+{
+    struct session *session = arg;
+    return toystore_post(session->config.node, call, call_arg);
+}
+
+static void log_line(void *arg, int level, const char *line)
+{
+    struct session *session = arg;
+    session->config.log(session->config.arg, level, line);
+}
+
+/* No two mounts have the same; never 0, which is the root's. */
+static uint32_t generation_now(void)
+{
+    uint32_t generation;
+    if (getentropy(&generation, sizeof generation) != 0)
+        generation = (uint32_t)toystore_now_ns();
+    return (generation & INT32_MAX) | 1;
+}
+
+static void make_fs(struct session *session)
+{
+    session->node = session->config.node;
+    struct store_face face = node_face(&session->node);
+    struct fs_config config = {.face = face,
+                               .root_uid = getuid(),
+                               .root_gid = getgid(),
+                               .timeout_ms = session->config.timeout_ms,
+                               .asks_always = session->config.asks_always,
+                               .show_conflicts = session->config.show_conflicts,
+                               .exports = session->config.exports,
+                               .report = report,
+                               .invalidate = invalidate,
+                               .drop_pages = drop_pages,
+                               .write_back = write_back,
+                               .quotas = true,
+                               .locks = session->config.locks == LOCKS_CLUSTER,
+                               .ends_session = true,
+                               .process_of = process_of,
+                               .process_parent = process_parent,
+                               .process_has_ended = process_has_ended,
+                               .forget = forget,
+                               .mounted = mounted,
+                               .log = log_line,
+                               .arg = session};
+    session->ops = (struct ops){.face = face,
+                                .node = session->config.node,
+                                .secret_file = session->config.secret_file,
+                                .timeout_ms = session->config.timeout_ms,
+                                .locks = session->config.locks,
+                                .acl = session->config.acl,
+                                .small_numbers = session->config.small_numbers,
+                                .exports = session->config.exports,
+                                .generation = generation_now()};
+    ops_init(&session->ops);
+    session->ops.fs = fs_new(&config);
+    session->ops.pasts = pasts_new(session->ops.fs, &config, session->config.is_part);
+}
+
+/* ---- beginning ---- */
+
+/* libfuse does not know nosymfollow. Were the file system read-only, and not just this mount of it,
+ * mount/notify/replay.c could make no call in a copy. Nobody is served before this. */
+static int restrict_mount(const struct session_config *config)
+{
+    const char *mountpoint = config->mountpoint;
+    struct mount_attr change = {.attr_set = (config->no_symlinks ? MOUNT_ATTR_NOSYMFOLLOW : 0) |
+                                            (config->read_only ? MOUNT_ATTR_RDONLY : 0)};
+    if (change.attr_set == 0)
+        return 0;
+    return sys_mount_setattr(AT_FDCWD, mountpoint, 0, change);
+}
+
+struct mounting {
+    struct session *session;
+    char *error;
+    size_t error_size;
+    int result;
+};
+
+static void mount_now(void *arg)
+{
+    struct mounting *mounting = arg;
+    struct session *session = mounting->session;
+    const char *mountpoint = session->config.mountpoint;
+    if (fuse_session_mount(session->fuse, mountpoint) != 0) {
+        int reason = errno ? errno : EIO;
+        snprintf(mounting->error, mounting->error_size, "cannot mount %s: %s", mountpoint,
+                 access("/dev/fuse", R_OK | W_OK) != 0
+                     ? "cannot open /dev/fuse; load the fuse module, or start the container with "
+                       "--device /dev/fuse --cap-add SYS_ADMIN"
+                     : strerror(reason));
+        mounting->result = -reason;
+    } else if (restrict_mount(&session->config) != 0) {
+        mounting->result = -errno;
+        snprintf(mounting->error, mounting->error_size, "cannot apply -o %s to %s: %s%s",
+                 session->config.no_symlinks ? "nosymfollow" : "ro", mountpoint, strerror(errno),
+                 errno == ENOSYS ? "; it needs Linux 5.12 or later" : "");
+    } else {
+        session->device = mounts_device(mountpoint);
+        guard_watch(session->device);
+    }
+}
+
+static void unmount_now(void *arg)
+{
+    struct session *session = arg;
+    fuse_session_unmount(session->fuse); /* it sees what the kernel has unmounted already */
+}
+
+static int mount_fuse(struct session *session, char *error, size_t error_size)
+{
+    struct mounting mounting = {.session = session, .error = error, .error_size = error_size};
+    struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
+    const struct fuse_lowlevel_ops table = session->config.deaf ? ops_table : untrue_table();
+    if (fuse_opt_add_arg(&args, "mount.toystore") == 0 && fuse_opt_add_arg(&args, "-o") == 0 &&
+        fuse_opt_add_arg(&args, session->config.fuse_options) == 0 &&
+        (!session->config.debug || fuse_opt_add_arg(&args, "-d") == 0))
+        session->fuse = fuse_session_new(&args, &table, sizeof table, &session->ops);
+    fuse_opt_free_args(&args);
+    if (session->fuse == NULL) {
+        snprintf(error, error_size, "libfuse rejected the options %s",
+                 session->config.fuse_options);
+        return -EINVAL;
+    }
+    int result = mount_namespace_run(session->config.namespace, mount_now, &mounting);
+    if (result < 0)
+        snprintf(error, error_size, "cannot enter the mount namespace: %s", strerror(-result));
+    if (result < 0 || mounting.result < 0)
+        return result < 0 ? result : mounting.result;
+    static const struct fuse_custom_io io = {.writev = device_writev, .read = device_read};
+    int fd = fuse_session_fd(session->fuse);
+    result = fuse_session_custom_io(session->fuse, &io, fd);
+    if (result == 0 && fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) < 0)
+        result = -errno;
+    if (result != 0)
+        snprintf(error, error_size, "cannot set up the FUSE device: %s", strerror(-result));
+    return result;
+}
+
+int session_new(const struct session_config *config, struct session **ret_session, char *error,
+                size_t error_size)
+{
+    struct session *session = base_alloc(sizeof *session);
+    session->config = *config;
+    make_fs(session);
+    const struct pages_config pages = {
+        .drop = drop_now, .forget = forget_now, .post = post, .arg = session};
+    int result = pages_new(&pages, &session->pages);
+    if (result == 0)
+        result = pages_new(&pages, &session->names);
+    if (result == 0)
+        result = pages_new(&pages, &session->mappings);
+    if (result < 0)
+        snprintf(error, error_size, "cannot start a thread: %s; check the limit on processes",
+                 strerror(-result));
+    else
+        result = mount_fuse(session, error, error_size);
+    if (result < 0) {
+        session_close(session);
+        session_free(session);
+        return result;
+    }
+    *ret_session = session;
+    return 0;
+}
+
+/* The kernel reads ahead 128 KiB unless told otherwise; a chunk is twice that. Where /sys may not
+ * be written, it stays so. */
+static void set_read_ahead(const struct session *session)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/sys/class/bdi/0:%u/read_ahead_kb", session->device);
+    FILE *file = fopen(path, "we");
+    if (file == NULL)
+        return;
+    fprintf(file, "%d\n", READ_AHEAD_KIB);
+    fclose(file);
+}
+
+static void sweep(void *arg)
+{
+    struct session *session = arg;
+    ops_sweep(&session->ops);
+    pasts_sweep(session->ops.pasts, session->device);
+    fs_spare(session->ops.fs, spare_memory(""));
+    if (session->init_answered && !session->read_ahead_set) {
+        session->read_ahead_set = true;
+        set_read_ahead(session);
+    }
+    session->sweep_timer = toystore_after(session->config.node, SWEEP_MS, sweep, session);
+}
+
+static void begin_to_notify(void *arg)
+{
+    struct session *session = arg;
+    const struct notify_config config = {.node = session->node,
+                                         .fs = session->ops.fs,
+                                         .mountpoint = session->config.mountpoint,
+                                         .namespace = session->config.namespace,
+                                         .is_part = session->config.is_part,
+                                         .device = session->device,
+                                         .debug = session->config.debug};
+    if (!session->config.deaf && notify_new(&config, &session->ops.notify) < 0)
+        log_line(session, 1,
+                 "cannot start the threads for -o notify, so inotify misses changes from other "
+                 "machines; check the limit on processes");
+}
+
+int session_serve(struct session *session)
+{
+    sweep(session);
+    if (!session->config.is_part)
+        begin_to_notify(session);
+    return toystore_watch(session->config.node, fuse_session_fd(session->fuse), device_ready,
+                          session);
+}
+
+void session_moved(struct session *session, int namespace)
+{
+    session->config.namespace = namespace;
+    if (toystore_post(session->config.node, begin_to_notify, session) < 0)
+        log_line(
+            session, 1,
+            "cannot start -o notify, so inotify misses changes from other machines; mount again");
+}
+
+/* ---- the end ---- */
+
+static void tell_ended(void *arg)
+{
+    struct session *session = arg;
+    session->config.ended(session->config.arg);
+}
+
+static void begin_to_end(struct session *session)
+{
+    session->ending = true;
+    pasts_end(session->ops.pasts);
+    if (session->ops.notify)
+        notify_end(session->ops.notify);
+}
+
+static void device_ended(struct session *session)
+{
+    toystore_watch(session->config.node, fuse_session_fd(session->fuse), NULL, NULL);
+    session->unmounted = true;
+    if (session->ending)
+        return;
+    begin_to_end(session);
+    fs_drain(session->ops.fs, tell_ended, session);
+}
+
+/* The kernel unmounts only when it is not being told to forget anything, which it does not end
+ * without our answers. */
+static void unmount(void *arg)
+{
+    struct session *session = arg;
+    if (!session->unmounted) {
+        toystore_watch(session->config.node, fuse_session_fd(session->fuse), NULL, NULL);
+        mount_namespace_run(session->config.namespace, unmount_now, session);
+    }
+    session->unmounted = true;
+    fs_drain(session->ops.fs, tell_ended, session);
+}
+
+static void names_ended(void *arg)
+{
+    struct session *session = arg;
+    pages_end(session->mappings, unmount, session);
+}
+
+static void pages_ended(void *arg)
+{
+    struct session *session = arg;
+    pages_end(session->names, names_ended, session);
+}
+
+static void drained(void *arg)
+{
+    struct session *session = arg;
+    pages_end(session->pages, pages_ended, session);
+}
+
+void session_end(struct session *session)
+{
+    if (session->ending)
+        return;
+    begin_to_end(session);
+    fs_drain(session->ops.fs, drained, session);
+}
+
+void session_close(struct session *session)
+{
+    if (session->ops.notify)
+        notify_close(session->ops.notify);
+    if (session->pages)
+        pages_close(session->pages);
+    if (session->names)
+        pages_close(session->names);
+    if (session->mappings)
+        pages_close(session->mappings);
+}
+
+/* The node has ended before the session, perhaps while the kernel was being told to drop pages. It
+ * waits for readers that hold their locks, and those for answers that nobody gives any more. */
+static void refuse_all(struct session *session)
+{
+    struct pollfd device = {.fd = fuse_session_fd(session->fuse), .events = POLLIN};
+    ops_refuse(&session->ops, EIO);
+    while (!pages_idle(session->pages) || !pages_idle(session->names) ||
+           !pages_idle(session->mappings)) {
+        uint8_t answer[PROTOCOL_REFUSAL_SIZE];
+        poll(&device, 1, REFUSE_POLL_MS);
+        int size = fuse_session_receive_buf(session->fuse, &session->buffer);
+        size_t answer_size =
+            size > 0 ? protocol_refuse(session->buffer.mem, (size_t)size, EIO, answer) : 0;
+        if (answer_size > 0 && write(device.fd, answer, answer_size) < 0 && errno == ENODEV)
+            return;
+    }
+}
+
+void session_free(struct session *session)
+{
+    session->node = NULL;
+    if (session->fuse && !session->unmounted)
+        refuse_all(session);
+    if (session->pages)
+        pages_free(session->pages);
+    if (session->names)
+        pages_free(session->names);
+    if (session->mappings)
+        pages_free(session->mappings);
+    if (session->fuse) {
+        mount_namespace_run(session->config.namespace, unmount_now, session);
+        fuse_session_destroy(session->fuse);
+    }
+    if (session->ops.notify)
+        notify_free(session->ops.notify);
+    pasts_free(session->ops.pasts);
+    if (fs_idle(session->ops.fs)) /* else the node has ended before it, and the process does now */
+        fs_free(session->ops.fs);
+    mounts_free(&session->mounts);
+    ino32_free(&session->ops.inodes);
+    ino32_free(&session->ops.offsets);
+    free(session->buffer.mem);
+    free(session);
+}

@@ -1,0 +1,207 @@
+/* notify: see mount/notify/notify.h. Connects watch discovery (mount/notify/watch_scan.c), the feed
+ * of remote changes (changes/news.h) and the thread that replays them as system calls
+ * (mount/notify/replay.c). */
+#include "mount/notify/notify.h"
+#include "mount/notify/replay.h"
+#include "mount/notify/watch_scan.h"
+#include "requests/fs.h"
+#include "store/fs_priv.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+struct notify {
+    struct notify_config config;
+    struct news *news;
+    struct replay *replay;
+    struct watchers *watchers;
+    bool busy, ending;     /* a step is being replayed; no more will be */
+    pthread_mutex_t mutex; /* protects `closed` */
+    bool closed;
+    bool warned_hidden;
+    _Atomic(uint32_t) denied; /* the process for warn_denied() */
+};
+
+/* Runs `call` on the node's thread. Nothing is posted once notify_close() has returned. */
+static int post(void *arg, void (*call)(void *call_arg), void *call_arg)
+{
+    struct notify *notify = arg;
+    pthread_mutex_lock(&notify->mutex);
+    int error = notify->closed ? -ESHUTDOWN : toystore_post(notify->config.node, call, call_arg);
+    pthread_mutex_unlock(&notify->mutex);
+    return error;
+}
+
+static void log_step(struct fs *fs, const struct news_step *step)
+{
+    static const char *const words[] = {"created", "written", "attributes", "removed", "renamed"};
+    const struct news_place *from = &step->from, *to = &step->to;
+    fs_log(fs, 3, "remote change: %s, for event mask %x: %s/%s %s/%s", words[step->what],
+           step->events, from->directory ? from->directory : "", from->name ? from->name : "",
+           to->directory ? to->directory : "", to->name ? to->name : "");
+}
+
+static void replay_next_step(void *arg)
+{
+    struct notify *notify = arg;
+    struct news_step step;
+    if (notify->busy || notify->ending || !news_take(notify->news, &step))
+        return;
+    if (notify->config.debug)
+        log_step(notify->config.fs, &step);
+    notify->busy = true;
+    replay_make(notify->replay, &step);
+}
+
+static void notify_on_step_done(void *arg, int fd)
+{
+    struct notify *notify = arg;
+    eventfd_t count;
+    eventfd_read(fd, &count);
+    if (notify->config.debug && replay_error(notify->replay) != 0)
+        fs_log(notify->config.fs, 3, "cannot replay the remote change for local watchers: %s",
+               strerror(replay_error(notify->replay)));
+    notify->busy = false;
+    news_at_top(notify->news, replay_top(notify->replay));
+    replay_next_step(notify);
+}
+
+static void notify_on_change(void *arg, const struct toystore_changed *changed)
+{
+    struct notify *notify = arg;
+    if (!notify->ending)
+        news_heard(notify->news, changed);
+}
+
+/* ---- watches ---- */
+
+struct watch_report {
+    struct notify *notify;
+    int64_t since_ns;
+    size_t count;
+    struct news_watch watches[];
+};
+
+static void apply_watches(void *arg)
+{
+    struct watch_report *report = arg;
+    struct notify *notify = report->notify;
+    if (!notify->ending)
+        news_watched(notify->news, report->watches, report->count, report->since_ns);
+    free(report);
+}
+
+static void scan_on_watches(void *arg, const struct news_watch *watches, size_t count,
+                            int64_t since_ns)
+{
+    struct notify *notify = arg;
+    struct watch_report *report = base_alloc(sizeof *report + count * sizeof *watches);
+    *report = (struct watch_report){.notify = notify, .since_ns = since_ns, .count = count};
+    if (count > 0)
+        memcpy(report->watches, watches, count * sizeof *watches);
+    int error;
+    while ((error = post(notify, apply_watches, report)) == -EBUSY)
+        sched_yield();
+    if (error != 0)
+        free(report);
+}
+
+static void warn_denied(void *arg)
+{
+    const struct notify *notify = arg;
+    fs_log(notify->config.fs, 1,
+           "process %u uses this mount, but /proc/%u/fd may not be read, so its inotify watches "
+           "miss changes from other machines; %s",
+           notify->denied, notify->denied,
+           geteuid() == 0 ? "start the mount's container with --cap-add SYS_PTRACE"
+                          : "mount as root");
+}
+
+static void scan_on_denied(void *arg, uint32_t process)
+{
+    struct notify *notify = arg;
+    notify->denied = process;
+    while (post(notify, warn_denied, notify) == -EBUSY)
+        sched_yield();
+}
+
+void notify_asked(struct notify *notify, uint32_t thread)
+{
+    if (notify == NULL || notify->watchers == NULL || watchers_asked(notify->watchers, thread) ||
+        notify->warned_hidden)
+        return;
+    notify->warned_hidden = true;
+    fs_log(notify->config.fs, 1,
+           "a program uses this mount, but the mount's /proc does not show it, so its inotify "
+           "watches miss changes from other machines; start the mount's container with --pid=host "
+           "(Kubernetes: hostPID), or mount on the host");
+}
+
+struct replay *notify_replay(const struct notify *notify)
+{
+    return notify->replay;
+}
+
+/* ---- setup and teardown ---- */
+
+int notify_new(const struct notify_config *config, struct notify **ret_notify)
+{
+    struct notify *notify = base_alloc(sizeof *notify);
+    notify->config = *config;
+    pthread_mutex_init(&notify->mutex, NULL);
+    const struct news_config news = {.fs = config->fs, .ready = replay_next_step, .arg = notify};
+    const struct replay_config replay = {.mountpoint = config->mountpoint,
+                                         .namespace = config->namespace,
+                                         .is_part = config->is_part};
+    const struct watchers_config watchers = {.device = config->device,
+                                             .found = scan_on_watches,
+                                             .denied = scan_on_denied,
+                                             .arg = notify};
+    notify->news = news_new(&news);
+    news_at_top(notify->news, config->is_part ? 0 : FS_ROOT);
+    int error = replay_new(&replay, &notify->replay);
+    if (error == 0)
+        error =
+            toystore_watch(config->node, replay_over(notify->replay), notify_on_step_done, notify);
+    if (error == 0)
+        error = watchers_new(&watchers, &notify->watchers);
+    if (error < 0) {
+        notify_end(notify);
+        notify_close(notify);
+        notify_free(notify);
+        return error;
+    }
+    toystore_on_change(config->node, notify_on_change, notify);
+    *ret_notify = notify;
+    return 0;
+}
+
+void notify_end(struct notify *notify)
+{
+    notify->ending = true;
+    if (notify->replay)
+        toystore_watch(notify->config.node, replay_over(notify->replay), NULL, NULL);
+}
+
+void notify_close(struct notify *notify)
+{
+    pthread_mutex_lock(&notify->mutex);
+    notify->closed = true;
+    pthread_mutex_unlock(&notify->mutex);
+    if (notify->watchers)
+        watchers_free(notify->watchers);
+    notify->watchers = NULL;
+}
+
+void notify_free(struct notify *notify)
+{
+    if (notify->replay)
+        replay_free(notify->replay);
+    if (fs_idle(notify->config.fs)) /* otherwise the process exits with requests in flight */
+        news_free(notify->news);
+    pthread_mutex_destroy(&notify->mutex);
+    free(notify);
+}

@@ -1,0 +1,28 @@
+/* Reads from /proc the inotify and fanotify watches that one process has on this mount. */
+#ifndef TOYSTORE_FS_MOUNT_WATCH_LIST_H
+#define TOYSTORE_FS_MOUNT_WATCH_LIST_H
+
+#include "changes/news.h"
+
+#include "base/base.h"
+
+/* Zero-initialized means empty. The owner frees `watches`. */
+struct watch_list {
+    struct news_watch *watches;
+    size_t count;
+};
+
+enum watch_list_result {
+    WATCH_LIST_READ,
+    WATCH_LIST_ENDED, /* the process has no open files any more, or does not exist */
+    WATCH_LIST_DENIED /* we have no ptrace access to the process */
+};
+
+/* Appends the watches of `process` on the file system with that minor device number. */
+enum watch_list_result watch_list_read(struct watch_list *list, uint32_t process, unsigned device);
+bool watch_list_equal(const struct watch_list *a, const struct watch_list *b);
+
+/* Parses a line of /proc/PID/fdinfo/FD. Returns false unless it is a watch on this mount. */
+bool watchers_parse(const char *line, unsigned device, struct news_watch *ret);
+
+#endif

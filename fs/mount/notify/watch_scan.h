@@ -1,0 +1,28 @@
+/* Finds the files and directories of the mount that local programs watch with inotify or fanotify.
+ * FUSE does not report watches, so a thread reads them from /proc. */
+#ifndef TOYSTORE_FS_MOUNT_WATCH_SCAN_H
+#define TOYSTORE_FS_MOUNT_WATCH_SCAN_H
+
+#include "mount/notify/watch_list.h"
+
+struct watchers;
+
+/* Both callbacks run on the thread of this module. */
+struct watchers_config {
+    unsigned device; /* the minor device number of the mount */
+    /* Reports all current watches after any change. New ones were added no earlier than `since_ns`
+     * (wall clock). */
+    void (*found)(void *arg, const struct news_watch *watches, size_t count, int64_t since_ns);
+    /* Called at most once: a process uses the mount, but its watches may not be read. */
+    void (*denied)(void *arg, uint32_t process);
+    void *arg;
+};
+
+int watchers_new(const struct watchers_config *config, struct watchers **ret_watchers);
+void watchers_free(struct watchers *watchers); /* no callback runs after this */
+
+/* Notes that `thread` has looked up a file, as adding a watch does. Call it from one thread only,
+ * before answering the request. Returns false if /proc does not show the caller. */
+bool watchers_asked(struct watchers *watchers, uint32_t thread);
+
+#endif

@@ -1,0 +1,316 @@
+/* coord_list_merge: what the members' entries say together: for each name the entry with the
+ * highest ballot among the owners of its key; a tombstone hides it; a name with siblings is asked
+ * for by a get.
+ *
+ * Enters from: coord_list.c. Leaves to: coord_get.c for names with siblings. */
+#include "core/coord/list/coord_list.h"
+#include "core/lease/dir_cache.h"
+#include "core/view/view.h"
+#include "wire/client.h"
+
+#include <stdlib.h>
+
+/* One member's entries, in order. */
+struct stream {
+    node_id id;
+    const struct list_reply *reply;
+    struct cursor cursor;
+    uint32_t left;
+    struct lease_item item; /* the next one */
+    bool live;
+    bool says; /* an owner, and has the name that was taken last */
+};
+
+static int item_compare(const struct lease_item *a, const struct lease_item *b)
+{
+    int order = compare_u64(a->cookie, b->cookie);
+    return order ? order : slice_compare(a->name, b->name);
+}
+
+/* What was asked for without leases may come from an older version, and says less. */
+static bool item_read(const struct coord_list *list, struct cursor *cursor, struct lease_item *ret)
+{
+    struct list_item item;
+    if (list->names != 0)
+        return lease_item_read(cursor, ret);
+    if (!list_item_read(cursor, &item))
+        return false;
+    *ret = (struct lease_item){.cookie = item.cookie,
+                               .name = item.name,
+                               .kind = item.kind,
+                               .op = item.op,
+                               .ballot = item.ballot,
+                               .sloppy = item.sloppy,
+                               .attributes = item.attributes};
+    return true;
+}
+
+static void advance(const struct coord_list *list, struct stream *stream)
+{
+    stream->live = stream->left > 0 && item_read(list, &stream->cursor, &stream->item);
+    if (stream->live)
+        stream->left--;
+}
+
+/* Where the first member that has more stopped: beyond it nothing is known of that member. */
+static bool find_horizon(const struct coord_list *list, struct lease_item *ret)
+{
+    bool any = false;
+    for (size_t i = 0; i < list->member_count; i++) {
+        const struct list_reply *reply = &list->members[i].reply;
+        if (!list->members[i].frame || !reply->more)
+            continue;
+        struct cursor cursor = cursor_of(reply->entries.items);
+        struct lease_item last = {0}, item;
+        for (uint32_t k = 0; k < reply->entries.count && item_read(list, &cursor, &item); k++)
+            last = item;
+        if (!any || item_compare(&last, ret) < 0)
+            *ret = last;
+        any = true;
+    }
+    return any;
+}
+
+static struct slice key_of(struct coord_list *list, struct slice name)
+{
+    size_t size = list->directory.size ? list->directory.size + 1 + name.size : name.size;
+    uint8_t *key = arena_alloc(&list->arena, size + 1);
+    size_t at = 0;
+    if (list->directory.size > 0) {
+        memcpy(key, list->directory.data, list->directory.size);
+        key[list->directory.size] = '/';
+        at = list->directory.size + 1;
+    }
+    if (name.size > 0)
+        memcpy(key + at, name.data, name.size);
+    return slice_of(key, size);
+}
+
+static void add_entry(struct coord_list *list, const struct lease_item *item, bool siblings)
+{
+    if (list->entry_count == list->entry_capacity) {
+        list->entry_capacity = list->entry_capacity ? 2 * list->entry_capacity : 64;
+        list->entries = base_realloc(list->entries, list->entry_capacity * sizeof *list->entries);
+        list->siblings = base_realloc(list->siblings, list->entry_capacity);
+    }
+    list->siblings[list->entry_count] = siblings;
+    list->entries[list->entry_count++] =
+        (struct toystore_entry){.name = slice_to_public(arena_copy(&list->arena, item->name)),
+                                .cookie = item->cookie,
+                                .kind = (enum toystore_kind)item->kind,
+                                .op = op_to_public(item->op),
+                                .attributes = item->attributes};
+}
+
+/* ---- one page ---- */
+
+static struct stream *open_streams(struct coord_list *list, size_t *ret_count)
+{
+    struct stream *streams = base_alloc(list->member_count * sizeof *streams + 1);
+    size_t count = 0;
+    for (size_t i = 0; i < list->member_count; i++) {
+        const struct list_reply *reply = &list->members[i].reply;
+        if (!list->members[i].frame)
+            continue;
+        struct stream *stream = &streams[count++];
+        stream->id = list->members[i].id;
+        stream->reply = reply;
+        stream->cursor = cursor_of(reply->entries.items);
+        stream->left = reply->entries.count;
+        advance(list, stream);
+    }
+    *ret_count = count;
+    return streams;
+}
+
+/* For the gets to come: also what is gone, and what only one of them has. */
+static void tell_name(struct core *core, const struct coord_list *list,
+                      const struct lease_item *item, bool certain)
+{
+    struct listing entry = {.name = item->name, .kind = (uint8_t)item->kind, .op = item->op};
+    entry.attributes = item->attributes;
+    names_seen(core, list->names, list->directory, &entry, certain);
+}
+
+static bool items_equal(const struct lease_item *a, const struct lease_item *b)
+{
+    return ballot_compare(&a->ballot, &b->ballot) == 0 && op_id_equal(&a->op, &b->op) &&
+           a->kind == b->kind && !a->sloppy && !b->sloppy;
+}
+
+/* Do those that have the name make a quorum of its owners? If they say the same, it is chosen. */
+static bool quorum_says(const struct coord_list *list, uint32_t partition,
+                        const struct stream *streams, size_t count)
+{
+    struct electorate electorate;
+    uint32_t mask = 0;
+    electorate_init(&electorate, list->layouts[0], list->layouts[1], partition, 0, list->r);
+    for (size_t i = 0; i < count; i++) {
+        int index = streams[i].says ? electorate_index(&electorate, streams[i].id) : -1;
+        mask |= index >= 0 ? 1u << index : 0;
+    }
+    return electorate_has(&electorate, mask, QUORUM_READ) &&
+           electorate_has(&electorate, mask, QUORUM_ACCEPT);
+}
+
+/* The next name in order with the best entry for it; false: no more. */
+static bool next_name(struct core *core, struct coord_list *list, struct stream *streams,
+                      size_t count, struct lease_item *ret)
+{
+    const struct stream *first = NULL;
+    for (size_t i = 0; i < count; i++)
+        if (streams[i].live && (!first || item_compare(&streams[i].item, &first->item) < 0))
+            first = &streams[i];
+    if (!first)
+        return false;
+    struct lease_item at = first->item, best = {0};
+    uint32_t partition = view_partition_of(core, key_of(list, at.name));
+    bool any = false, siblings = false, alike = true;
+    for (size_t i = 0; i < count; i++) {
+        struct stream *stream = &streams[i];
+        stream->says = false;
+        if (!stream->live || item_compare(&stream->item, &at) != 0)
+            continue;
+        const struct lease_item *item = &stream->item;
+        if (list_says(stream->reply, partition)) { /* else no owner of it any more */
+            stream->says = true;
+            siblings = siblings || item->sloppy;
+            alike = alike && (!any || items_equal(item, &best));
+            if (!any || ballot_compare(&item->ballot, &best.ballot) > 0)
+                best = *item;
+            any = true;
+        }
+        advance(list, stream);
+    }
+    if (!any)
+        best.kind = TOYSTORE_TOMBSTONE;
+    best.cookie = at.cookie;
+    best.name = at.name;
+    best.sloppy = siblings;
+    *ret = best;
+    if (list->names != 0)
+        tell_name(core, list, ret,
+                  any && alike && !siblings && best.plain &&
+                      quorum_says(list, partition, streams, count));
+    return true;
+}
+
+/* Entries whose cookies differ in their lower bits only are never torn apart: a caller goes on
+ * after the upper bits of the last one (wire/client.h). */
+static bool is_beside_last(const struct coord_list *list, const struct lease_item *item)
+{
+    return list->entry_count > 0 && page_of_cookie(list->entries[list->entry_count - 1].cookie) ==
+                                        page_of_cookie(item->cookie);
+}
+
+static bool page_full(const struct coord_list *list, const struct lease_item *next)
+{
+    return list->entry_count >= list->limit && !is_beside_last(list, next);
+}
+
+/* Nothing is known of what follows the horizon: what it may belong to is left for the next page. */
+static void drop_beside(struct coord_list *list, struct lease_item *horizon)
+{
+    if (!is_beside_last(list, horizon))
+        return;
+    while (is_beside_last(list, horizon))
+        list->entry_count--;
+    horizon->cookie = page_of_cookie(horizon->cookie) << PAGE_SHIFT;
+    horizon->name = slice_of(NULL, 0);
+}
+
+static void read_page(struct core *core, struct coord_list *list)
+{
+    struct lease_item horizon = {0}, item, before = {0};
+    bool bounded = find_horizon(list, &horizon), full = false;
+    size_t count;
+    struct stream *streams = open_streams(list, &count);
+    list->more = bounded;
+    while (next_name(core, list, streams, count, &item)) {
+        if (bounded && item_compare(&item, &horizon) > 0)
+            break;
+        full = page_full(list, &item);
+        if (full) {
+            list->more = true;
+            horizon = before; /* what follows is still to be read */
+            break;
+        }
+        before = item;
+        if (item.sloppy || item.kind != TOYSTORE_TOMBSTONE || list->all)
+            add_entry(list, &item, item.sloppy && !list->all);
+    }
+    free(streams);
+    if (bounded && !full)
+        drop_beside(list, &horizon);
+    list->after = horizon.cookie;
+    list->after_name = arena_copy(&list->arena, horizon.name);
+}
+
+void list_merge(struct core *core, struct operation *operation)
+{
+    struct coord_list *list = list_of(operation);
+    read_page(core, list);
+    names_read(core, list->names, list->directory, list->more ? list->after : UINT64_MAX);
+    list_forget_answers(list);
+    list_move(core, list, LIST_RESOLVE);
+}
+
+/* ---- names with siblings ---- */
+
+static void drop_tombstones(struct coord_list *list)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < list->entry_count; i++) {
+        if (list->entries[i].kind == TOYSTORE_TOMBSTONE)
+            continue;
+        list->entries[kept] = list->entries[i];
+        list->siblings[kept++] = false;
+    }
+    list->entry_count = list->resolve_at = kept;
+}
+
+static void resolved(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct coord_list *list = list_find(core, handle);
+    if (!list || list->op.state != LIST_RESOLVE)
+        return;
+    struct toystore_entry *entry = &list->entries[list->resolve_at++];
+    if (result->status == TOYSTORE_OK) {
+        entry->kind = result->versions[0].kind;
+        entry->op = result->versions[0].op;
+        entry->attributes = result->versions[0].attributes;
+        entry->siblings = result->version_count > 1;
+        list->sloppy = list->sloppy || result->sloppy;
+    } else if (result->status == TOYSTORE_NOT_FOUND) {
+        entry->kind = TOYSTORE_TOMBSTONE;
+    } else {
+        list_finish(core, list, TOYSTORE_UNAVAILABLE);
+        return;
+    }
+    list_move(core, list, LIST_RESOLVE);
+}
+
+/* One name after the other; then the answer, or the next page when this one showed nothing. */
+void list_resolve(struct core *core, struct operation *operation)
+{
+    struct coord_list *list = list_of(operation);
+    while (list->resolve_at < list->entry_count && !list->siblings[list->resolve_at])
+        list->resolve_at++;
+    if (list->resolve_at < list->entry_count) {
+        struct slice name = slice_public(list->entries[list->resolve_at].name);
+        struct toystore_request get = {.type = TOYSTORE_GET,
+                                       .key = slice_to_public(key_of(list, name)),
+                                       .deadline_ms =
+                                           until_ms(core, list->deadline_us, GET_DEADLINE_MS)};
+        coord_get(core, &get, resolved, list->op.handle);
+        return;
+    }
+    if (!list->all)
+        drop_tombstones(list);
+    if (list->entry_count > 0 || !list->more) {
+        list_finish(core, list, TOYSTORE_OK);
+        return;
+    }
+    list->page_limit = LIST_ENTRIES_MAX; /* tombstones: on behind them, without counting them */
+    list_move(core, list, LIST_ASK);
+}

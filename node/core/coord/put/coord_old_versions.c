@@ -1,0 +1,110 @@
+/* coord_old_versions: keeps the version that a put replaces, if a snapshot shows it (PROTOCOL 12).
+ *
+ * A small value stays in the register. A larger one is first stored as a copy, an immutable key
+ * that is deleted as soon as the put is chosen. Its replicas keep it as they keep every deleted
+ * chunk (core/replica/retained.h). If the copy fails, the value stays in the register. */
+#include "core/coord/put/coord_put.h"
+
+void put_follow_past(struct core *core, struct coord_put *put)
+{
+    size_t copy_count = put->past.copy_count;
+    put->past = snapshot_rules(core, put->call.key);
+    put->past.copies = put->copies;
+    put->past.copy_count = copy_count;
+    put->put.past = &put->past;
+    put->call.view.marks = core->snapshot_clock.marks; /* the accept names the checked fence */
+}
+
+static void keep_copy(struct core *core, struct coord_put *put)
+{
+    struct arena *arena = &put->request_arena;
+    size_t count = put->past.copy_count;
+    struct past_copy *copies = arena_alloc(arena, (count + 1) * sizeof *copies);
+    if (count > 0)
+        memcpy(copies, put->copies, count * sizeof *copies);
+    struct version *version = arena_alloc(arena, sizeof *version);
+    *version = *put->judgement.copy.version;
+    version->value = arena_copy(arena, version->value);
+    version->extra = arena_copy(arena, version->extra);
+    if (put->past.file.sequence != 0) /* --forget finds the copy by this */
+        version->attributes.file = op_to_public(put->past.file);
+    copies[count] = put->judgement.copy;
+    copies[count].version = version;
+    /* A name of its own: the copy of a put that failed earlier may be deleted already. */
+    copies[count].name = put->past.monotonic ? core_op_new(core) : version->op;
+    put->copies = copies;
+    put->wants_copy = true;
+}
+
+void put_judged(struct core *core, struct coord_put *put)
+{
+    if (put->judgement.verdict == VERDICT_COPY)
+        keep_copy(core, put);
+    else if (put->judgement.verdict == VERDICT_APPLY) /* no earlier time may be confirmed now */
+        snapshot_clock_observe_record(core, &put->judgement.record);
+}
+
+static struct toystore_request copy_request(const struct past_copy *copy, uint64_t time_us,
+                                            char key[PART_KEY_SIZE_MAX])
+{
+    return (struct toystore_request){.type = TOYSTORE_STORE,
+                                     .key = key_part(key, KEY_CHUNKS, &copy->op, &copy->name),
+                                     .after = max_u64(time_us, 1), /* 0 would mean now */
+                                     .kind = TOYSTORE_INTERNAL};
+}
+
+static void on_copied(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct coord_put *put = put_find(core, handle);
+    if (put == NULL || put->call.op.state != PUT_COPY)
+        return;
+    put->wants_copy = false;
+    put->copies[put->past.copy_count++].lost = result->status != TOYSTORE_OK;
+    put_move(core, put, !put->sent && put_may_lead(core, put) ? PUT_LEAD : PUT_PROMISE);
+}
+
+void put_copy(struct core *core, struct operation *operation)
+{
+    struct coord_put *put = put_of(operation);
+    const struct past_copy *copy = &put->copies[put->past.copy_count];
+    char key[PART_KEY_SIZE_MAX];
+    struct toystore_request request = copy_request(copy, copy->since_us, key);
+    request.attributes = copy->version->attributes;
+    request.value = slice_to_public(copy->version->value);
+    request.extra = slice_to_public(copy->version->extra);
+    request.durable = put->durable;
+    /* Leaves the put time to go on without the copy. */
+    request.deadline_ms = until_ms(core, put->call.deadline_us, SYNC_TIMEOUT_MS) / 2 + 1;
+    quorum_close(&put->call);
+    coord_store(core, &request, copy->name, on_copied, put->call.op.handle);
+}
+
+static void on_deleted(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    (void)core, (void)handle, (void)result; /* the sweep of this session finds what is left */
+}
+
+static void delete_copy(struct core *core, const struct past_copy *copy, uint64_t time_us)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct toystore_request request = copy_request(copy, time_us, key);
+    request.change = TOYSTORE_DELETE;
+    coord_store(core, &request, copy->name, on_deleted, 0);
+}
+
+void put_end_past(struct core *core, struct coord_put *put, enum toystore_status status)
+{
+    bool monotonic = put->past.monotonic;
+    /* The put may be on this replica alone. A round must check its stamp before it is built on. */
+    if (monotonic && put->past.now_us != 0 && put->sent && !put->chosen)
+        put_stop_leading_key(core, put);
+    for (size_t i = 0; i < put->past.copy_count; i++) {
+        const struct past_copy *copy = &put->copies[i];
+        uint64_t stamp_us =
+            monotonic ? core->snapshot_clock.marks.clock_us : put->judgement.record.reg.since_us;
+        if (monotonic && (copy->lost || !put->sent)) /* no record refers to it */
+            delete_copy(core, copy, copy->since_us);
+        else if (!copy->lost && status == TOYSTORE_OK && (monotonic || put->holds_op))
+            delete_copy(core, copy, copy->until_us != 0 ? copy->until_us : stamp_us);
+    }
+}

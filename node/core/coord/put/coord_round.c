@@ -1,0 +1,298 @@
+/* coord_round: a put in two rounds (PROTOCOL 4, prepare and accept; CASPaxos): what any owner can
+ * do. The own promise is committed first and its ballot is above all that this node has seen, so
+ * that no ballot is used twice.
+ *
+ * Enters from: coord_put.c. Leaves to: coord_accept.c. */
+#include "core/coord/put/coord_put.h"
+#include "rules/late_put.h"
+
+static bool view_moved(const struct core *core, const struct coord_put *put)
+{
+    struct view view = view_of(core, put->call.partition);
+    return view.oldest != put->call.view.oldest || view.newest != put->call.view.newest ||
+           view.epoch != put->call.view.epoch ||
+           era_compare(view.collected, put->call.view.collected) != 0;
+}
+
+/* Begins again under what this node knows now, or gives up where it may not take part. */
+static void round_lost(struct core *core, struct coord_put *put)
+{
+    if (view_mute(core, put->call.partition))
+        put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_MUTE);
+    else if (put->unknown)
+        put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_UNKNOWN);
+    else
+        put_move(core, put, PUT_PAUSE);
+}
+
+/* ---- the own promise ---- */
+
+/* No promise takes the place of the damaged copy: only a put that can do without its value. */
+static void show_listed(struct coord_put *put, struct replica_work *work, int self)
+{
+    struct blob *frame = blob_copy(work->listed);
+    put->unread = true;
+    tally_show(&put->call.tally, (unsigned)self, blob_slice(frame), true, frame);
+    blob_unref(&frame);
+}
+
+static void promise_work(struct core *core, struct replica_work *work)
+{
+    struct coord_put *put = put_working(core, work);
+    if (!put || view_moved(core, put) || view_mute(core, put->call.partition) ||
+        put_is_retired(core, put))
+        return;
+    const struct ballot *promised = put_promised(core, put, work);
+    struct era era = view_era(put->call.view);
+    put->unread = false;
+    put->unknown = work->damaged && (!put_alone(put) || put->kind != TASK_PUT);
+    uint64_t seen = put->counter_seen;
+    if (era_compare(promised->era, era) == 0)
+        seen = max_u64(seen, promised->counter);
+    put->ballot = (struct ballot){.era = era, .counter = seen + 1, .node = core->id};
+    put->counter_seen = seen + 1;
+    if (put->unknown || era_compare(promised->era, era) > 0)
+        return;
+    int self = electorate_index(&put->call.tally.electorate, core->id);
+    if (work->damaged) {
+        show_listed(put, work, self);
+        return;
+    }
+    work->entry.promised = put->ballot;
+    work->write = true;
+    work->durable = key_is_durable(put->call.key);
+    struct buf bytes = {0};
+    if (work->record.has_register || work->record.sloppy_count > 0)
+        record_encode(&bytes, &work->record);
+    struct blob *frame = buf_take(&bytes);
+    tally_show(&put->call.tally, (unsigned)self, blob_slice(frame), work->entry.settled, frame);
+    blob_unref(&frame);
+}
+
+static void promise_done(struct core *core, struct replica_work *work)
+{
+    struct coord_put *put = put_working(core, work);
+    if (!put)
+        return;
+    if (work->status != 0)
+        put_own_failed(core, put, work);
+    else if (!work->write && put_is_retired(core, put))
+        put_retired(core, put);
+    else if (!work->write && !put->unread)
+        round_lost(core, put);
+    else
+        put_move(core, put, PUT_PREPARE);
+}
+
+void put_promise(struct core *core, struct operation *operation)
+{
+    struct coord_put *put = put_of(operation);
+    if (put_begin(core, put))
+        replica_run(core, put->call.key, promise_work, promise_done, put->call.op.handle,
+                    put->call.question);
+}
+
+/* ---- judging the base of maj promises ---- */
+
+static void encode_base(struct coord_put *put)
+{
+    struct buf bytes = {0};
+    record_encode(&bytes, &put->call.tally.base);
+    blob_unref(&put->record);
+    put->record = buf_take(&bytes);
+}
+
+/* Would what is accepted have anything of a value that cannot be read? */
+static bool needs_value(const struct coord_put *put)
+{
+    const struct record *base = &put->call.tally.base;
+    bool directory = base->has_register && base->reg.version.kind == TOYSTORE_DIRECTORY;
+    return put->judgement.verdict != VERDICT_APPLY || put->put.change == TOYSTORE_TOUCH ||
+           (directory && put->put.change != TOYSTORE_DELETE);
+}
+
+/* What the judgement asks to be accepted, or the answer at once. */
+static void judge_round(struct core *core, struct coord_put *put, bool chosen)
+{
+    struct judgement *judgement = &put->judgement;
+    put->past.unread = put->unread;
+    judge(&put->call.tally.arena, &put->call.tally.base, &put->put, judgement);
+    put_judged(core, put);
+    put->answer = judgement->answer;
+    if (put->unread && needs_value(put)) {
+        bool applies = judgement->verdict == VERDICT_APPLY;
+        put_answer(core, put, applies ? TOYSTORE_IO : judgement->answer);
+        return;
+    }
+    if (put->finishing && judgement->verdict != VERDICT_ANSWERED) {
+        put_retired(core, put);
+        return;
+    }
+    put->holds_op = judgement->verdict == VERDICT_APPLY || judgement->verdict == VERDICT_REMEMBER;
+    switch (judgement->verdict) {
+    case VERDICT_APPLY:
+    case VERDICT_REMEMBER:
+        put_move(core, put, PUT_ADOPT);
+        break;
+    case VERDICT_ANSWERED:
+    case VERDICT_REFUSED:
+        judgement->record = put->call.tally.base;
+        encode_base(put);
+        if (chosen)
+            put_answer(core, put, put->answer);
+        else
+            put_move(core, put, PUT_ADOPT);
+        break;
+    case VERDICT_TOO_LATE:
+        put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_TOO_LATE);
+        break;
+    case VERDICT_SESSION:
+        put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_RETIRED);
+        break;
+    case VERDICT_COPY:
+        put_move(core, put, PUT_COPY);
+        break;
+    case VERDICT_TOO_LARGE:
+        put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_TOO_LARGE);
+        break;
+    }
+}
+
+/* Returns true if this node had the base when it caught up in a later era. The catch-up has then
+ * seen it at a majority, or a round would have given it a ballot of that era (PROTOCOL 7). */
+static bool base_outlived_catch_up(struct core *core, const struct coord_put *put)
+{
+    const struct tally *tally = &put->call.tally;
+    const struct record *own = tally->votes[electorate_index(&tally->electorate, core->id)].record;
+    return own != NULL && own->has_register &&
+           ballot_compare(&own->reg.ballot, &tally->base.reg.ballot) == 0 &&
+           era_compare(own->reg.ballot.era, view_partition(core, put->call.partition)->held) < 0;
+}
+
+static void prepared(struct core *core, struct coord_put *put)
+{
+    tally_merge(&put->call.tally);
+    bool chosen = tally_chosen(&put->call.tally);
+    put_follow_past(core, put);
+    bool stamps = put->past.monotonic && put->past.now_us != 0;
+    if (stamps && base_outlived_catch_up(core, put)) {
+        put->call.tally.base.reg.vouched = put->call.tally.base.reg.since_us != 0;
+    } else if (stamps && !late_put_check(&put->call.tally, put->call.view.marks.fence_us)) {
+        /* The other replicas can prove whether it was chosen. */
+        quorum_ask(core, &put->call, electorate_all(&put->call.tally.electorate));
+        if (quorum_open(&put->call) != 0)
+            return;
+        /* Too few have answered to accept anything. This node's own accept would outlast the round,
+         * and leave a gap in the history of a put that all replicas may have. */
+        if (!electorate_has(&put->call.tally.electorate, put->call.tally.shown, QUORUM_ACCEPT)) {
+            put_short(core, put);
+            return;
+        }
+        late_put_resolve(&put->call.tally, &put->past);
+        snapshot_clock_observe_record(core, &put->call.tally.base);
+    }
+    if (put->own.sloppy_count > 0)
+        record_merge(&put->call.tally.arena, &put->call.tally.base, &put->own,
+                     &put->call.tally.base);
+    if (put->kind == TASK_PUT) {
+        judge_round(core, put, chosen);
+        return;
+    }
+    put->answer = TOYSTORE_OK;
+    put->judgement.record = put->call.tally.base;
+    /* A sloppy twin of what the register holds may cover more than it: with that both can go. */
+    register_take_over(&put->call.tally.arena, &put->judgement.record.reg, &put->call.tally.base,
+                       view_era(put->call.view));
+    past_let_go(&put->call.tally.arena, &put->past, &put->judgement.record.reg);
+    if (put->call.tally.base.has_register) {
+        put_move(core, put, PUT_ADOPT);
+        return;
+    }
+    encode_base(put);
+    put_answer(core, put, TOYSTORE_OK); /* no register: nothing to settle */
+}
+
+/* ---- the others' promises ---- */
+
+static void check_promises(struct core *core, struct coord_put *put)
+{
+    const struct tally *tally = &put->call.tally;
+    uint32_t open = quorum_open(&put->call);
+    if (electorate_has(&tally->electorate, tally->shown, QUORUM_MAJORITY))
+        prepared(core, put);
+    else if (!electorate_can(&tally->electorate, tally->shown, open, QUORUM_MAJORITY))
+        put_short(core, put);
+    else
+        quorum_wait(core, &put->call);
+}
+
+static void prepare_answer(struct core *core, uint64_t handle, uint64_t index,
+                           const struct rpc_answer *answer)
+{
+    struct replica_reply reply;
+    struct coord_put *put = quorum_heard(core, &core->coord->puts, handle, index, answer, &reply);
+    if (!put)
+        return;
+    if (reply.status == TOYSTORE_OK && !tally_show(&put->call.tally, quorum_member(index),
+                                                   reply.record, reply.settled, answer->frame))
+        quorum_unreadable(&put->call, index);
+    if (reply.status == TOYSTORE_NACK)
+        put_nacked(core, put, &reply.promised);
+    else if (reply.status == TOYSTORE_RETIRED)
+        put_retired(core, put);
+    else
+        check_promises(core, put);
+}
+
+void put_prepare(struct core *core, struct operation *operation)
+{
+    struct coord_put *put = put_of(operation);
+    struct op_id on_behalf = {.sequence = 0};
+    if (put->kind == TASK_PUT && !put->finishing)
+        on_behalf = put->put.op.id;
+    quorum_question(&put->call, METHOD_PREPARE,
+                    RPC_PARAMS(prepare_request, {.view = put->call.view,
+                                                 .key = put->call.key,
+                                                 .ballot = put->ballot,
+                                                 .on_behalf = on_behalf}),
+                    prepare_answer);
+    put->call.asked = put->call.good = put_self(core, put);
+    quorum_ask(core, &put->call, put_targets(core, put, QUORUM_MAJORITY));
+    check_promises(core, put);
+}
+
+/* ---- the own accept ---- */
+
+static void adopt_work(struct core *core, struct replica_work *work)
+{
+    struct coord_put *put = put_working(core, work);
+    if (!put || view_moved(core, put) || view_mute(core, put->call.partition) ||
+        (put->holds_op && put_is_retired(core, put)))
+        return;
+    work->damaged = work->damaged && !put->unread;
+    if (!put_own_accept(core, put, work, &put->judgement.record))
+        put->counter_seen = max_u64(put->counter_seen, put_promised(core, put, work)->counter);
+}
+
+static void adopt_done(struct core *core, struct replica_work *work)
+{
+    struct coord_put *put = put_working(core, work);
+    if (!put)
+        return;
+    if (work->status != 0)
+        put_own_failed(core, put, work);
+    else if (!work->write && put->holds_op && put_is_retired(core, put))
+        put_retired(core, put);
+    else if (!work->write)
+        round_lost(core, put);
+    else
+        put_move(core, put, PUT_ACCEPT);
+}
+
+void put_adopt(struct core *core, struct operation *operation)
+{
+    struct coord_put *put = put_of(operation);
+    quorum_close(&put->call); /* promises that still come */
+    replica_change(core, put->call.key, &put->put.op.id, adopt_work, adopt_done,
+                   put->call.op.handle, put->call.question);
+}

@@ -1,0 +1,312 @@
+/* negotiate: polls the other members for the protocol versions that they support, and activates a
+ * newer version when all of them do; see negotiate.h. */
+#include "core/version/negotiate.h"
+#include "core/members/members_priv.h"
+#include "core/members/protocol.h"
+#include "core/view/view.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    SETTLE_PROBES = 6, /* wait after a start: mounts are not stored, and must reconnect */
+    SETTLE_MS = 2000,  /* the minimum of that wait */
+    ANNOUNCE_MS = 10
+};
+
+struct levels {
+    struct timer round_on_timer;
+    uint64_t settled_us;
+    size_t pending; /* unanswered requests of the current round */
+    bool announces; /* this node activated a version, and announces it in one more round */
+};
+
+struct levels *levels_new(void)
+{
+    return base_alloc(sizeof(struct levels));
+}
+
+void levels_free(struct levels *levels)
+{
+    free(levels);
+}
+
+static uint64_t interval_ms(const struct core *core)
+{
+    return max_u64(core->config.probe_interval_ms, 10);
+}
+
+/* Returns the other members whose versions matter: all that may have data and, on a storage node,
+ * also the clients that have not left. Clients do not call each other. The caller frees the
+ * array. */
+static node_id *members_to_consult(const struct core *core, size_t *ret_count)
+{
+    node_id *ids = view_everybody(core, ret_count);
+    size_t kept = 0;
+    for (size_t i = 0; i < *ret_count; i++)
+        if (ids[i] != core->id)
+            ids[kept++] = ids[i];
+    for (size_t i = 1; core->config.storing && i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (!member->storing && member->state != TOYSTORE_LEFT)
+            ids[kept++] = member->id;
+    }
+    *ret_count = kept;
+    return ids;
+}
+
+/* ---- evaluating a round ---- */
+
+/* Returns the versions that a member has reported, or zeros for an unknown member. */
+static struct spoken versions_of(const struct core *core, node_id id)
+{
+    const struct member_entry *m = members_get(core, id);
+    return m != NULL ? m->spoken : (struct spoken){0};
+}
+
+/* Computes the highest version that all other members and the processes connected to them support
+ * (*ret_speak), and the lowest that any member accepts (*ret_let_in). Returns false if a member has
+ * another layout, so that there may be members unknown to this node. */
+static bool lowest_versions(const struct core *core, uint32_t *ret_speak, uint32_t *ret_let_in)
+{
+    char guest[GUEST_SIZE];
+    size_t count;
+    node_id *ids = members_to_consult(core, &count);
+    uint64_t speak = rpc_guest(core, guest, sizeof guest), let_in = core->protocol.speaks;
+    bool same_layout = true;
+    for (size_t i = 0; i < count; i++) {
+        struct spoken spoken = versions_of(core, ids[i]);
+        uint64_t speaks = min_u64(spoken.speaks, spoken.guest_speaks);
+        speak = min_u64(speak, spoken.answers ? speaks : spoken.lets_in);
+        let_in = min_u64(let_in, spoken.lets_in);
+        same_layout &= !spoken.answers || spoken.layout == view_newest(core)->number;
+    }
+    free(ids);
+    *ret_speak = (uint32_t)speak;
+    *ret_let_in = (uint32_t)let_in;
+    return same_layout;
+}
+
+static void round_on_timer(struct core *core, struct timer *timer);
+
+static void round_finish(struct core *core)
+{
+    struct levels *levels = core->levels;
+    uint32_t speak, let_in;
+    if (!core->ready || core->now_us < levels->settled_us ||
+        !lowest_versions(core, &speak, &let_in))
+        return;
+    if (!core->config.storing) {
+        rpc_let_in(core, let_in); /* the storage nodes know the other clients */
+        return;
+    }
+    rpc_let_in(core, speak);
+    levels->announces = rpc_agreed(core, (uint32_t)min_u64(let_in, rpc_lets_in(core)));
+    if (levels->announces)
+        timer_set_after_ms(core, &levels->round_on_timer, ANNOUNCE_MS, round_on_timer);
+}
+
+/* ---- polling ---- */
+
+static void record_reply(struct spoken *spoken, const struct rpc_answer *answer)
+{
+    struct protocol_reply reply;
+    spoken->answers = true;
+    if (answer->status == TOYSTORE_OK && protocol_reply_decode(answer->result, &reply)) {
+        spoken->speaks = reply.speaks;
+        spoken->lets_in = (uint32_t)max_u64(spoken->lets_in, reply.lets_in);
+        spoken->layout = reply.layout;
+        spoken->guest_speaks = reply.guest_speaks;
+        snprintf(spoken->guest, sizeof spoken->guest, "%.*s",
+                 (int)min_size(reply.guest.size, GUEST_SIZE - 1), (const char *)reply.guest.data);
+    } else if (answer->status == TOYSTORE_NO_METHOD) {
+        *spoken = (struct spoken){.answers = true, .speaks = 1, .lets_in = 1, .guest_speaks = 1};
+    } else {
+        spoken->answers = false;
+    }
+}
+
+/* Sends Want to a member of an older release, which stays at version 2 until it is asked for 3. */
+static void request_version_3(struct core *core, node_id id, const struct spoken *spoken)
+{
+    if (spoken->answers && spoken->speaks >= PROTOCOL_MOVES &&
+        spoken->lets_in == PROTOCOL_MOVES - 1)
+        rpc_call(core, id, METHOD_WANT, RPC_PARAMS(want_request, {.version = PROTOCOL_MOVES}),
+                 REPLICA_TIMEOUT_MS, NULL, 0, 0);
+}
+
+static void round_on_reply(struct core *core, uint64_t id, uint64_t index,
+                           const struct rpc_answer *answer)
+{
+    struct levels *levels = core->levels;
+    struct member_entry *m = members_get(core, id);
+    struct protocol_reply reply;
+    (void)index;
+    if (m != NULL) {
+        record_reply(&m->spoken, answer);
+        request_version_3(core, id, &m->spoken);
+    }
+    if (answer->status == TOYSTORE_OK && protocol_reply_decode(answer->result, &reply))
+        rpc_agreed(core, reply.agreed);
+    if (--levels->pending == 0)
+        round_finish(core);
+}
+
+static void round_start(struct core *core)
+{
+    struct levels *levels = core->levels;
+    struct blob *params = RPC_PARAMS(
+        protocol_request, {.lets_in = rpc_lets_in(core), .agreed = core->protocol.agreed});
+    levels->pending = 1;
+    for (size_t i = 1; i < members_count(core); i++) {
+        struct member_entry *m = core->members->list[i];
+        bool asked = rpc_reachable(core, m->own.id) && (core->config.storing || m->own.storing);
+        m->spoken.answers = m->spoken.answers && asked;
+        if (!asked)
+            continue;
+        levels->pending++;
+        rpc_call(core, m->own.id, METHOD_PROTOCOL, blob_ref(params), REPLICA_TIMEOUT_MS,
+                 round_on_reply, m->own.id, 0);
+    }
+    blob_unref(&params);
+    if (--levels->pending == 0)
+        round_finish(core);
+}
+
+static bool is_newest_active(const struct core *core)
+{
+    return core->protocol.agreed >= core->protocol.speaks;
+}
+
+static void round_on_timer(struct core *core, struct timer *timer)
+{
+    struct levels *levels = core->levels;
+    const struct protocol *protocol = &core->protocol;
+    if (is_newest_active(core) && !levels->announces)
+        return;
+    bool early = levels->announces && protocol->agreed != protocol->agreed_coming;
+    timer_set_after_ms(core, timer, early ? ANNOUNCE_MS : interval_ms(core), round_on_timer);
+    if (early || levels->pending != 0 || !view_newest(core))
+        return;
+    levels->announces = false;
+    round_start(core);
+}
+
+void level_start(struct core *core)
+{
+    uint64_t settle_ms = max_u64(SETTLE_PROBES * interval_ms(core), SETTLE_MS);
+    core->levels->settled_us = core->now_us + settle_ms * 1000;
+    if (!is_newest_active(core))
+        timer_set_after_ms(core, &core->levels->round_on_timer, interval_ms(core), round_on_timer);
+}
+
+/* ---- serving ---- */
+
+void level_handle_want(struct core *core, const struct rpc_request *request)
+{
+    struct want_request in;
+    if (!want_request_decode(request->params, &in)) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Want");
+        return;
+    }
+    RPC_REPLY(core, &request->origin, want_reply, {.status = TOYSTORE_OK});
+}
+
+void level_handle(struct core *core, const struct rpc_request *request)
+{
+    struct protocol_request in;
+    char guest[GUEST_SIZE];
+    if (core->protocol.speaks == 1) { /* the first version has no such method */
+        rpc_fail(core, &request->origin, TOYSTORE_NO_METHOD, "no such method");
+        return;
+    }
+    if (!protocol_request_decode(request->params, &in)) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Protocol");
+        return;
+    }
+    struct member_entry *m = members_get(core, request->from);
+    if (m != NULL) /* it may be down when this node polls it */
+        m->spoken.lets_in = (uint32_t)max_u64(m->spoken.lets_in, in.lets_in);
+    rpc_agreed(core, in.agreed);
+    uint32_t guest_speaks = rpc_guest(core, guest, sizeof guest);
+    const struct layout *newest = view_newest(core);
+    RPC_REPLY(core, &request->origin, protocol_reply,
+              {.speaks = core->protocol.speaks,
+               .lets_in = rpc_lets_in(core),
+               .agreed = core->protocol.agreed,
+               .layout = newest ? newest->number : 0,
+               .guest_speaks = guest_speaks,
+               .guest = slice_str(guest)});
+}
+
+/* ---- status ---- */
+
+static void report_blocker(struct json *json, const char *name, const char *why)
+{
+    json_open(json, NULL, '{');
+    json_text(json, "name", name);
+    json_text(json, "why", why);
+    json_close(json, '}');
+}
+
+static void report_member(const struct core *core, struct json *json, node_id id)
+{
+    const struct member *member = members_find(core, id);
+    const char *name = member ? member->name : "a member that was never seen";
+    struct spoken spoken = versions_of(core, id);
+    uint32_t wanted = core->protocol.speaks;
+    char why[80];
+    if (spoken.lets_in >= wanted)
+        return;
+    if (!spoken.answers) {
+        report_blocker(json, name, "does not answer");
+    } else if (spoken.speaks < wanted) {
+        snprintf(why, sizeof why, "speaks no newer version than %u", spoken.speaks);
+        report_blocker(json, name, why);
+    } else if (core->protocol.lets_in >= wanted) {
+        report_blocker(json, name, "still lets older ones in");
+    }
+}
+
+/* Whether `guest` is the name of a member in `ids`, or of a guest of one of the first `before`. */
+static bool is_reported(const struct core *core, const node_id *ids, size_t count, size_t before,
+                        const char *guest)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct member *member = members_find(core, ids[i]);
+        struct spoken spoken = versions_of(core, ids[i]);
+        if ((member && strcmp(member->name, guest) == 0) ||
+            (i < before && spoken.answers && strcmp(spoken.guest, guest) == 0))
+            return true;
+    }
+    return false;
+}
+
+static void report_guest(struct json *json, const char *guest, uint32_t speaks)
+{
+    char why[80];
+    snprintf(why, sizeof why, "speaks no newer version than %u", speaks);
+    report_blocker(json, guest, why);
+}
+
+void level_report(const struct core *core, struct json *json)
+{
+    const struct protocol *protocol = &core->protocol;
+    char guest[GUEST_SIZE];
+    size_t count = 0;
+    json_u64(json, "protocol", protocol->agreed);
+    json_open(json, "protocol_waits_for", '[');
+    bool done = is_newest_active(core) || !view_newest(core);
+    node_id *ids = done ? NULL : members_to_consult(core, &count);
+    for (size_t i = 0; i < count; i++) {
+        struct spoken spoken = versions_of(core, ids[i]);
+        report_member(core, json, ids[i]);
+        if (spoken.answers && spoken.guest[0] && !is_reported(core, ids, count, i, spoken.guest))
+            report_guest(json, spoken.guest, spoken.guest_speaks);
+    }
+    uint32_t guest_speaks = rpc_guest(core, guest, sizeof guest);
+    if (!done && guest[0] && !is_reported(core, ids, count, count, guest))
+        report_guest(json, guest, guest_speaks);
+    free(ids);
+    json_close(json, ']');
+}

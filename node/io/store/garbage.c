@@ -1,0 +1,75 @@
+/* garbage: see garbage.h. */
+#include "io/store/garbage.h"
+
+#include <stdlib.h>
+
+#include "base/hash.h"
+
+enum {
+    VALUE_SIZE_MIN = 512, /* a tombstone is not much smaller than this */
+    WORTH_BYTES = 1 << 20,
+    DATABASE_SHARE = 4, /* rewriting the database then costs at most four bytes per freed byte */
+    AVAILABLE_SHARE = 4,
+};
+
+void garbage_note_read(struct garbage *garbage, struct slice key, size_t size)
+{
+    if (size < VALUE_SIZE_MIN)
+        return;
+    uint64_t hash = hash64(key);
+    garbage->reads[hash % GARBAGE_READS].hash = (uint32_t)(hash >> 32);
+    garbage->reads[hash % GARBAGE_READS].size = (uint32_t)size;
+}
+
+size_t garbage_take_read(struct garbage *garbage, struct slice key)
+{
+    uint64_t hash = hash64(key);
+    if (garbage->reads[hash % GARBAGE_READS].hash != (uint32_t)(hash >> 32))
+        return 0;
+    size_t size = garbage->reads[hash % GARBAGE_READS].size;
+    garbage->reads[hash % GARBAGE_READS].size = 0;
+    return size;
+}
+
+static void halve_sample(struct garbage *garbage)
+{
+    for (size_t i = 0; i < garbage->key_count; i += 2) {
+        blob_unref(&garbage->keys[i + 1]);
+        garbage->keys[i / 2] = garbage->keys[i];
+    }
+    garbage->key_count /= 2;
+    garbage->halvings++;
+}
+
+void garbage_note_write(struct garbage *garbage, struct slice key, size_t old_size, size_t new_size)
+{
+    /* Records that shrink and grow by turns free nothing. */
+    if (old_size > 0 && new_size > old_size)
+        garbage->freed_bytes -= min_u64(garbage->freed_bytes, new_size - old_size);
+    if (old_size < VALUE_SIZE_MIN)
+        return;
+    garbage->replaced_bytes += old_size;
+    garbage->freed_bytes += old_size - min_size(old_size, new_size);
+    if (garbage->writes++ % (1ull << garbage->halvings) != 0)
+        return;
+    if (garbage->keys == NULL)
+        garbage->keys = base_alloc(GARBAGE_KEYS_MAX * sizeof(struct blob *));
+    if (garbage->key_count == GARBAGE_KEYS_MAX)
+        halve_sample(garbage);
+    garbage->keys[garbage->key_count++] = blob_copy(key);
+}
+
+/* Plain overwrites count only when space is short: otherwise RocksDB's own compactions keep up. */
+bool garbage_is_due(const struct garbage *garbage, uint64_t database_bytes, uint64_t available)
+{
+    return garbage->freed_bytes >= max_u64(WORTH_BYTES, database_bytes / DATABASE_SHARE) ||
+           garbage->replaced_bytes >= max_u64(WORTH_BYTES, available / AVAILABLE_SHARE);
+}
+
+void garbage_clear(struct garbage *garbage)
+{
+    for (size_t i = 0; i < garbage->key_count; i++)
+        blob_unref(&garbage->keys[i]);
+    free(garbage->keys);
+    memset(garbage, 0, offsetof(struct garbage, reads));
+}

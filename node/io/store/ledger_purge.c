@@ -1,0 +1,177 @@
+/* ledger_purge: carries out ACTION_PURGE, which removes old values of some keys from the disk.
+ *
+ * A request first waits for a sync, which deletes the value files that earlier commits replaced.
+ * Then the database is purged on the thread pool, one request at a time, and the core gets
+ * EVENT_PURGED. Requests that are unfinished when the node stops get no answer.
+ *
+ * The same steps reclaim the space of replaced records, when io/store/garbage.h says that it is
+ * due. */
+#include <limits.h>
+#include <stdlib.h>
+
+#include "io/recovery/quarantine.h"
+#include "io/store/garbage.h"
+#include "io/store/ledger.h"
+#include "io/store/stores.h"
+
+enum {
+    RECLAIM_CHECK_MS = 500,
+    RECLAIM_PAUSE_MS = 2000, /* after a compaction, at least; else as long as it took */
+    RECLAIM_RETRY_MS = 10000,
+    FULL_BYTES = 2 << 20, /* with less space beyond the reserve, puts begin to fail */
+};
+
+struct ledger_purge {
+    struct list link; /* in ledger->purges */
+    struct ledger *ledger;
+    struct resume resume;
+    struct batch keys;
+    bool reclaims; /* the node's own request: the core gets no answer */
+    uint64_t began_ms;
+    enum { PURGE_SYNCING, PURGE_QUEUED, PURGE_RUNNING } state;
+    uv_work_t work;
+    int status;
+};
+
+static void answer(struct ledger *ledger, struct resume resume, int status)
+{
+    char aside[PATH_MAX];
+    struct core_event event = {.type = EVENT_PURGED, .resume = resume, .status = status};
+    if (ledger->data != NULL && aside_find(ledger->data, aside, sizeof aside))
+        event.aside = aside;
+    driver_event(ledger->driver, &event);
+}
+
+static void purge_free(struct ledger_purge *purge)
+{
+    list_remove(&purge->link);
+    batch_free(&purge->keys);
+    free(purge);
+}
+
+static void purge_finish(struct ledger_purge *purge, int status)
+{
+    struct ledger *ledger = purge->ledger;
+    if (purge->reclaims) {
+        uint64_t now_ms = uv_hrtime() / 1000000, took_ms = now_ms - purge->began_ms;
+        ledger->reclaim_at_ms =
+            now_ms + max_u64(took_ms, status < 0 ? RECLAIM_RETRY_MS : RECLAIM_PAUSE_MS);
+        ledger->garbage_is_counted = ledger->garbage_is_counted && status == 0;
+        driver_log(ledger->driver, 3, "compaction to reclaim space: %s after %llu ms",
+                   status == 0 ? "done" : strerror(-status), (unsigned long long)took_ms);
+    } else {
+        answer(ledger, purge->resume, status);
+    }
+    purge_free(purge);
+}
+
+static void purge_on_work(uv_work_t *work)
+{
+    struct ledger_purge *purge = container_of(work, struct ledger_purge, work);
+    struct slice *keys = base_alloc((purge->keys.count + 1) * sizeof *keys);
+    for (size_t i = 0; i < purge->keys.count; i++)
+        keys[i] = blob_slice(purge->keys.writes[i].key);
+    purge->status = rocksdb_records_purge(purge->ledger->store, keys, purge->keys.count);
+    free(keys);
+}
+
+static void start_next(struct ledger *ledger);
+
+static void purge_on_work_done(uv_work_t *work, int status)
+{
+    struct ledger_purge *purge = container_of(work, struct ledger_purge, work);
+    struct ledger *ledger = purge->ledger;
+    (void)status; /* the work is never cancelled */
+    if (ledger->driver->closing)
+        return;
+    purge_finish(purge, purge->status);
+    start_next(ledger);
+}
+
+/* Syncs complete in order, so only the oldest request can be the next one. */
+static void start_next(struct ledger *ledger)
+{
+    if (list_empty(&ledger->purges) || ledger->driver->closing)
+        return;
+    struct ledger_purge *purge = container_of(ledger->purges.next, struct ledger_purge, link);
+    if (purge->state != PURGE_QUEUED)
+        return;
+    purge->state = PURGE_RUNNING;
+    uv_queue_work(&ledger->driver->loop, &purge->work, purge_on_work, purge_on_work_done);
+}
+
+void ledger_purge_synced(struct ledger_purge *purge, int status)
+{
+    struct ledger *ledger = purge->ledger;
+    if (status < 0)
+        purge_finish(purge, status);
+    else
+        purge->state = PURGE_QUEUED;
+    start_next(ledger);
+}
+
+/* Takes the keys. */
+static struct ledger_purge *purge_begin(struct ledger *ledger, struct batch *keys)
+{
+    struct ledger_purge *purge = base_alloc(sizeof *purge);
+    *purge =
+        (struct ledger_purge){.ledger = ledger, .keys = *keys, .began_ms = uv_hrtime() / 1000000};
+    *keys = (struct batch){0};
+    list_push_back(&ledger->purges, &purge->link);
+    ledger_waiters_add(&ledger->unsynced, (struct ledger_waiter){.purge = purge, .durable = true});
+    ledger_sync_wanted(ledger);
+    return purge;
+}
+
+void ledger_reclaim_if_due(struct ledger *ledger)
+{
+    uint64_t now_ms = uv_hrtime() / 1000000;
+    if (ledger->store == NULL || ledger->store->ops != &store_rocksdb ||
+        now_ms < ledger->reclaim_at_ms || !list_empty(&ledger->purges) || ledger->driver->leaving ||
+        ledger->driver->stopping)
+        return;
+    ledger->reclaim_at_ms = now_ms + RECLAIM_CHECK_MS;
+    ledger->table_bytes = rocksdb_table_bytes(ledger->store);
+    ledger_measure_room(ledger);
+    struct garbage *garbage = rocksdb_garbage(ledger->store);
+    struct batch keys = {0};
+    uint64_t available = ledger->room - min_u64(ledger->room, ledger->reserve);
+    if (!ledger->garbage_is_counted && available < FULL_BYTES && ledger->table_bytes > FULL_BYTES) {
+        ledger->garbage_is_counted = true; /* no keys: all of them */
+    } else if (garbage_is_due(garbage, ledger->table_bytes, available)) {
+        for (size_t i = 0; i < garbage->key_count; i++)
+            batch_remove(&keys, TOYSTORE_RECORDS, blob_slice(garbage->keys[i]));
+    } else {
+        return;
+    }
+    garbage_clear(garbage);
+    purge_begin(ledger, &keys)->reclaims = true;
+}
+
+void ledger_purge_action(struct ledger *ledger, struct action *action)
+{
+    if (ledger->store == NULL || ledger->store->ops == &store_memory) {
+        answer(ledger, action->resume, 0);
+        return;
+    }
+    if (ledger->store->ops != &store_rocksdb) {
+        answer(ledger, action->resume, -ENOTSUP);
+        return;
+    }
+    ledger_flush_all(ledger);
+    purge_begin(ledger, &action->batch)->resume = action->resume;
+}
+
+void ledger_purge_cancel(struct ledger *ledger)
+{
+    if (!list_empty(&ledger->purges))
+        rocksdb_purge_cancel(ledger->store);
+}
+
+void ledger_purge_free(struct ledger *ledger)
+{
+    for (struct list *link = ledger->purges.next, *next; link != &ledger->purges; link = next) {
+        next = link->next;
+        purge_free(container_of(link, struct ledger_purge, link));
+    }
+}

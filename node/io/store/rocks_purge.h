@@ -1,0 +1,20 @@
+/* rocks_purge: removes overwritten and deleted values of chosen keys from a database's files. */
+#ifndef TOYSTORE_IO_ROCKS_PURGE_H
+#define TOYSTORE_IO_ROCKS_PURGE_H
+
+#include "io/store/rocks.h"
+
+/* After a return of 0, no log or table holds a value of these keys of `family` that had been
+ * overwritten or deleted before the call. A count of 0 means all keys. Key names
+ * may remain. Sorts `keys`. Blocks; may run on
+ * any thread while others read and write, but only one call at a time.
+ *
+ * Errors, after which the call may be repeated: -ENOSPC, there is no space to rewrite the tables;
+ * -EBUSY, RocksDB did not finish or did not delete an old file in time; -ESHUTDOWN, see
+ * rocks_purge_cancel(); -EIO; -EUCLEAN. */
+int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t count);
+
+/* Makes a running rocks_purge(), and every later one, return soon. Call it before closing. */
+void rocks_purge_cancel(struct rocks *rocks);
+
+#endif

@@ -1,0 +1,68 @@
+/* store_rocksdb: the files of the store on disk share this. */
+#ifndef TOYSTORE_IO_STORE_ROCKSDB_H
+#define TOYSTORE_IO_STORE_ROCKSDB_H
+
+#include "base/buf.h"
+#include "io/store/garbage.h"
+#include "io/store/record_cache.h"
+#include "io/store/rocks.h"
+#include "io/store/stores.h"
+#include "io/store/value_files.h"
+
+enum { STORE_FORMAT = 1 };
+enum { TAG_INLINE = 0, TAG_FILE = 1 };
+
+struct rocksdb_store {
+    struct toystore_store store; /* first: what the caller holds */
+    struct rocks rocks;
+    struct value_files files;
+    int lock_fd;
+    bool has_files[TOYSTORE_SPACES]; /* a space may have value files: writes look for them */
+    bool names_lost;                 /* the listing lacks names: to read it is -EUCLEAN */
+    rocksdb_writebatch_t *batch;     /* empty, with the room that the last ones took; or NULL */
+    struct record_cache cache;       /* of TOYSTORE_RECORDS; the thread's that reads and writes */
+    unsigned cache_openings;         /* rocks.openings when it was empty */
+    struct garbage garbage;          /* of TOYSTORE_RECORDS; the same thread's */
+    bool use_deltas;                 /* see rocksdb_use_deltas() */
+};
+
+static inline struct rocksdb_store *rocksdb_of(struct toystore_store *store)
+{
+    return container_of(store, struct rocksdb_store, store);
+}
+
+int rocksdb_store_open(const char *directory, char *error, size_t error_size,
+                       struct toystore_store **ret_store);
+int rocksdb_store_repair(const char *directory, char *error, size_t error_size);
+/* The parts of the two above. */
+int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t error_size);
+/* -EPROTO if the directory, a table or a log has a format that a repair would misread. */
+int rocksdb_check_formats(const char *directory, char *error, size_t error_size);
+/* Opens what stands in `directory`, which is locked. */
+int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
+                       size_t error_size);
+void rocksdb_close_parts(struct rocksdb_store *self);
+/* Reads which value files are named, then removes all others, or moves them to the folder `aside`. */
+int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside);
+
+int rocksdb_store_write(struct toystore_store *store, const struct toystore_write *writes,
+                        size_t count);
+int rocksdb_store_stage(struct toystore_store *store, const struct toystore_bytes parts[2],
+                        struct toystore_staged *ret_staged);
+void rocksdb_store_unstage(struct toystore_store *store, const struct toystore_staged *staged);
+int rocksdb_store_sync(struct toystore_store *store);
+int rocksdb_store_sync_log(struct toystore_store *store);
+void rocksdb_store_close(struct toystore_store *store);
+
+/* Empty after the database was opened again: after an error it may hold less than was written. */
+struct record_cache *rocksdb_cache(struct rocksdb_store *self);
+/* On success ends with rocksdb_look_end: until then the value stays where it is. */
+int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
+                    rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value);
+void rocksdb_look_end(struct rocksdb_store *self, rocksdb_pinnableslice_t *pin);
+
+/* The key in ROCKS_FILES: space, then key. */
+void rocksdb_file_key(struct buf *out, const struct toystore_write *write);
+int rocksdb_iterator_status(struct rocksdb_store *self, size_t family, rocksdb_iterator_t *at);
+
+#endif

@@ -1,0 +1,255 @@
+/* store_rocksdb_open: opening, checking and sweeping the store on disk.
+ *
+ * Enters from node/directory.c; leaves to io/store/rocks.c and io/store/value_files.c. */
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "io/recovery/database_files.h"
+#include "io/store/lock_file.h"
+#include "io/recovery/log_mark.h"
+#include "io/recovery/wal_repair.h"
+#include "io/store/store_rocksdb.h"
+#include "io/recovery/sst_repair.h"
+
+/* *ret_known: the file is there, so the database was once complete. */
+static int check_format(const char *directory, bool *ret_known, char *error, size_t error_size)
+{
+    char path[PATH_MAX], text[64];
+    snprintf(path, sizeof path, "%s/FORMAT", directory);
+    FILE *file = fopen(path, "re");
+    *ret_known = file != NULL;
+    if (file == NULL && errno == ENOENT)
+        return 0;
+    if (file == NULL) {
+        int status = -errno;
+        snprintf(error, error_size, "%s: %s", path, strerror(errno));
+        return status;
+    }
+    unsigned format = 0;
+    if (fgets(text, sizeof text, file) != NULL)
+        format = (unsigned)strtoul(text, NULL, 10);
+    fclose(file);
+    if (format > STORE_FORMAT)
+        snprintf(error, error_size,
+                 "%s was made by a newer toystore, in format %u; this one reads up to format "
+                 "%d. Keep the directory, and install the newer version again",
+                 directory, format, STORE_FORMAT);
+    else if (format == 0)
+        snprintf(error, error_size,
+                 "%s is damaged; if no newer toystore has used this directory, recreate the "
+                 "file: echo 1 >'%s'",
+                 path, path);
+    return format == 0 ? -EBADMSG : format > STORE_FORMAT ? -EPROTO : 0;
+}
+
+/* Written last: what is there without it is a first start that did not come to its end. */
+static int write_format(const char *directory, char *error, size_t error_size)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/FORMAT", directory);
+    FILE *file = fopen(path, "wxe");
+    bool failed = file == NULL || fprintf(file, "%d\n", STORE_FORMAT) < 0;
+    if (file != NULL) {
+        failed = fflush(file) != 0 || fsync(fileno(file)) < 0 || failed;
+        failed = fclose(file) != 0 || failed;
+    }
+    if (failed) {
+        unlink(path);
+        snprintf(error, error_size, "%s could not be written; check the disk and its free space",
+                 path);
+    }
+    return failed ? -EIO : 0;
+}
+
+/* RocksDB takes a directory without CURRENT for a new one, and deletes what it finds there. */
+static int check_database(const char *path, char *error, size_t error_size)
+{
+    char current[PATH_MAX + 16];
+    snprintf(current, sizeof current, "%s/CURRENT", path);
+    if (access(current, F_OK) == 0)
+        return 0;
+    if (errno != ENOENT) {
+        int status = -errno;
+        snprintf(error, error_size, "%s: %s", current, strerror(errno));
+        return status;
+    }
+    bool any = database_has_data(path);
+    snprintf(error, error_size,
+             any ? "%s is missing"
+                 : "%s is missing, and all of the database with it; bring it back, or move the "
+                   "directory away (mv) to begin as a new member",
+             current);
+    return any ? -EUCLEAN : -ENODATA;
+}
+
+/* A first start ends before it has any data; so where there are some the store was complete. */
+static bool was_complete(const char *directory)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/values", directory);
+    bool any = false;
+    DIR *values = opendir(path);
+    for (struct dirent *item; values != NULL && !any && (item = readdir(values)) != NULL;)
+        any = item->d_name[0] != '.';
+    if (values != NULL)
+        closedir(values);
+    snprintf(path, sizeof path, "%s/db", directory);
+    return any || database_has_data(path);
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
+{
+    struct numbers live = {0};
+    rocksdb_iterator_t *at = rocksdb_create_iterator_cf(self->rocks.db, self->rocks.read,
+                                                        self->rocks.families[ROCKS_FILES]);
+    for (rocksdb_iter_seek_to_first(at); rocksdb_iter_valid(at); rocksdb_iter_next(at)) {
+        size_t key_size, size;
+        const char *key = rocksdb_iter_key(at, &key_size);
+        const char *value = rocksdb_iter_value(at, &size);
+        struct value_reference reference;
+        if (key_size == 0 || (uint8_t)key[0] >= TOYSTORE_SPACES ||
+            !value_reference_unpack(slice_of(value, size), &reference))
+            continue;
+        self->has_files[(uint8_t)key[0]] = true;
+        numbers_add(&live, reference.number);
+    }
+    int status = rocksdb_iterator_status(self, ROCKS_FILES, at);
+    rocksdb_iter_destroy(at);
+    if (live.count > 0)
+        qsort(live.items, live.count, sizeof *live.items, compare_numbers);
+    if (status == 0)
+        status = value_files_sweep(&self->files, &live, aside);
+    numbers_free(&live);
+    return status;
+}
+
+void rocksdb_close_parts(struct rocksdb_store *self)
+{
+    rocks_close(&self->rocks);
+    value_files_close(&self->files);
+}
+
+int rocksdb_check_formats(const char *directory, char *error, size_t error_size)
+{
+    char path[PATH_MAX];
+    bool has_format;
+    snprintf(path, sizeof path, "%s/db", directory);
+    int status = check_format(directory, &has_format, error, error_size);
+    if (status == 0)
+        status = table_check_formats(path, error, error_size);
+    return status == 0 ? log_check_formats(path, error, error_size) : status;
+}
+
+int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
+                       size_t error_size)
+{
+    char path[PATH_MAX];
+    bool has_format;
+    int status = check_format(directory, &has_format, error, error_size);
+    bool known = has_format || was_complete(directory);
+    snprintf(path, sizeof path, "%s/db", directory);
+    /* RocksDB opens most tables only when it needs them, so it would notice too late. */
+    if (status == 0 && known)
+        status = table_check_formats(path, error, error_size);
+    if (status == 0 && known)
+        status = check_database(path, error, error_size);
+    if (status == 0 && known)
+        status = log_mark_check(path, error, error_size);
+    if (status < 0)
+        return status;
+    snprintf(path, sizeof path, "%s/values", directory);
+    status = value_files_open(&self->files, path);
+    if (status < 0) {
+        snprintf(error, error_size, "%s: %s", path, strerror(-status));
+        return status;
+    }
+    snprintf(path, sizeof path, "%s/db", directory);
+    status = rocks_open(&self->rocks, path, known ? ROCKS_OLD : ROCKS_NEW, error, error_size);
+    if (status == -EUCLEAN && log_check_formats(path, error, error_size) < 0)
+        status = -EPROTO;
+    if (status == -EUCLEAN && log_mark_torn(path))
+        status = rocks_open(&self->rocks, path, ROCKS_TORN, error, error_size);
+    if (status < 0) {
+        value_files_close(&self->files);
+        return status;
+    }
+    if (!has_format)
+        status = write_format(directory, error, error_size);
+    if (status < 0)
+        rocksdb_close_parts(self);
+    return status;
+}
+
+static int check_mark(const char *directory, char *error, size_t error_size)
+{
+    if (!rocks_is_marked(directory))
+        return 0;
+    snprintf(error, error_size, "its database was found damaged while it was in use");
+    return -EUCLEAN;
+}
+
+int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t error_size)
+{
+    char path[PATH_MAX];
+    long holder = 0;
+    snprintf(path, sizeof path, "%s/LOCK", directory);
+    int status = lock_file_take(path, ret_fd, &holder);
+    if (status == -EBUSY)
+        snprintf(error, error_size, "%s is in use by process %ld", directory, holder);
+    else if (status < 0)
+        snprintf(error, error_size, "%s: %s", path, strerror(-status));
+    return status;
+}
+
+int rocksdb_store_open(const char *directory, char *error, size_t error_size,
+                       struct toystore_store **ret_store)
+{
+    struct rocksdb_store *self = base_alloc(sizeof *self);
+    self->store.ops = &store_rocksdb;
+    record_cache_init(&self->cache);
+    int status = rocksdb_take_lock(directory, &self->lock_fd, error, error_size);
+    if (status < 0)
+        goto free_self;
+    status = check_mark(directory, error, error_size);
+    if (status == 0)
+        status = rocksdb_open_parts(self, directory, error, error_size);
+    if (status < 0)
+        goto release_lock;
+    status = rocksdb_sweep_files(self, NULL);
+    if (status < 0) {
+        snprintf(error, error_size, "%s/values: %s", directory, strerror(-status));
+        goto close_parts;
+    }
+    *ret_store = &self->store;
+    return 0;
+
+close_parts:
+    rocksdb_close_parts(self);
+release_lock:
+    lock_file_release(&self->lock_fd);
+free_self:
+    free(self);
+    return status;
+}
+
+void rocksdb_store_close(struct toystore_store *store)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    rocksdb_store_sync(store); /* best effort: what was promised durable is so already */
+    rocksdb_close_parts(self);
+    lock_file_release(&self->lock_fd);
+    record_cache_clear(&self->cache);
+    garbage_clear(&self->garbage);
+    if (self->batch != NULL)
+        rocksdb_writebatch_destroy(self->batch);
+    free(self);
+}

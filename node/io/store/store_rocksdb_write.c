@@ -1,0 +1,319 @@
+/* store_rocksdb_write: writes batches to RocksDB, and creates, indexes and replaces their value
+ * files. */
+#include "io/store/store_rocksdb.h"
+#include "io/store/record_delta.h"
+
+#include <stdlib.h>
+
+struct added_file {
+    const struct toystore_write *write; /* the write whose value the file holds */
+    uint64_t number;
+    bool created_here; /* created by this batch, not staged by the caller */
+};
+
+/* The state of one write call: the batch, the value files that it adds, and those that it
+ * replaces. */
+struct batch_state {
+    rocksdb_writebatch_t *batch;
+    struct added_file *added;
+    size_t added_count;
+    struct numbers replaced;
+    const struct toystore_write *writes; /* all writes of the batch */
+    bool use_deltas, has_deltas;
+};
+
+/* A delta is tried from this size of value on, and used if it takes at most this share of it. */
+enum { DELTA_VALUE_MIN = 1024, DELTA_SHARE = 2 };
+
+void rocksdb_file_key(struct buf *out, const struct toystore_write *write)
+{
+    uint8_t space = (uint8_t)write->space;
+    out->size = 0;
+    buf_append(out, &space, 1);
+    buf_append(out, write->key.data, write->key.size);
+}
+
+static bool is_large(const struct toystore_write *write)
+{
+    return !write->remove && (write->staged != NULL || write->value.size > VALUE_FILE_MIN);
+}
+
+/* After a commit: counts what it made obsolete, and updates the cache. */
+static void note_writes(struct rocksdb_store *self, const struct toystore_write *writes,
+                        size_t count)
+{
+    struct record_cache *cache = rocksdb_cache(self);
+    for (size_t i = 0; i < count; i++) {
+        const struct toystore_write *write = &writes[i];
+        struct slice key = slice_from(write->key), value = slice_from(write->value), old;
+        if (write->space != TOYSTORE_RECORDS)
+            continue;
+        size_t old_size = garbage_take_read(&self->garbage, key);
+        if (record_cache_get(cache, key, &old))
+            old_size = old.size;
+        garbage_note_write(&self->garbage, key, old_size,
+                           write->remove || is_large(write) ? 0 : value.size);
+        if (write->remove)
+            record_cache_put(cache, key, slice_of(NULL, 0));
+        else if (is_large(write))
+            record_cache_drop(cache, key);
+        else
+            record_cache_put(cache, key, value.size > 0 ? value : slice_str(""));
+    }
+}
+
+static bool same_key(const struct toystore_write *a, const struct toystore_write *b)
+{
+    return a->space == b->space && slice_equal(slice_from(a->key), slice_from(b->key));
+}
+
+/* Returns true if the key is cached, which implies that it has no value file. */
+static bool is_cached(struct rocksdb_store *self, const struct toystore_write *write)
+{
+    struct slice value;
+    return write->space == TOYSTORE_RECORDS &&
+           record_cache_get(rocksdb_cache(self), slice_from(write->key), &value);
+}
+
+/* If the write replaces a value file, removes the file from the index and lists it for deletion. */
+static int replace_file(struct rocksdb_store *self, struct batch_state *state,
+                        const struct toystore_write *write, struct slice name)
+{
+    struct value_reference reference;
+    rocksdb_pinnableslice_t *pin;
+    struct slice found;
+    bool any = false;
+    for (size_t i = 0; i < state->added_count; i++) {
+        if (same_key(state->added[i].write, write)) {
+            numbers_add(&state->replaced, state->added[i].number);
+            any = true;
+        }
+    }
+    int status =
+        is_cached(self, write) ? -ENOENT : rocksdb_look_up(self, ROCKS_FILES, name, &pin, &found);
+    if (status == 0) {
+        if (value_reference_unpack(found, &reference)) {
+            numbers_add(&state->replaced, reference.number);
+            any = true;
+        }
+        rocksdb_look_end(self, pin);
+    }
+    if (any)
+        rocksdb_writebatch_delete_cf(state->batch, self->rocks.families[ROCKS_FILES],
+                                     (const char *)name.data, name.size);
+    return status == -ENOENT ? 0 : status;
+}
+
+static int file_status(int status)
+{
+    if (status == 0)
+        return 0;
+    return status == -ENOSPC || status == -EDQUOT ? -ENOSPC : -EIO;
+}
+
+int rocksdb_store_stage(struct toystore_store *store, const struct toystore_bytes parts[2],
+                        struct toystore_staged *ret_staged)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    struct slice slices[2] = {slice_from(parts[0]), slice_from(parts[1])};
+    struct value_reference reference;
+    int status = value_files_write(&self->files, slices, &reference);
+    if (status == 0)
+        *ret_staged =
+            (struct toystore_staged){reference.number, reference.size, reference.checksum};
+    return file_status(status);
+}
+
+void rocksdb_store_unstage(struct toystore_store *store, const struct toystore_staged *staged)
+{
+    value_files_remove(&rocksdb_of(store)->files, staged->number);
+}
+
+static bool key_exists(struct rocksdb_store *self, const struct toystore_write *write)
+{
+    rocksdb_pinnableslice_t *pin;
+    struct slice found;
+    int status = rocksdb_look_up(self, write->space, slice_from(write->key), &pin, &found);
+    if (status == 0)
+        rocksdb_look_end(self, pin);
+    return status != -ENOENT;
+}
+
+static int put_file(struct rocksdb_store *self, struct batch_state *state,
+                    const struct toystore_write *write, struct slice name)
+{
+    struct toystore_staged staged;
+    uint8_t tagged[1 + VALUE_REFERENCE_SIZE] = {TAG_FILE};
+    if (write->staged != NULL) {
+        staged = *write->staged;
+    } else {
+        const struct toystore_bytes parts[2] = {write->value};
+        int status = rocksdb_store_stage(&self->store, parts, &staged);
+        if (status < 0)
+            return status;
+    }
+    if (key_exists(self, write))
+        value_files_hurry(&self->files, staged.number);
+    state->added[state->added_count++] =
+        (struct added_file){write, staged.number, write->staged == NULL};
+    self->has_files[write->space] = true;
+    value_reference_pack(&(struct value_reference){staged.number, staged.size, staged.checksum},
+                         tagged + 1);
+    rocksdb_writebatch_put_cf(state->batch, self->rocks.families[write->space], write->key.data,
+                              write->key.size, (const char *)tagged, sizeof tagged);
+    rocksdb_writebatch_put_cf(state->batch, self->rocks.families[ROCKS_FILES],
+                              (const char *)name.data, name.size, (const char *)tagged + 1,
+                              sizeof tagged - 1);
+    return 0;
+}
+
+static void put_inline(struct rocksdb_store *self, struct batch_state *state,
+                       const struct toystore_write *write)
+{
+    const char tag = TAG_INLINE, *key = write->key.data;
+    const char *value[2] = {&tag, write->value.size ? write->value.data : ""};
+    size_t sizes[2] = {1, write->value.size};
+    rocksdb_writebatch_putv_cf(state->batch, self->rocks.families[write->space], 1, &key,
+                               &write->key.size, 2, value, sizes);
+}
+
+static void append_inline(struct buf *out, const struct toystore_write *write)
+{
+    const char tag = TAG_INLINE;
+    buf_append(out, &tag, 1);
+    buf_append(out, write->value.data, write->value.size);
+}
+
+/* Appends the value, with its tag, that `write` will replace; nothing if it is not inline. */
+static void find_base(struct rocksdb_store *self, const struct batch_state *state,
+                      const struct toystore_write *write, struct buf *out)
+{
+    rocksdb_pinnableslice_t *pin;
+    struct slice found;
+    for (const struct toystore_write *earlier = write; earlier > state->writes;) {
+        if (!same_key(--earlier, write))
+            continue;
+        if (!earlier->remove && !is_large(earlier))
+            append_inline(out, earlier);
+        return;
+    }
+    if (rocksdb_look_up(self, write->space, slice_from(write->key), &pin, &found) < 0)
+        return;
+    if (found.size > 0 && found.size <= RECORD_DELTA_VALUE_MAX && found.data[0] == TAG_INLINE)
+        buf_append(out, found.data, found.size);
+    rocksdb_look_end(self, pin);
+}
+
+/* Returns false if the value is better written whole. */
+static bool put_delta(struct rocksdb_store *self, struct batch_state *state,
+                      const struct toystore_write *write)
+{
+    struct buf base = {0}, value = {0}, delta = {0};
+    if (!state->use_deltas || write->space != TOYSTORE_RECORDS ||
+        write->value.size < DELTA_VALUE_MIN)
+        return false;
+    find_base(self, state, write, &base);
+    if (base.size > 0) {
+        append_inline(&value, write);
+        record_delta_make(&delta, buf_slice(&base), buf_slice(&value));
+    }
+    bool worth = delta.size > 0 && delta.size <= value.size / DELTA_SHARE;
+    if (worth)
+        rocksdb_writebatch_merge_cf(state->batch, self->rocks.families[write->space],
+                                    write->key.data, write->key.size,
+                                    (const char *)delta.blob->data, delta.size);
+    state->has_deltas = state->has_deltas || worth;
+    buf_free(&base);
+    buf_free(&value);
+    buf_free(&delta);
+    return worth;
+}
+
+static int add_write(struct rocksdb_store *self, struct batch_state *state,
+                     const struct toystore_write *write, struct buf *name)
+{
+    int status = 0;
+    if (is_large(write) || self->has_files[write->space]) {
+        rocksdb_file_key(name, write);
+        status = replace_file(self, state, write, buf_slice(name));
+    }
+    if (status < 0)
+        return status;
+    if (is_large(write))
+        return put_file(self, state, write, buf_slice(name));
+    if (write->remove)
+        rocksdb_writebatch_delete_cf(state->batch, self->rocks.families[write->space],
+                                     write->key.data, write->key.size);
+    else if (!put_delta(self, state, write))
+        put_inline(self, state, write);
+    return 0;
+}
+
+enum { BATCH_KEPT_MAX = 256 << 10 };
+
+static rocksdb_writebatch_t *batch_take(struct rocksdb_store *self)
+{
+    rocksdb_writebatch_t *batch = self->batch;
+    self->batch = NULL;
+    return batch != NULL ? batch : rocksdb_writebatch_create();
+}
+
+static void batch_give_back(struct rocksdb_store *self, rocksdb_writebatch_t *batch)
+{
+    size_t size;
+    rocksdb_writebatch_data(batch, &size);
+    if (size > BATCH_KEPT_MAX) {
+        rocksdb_writebatch_destroy(batch);
+        return;
+    }
+    rocksdb_writebatch_clear(batch);
+    self->batch = batch;
+}
+
+static int write_batch(struct rocksdb_store *self, const struct toystore_write *writes,
+                       size_t count, bool use_deltas)
+{
+    struct batch_state state = {.batch = batch_take(self),
+                                .added = base_alloc(count * sizeof *state.added),
+                                .writes = writes,
+                                .use_deltas = use_deltas};
+    unsigned openings = atomic_load(&self->rocks.openings);
+    struct buf name = {0};
+    /* A batch stores only the numbers of its column families. The handles, which another thread may
+     * replace when it reopens the database, are needed only while the batch is built. */
+    int status = rocks_read_begin(&self->rocks);
+    bool open = status == 0;
+    if (!open && atomic_load(&self->rocks.damaged))
+        status = -EUCLEAN; /* needs a repair, which only the next start can do */
+    for (size_t i = 0; i < count && status == 0; i++)
+        status = add_write(self, &state, &writes[i], &name);
+    if (open)
+        rocks_read_end(&self->rocks);
+    if (status == 0)
+        status = state.has_deltas ? rocks_commit_once(&self->rocks, state.batch, openings)
+                                  : rocks_commit(&self->rocks, state.batch);
+    if (status == 0)
+        note_writes(self, writes, count);
+    else
+        record_cache_clear(&self->cache); /* only the database knows the outcome */
+    for (size_t i = 0; status < 0 && i < state.added_count; i++)
+        if (state.added[i].created_here)
+            value_files_remove(&self->files, state.added[i].number);
+    for (size_t i = 0; status == 0 && i < state.replaced.count; i++)
+        value_files_bury(&self->files, state.replaced.items[i]);
+    numbers_free(&state.replaced);
+    free(state.added);
+    buf_free(&name);
+    batch_give_back(self, state.batch);
+    return status;
+}
+
+int rocksdb_store_write(struct toystore_store *store, const struct toystore_write *writes,
+                        size_t count)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    /* Whole values override whatever a failed attempt with deltas has left. */
+    if (self->use_deltas && write_batch(self, writes, count, true) == 0)
+        return 0;
+    return write_batch(self, writes, count, false);
+}
