@@ -228,7 +228,7 @@ static int open_store(const struct toystore_store_ops *ops, const char *data,
         if (status == 0)
             status = ops->open(data, reason, sizeof reason, &ret->store);
         ret->repaired = status == 0;
-        if (status == 0 && aside_find(data, aside, sizeof aside))
+        if (status == 0 && quarantine_find(data, aside, sizeof aside))
             say(callbacks, "the old database is kept in %s", aside);
         if (status == 0)
             status = reindex(ret->store);

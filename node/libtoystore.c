@@ -36,7 +36,7 @@ static void on_log(void *arg, int level, const char *line)
             words[level < 0 || level > 3 ? 3 : level], line);
 }
 
-void node_say(struct toystore *node, int level, const char *line)
+void node_log(struct toystore *node, int level, const char *line)
 {
     on_log(node, level, line);
 }
@@ -76,7 +76,7 @@ static void on_ready(void *arg)
 static void on_unnamed(void *arg, const struct toystore_op *file, struct slice name)
 {
     struct toystore *node = arg;
-    struct fs_config config = {.face = node_face(&node->self), .guest = true};
+    struct fs_config config = {.face = backend_node(&node->self), .guest = true};
     if (node->files == NULL)
         node->files = fs_new(&config);
     fs_unnamed(node->files, file, name);
@@ -86,7 +86,7 @@ static void on_file_request(void *arg, const struct toystore_request *request,
                             toystore_done_fn *done, void *done_arg)
 {
     struct toystore *node = arg;
-    struct store_face face = node_face(&node->self);
+    struct store_face face = backend_node(&node->self);
     simple_change(&face, request, done, done_arg);
 }
 
@@ -257,7 +257,7 @@ unsigned toystore_gossip_port(const struct toystore *node)
 
 /* ---- the node's thread ---- */
 
-bool node_here(struct toystore *node)
+bool node_on_own_thread(struct toystore *node)
 {
     pthread_mutex_lock(&node->mutex);
     bool here = node->running && pthread_equal(node->runner, pthread_self()) != 0;
@@ -296,10 +296,10 @@ static bool visit_posted(struct visit *visit)
     return error == 0;
 }
 
-void node_visit(struct toystore *node, void (*call)(void *arg), void *arg)
+void node_call_on_thread(struct toystore *node, void (*call)(void *arg), void *arg)
 {
     struct visit visit = {.node = node, .call = call, .arg = arg};
-    if (node_here(node)) {
+    if (node_on_own_thread(node)) {
         call(arg);
         return;
     }
@@ -330,7 +330,7 @@ static void read_protocol(void *arg)
 unsigned toystore_protocol(struct toystore *node)
 {
     struct protocol_asked asked = {.core = driver_core(node->driver)};
-    node_visit(node, read_protocol, &asked);
+    node_call_on_thread(node, read_protocol, &asked);
     return asked.version;
 }
 
@@ -353,7 +353,7 @@ static void read_majority(void *arg)
 bool toystore_majority(struct toystore *node)
 {
     struct majority_asked asked = {.core = driver_core(node->driver)};
-    node_visit(node, read_majority, &asked);
+    node_call_on_thread(node, read_majority, &asked);
     return asked.alive;
 }
 
@@ -366,7 +366,7 @@ static void set_ask_always(void *arg)
 void toystore_ask_always(struct toystore *node, bool always)
 {
     struct ask_always set = {driver_core(node->driver), always};
-    node_visit(node, set_ask_always, &set);
+    node_call_on_thread(node, set_ask_always, &set);
 }
 
 /* Members once agreed on version 3 only when somebody asked for it here. */
@@ -452,7 +452,7 @@ void toystore_members(struct toystore *node,
                       void (*each)(void *arg, const struct toystore_member *member), void *arg)
 {
     struct member_list list = {.driver = node->driver};
-    node_visit(node, list_members, &list);
+    node_call_on_thread(node, list_members, &list);
     for (size_t i = 0; i < list.count; i++) {
         struct member_copy *copy = &list.copies[i];
         copy->member.name = copy->name;
@@ -487,7 +487,7 @@ char *toystore_report(struct toystore *node, const char *what)
         .what = slice_of(what, space ? (size_t)(space - what) : strlen(what)),
         .argument = slice_str(space ? space + 1 : ""),
     };
-    node_visit(node, make_report, &report);
+    node_call_on_thread(node, make_report, &report);
     char *text = report.found ? base_string(buf_slice(&report.out)) : NULL;
     buf_free(&report.out);
     return text;

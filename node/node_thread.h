@@ -20,7 +20,7 @@ struct toystore {
     bool threaded;
     unsigned join_timeout_ms;
     char *secret_file; /* absolute path; NULL: authentication is off */
-    struct text_seen secret_seen;
+    struct text_stamp secret_seen;
     bool secret_looks; /* a timer is set to check the file for changes */
     unsigned keys_ms;  /* the age of this node's own keys */
 
@@ -34,11 +34,11 @@ struct toystore {
     void *change_arg;
 };
 
-void node_say(struct toystore *node, int level, const char *line); /* writes to its log */
+void node_log(struct toystore *node, int level, const char *line); /* writes to its log */
 /* Whether the caller runs on the node's thread. */
-bool node_here(struct toystore *node);
+bool node_on_own_thread(struct toystore *node);
 /* Runs `call` on the node's thread and waits for it. While the node is not running, `call` runs on
  * the caller's thread. */
-void node_visit(struct toystore *node, void (*call)(void *arg), void *arg);
+void node_call_on_thread(struct toystore *node, void (*call)(void *arg), void *arg);
 
 #endif

@@ -19,7 +19,7 @@ static void new_op_on_node_thread(void *arg)
 struct toystore_op toystore_op_new(struct toystore *node)
 {
     struct new_op_call call = {.driver = node->driver};
-    node_visit(node, new_op_on_node_thread, &call);
+    node_call_on_thread(node, new_op_on_node_thread, &call);
     return op_to_public(call.id);
 }
 
@@ -88,7 +88,7 @@ static void submit_on_node_thread(void *arg)
 int toystore_submit(struct toystore *node, const struct toystore_request *request,
                     toystore_done_fn *done, void *arg)
 {
-    if (node_here(node))
+    if (node_on_own_thread(node))
         return driver_submit(node->driver, request, done, arg);
     struct posted *posted = posted_new(node, request, done, arg);
     int error = driver_post(node->driver, submit_on_node_thread, posted);
@@ -133,7 +133,7 @@ static enum toystore_status simple_call(struct toystore *node,
                                         size_t *ret_size)
 {
     struct simple simple = {.node = node};
-    if (node_here(node))
+    if (node_on_own_thread(node))
         return TOYSTORE_INVALID;
     int error = toystore_submit(node, request, simple_on_done, &simple);
     if (error != 0)

@@ -43,7 +43,7 @@ static void check_on_timer(void *arg)
         snprintf(line, sizeof line, "%s has changed: %u secret%s now accepted", node->secret_file,
                  count, count == 1 ? " is" : "s are");
     if (changed)
-        node_say(node, status < 0 ? 1 : 2, line);
+        node_log(node, status < 0 ? 1 : 2, line);
 }
 
 int toystore_secret_file(struct toystore *node, const char *file, char *error, size_t error_size)

@@ -149,7 +149,7 @@ static int run(const struct toystore_config *config, const struct options_more *
                      ? toystore_secret_file(running, more->secret_file, error, sizeof error)
                      : 0;
     if (status == 0 && more->http)
-        status = http_start_by(running, more, &http, error, sizeof error);
+        status = http_start_from_options(running, more, &http, error, sizeof error);
     if (status != 0) {
         toystore_free(running);
         /* An address may be free, or there, at the next start. */

@@ -18,12 +18,12 @@ enum {
 
 /* ---- the last reported state of each name ---- */
 
-struct told_name *told_of(const struct news *news, struct slice key)
+struct reported_name *reported_get(const struct news *news, struct slice key)
 {
     return map_get(&news->told_by_key, key);
 }
 
-static void reported_free(struct news *news, struct told_name *reported)
+static void reported_free(struct news *news, struct reported_name *reported)
 {
     map_remove(&news->told_by_key, reported->key);
     list_remove(&reported->link);
@@ -31,9 +31,9 @@ static void reported_free(struct news *news, struct told_name *reported)
     free(reported);
 }
 
-void tell(struct news *news, const struct event *event)
+void reported_remember(struct news *news, const struct event *event)
 {
-    struct told_name *reported = told_of(news, event->key);
+    struct reported_name *reported = reported_get(news, event->key);
     if (reported == NULL) {
         reported = base_alloc(sizeof *reported);
         reported->key = slice_of(base_string(event->key), event->key.size);
@@ -44,8 +44,8 @@ void tell(struct news *news, const struct event *event)
     reported->is = event->is;
     reported->at_ns = fs_now_ns(news->fs);
     for (struct list *link; (link = news->told.next) != &news->told;) {
-        struct told_name *oldest = container_of(link, struct told_name, link);
-        if (reported->at_ns - oldest->at_ns < TOLD_MS * 1000000ull)
+        struct reported_name *oldest = container_of(link, struct reported_name, link);
+        if (reported->at_ns - oldest->at_ns < REPORTED_KEEP_MS * 1000000ull)
             break;
         reported_free(news, oldest);
     }
@@ -79,33 +79,34 @@ static void event_classified(struct event *event)
         event->state = EVENT_KNOWN;
     } else {
         if (!event->check)
-            tell(news, event);
+            reported_remember(news, event);
         event_free(event);
     }
     news->config.ready(news->config.arg);
 }
 
-static struct stood state_from_read(int error, const struct seen *seen)
+static struct entry_state state_from_read(int error, const struct seen *seen)
 {
-    struct stood is = {.kind = TOYSTORE_TOMBSTONE, .op = seen->op};
+    struct entry_state is = {.kind = TOYSTORE_TOMBSTONE, .op = seen->op};
     if (error == 0)
-        is = (struct stood){seen->kind, seen->op, seen->record_op, seen->file, seen->attributes};
+        is = (struct entry_state){seen->kind, seen->op, seen->record_op, seen->file,
+                                  seen->attributes};
     return is;
 }
 
-static bool is_op(const struct stood *state, const struct toystore_op *op)
+static bool is_op(const struct entry_state *state, const struct toystore_op *op)
 {
     return !op_none(op) && (op_equal(&state->op, op) || op_equal(&state->record_op, op));
 }
 
-static bool same_version(const struct stood *a, const struct stood *b)
+static bool same_version(const struct entry_state *a, const struct entry_state *b)
 {
     return a->kind == b->kind && op_equal(&a->op, &b->op) && op_equal(&a->record_op, &b->record_op);
 }
 
 /* Returns true if this mount made the change, which the kernel has then reported itself. Never true
  * for a directory: this mount may finish another mount's rename (entries/rename_intent.c). */
-static bool is_own(const struct news *news, const struct stood *is)
+static bool is_own(const struct news *news, const struct entry_state *is)
 {
     return is->kind != TOYSTORE_DIRECTORY && session_equal(&is->op, &news->session) &&
            (op_none(&is->record_op) || session_equal(&is->record_op, &news->session));
@@ -113,10 +114,10 @@ static bool is_own(const struct news *news, const struct stood *is)
 
 static void classify(struct event *event)
 {
-    const struct stood *was = &event->was, *is = &event->is;
-    bool same_file = stands(was) && stands(is) && op_equal(&was->file, &is->file);
-    event->left = stands(was) && !same_file;
-    event->arrived = stands(is) && !same_file && !event->check;
+    const struct entry_state *was = &event->was, *is = &event->is;
+    bool same_file = entry_exists(was) && entry_exists(is) && op_equal(&was->file, &is->file);
+    event->left = entry_exists(was) && !same_file;
+    event->arrived = entry_exists(is) && !same_file && !event->check;
     if (!same_file)
         return;
     const struct toystore_attributes *a = &was->attributes, *b = &is->attributes;
@@ -143,7 +144,7 @@ static void arrival_on_location(void *arg, int error, struct slice key,
 static void check_arrival(struct event *event)
 {
     if (event->arrived && event->is.kind == TOYSTORE_DIRECTORY)
-        home_of(event->news->fs, &event->is.file, arrival_on_location, event);
+        dir_location_read(event->news->fs, &event->is.file, arrival_on_location, event);
     else
         event_classified(event);
 }
@@ -160,7 +161,7 @@ static void departure_on_entry(void *arg, int error, const struct seen *seen)
     if (error == 0 && op_equal(&seen->file, &event->was.file))
         check_arrival(event);
     else
-        home_of(event->news->fs, &event->was.file, departure_on_location, event);
+        dir_location_read(event->news->fs, &event->was.file, departure_on_location, event);
 }
 
 static void departure_on_location(void *arg, int error, struct slice key,
@@ -175,7 +176,7 @@ static void departure_on_location(void *arg, int error, struct slice key,
     event->home = *version;
     slice_free(event->went);
     event->went = slice_of(base_string(key), key.size);
-    glance(event->news->fs, event->went, 0, departure_on_entry, event);
+    dentry_stat(event->news->fs, event->went, 0, departure_on_entry, event);
 }
 
 /* ---- the watch on a file ends only with its last name ---- */
@@ -210,7 +211,7 @@ static void other_names_on_record(void *arg, const struct toystore_result *resul
     struct fs *fs = event->news->fs;
     const struct inode *inode = inode_of_file(fs, &event->was.file);
     if (event->other_name.data && inode && inode->seen.links <= 1)
-        glance(fs, event->other_name, 0, other_name_on_seen, event);
+        dentry_stat(fs, event->other_name, 0, other_name_on_seen, event);
     else
         check_arrival(event);
 }
@@ -222,7 +223,7 @@ static void event_read(void *arg);
 static void event_read_after(struct event *event, unsigned ms)
 {
     struct fs *fs = event->news->fs;
-    event->state = EVENT_WAITS;
+    event->state = EVENT_WAITING;
     event->timer = fs->face.after(fs->face.arg, ms, event_read, event);
 }
 
@@ -239,7 +240,7 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
     }
     event->is = state_from_read(error, seen);
     /* No entry before or now: it has been removed already, or is not visible yet. */
-    bool absent = answered && !stands(&event->was) && !stands(&event->is);
+    bool absent = answered && !entry_exists(&event->was) && !entry_exists(&event->is);
     bool unchanged = absent || (answered && is_op(&event->is, &event->was.op));
     unsigned reads_max = !absent ? READS_MAX : event->several ? 0 : READS_ABSENT_MAX;
     if ((!answered || unchanged) && ++event->looks < reads_max) { /* not chosen yet */
@@ -247,8 +248,10 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
                          (unsigned)min_u64((uint64_t)REREAD_MS << event->looks, REREAD_MS_MAX));
         return;
     }
-    const struct told_name *reported = told_of(news, event->key);
-    const struct stood *last = event->before ? &event->before->is : reported ? &reported->is : NULL;
+    const struct reported_name *reported = reported_get(news, event->key);
+    const struct entry_state *last = event->before ? &event->before->is
+                                     : reported    ? &reported->is
+                                                   : NULL;
     if (event->check)
         last = NULL;
     if (last && is_op(last, &event->was.op))
@@ -261,7 +264,7 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
         watched->hops = event->left ? watched->hops + 1 : 0;
     bool circles = event->check && watched && watched->hops > HOPS_MAX;
     /* An unlink keeps the mark of the last arrival; a rename leaves none. */
-    bool unlinked = !stands(&event->is) && moves_came(blob_slice(seen->extra), &came);
+    bool unlinked = !entry_exists(&event->is) && moves_came(blob_slice(seen->extra), &came);
     if (event->left && !circles && !unlinked &&
         moves_find(blob_slice(seen->extra), &event->was.file, &to))
         event->went = slice_of(base_string(to), to.size);
@@ -272,7 +275,7 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
     bool renamed = event->came && (came.replaces || !op_none(&came.copy_of));
     event->linked = seen->links > 1 && !renamed;
     if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
-        home_of(news->fs, &event->was.file, departure_on_location, event);
+        dir_location_read(news->fs, &event->was.file, departure_on_location, event);
     else if (event->left && watched && !event->went.data && !circles)
         links_get(news->fs, &event->was.file, 0, other_names_on_record, event);
     else
@@ -284,8 +287,8 @@ static void event_read(void *arg)
     struct event *event = arg;
     event->timer = 0;
     event->outdated = false;
-    event->state = EVENT_LOOKS;
-    glance(event->news->fs, event->key, 0, event_on_read, event);
+    event->state = EVENT_READING;
+    dentry_stat(event->news->fs, event->key, 0, event_on_read, event);
 }
 
 /* Inserts the event by its time, because notifications from different replicas arrive out of
@@ -310,10 +313,10 @@ static bool queue_has_space(struct news *news)
     return has_space;
 }
 
-void event_heard(struct news *news, struct slice key, uint64_t time_us,
-                 const struct toystore_op *op, const struct stood *was)
+void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
+                   const struct toystore_op *op, const struct entry_state *was)
 {
-    const struct told_name *reported = told_of(news, key);
+    const struct reported_name *reported = reported_get(news, key);
     struct event *known = map_get(&news->by_key, key);
     if ((reported && is_op(&reported->is, op)) || followed_of(news, key) == NULL)
         return;
@@ -325,7 +328,7 @@ void event_heard(struct news *news, struct slice key, uint64_t time_us,
             was->kind != TOYSTORE_INTERNAL && !op_equal(&known->was.file, &was->file))
             known->was = *was;
         known->several = known->several || another;
-        known->outdated = known->outdated || (another && known->state == EVENT_LOOKS);
+        known->outdated = known->outdated || (another && known->state == EVENT_READING);
         return; /* the pending read, or its repeat, covers this change */
     }
     if (!queue_has_space(news))
@@ -344,10 +347,10 @@ void event_heard(struct news *news, struct slice key, uint64_t time_us,
     insert_by_time(news, event);
     map_put(&news->by_key, event->key, event);
     news->event_count++;
-    event_read_after(event, HEAR_MS);
+    event_read_after(event, READ_DELAY_MS);
 }
 
-void event_check(struct news *news, struct slice key, const struct stood *was)
+void event_check(struct news *news, struct slice key, const struct entry_state *was)
 {
     struct event *event = base_alloc(sizeof *event);
     *event = (struct event){
@@ -360,22 +363,22 @@ void event_check(struct news *news, struct slice key, const struct stood *was)
     event_read_after(event, 0);
 }
 
-void news_heard(struct news *news, const struct toystore_changed *changed)
+void news_on_change(struct news *news, const struct toystore_changed *changed)
 {
-    struct stood was = {.kind = changed->kind, .op = changed->was};
+    struct entry_state was = {.kind = changed->kind, .op = changed->was};
     if (changed->attributes.flags & TOYSTORE_FLAG_MOVING)
         return; /* a later step of a rename that has already been notified */
     was.attributes = changed->attributes;
     was.file = op_none(&changed->attributes.file) ? changed->was : changed->attributes.file;
-    event_heard(news, slice_from(changed->key), changed->time_us, &changed->op, &was);
+    event_enqueue(news, slice_from(changed->key), changed->time_us, &changed->op, &was);
 }
 
-void hear_free(struct news *news)
+void classify_free(struct news *news)
 {
     LIST_EACH(link, &news->events)
     event_free(container_of(link, struct event, link));
     LIST_EACH(link, &news->told)
-    reported_free(news, container_of(link, struct told_name, link));
+    reported_free(news, container_of(link, struct reported_name, link));
     map_free(&news->by_key);
     map_free(&news->told_by_key);
 }

@@ -18,7 +18,7 @@ struct news *news_new(const struct news_config *config)
     return news;
 }
 
-void news_at_top(struct news *news, uint64_t node)
+void news_set_top(struct news *news, uint64_t node)
 {
     news->top = node;
 }
@@ -27,8 +27,8 @@ void news_free(struct news *news)
 {
     if (news->pump_timer != 0)
         news->fs->face.cancel(news->fs->face.arg, news->pump_timer);
-    hear_free(news);
-    follow_free(news);
+    classify_free(news);
+    subscribe_free(news);
     free(news);
 }
 
@@ -90,7 +90,7 @@ static struct event *find_other_half(struct event *event, bool arrives)
     LIST_EACH(link, &news->events)
     {
         struct event *other = container_of(link, struct event, link);
-        const struct stood *there = arrives ? &other->was : &other->is;
+        const struct entry_state *there = arrives ? &other->was : &other->is;
         if (other->state == EVENT_KNOWN && !other->check && !slice_equal(other->key, event->key) &&
             (arrives ? other->left : other->arrived) && op_equal(&there->file, file))
             return other;
@@ -133,9 +133,9 @@ static bool wait_for_other_half(struct event *event)
     struct fs *fs = news->fs;
     uint64_t now_ns = fs_now_ns(fs);
     bool here = had_followed_name(event), alone = news->alone_ns + MS * 1000 > now_ns;
-    uint64_t until_ns = event->heard_ns + MS * (here    ? MOVES_HERE_MS
-                                                : alone ? MOVES_ALONE_MS
-                                                        : MOVES_MS);
+    uint64_t until_ns = event->heard_ns + MS * (here    ? RENAME_WAIT_FOLLOWED_MS
+                                                : alone ? RENAME_WAIT_SHORT_MS
+                                                        : RENAME_WAIT_MS);
     if (now_ns >= until_ns) {
         if (!here)
             news->alone_ns = now_ns;
@@ -149,13 +149,13 @@ static bool wait_for_other_half(struct event *event)
 
 /* ---- steps ---- */
 
-static uint32_t type_of(const struct stood *state)
+static uint32_t type_of(const struct entry_state *state)
 {
     uint32_t type = state->attributes.mode & (uint32_t)S_IFMT;
     return type ? type : state->kind == TOYSTORE_DIRECTORY ? S_IFDIR : S_IFREG;
 }
 
-static void describe(struct news_step *step, const struct stood *state)
+static void describe(struct news_step *step, const struct entry_state *state)
 {
     step->file = state->file;
     step->mode = type_of(state);
@@ -203,7 +203,7 @@ static void step_move(struct news_step *step, struct event *from, struct event *
                       struct slice went)
 {
     struct news *news = from ? from->news : to->news;
-    step->what = NEWS_MOVED;
+    step->what = NEWS_RENAMED;
     describe(step, from ? &from->was : &to->is);
     if (from) {
         step->from = place_of(news, from->key);
@@ -225,7 +225,8 @@ static void step_move(struct news_step *step, struct event *from, struct event *
 static bool take_left(struct event *event, struct news_step *step)
 {
     struct event *to = event->check ? NULL : find_other_half(event, false);
-    const struct told_name *reported = event->went.data ? told_of(event->news, event->went) : NULL;
+    const struct reported_name *reported =
+        event->went.data ? reported_get(event->news, event->went) : NULL;
     bool known =
         reported && op_equal(&reported->is.file, &event->was.file); /* arrival already reported */
     bool followed = event->went.data && followed_of(event->news, event->went);
@@ -236,7 +237,7 @@ static bool take_left(struct event *event, struct news_step *step)
         return true;
     }
     event->left = false;
-    step->what = NEWS_GONE;
+    step->what = NEWS_REMOVED;
     step->from = place_of(event->news, event->key);
     describe(step, &event->was);
     step->events = events_wanted(event->news, event->key, &event->was.file);
@@ -254,7 +255,7 @@ static bool take_arrived(struct event *event, struct news_step *step)
         return true;
     }
     event->arrived = false;
-    step->what = NEWS_MADE;
+    step->what = NEWS_CREATED;
     step->to = place_of(event->news, event->key);
     describe(step, &event->is);
     step->linked = event->linked;
@@ -266,7 +267,7 @@ static bool take_arrived(struct event *event, struct news_step *step)
 
 static void take_content(struct event *event, struct news_step *step)
 {
-    step->what = event->written ? NEWS_WRITTEN : NEWS_CHANGED;
+    step->what = event->written ? NEWS_WRITTEN : NEWS_ATTRIBUTES;
     *(event->written ? &event->written : &event->changed) = false;
     step->to = place_of(event->news, event->key);
     describe(step, &event->is);
@@ -313,7 +314,7 @@ bool news_take(struct news *news, struct news_step *ret)
             return false;
         if (!event->left && !event->arrived && !event->written && !event->changed) {
             if (!event->unwanted && !event->check)
-                tell(news, event);
+                reported_remember(news, event);
             event_free(event);
             continue;
         }
@@ -335,7 +336,7 @@ bool news_take(struct news *news, struct news_step *ret)
 static struct inode *old_inode(struct fs *fs, uint64_t parent, struct slice key,
                                const struct toystore_op *file)
 {
-    struct inode *found[] = {directory_told_at(fs, parent, key), inode_at(fs, key),
+    struct inode *found[] = {dir_dentry_get(fs, parent, key), inode_at(fs, key),
                              map_get(&fs->inodes->by_file, slice_of(file, sizeof *file))};
     for (size_t i = 0; i < ARRAY_COUNT(found); i++)
         if (found[i] && found[i]->lookups > 0 && op_equal(&found[i]->seen.file, file))
@@ -343,8 +344,8 @@ static struct inode *old_inode(struct fs *fs, uint64_t parent, struct slice key,
     return NULL;
 }
 
-bool news_old(struct fs *fs, uint64_t parent, struct slice key, const struct toystore_op *file,
-              fs_done_fn *done, void *arg)
+bool news_answer_old_entry(struct fs *fs, uint64_t parent, struct slice key,
+                           const struct toystore_op *file, fs_done_fn *done, void *arg)
 {
     struct inode *inode = old_inode(fs, parent, key, file);
     if (inode)
@@ -352,26 +353,27 @@ bool news_old(struct fs *fs, uint64_t parent, struct slice key, const struct toy
     return inode != NULL;
 }
 
-bool news_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg)
+bool news_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg)
 {
     struct inode *inode = node ? inode_get(fs, node) : NULL;
     if (inode == NULL || inode->lookups == 0)
         return false;
     struct fs_answer answer = {.node = node};
-    inode_tell(inode, &answer.attr);
+    inode_reply_attr(inode, &answer.attr);
     if (counted)
-        inode_told(inode);
+        inode_count_lookup(inode);
     done(arg, &answer);
     return true;
 }
 
-bool news_way(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
+bool news_answer_directory(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done,
+                           void *arg)
 {
     const struct inode *directory = inode_get(fs, parent);
     struct slice key;
     if (directory == NULL || name_join(inode_prefix(directory), slice_str(name), &key) < 0)
         return false;
-    struct inode *inode = directory_told_at(fs, parent, key);
+    struct inode *inode = dir_dentry_get(fs, parent, key);
     slice_free(key);
     if (inode == NULL || inode->lookups == 0)
         return false;
@@ -379,21 +381,21 @@ bool news_way(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done
     return true;
 }
 
-void news_gone(struct fs *fs, uint64_t parent, struct slice key)
+void news_note_rmdir(struct fs *fs, uint64_t parent, struct slice key)
 {
-    struct inode *inode = directory_told_at(fs, parent, key);
+    struct inode *inode = dir_dentry_get(fs, parent, key);
     if (inode)
-        directory_untell(inode);
+        dir_dentry_clear(inode);
 }
 
-void news_moved(struct fs *fs, uint64_t from_parent, struct slice from, uint64_t to_parent,
-                struct slice to)
+void news_note_rename(struct fs *fs, uint64_t from_parent, struct slice from, uint64_t to_parent,
+                      struct slice to)
 {
-    struct inode *inode = directory_told_at(fs, from_parent, from);
+    struct inode *inode = dir_dentry_get(fs, from_parent, from);
     if (inode == NULL)
         return;
-    inode_name(inode, to);
-    directory_tell_at(inode, to_parent, to);
+    inode_add_name(inode, to);
+    dir_dentry_set(inode, to_parent, to);
     inode_expire(inode);
-    inode_unname(inode, from);
+    inode_remove_name(inode, from);
 }

@@ -1,8 +1,8 @@
 /* news: the feed of remote changes to the files that local programs watch (inotify, fanotify). The
  * input is the set of watches and the replicas' change notifications. The output is an ordered
  * sequence of steps, each one a system call that would have made the change locally. */
-#ifndef TOYSTORE_FS_NEWS_NEWS_H
-#define TOYSTORE_FS_NEWS_NEWS_H
+#ifndef TOYSTORE_FS_CHANGES_NEWS_H
+#define TOYSTORE_FS_CHANGES_NEWS_H
 
 #include "store/fs_types.h"
 
@@ -19,7 +19,7 @@ void news_free(struct news *news); /* no request to the store may be in flight *
 
 /* Sets the directory at the mount point, which may differ from the store's root. With 0 (not known
  * yet), steps have no paths. */
-void news_at_top(struct news *news, uint64_t node);
+void news_set_top(struct news *news, uint64_t node);
 
 /* A watched file or directory, by node id, and its inotify(7) event mask. */
 struct news_watch {
@@ -28,17 +28,17 @@ struct news_watch {
 };
 /* Replaces the set of watches. For newly watched directories, changes since `since_ns` (wall clock)
  * are reported too. */
-void news_watched(struct news *news, const struct news_watch *watches, size_t count,
-                  int64_t since_ns);
+void news_set_watches(struct news *news, const struct news_watch *watches, size_t count,
+                      int64_t since_ns);
 /* Handles a change notification from toystore_on_change(). */
-void news_heard(struct news *news, const struct toystore_changed *changed);
+void news_on_change(struct news *news, const struct toystore_changed *changed);
 
-enum news_what {
-    NEWS_MADE,    /* created at `to` */
-    NEWS_WRITTEN, /* content changed at `to` */
-    NEWS_CHANGED, /* attributes changed at `to` */
-    NEWS_GONE,    /* removed from `from` */
-    NEWS_MOVED    /* renamed from `from`, or from an unwatched directory, to `to` */
+enum news_step_type {
+    NEWS_CREATED,    /* created at `to` */
+    NEWS_WRITTEN,    /* content changed at `to` */
+    NEWS_ATTRIBUTES, /* attributes changed at `to` */
+    NEWS_REMOVED,    /* removed from `from` */
+    NEWS_RENAMED     /* renamed from `from`, or from an unwatched directory, to `to` */
 };
 
 struct news_place {
@@ -55,7 +55,7 @@ struct news_watched {
 };
 
 struct news_step {
-    enum news_what what;
+    enum news_step_type what;
     struct news_place from, to;
     struct toystore_op file; /* the file that the step concerns */
     uint32_t mode;           /* its type */
@@ -77,20 +77,21 @@ void news_step_free(struct news_step *step);
 
 /* Answers with the kernel's node for the file that was at `key`, in the directory `parent`. Returns
  * false, without answering, if the kernel has none. */
-bool news_old(struct fs *fs, uint64_t parent, struct slice key, const struct toystore_op *file,
-              fs_done_fn *done, void *arg);
+bool news_answer_old_entry(struct fs *fs, uint64_t parent, struct slice key,
+                           const struct toystore_op *file, fs_done_fn *done, void *arg);
 /* Answers with this node, from local memory. `counted` counts a lookup; otherwise the answer is for
  * attributes only. Returns false, without answering, if the kernel has forgotten the node. */
-bool news_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg);
+bool news_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg);
 /* Answers with the directory that the kernel has at this name, even if it has since been renamed or
  * removed: steps are replayed in order, and an earlier one may need the old path. Returns false if
  * the kernel has none. */
-bool news_way(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
+bool news_answer_directory(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done,
+                           void *arg);
 /* Records that a replayed rmdir has removed the kernel's dentry. */
-void news_gone(struct fs *fs, uint64_t parent, struct slice key);
+void news_note_rmdir(struct fs *fs, uint64_t parent, struct slice key);
 /* Records that the kernel has replayed a remote rename of a directory, so that the old node leads
  * to the new name. */
-void news_moved(struct fs *fs, uint64_t from_parent, struct slice from, uint64_t to_parent,
-                struct slice to);
+void news_note_rename(struct fs *fs, uint64_t from_parent, struct slice from, uint64_t to_parent,
+                      struct slice to);
 
 #endif

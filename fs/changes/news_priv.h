@@ -1,6 +1,6 @@
 /* news_priv: declarations shared within this module. */
-#ifndef TOYSTORE_FS_NEWS_NEWS_PRIV_H
-#define TOYSTORE_FS_NEWS_NEWS_PRIV_H
+#ifndef TOYSTORE_FS_CHANGES_NEWS_PRIV_H
+#define TOYSTORE_FS_CHANGES_NEWS_PRIV_H
 
 #include "inodes/inode.h"
 #include "changes/news.h"
@@ -10,28 +10,29 @@
 
 enum {
     EVENTS_WAIT_MAX = 16384, /* further events are dropped */
-    HEAR_MS = 10,            /* delay before a read: earlier changes may be notified later */
-    MOVES_HERE_MS = 3000,    /* wait for a rename's other half, if its directory is followed */
-    MOVES_MS = 250,          /* if it may be followed */
-    MOVES_ALONE_MS = 20,     /* if such a wait has just been in vain */
-    TOLD_MS = 30000          /* the slowest replica notifies within this time */
+    READ_DELAY_MS = 10,      /* delay before a read: earlier changes may be notified later */
+    RENAME_WAIT_FOLLOWED_MS =
+        3000,                  /* wait for a rename's other half, if its directory is followed */
+    RENAME_WAIT_MS = 250,      /* if it may be followed */
+    RENAME_WAIT_SHORT_MS = 20, /* if such a wait has just been in vain */
+    REPORTED_KEEP_MS = 30000   /* the slowest replica notifies within this time */
 };
 
 /* The state of a directory entry. */
-struct stood {
+struct entry_state {
     enum toystore_kind kind; /* TOMBSTONE: no entry */
     struct toystore_op op, record_op, file;
     struct toystore_attributes attributes;
 };
 
-static inline bool stands(const struct stood *standing)
+static inline bool entry_exists(const struct entry_state *standing)
 {
     return standing->kind != TOYSTORE_TOMBSTONE;
 }
 
 enum event_state {
-    EVENT_WAITS, /* for the read of its entry */
-    EVENT_LOOKS,
+    EVENT_WAITING, /* for the read of its entry */
+    EVENT_READING,
     EVENT_KNOWN
 };
 
@@ -49,7 +50,7 @@ struct event {
     bool several;          /* other operations were notified since */
     bool outdated;         /* one was notified during the read, which may miss it */
     enum event_state state;
-    struct stood was, is;
+    struct entry_state was, is;
     /* Steps that remain to be taken: */
     bool left, arrived, written, changed;
     struct slice went;       /* owned: new key of the file that left; NULL: none, or unknown */
@@ -65,19 +66,19 @@ struct event {
 };
 
 /* The last reported state of a name. */
-struct told_name {
+struct reported_name {
     struct list link; /* in news->told, the oldest first */
     struct slice key; /* owned */
-    struct stood is;
+    struct entry_state is;
     uint64_t at_ns;
 };
 
 /* A followed directory: we subscribe to its changes, because it or an entry in it is watched. */
 struct followed {
     uint32_t events;  /* the directory's event mask; 0: only an entry is watched */
-    bool was_watched; /* `events` was not 0 before the last news_watched() */
+    bool was_watched; /* `events` was not 0 before the last news_set_watches() */
     int64_t since_ns; /* list it for changes since this time; 0: already listed */
-    bool still;       /* present in the last news_watched() */
+    bool still;       /* present in the last news_set_watches() */
 };
 
 struct news {
@@ -106,13 +107,13 @@ struct watched_file {
     /* Held. A watch pins neither the dentry nor the directories above it, and without their inodes
      * the path of a change would be unknown once the kernel has shrunk its caches. */
     struct inode *inode;
-    bool still;        /* present in the last news_watched() */
+    bool still;        /* present in the last news_set_watches() */
     uint64_t named_ns; /* of the inode, when its names were last followed */
     /* The rest is used for files only. */
-    struct list link;      /* in news->unchecked */
-    struct slice key;      /* owned: where the watcher believes it is; NULL: nowhere */
-    uint64_t moved_ns;     /* when `key` was set */
-    struct stood reported; /* the state that the watcher knows */
+    struct list link;            /* in news->unchecked */
+    struct slice key;            /* owned: where the watcher believes it is; NULL: nowhere */
+    uint64_t moved_ns;           /* when `key` was set */
+    struct entry_state reported; /* the state that the watcher knows */
     uint64_t reported_ns;
     unsigned hops; /* renames that checks have followed without finding it */
 };
@@ -124,7 +125,7 @@ const struct followed *followed_of(const struct news *news, struct slice key);
 uint32_t events_wanted(const struct news *news, struct slice key, const struct toystore_op *file);
 /* Follows the directory of a name that a watched file has got. */
 void follow_name(struct news *news, struct slice key);
-void follow_free(struct news *news);
+void subscribe_free(struct news *news);
 
 /* ---- watched.c ---- */
 struct watched_file *watched_get(const struct news *news, const struct toystore_op *file);
@@ -139,13 +140,14 @@ void watched_check(struct news *news);
 /* ---- classify.c ---- */
 /* Queues a notified change of `key`, whose previous state was `was`. A later read decides whether
  * another mount made it. */
-void event_heard(struct news *news, struct slice key, uint64_t time_us,
-                 const struct toystore_op *op, const struct stood *was);
+void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
+                   const struct toystore_op *op, const struct entry_state *was);
 /* Compares what is at `key` with `was`; see event->check. */
-void event_check(struct news *news, struct slice key, const struct stood *was);
+void event_check(struct news *news, struct slice key, const struct entry_state *was);
 void event_free(struct event *event);
-struct told_name *told_of(const struct news *news, struct slice key);
-void tell(struct news *news, const struct event *event); /* records the event's state as reported */
-void hear_free(struct news *news);
+struct reported_name *reported_get(const struct news *news, struct slice key);
+void reported_remember(struct news *news,
+                       const struct event *event); /* records the event's state as reported */
+void classify_free(struct news *news);
 
 #endif

@@ -52,18 +52,18 @@ static void catch_up_entry(struct catch_up *catch_up, const struct toystore_entr
     if (attributes->ctime_ns < catch_up->since_ns || session_equal(&entry->op, &news->session) ||
         name_join(catch_up->directory, slice_from(entry->name), &key) < 0)
         return;
-    struct stood was = {.kind = TOYSTORE_TOMBSTONE};
-    const struct told_name *reported = told_of(news, key);
+    struct entry_state was = {.kind = TOYSTORE_TOMBSTONE};
+    const struct reported_name *reported = reported_get(news, key);
     if (reported) {
         was = reported->is;
     } else if (attributes->atime_ns < catch_up->since_ns) { /* an older file was changed */
-        was = (struct stood){.kind = entry->kind, .attributes = *attributes};
+        was = (struct entry_state){.kind = entry->kind, .attributes = *attributes};
         was.file = op_none(&attributes->file) ? entry->op : attributes->file;
         was.attributes.ctime_ns = 0;
         if (attributes->mtime_ns >= catch_up->since_ns)
             was.attributes.mtime_ns = 0;
     }
-    event_heard(news, key, (uint64_t)attributes->ctime_ns / 1000, &entry->op, &was);
+    event_enqueue(news, key, (uint64_t)attributes->ctime_ns / 1000, &entry->op, &was);
     slice_free(key);
 }
 
@@ -297,8 +297,8 @@ static void forget_unwatched(struct news *news)
     news->followed = still;
 }
 
-void news_watched(struct news *news, const struct news_watch *watches, size_t count,
-                  int64_t since_ns)
+void news_set_watches(struct news *news, const struct news_watch *watches, size_t count,
+                      int64_t since_ns)
 {
     bool any_new = false;
     unmark_files(news);
@@ -317,7 +317,7 @@ void news_watched(struct news *news, const struct news_watch *watches, size_t co
     watched_check(news);
 }
 
-void follow_free(struct news *news)
+void subscribe_free(struct news *news)
 {
     if (news->ask_timer != 0)
         news->fs->face.cancel(news->fs->face.arg, news->ask_timer);

@@ -16,8 +16,8 @@ struct watched_file *watched_get(const struct news *news, const struct toystore_
 static void take_state(struct news *news, struct watched_file *watched, const struct inode *inode)
 {
     const struct seen *seen = &inode->seen;
-    watched->reported =
-        (struct stood){.kind = seen->kind, .file = seen->file, .attributes = seen->attributes};
+    watched->reported = (struct entry_state){
+        .kind = seen->kind, .file = seen->file, .attributes = seen->attributes};
     watched->reported_ns = fs_now_ns(news->fs);
 }
 
@@ -88,7 +88,7 @@ void watched_check(struct news *news)
             continue;
         list_remove(link);
         const struct inode *inode = watched->inode;
-        if (inode->lookups == 0 || inode_ahead(inode) || inode->moving > 0)
+        if (inode->lookups == 0 || inode_has_local_state(inode) || inode->moving > 0)
             continue; /* the store does not show yet what this mount has done */
         if (inode->put_ns > watched->reported_ns) /* the kernel reports local changes itself */
             take_state(news, watched, inode);

@@ -194,12 +194,12 @@ static void record_deleted(void *arg, const struct toystore_result *result)
     } else if (result->status == TOYSTORE_OK && !result->sloppy) {
         static const struct extent_map nothing;
         struct segments gone = {0};
-        struct named named = {0};
-        named_replace(&named, &burial->map, &nothing, &gone);
+        struct chunk_refs named = {0};
+        chunk_refs_replace(&named, &burial->map, &nothing, &gone);
         reclaim_replaced(
             burial->fs, &burial->version.file,
             &(struct replaced_record){.old = burial->version.op, .gone = &gone, .map = &nothing});
-        named_free(&named);
+        chunk_refs_free(&named);
         segments_free(&gone);
     }
     burial_end(burial, 0);
@@ -258,10 +258,10 @@ static void names_settled(struct burial *burial, int error)
     if (error < 0 || !is_bucket(list))
         burial_end(burial, error);
     else if (burial->quiet)
-        links_counted(burial->fs, list, count, bucket_counted, burial);
+        links_set_bucket_count(burial->fs, list, count, bucket_counted, burial);
     else if (count != burial->sure)
-        links_weigh(burial->fs, &(struct seen){.file = links_file(list)}, list,
-                    (int)count - (int)burial->sure, false, bucket_counted, burial);
+        links_adjust_bucket_count(burial->fs, &(struct seen){.file = links_file(list)}, list,
+                                  (int)count - (int)burial->sure, false, bucket_counted, burial);
     else
         burial_end(burial, 0);
 }
@@ -350,10 +350,10 @@ static bool waits(struct burial *burial)
 static bool settle_names(struct burial *burial)
 {
     struct file_names *names = &burial->version.names;
-    bool changed = file_names_settle(names, slice_of(NULL, 0), burial->quiet);
+    bool changed = file_names_reconcile(names, slice_of(NULL, 0), burial->quiet);
     size_t forgotten = names->forgotten;
     for (size_t i = 0; i < burial->gone_before; i++) {
-        changed = file_names_settle(names, burial->gone[i], burial->quiet) || changed;
+        changed = file_names_reconcile(names, burial->gone[i], burial->quiet) || changed;
         forgotten += names->forgotten;
     }
     names->forgotten = forgotten;
@@ -384,7 +384,7 @@ static void burial_got_name(void *arg, const struct toystore_result *result)
     struct name_look *look = arg;
     struct burial *burial = look->burial;
     struct toystore_op file = links_file(&burial->version.file);
-    file_name_saw(look->name, result, &file);
+    file_name_set_result(look->name, result, &file);
     if (look->name->found == NAME_REFERS &&
         !burial->counts) /* a killed mount may have emptied it */
         links_check_key(burial->fs, &file, look->name->key);
@@ -400,7 +400,7 @@ static void look_at_names(struct burial *burial)
     while (burial->open < BURIAL_LOOKS_MAX && (name = file_names_next(names)) != NULL) {
         struct name_look *look = base_alloc(sizeof *look);
         *look = (struct name_look){burial, name};
-        name->found = NAME_ASKED;
+        name->found = NAME_READING;
         burial->open++;
         struct toystore_request request = {
             .type = TOYSTORE_GET, .key = bytes_of(name->key), .strict = burial->strict};
@@ -423,8 +423,8 @@ static bool gone_elsewhere(struct burial *burial)
     for (size_t i = 0; i < burial->gone_count; i++) {
         struct toystore_op bucket;
         struct slice key = burial->gone[i];
-        if (i < before && buckets_take(burial->fs, version, key, false) &&
-            buckets_find(blob_slice(version->value), &version->file, key, &bucket)) {
+        if (i < before && link_buckets_own_name(burial->fs, version, key, false) &&
+            link_buckets_find(blob_slice(version->value), &version->file, key, &bucket)) {
             links_settle(burial->fs, &bucket, key, NULL, NULL);
             slice_free(key);
             burial->gone_before--;

@@ -6,27 +6,28 @@
 
 #include <stdlib.h>
 
-void named_free(struct named *named)
+void chunk_refs_free(struct chunk_refs *named)
 {
     free(named->places);
-    *named = (struct named){0};
+    *named = (struct chunk_refs){0};
 }
 
 /* Returns the chunk's slot, or the free slot where it belongs. */
-static struct named_chunk *slot_of(const struct named *named, const struct toystore_op *chunk)
+static struct chunk_ref_slot *slot_of(const struct chunk_refs *named,
+                                      const struct toystore_op *chunk)
 {
     uint64_t session = hash64(slice_of(chunk->session, sizeof chunk->session));
     size_t at = (size_t)hash64_seeded(slice_of(&chunk->sequence, sizeof chunk->sequence), session);
     while (true) {
-        struct named_chunk *slot = &named->places[at++ & (named->capacity - 1)];
+        struct chunk_ref_slot *slot = &named->places[at++ & (named->capacity - 1)];
         if (op_none(&slot->chunk) || op_equal(&slot->chunk, chunk))
             return slot;
     }
 }
 
-static void grow(struct named *named)
+static void grow(struct chunk_refs *named)
 {
-    struct named old = *named;
+    struct chunk_refs old = *named;
     size_t alive = 0;
     for (size_t i = 0; i < old.capacity; i++)
         alive += old.places[i].times > 0;
@@ -41,7 +42,7 @@ static void grow(struct named *named)
     free(old.places);
 }
 
-static void add_refs(struct named *named, const struct extent *extents, size_t count)
+static void add_refs(struct chunk_refs *named, const struct extent *extents, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const struct toystore_op *chunk = &extents[i].segment->chunk;
@@ -49,7 +50,7 @@ static void add_refs(struct named *named, const struct extent *extents, size_t c
             continue;
         if (2 * (named->used + 1) > named->capacity)
             grow(named);
-        struct named_chunk *slot = slot_of(named, chunk);
+        struct chunk_ref_slot *slot = slot_of(named, chunk);
         if (op_none(&slot->chunk)) {
             slot->chunk = *chunk;
             named->used++;
@@ -58,26 +59,26 @@ static void add_refs(struct named *named, const struct extent *extents, size_t c
     }
 }
 
-static void drop_refs(struct named *named, const struct extent *extents, size_t count,
+static void drop_refs(struct chunk_refs *named, const struct extent *extents, size_t count,
                       struct segments *unused)
 {
     for (size_t i = 0; i < count; i++) {
         struct segment *segment = extents[i].segment;
         if (op_none(&segment->chunk))
             continue;
-        struct named_chunk *slot = slot_of(named, &segment->chunk);
+        struct chunk_ref_slot *slot = slot_of(named, &segment->chunk);
         assert(slot->times > 0);
         if (--slot->times == 0)
             segments_add(unused, segment);
     }
 }
 
-bool named_has(const struct named *named, const struct toystore_op *chunk)
+bool chunk_refs_has(const struct chunk_refs *named, const struct toystore_op *chunk)
 {
     return named->capacity > 0 && slot_of(named, chunk)->times > 0;
 }
 
-void named_count(struct named *named, const struct extent_map *version)
+void chunk_refs_count(struct chunk_refs *named, const struct extent_map *version)
 {
     if (named->counted)
         return;
@@ -87,11 +88,11 @@ void named_count(struct named *named, const struct extent_map *version)
     named->counted = true;
 }
 
-void named_replace(struct named *named, const struct extent_map *old, const struct extent_map *now,
-                   struct segments *unused)
+void chunk_refs_replace(struct chunk_refs *named, const struct extent_map *old,
+                        const struct extent_map *now, struct segments *unused)
 {
     const struct extent_page *page;
-    named_count(named, old);
+    chunk_refs_count(named, old);
     for (size_t at[2] = {0}; (page = extent_map_differs(now, old, at)) != NULL;)
         add_refs(named, page->items, page->count);
     add_refs(named, now->top.items, now->top.count);

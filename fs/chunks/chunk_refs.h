@@ -6,24 +6,24 @@
 
 #include "chunks/extent_map.h"
 
-struct named_chunk {
+struct chunk_ref_slot {
     struct toystore_op chunk; /* none: a free slot */
     uint32_t times;
 };
 
-struct named {
-    struct named_chunk *places; /* a hash table */
-    size_t capacity, used;      /* `used` includes chunks whose count is 0 */
+struct chunk_refs {
+    struct chunk_ref_slot *places; /* a hash table */
+    size_t capacity, used;         /* `used` includes chunks whose count is 0 */
     bool counted;
 };
 
-void named_free(struct named *named);
-bool named_has(const struct named *named, const struct toystore_op *chunk);
+void chunk_refs_free(struct chunk_refs *named);
+bool chunk_refs_has(const struct chunk_refs *named, const struct toystore_op *chunk);
 /* Counts the references of `version`, unless they have been counted already. */
-void named_count(struct named *named, const struct extent_map *version);
+void chunk_refs_count(struct chunk_refs *named, const struct extent_map *version);
 /* Updates the counts from version `old` to version `now`. Adds the chunks and pages that are no
  * longer used to `gone`, with a reference each. */
-void named_replace(struct named *named, const struct extent_map *old, const struct extent_map *now,
-                   struct segments *gone);
+void chunk_refs_replace(struct chunk_refs *named, const struct extent_map *old,
+                        const struct extent_map *now, struct segments *gone);
 
 #endif

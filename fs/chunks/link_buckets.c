@@ -17,8 +17,8 @@ static void bucket_of(const struct toystore_op *file, struct slice key, struct t
     ret->sequence |= (1 + hash64(key) % FILE_BUCKETS_MAX) << BUCKET_SHIFT;
 }
 
-bool buckets_has(struct slice listed_name, const struct toystore_op *file, struct slice key,
-                 struct toystore_op *ret_bucket)
+bool link_buckets_match(struct slice listed_name, const struct toystore_op *file, struct slice key,
+                        struct toystore_op *ret_bucket)
 {
     struct file_key text;
     if (!file_name_is_bucket(listed_name) || is_bucket(file))
@@ -29,21 +29,21 @@ bool buckets_has(struct slice listed_name, const struct toystore_op *file, struc
            memcmp(listed_name.data, text.text, text.size) == 0;
 }
 
-bool buckets_find(struct slice record_value, const struct toystore_op *file, struct slice key,
-                  struct toystore_op *ret_bucket)
+bool link_buckets_find(struct slice record_value, const struct toystore_op *file, struct slice key,
+                       struct toystore_op *ret_bucket)
 {
     struct file_pieces pieces;
     struct slice listed_name;
     if (file_pieces_open(record_value, &pieces) < 0 || !pieces.buckets)
         return false;
     while (pieces.names.size > 0 && file_name_take(&pieces.names, &listed_name) == 0)
-        if (buckets_has(listed_name, file, key, ret_bucket))
+        if (link_buckets_match(listed_name, file, key, ret_bucket))
             return true;
     return false;
 }
 
-bool buckets_take(const struct fs *fs, const struct links_version *record, struct slice key,
-                  bool may_be_new)
+bool link_buckets_own_name(const struct fs *fs, const struct links_version *record,
+                           struct slice key, bool may_be_new)
 {
     const struct file_names *names = &record->names;
     struct toystore_op bucket;
@@ -61,15 +61,16 @@ bool buckets_take(const struct fs *fs, const struct links_version *record, struc
 
 /* ---- cache of the last bucket that this mount has put ---- */
 
-void buckets_forget(struct fs *fs)
+void link_buckets_cache_clear(struct fs *fs)
 {
     blob_unref(&fs->chunks->last_bucket.value);
     fs->chunks->last_bucket = (struct last_bucket){0};
 }
 
-void buckets_put(struct fs *fs, const struct toystore_op *bucket, const struct links_record *put)
+void link_buckets_cache_put(struct fs *fs, const struct toystore_op *bucket,
+                            const struct links_record *put)
 {
-    buckets_forget(fs);
+    link_buckets_cache_clear(fs);
     fs->chunks->last_bucket =
         (struct last_bucket){*bucket, put->op, put->attributes, blob_ref(put->value)};
 }
@@ -131,8 +132,8 @@ static void create_on_put(void *arg, const struct toystore_result *result)
     struct file_key text;
     file_record_key(&text, &bucket_op->bucket);
     if (result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT) /* or it exists */
-        links_stand(bucket_op->fs, &bucket_op->file, file_key_slice(&text), create_on_confirmed,
-                    bucket_op);
+        links_confirm(bucket_op->fs, &bucket_op->file, file_key_slice(&text), create_on_confirmed,
+                      bucket_op);
     else
         bucket_op_end(bucket_op, error_of(result), NULL);
 }
@@ -180,13 +181,13 @@ static void change_on_bucket_updated(void *arg, int error, const struct links_re
 {
     struct bucket_op *bucket_op = arg;
     enum links_change change = bucket_op->change;
-    if (error == -ENOENT && change != LINKS_UNSURE)
+    if (error == -ENOENT && change != LINKS_IN_DOUBT)
         create_bucket(bucket_op);
     else if (error < 0 || change == LINKS_ADD || record == NULL)
         bucket_op_end(bucket_op, error, NULL);
     else
-        links_weigh(bucket_op->fs, &bucket_op->file, &bucket_op->bucket, record->more,
-                    change == LINKS_STAND, change_on_record_updated, bucket_op);
+        links_adjust_bucket_count(bucket_op->fs, &bucket_op->file, &bucket_op->bucket, record->more,
+                                  change == LINKS_CONFIRM, change_on_record_updated, bucket_op);
 }
 
 static void change_bucket(struct bucket_op *bucket_op)
@@ -202,10 +203,10 @@ static void change_bucket(struct bucket_op *bucket_op)
     if (bucket_op->change == LINKS_ADD)
         links_add(fs, &bucket, bucket_op->key, slice_of(NULL, 0), change_on_bucket_updated,
                   bucket_op);
-    else if (bucket_op->change == LINKS_STAND)
-        links_stand(fs, &bucket, bucket_op->key, change_on_bucket_updated, bucket_op);
+    else if (bucket_op->change == LINKS_CONFIRM)
+        links_confirm(fs, &bucket, bucket_op->key, change_on_bucket_updated, bucket_op);
     else
-        links_unsure(fs, &bucket, bucket_op->key, change_on_bucket_updated, bucket_op);
+        links_mark_in_doubt(fs, &bucket, bucket_op->key, change_on_bucket_updated, bucket_op);
 }
 
 /* Adds the new name, now that the old name of the rename is in doubt. The new name may belong in
@@ -224,8 +225,9 @@ static void change_on_old_name_marked(void *arg, int error, const struct links_r
               change_on_record_updated, bucket_op);
 }
 
-void buckets_change(struct fs *fs, const struct links_version *record, enum links_change change,
-                    struct slice key, struct slice old_key, links_done_fn *done, void *arg)
+void link_buckets_change(struct fs *fs, const struct links_version *record,
+                         enum links_change change, struct slice key, struct slice old_key,
+                         links_done_fn *done, void *arg)
 {
     if (change == LINKS_ADD && file_names_links(&record->names) >= LINKS_MAX) {
         done(arg, -EMLINK, NULL);
@@ -241,8 +243,8 @@ void buckets_change(struct fs *fs, const struct links_version *record, enum link
     bucket_of(&record->file, key, &bucket_op->bucket);
     if (old_key.size > 0) {
         bucket_op->old_key = slice_of(base_string(old_key), old_key.size);
-        links_unsure(fs, &bucket_op->file, bucket_op->old_key, change_on_old_name_marked,
-                     bucket_op);
+        links_mark_in_doubt(fs, &bucket_op->file, bucket_op->old_key, change_on_old_name_marked,
+                            bucket_op);
     } else {
         change_bucket(bucket_op);
     }
@@ -273,12 +275,13 @@ static void check_on_bucket_read(void *arg, const struct toystore_result *result
     free(check);
 }
 
-void buckets_list(struct fs *fs, const struct seen *file, struct slice key,
-                  void (*done)(void *arg, bool listed), void *arg)
+void link_buckets_check_name(struct fs *fs, const struct seen *file, struct slice key,
+                             void (*done)(void *arg, bool listed), void *arg)
 {
     struct toystore_op bucket;
     bool listed = links_lists(blob_slice(file->value), key);
-    bool in_bucket = !listed && buckets_find(blob_slice(file->value), &file->file, key, &bucket);
+    bool in_bucket =
+        !listed && link_buckets_find(blob_slice(file->value), &file->file, key, &bucket);
     if (!in_bucket || fs->config.past) { /* snapshots do not include buckets */
         done(arg, listed || in_bucket);
         return;
@@ -289,7 +292,7 @@ void buckets_list(struct fs *fs, const struct seen *file, struct slice key,
     links_get(fs, &bucket, 0, check_on_bucket_read, check);
 }
 
-void buckets_recount(struct fs *fs, const struct seen *file)
+void link_buckets_recount(struct fs *fs, const struct seen *file)
 {
     struct file_pieces pieces;
     struct arena arena = {0};

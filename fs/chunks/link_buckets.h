@@ -9,7 +9,8 @@
  *
  * The file record also stores the number of names in each bucket, only for st_nlink. That number is
  * put after the bucket, so it is wrong if the mount is killed in between. A mount that reads the
- * file when its names have not changed for some minutes recounts the bucket (buckets_recount()). */
+ * file when its names have not changed for some minutes recounts the bucket
+ * (link_buckets_recount()). */
 #ifndef TOYSTORE_FS_CHUNKS_LINK_BUCKETS_H
 #define TOYSTORE_FS_CHUNKS_LINK_BUCKETS_H
 
@@ -31,29 +32,31 @@ struct last_bucket {
 
 /* Returns true if `key` belongs in a bucket instead of the file record. `comes`: the name may be
  * new, and may need a new bucket. */
-bool buckets_take(const struct fs *fs, const struct links_version *record, struct slice key,
-                  bool comes);
-/* Performs links_add(), links_stand() or links_unsure() for a name in a bucket, given the file
- * record. */
-void buckets_change(struct fs *fs, const struct links_version *record, enum links_change change,
-                    struct slice key, struct slice leaves, links_done_fn *done, void *arg);
-void buckets_put(struct fs *fs, const struct toystore_op *bucket, const struct links_record *put);
-void buckets_forget(struct fs *fs);
+bool link_buckets_own_name(const struct fs *fs, const struct links_version *record,
+                           struct slice key, bool comes);
+/* Performs links_add(), links_confirm() or links_mark_in_doubt() for a name in a bucket, given the
+ * file record. */
+void link_buckets_change(struct fs *fs, const struct links_version *record,
+                         enum links_change change, struct slice key, struct slice leaves,
+                         links_done_fn *done, void *arg);
+void link_buckets_cache_put(struct fs *fs, const struct toystore_op *bucket,
+                            const struct links_record *put);
+void link_buckets_cache_clear(struct fs *fs);
 
 /* ---- for other modules ---- */
 
 /* Returns true, and the bucket for `key`, if the encoded file record lists that bucket. */
-bool buckets_find(struct slice record_value, const struct toystore_op *file, struct slice key,
-                  struct toystore_op *ret_bucket);
-/* Like buckets_find(), but tests only `row`, one encoded name of the file record. */
-bool buckets_has(struct slice row, const struct toystore_op *file, struct slice key,
-                 struct toystore_op *ret_bucket);
+bool link_buckets_find(struct slice record_value, const struct toystore_op *file, struct slice key,
+                       struct toystore_op *ret_bucket);
+/* Like link_buckets_find(), but tests only `row`, one encoded name of the file record. */
+bool link_buckets_match(struct slice row, const struct toystore_op *file, struct slice key,
+                        struct toystore_op *ret_bucket);
 /* Like links_lists(), but also reads the name's bucket. If that read fails, the name counts as
  * listed. */
-void buckets_list(struct fs *fs, const struct seen *file, struct slice key,
-                  void (*done)(void *arg, bool listed), void *arg);
+void link_buckets_check_name(struct fs *fs, const struct seen *file, struct slice key,
+                             void (*done)(void *arg, bool listed), void *arg);
 /* Starts a recount of one bucket whose count may be wrong, if the file has been unchanged for
  * LINKS_QUIET_MS. */
-void buckets_recount(struct fs *fs, const struct seen *file);
+void link_buckets_recount(struct fs *fs, const struct seen *file);
 
 #endif

@@ -120,8 +120,8 @@ struct update {
     bool from_caller; /* `version` came from the caller, and may be out of date */
     bool may_be_gone; /* a deleted record counts as success */
     int more;         /* change in the number of names that are not in doubt */
-    int count_arg;    /* argument of links_weigh() or links_counted() */
-    bool confirm;     /* argument of links_weigh() */
+    int count_arg;    /* argument of links_adjust_bucket_count() or links_set_bucket_count() */
+    bool confirm;     /* argument of links_adjust_bucket_count() */
     unsigned tries;
     links_done_fn *done;
     void *arg;
@@ -162,18 +162,18 @@ static void update_on_put(void *arg, const struct toystore_result *result)
     struct links_record record = {version->op, result->op, version->attributes, version->put,
                                   update->more};
     if (is_bucket(&version->file))
-        buckets_put(update->fs, &version->file, &record);
+        link_buckets_cache_put(update->fs, &version->file, &record);
     update_end(update, 0, &record);
 }
 
 static void update_apply(struct update *update)
 {
     struct links_version *version = &update->version;
-    bool may_be_new = update->change != LINKS_UNSURE;
-    if (buckets_take(update->fs, version, update->key, may_be_new) ||
-        buckets_take(update->fs, version, update->old_key, false)) {
-        buckets_change(update->fs, version, update->change, update->key, update->old_key,
-                       update->done, update->arg);
+    bool may_be_new = update->change != LINKS_IN_DOUBT;
+    if (link_buckets_own_name(update->fs, version, update->key, may_be_new) ||
+        link_buckets_own_name(update->fs, version, update->old_key, false)) {
+        link_buckets_change(update->fs, version, update->change, update->key, update->old_key,
+                            update->done, update->arg);
         update_free(update);
         return;
     }
@@ -260,10 +260,10 @@ static int edit_confirm(struct update *update, struct file_names *names)
     return error;
 }
 
-void links_stand(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
-                 void *arg)
+void links_confirm(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
+                   void *arg)
 {
-    struct update *update = update_new(fs, file, LINKS_STAND, key, done, arg);
+    struct update *update = update_new(fs, file, LINKS_CONFIRM, key, done, arg);
     update->edit = edit_confirm;
     update_begin(update);
 }
@@ -290,10 +290,10 @@ static void doubt_on_resume(void *arg)
     update_begin(update);
 }
 
-void links_unsure(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
-                  void *arg)
+void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
+                         links_done_fn *done, void *arg)
 {
-    struct update *update = update_new(fs, file, LINKS_UNSURE, key, done, arg);
+    struct update *update = update_new(fs, file, LINKS_IN_DOUBT, key, done, arg);
     update->edit = edit_doubt;
     update->may_be_gone = true;
     if (!links_hold(fs, &file->file, doubt_on_resume, update))
@@ -319,12 +319,14 @@ static int edit_adjust_count(struct update *update, struct file_names *names)
     return 0;
 }
 
-void links_weigh(struct fs *fs, const struct seen *file, const struct toystore_op *bucket, int more,
-                 bool confirm, links_done_fn *done, void *arg)
+void links_adjust_bucket_count(struct fs *fs, const struct seen *file,
+                               const struct toystore_op *bucket, int more, bool confirm,
+                               links_done_fn *done, void *arg)
 {
     struct file_key key;
     file_record_key(&key, bucket);
-    struct update *update = update_new(fs, file, LINKS_WEIGH, file_key_slice(&key), done, arg);
+    struct update *update =
+        update_new(fs, file, LINKS_BUCKET_COUNT, file_key_slice(&key), done, arg);
     update->edit = edit_adjust_count;
     update->count_arg = more;
     update->confirm = confirm;
@@ -342,13 +344,13 @@ static int edit_set_count(struct update *update, struct file_names *names)
     return 0;
 }
 
-void links_counted(struct fs *fs, const struct toystore_op *bucket, size_t count,
-                   links_done_fn *done, void *arg)
+void links_set_bucket_count(struct fs *fs, const struct toystore_op *bucket, size_t count,
+                            links_done_fn *done, void *arg)
 {
     struct file_key key;
     file_record_key(&key, bucket);
-    struct update *update = update_new(fs, &(struct seen){.file = links_file(bucket)}, LINKS_WEIGH,
-                                       file_key_slice(&key), done, arg);
+    struct update *update = update_new(fs, &(struct seen){.file = links_file(bucket)},
+                                       LINKS_BUCKET_COUNT, file_key_slice(&key), done, arg);
     update->edit = edit_set_count;
     update->may_be_gone = true;
     update->count_arg = (int)count;
@@ -377,7 +379,7 @@ static void lost_record_on_deleted(void *arg, const struct toystore_result *resu
     (void)result; /* on failure the record remains, and `toystore status` reports it */
 }
 
-void links_lose(struct fs *fs, const struct toystore_op *file)
+void links_delete_lost_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
     file_record_key(&key, file);

@@ -1,12 +1,12 @@
 /* links: the names of a file that has a file record. The record lists them, and exists as long as
  * one of them refers to the file. chunks/links.c has the rules. Each operation takes these steps:
  *
- *   - link: links_add(), put the reference, links_stand(), reply.
- *   - rename: links_add(), put the reference, links_stand(), make the name and the record durable,
- *     delete the old name, reply, links_settle() for the old name.
- *   - unlink, and the file that a rename replaces: links_unsure(), delete the name, reply,
+ *   - link: links_add(), put the reference, links_confirm(), reply.
+ *   - rename: links_add(), put the reference, links_confirm(), make the name and the record
+ *     durable, delete the old name, reply, links_settle() for the old name.
+ *   - unlink, and the file that a rename replaces: links_mark_in_doubt(), delete the name, reply,
  *     links_settle().
- *   - lookup, open: links_stand() for a reference that its record does not list (links_lists());
+ *   - lookup, open: links_confirm() for a reference that its record does not list (links_lists());
  *     links_orphan() for a reference without a record.
  *   - stat: links_count(). */
 #ifndef TOYSTORE_FS_CHUNKS_LINKS_H
@@ -17,12 +17,12 @@
 #include "wire/file_names.h"
 
 enum {
-    /* After links_unsure() or links_add(), the name must be deleted within half of this time, or
-     * links_unsure() must be called again. */
+    /* After links_mark_in_doubt() or links_add(), the name must be deleted within half of this
+     * time, or links_mark_in_doubt() must be called again. */
     LINKS_QUIET_MS = 5 * 60 * 1000
 };
 
-enum links_change { LINKS_ADD, LINKS_STAND, LINKS_UNSURE, LINKS_WEIGH };
+enum links_change { LINKS_ADD, LINKS_CONFIRM, LINKS_IN_DOUBT, LINKS_BUCKET_COUNT };
 
 /* A version of the file record that this mount has put. */
 struct links_record {
@@ -50,12 +50,12 @@ void links_add(struct fs *fs, const struct seen *file, struct slice key, struct 
  * mount has checked the names earlier. Call this before reporting the name to a caller, and before
  * deleting another name. -ENOENT: the file was deleted meanwhile, and the reference must be
  * deleted. */
-void links_stand(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
-                 void *arg);
+void links_confirm(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
+                   void *arg);
 /* Marks `key` as in doubt, before it is deleted. Puts nothing if the file has no other name. May
  * call `done` before returning. A deleted file is not an error. */
-void links_unsure(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
-                  void *arg);
+void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
+                         links_done_fn *done, void *arg);
 
 /* Cleans up after the removal of `key`. An empty key means that some name was removed, or that the
  * file never had one. Drops the names that do not refer to the file; if none is left, deletes the
@@ -65,7 +65,7 @@ void links_settle(struct fs *fs, const struct toystore_op *file, struct slice ke
                   links_count_fn *done, void *arg);
 /* Deletes an unreadable file record (seen_lost()) after one of its names was removed. The other
  * names are unreadable too, and are deleted when they are next read. */
-void links_lose(struct fs *fs, const struct toystore_op *file);
+void links_delete_lost_record(struct fs *fs, const struct toystore_op *file);
 /* Computes st_nlink from an encoded file record. Calls `done` before returning if no request is
  * needed. If the names cannot be read, all listed names count. */
 void links_count(struct fs *fs, const struct toystore_op *file, struct slice record_value,
@@ -107,11 +107,12 @@ bool links_hold(struct fs *fs, const struct toystore_op *file, void (*go)(void *
 void links_version_free(struct links_version *version);
 /* Adds `more` to the file record's count of the bucket's names. With `stands`, also lists the
  * bucket again if the record has just dropped it. */
-void links_weigh(struct fs *fs, const struct seen *file, const struct toystore_op *bucket, int more,
-                 bool stands, links_done_fn *done, void *arg);
+void links_adjust_bucket_count(struct fs *fs, const struct seen *file,
+                               const struct toystore_op *bucket, int more, bool stands,
+                               links_done_fn *done, void *arg);
 /* Sets the file record's count for a bucket that has been unchanged for some minutes. */
-void links_counted(struct fs *fs, const struct toystore_op *bucket, size_t count,
-                   links_done_fn *done, void *arg);
+void links_set_bucket_count(struct fs *fs, const struct toystore_op *bucket, size_t count,
+                            links_done_fn *done, void *arg);
 /* Returns true if the record or bucket was last put long ago. This uses the clock of the mount that
  * put it, so only st_nlink may depend on the result (chunks/links.c). */
 bool links_quiet(struct fs *fs, const struct toystore_version *version);

@@ -60,7 +60,7 @@ static int run_connected(struct cli *cli, const struct command *command,
     if (cli->strict)
         remote_be_strict(cli->remote);
     bool checked = path_argument_check_cluster(cli, path) &&
-                   (cli->at == NULL || moment_go_to(cli, cli->at)) &&
+                   (cli->at == NULL || snapshot_switch_to(cli, cli->at)) &&
                    path_argument_check_store(cli, path);
     int status = checked ? command->run(cli) : cli->exit_status;
     remote_close(cli->remote);

@@ -22,8 +22,9 @@ struct content *content_new(struct fs *fs, struct inode *inode, struct slice key
     return content;
 }
 
-struct content *content_unborn(struct fs *fs, struct inode *inode, struct slice key,
-                               const struct toystore_attributes *attributes, struct blob *xattrs)
+struct content *content_new_unpublished(struct fs *fs, struct inode *inode, struct slice key,
+                                        const struct toystore_attributes *attributes,
+                                        struct blob *xattrs)
 {
     struct content *content = content_new(fs, inode, key, &attributes->file);
     content->loaded = content->fresh = true;
@@ -42,7 +43,7 @@ struct content *content_ref(struct content *content)
     return content;
 }
 
-void content_tell(struct content *content, enum content_event event)
+void content_notify(struct content *content, enum content_event event)
 {
     content->fs->told(content->inode, content, event);
 }
@@ -62,7 +63,7 @@ void published_free(struct published *published)
     blob_unref(&published->extra);
     blob_unref(&published->equal);
     free_names(published);
-    named_free(&published->named);
+    chunk_refs_free(&published->named);
     *published = (struct published){0};
 }
 
@@ -84,7 +85,7 @@ void content_unref(struct content *content)
     published_free(&content->base);
     image_free(&content->view);
     slice_free(content->key);
-    content_tell(content, CONTENT_CLOSED);
+    content_notify(content, CONTENT_CLOSED);
     free(content);
 }
 
@@ -297,7 +298,7 @@ void content_drop_all(struct content *content)
     content->lost = content->published = content->logged;
     content_drop_log(content, content->log.count);
     content_rebase(content);
-    content_tell(content, CONTENT_LOST);
+    content_notify(content, CONTENT_LOST);
 }
 
 void content_lose(struct content *content, int error)
@@ -330,7 +331,8 @@ void content_rename(struct content *content, struct slice key)
     slice_free(old);
 }
 
-void content_stands(struct content *content, const struct toystore_op *op, struct blob *extra)
+void content_set_entry_version(struct content *content, const struct toystore_op *op,
+                               struct blob *extra)
 {
     blob_unref(&content->base.extra);
     blob_unref(&content->base.equal);

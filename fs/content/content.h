@@ -26,7 +26,7 @@ struct published {
     size_t name_count;
     size_t sure_count; /* as in struct file_record */
     struct image image;
-    struct named named; /* reference counts of its chunks, computed on demand */
+    struct chunk_refs named; /* reference counts of its chunks, computed on demand */
 };
 
 /* All contents of a file system. */
@@ -111,8 +111,9 @@ struct content {
 struct content *content_new(struct fs *fs, struct inode *inode, struct slice key,
                             const struct toystore_op *file);
 /* Creates the content of a new, unpublished file. Takes over `xattrs`. */
-struct content *content_unborn(struct fs *fs, struct inode *inode, struct slice key,
-                               const struct toystore_attributes *attributes, struct blob *xattrs);
+struct content *content_new_unpublished(struct fs *fs, struct inode *inode, struct slice key,
+                                        const struct toystore_attributes *attributes,
+                                        struct blob *xattrs);
 struct content *content_ref(struct content *content);
 void content_unref(struct content *content);
 
@@ -124,8 +125,8 @@ void content_load(struct content *content, const struct seen *seen,
 /* Like content_load(), unless the loaded version is at least as new: a read that overlapped a load
  * or a publication may return an older version. With `follows`, switches only to a version that
  * appends to the current one. -ESTALE: the file was removed meanwhile. */
-void content_renew(struct content *content, const struct seen *seen, bool follows,
-                   void (*done)(void *arg, int error), void *arg);
+void content_revalidate(struct content *content, const struct seen *seen, bool follows,
+                        void (*done)(void *arg, int error), void *arg);
 /* Loads another version of the file record. */
 void content_load_record(struct content *content, const struct toystore_version *version,
                          void (*done)(void *arg, int error), void *arg);
@@ -181,14 +182,15 @@ int content_lose_failed(struct content *content);
 /* Publishes under `key` from now on. No version of that entry is known yet. */
 void content_rename(struct content *content, struct slice key);
 /* Records that the published version is stored at its new name as version `op`, with `extra`. */
-void content_stands(struct content *content, const struct toystore_op *op, struct blob *extra);
+void content_set_entry_version(struct content *content, const struct toystore_op *op,
+                               struct blob *extra);
 /* content_name() gives a nameless file its first name; content_unname() reverts that if the put
  * fails. */
 void content_name(struct content *content, struct slice key);
 void content_unname(struct content *content);
 void content_unlink(struct content *content);
 void published_free(struct published *published);
-void content_tell(struct content *content, enum content_event event);
+void content_notify(struct content *content, enum content_event event);
 
 /* ---- content/publish.c ---- */
 /* Publishes the current log. Calls `done` (may be NULL) when a quorum has it, possibly before

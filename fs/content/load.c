@@ -45,7 +45,7 @@ static void install_version(struct loading *loading)
     content->fresh = content->given_up = false;
     content->included = includes_frozen(content);
     content_rebase(content);
-    content_tell(content, CONTENT_LOADED);
+    content_notify(content, CONTENT_LOADED);
 }
 
 static void load_end(void *arg, int error)
@@ -227,15 +227,15 @@ static void revalidate_step(struct revalidation *revalidation)
     else if (content->publishing)
         content_publish(content, revalidate_on_base_changed, revalidation);
     else if (seen->at_ns < content->put_ns) /* the read may predate our put */
-        look(content->fs, content->key, revalidate_on_entry_read, revalidation);
+        dentry_read(content->fs, content->key, revalidate_on_entry_read, revalidation);
     else {
         content_wait_loaded(content, revalidate_end, revalidation);
         load_begin(content, seen, revalidation->append_only, false);
     }
 }
 
-void content_renew(struct content *content, const struct seen *seen, bool append_only,
-                   void (*done)(void *arg, int error), void *arg)
+void content_revalidate(struct content *content, const struct seen *seen, bool append_only,
+                        void (*done)(void *arg, int error), void *arg)
 {
     struct revalidation *revalidation = base_alloc(sizeof *revalidation);
     *revalidation = (struct revalidation){.append_only = append_only, .done = done, .arg = arg};

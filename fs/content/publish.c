@@ -94,7 +94,7 @@ static void take_over(struct publication *publication)
     content_drop_log(content, content->frozen);
     content->frozen = 0;
     if (!publication->named)
-        named_free(&content->base.named);
+        chunk_refs_free(&content->base.named);
     content_rebase(content);
     content->known_ns = max_u64(content->known_ns, publication->from_ns);
     content->put_ns = fs_now_ns(content->fs);
@@ -146,7 +146,7 @@ static void keep(struct content *content, int error)
         content_drop_all(content);
     } else if (taken) {
         content_rebase(content);
-        content_tell(content, CONTENT_LOST);
+        content_notify(content, CONTENT_LOST);
     }
     outbox_sent(content->fs, content->outbox, bytes);
 }
@@ -157,7 +157,7 @@ static void is_another(struct content *content)
 {
     content->file = content->fs->face.op_new(content->fs->face.arg);
     content->base.record_op = content->orphan = (struct toystore_op){0};
-    content_tell(content, CONTENT_MOVED);
+    content_notify(content, CONTENT_MOVED);
 }
 
 /* What could not be published is lost, and its writers are told. */
@@ -177,7 +177,7 @@ static void give_up(struct publication *publication, int error)
     if (!content->base.born && publication->last_try)
         is_another(content);
     content_rebase(content);
-    content_tell(content, CONTENT_LOST);
+    content_notify(content, CONTENT_LOST);
 }
 
 static bool is_passing(int error)
@@ -194,7 +194,7 @@ static bool end_failed(struct publication *publication, int error)
         base->reference = base->name_pending = false;
         base->name_op = base->record_op = (struct toystore_op){0};
     }
-    named_free(&base->named); /* it may have been counted for what was to be published */
+    chunk_refs_free(&base->named); /* it may have been counted for what was to be published */
     bool shared = publication->others_record; /* then another mount may put its name */
     if (!shared)
         content->orphan = publication->put_record;
@@ -279,7 +279,7 @@ static void publication_end(struct publication *publication)
     }
     content->publishing = false; /* who was woken by then has waited for the next one */
     if (error == 0 && !content->unlinked)
-        content_tell(content, publication->was_born ? CONTENT_PUBLISHED : CONTENT_MADE);
+        content_notify(content, publication->was_born ? CONTENT_PUBLISHED : CONTENT_MADE);
     if (over)
         content->published = max_u64(content->published, upto);
     if (!op_none(&publication->abandoned))

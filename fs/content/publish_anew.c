@@ -14,8 +14,8 @@ bool publish_names(struct publication *publication, const struct segment *chunk)
     struct published *base = &content->base;
     if (!base->reference || !op_equal(&chunk->file, &content->file))
         return false;
-    named_count(&base->named, &base->image.extents);
-    return named_has(&base->named, &chunk->chunk);
+    chunk_refs_count(&base->named, &base->image.extents);
+    return chunk_refs_has(&base->named, &chunk->chunk);
 }
 
 /* Its name is not of this file, or not of this session. */

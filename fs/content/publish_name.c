@@ -48,8 +48,8 @@ static void name_on_put(void *arg, const struct toystore_result *result)
     if (base->reference) /* a rename now keeps the file record */
         publication->content->unsure = false;
     if (base->reference && base->name_count > 0)
-        links_stand(publication->fs, &(struct seen){.file = base->file}, publication->content->key,
-                    name_on_link_confirmed, publication);
+        links_confirm(publication->fs, &(struct seen){.file = base->file},
+                      publication->content->key, name_on_link_confirmed, publication);
     else
         publish_end(publication, 0);
 }
@@ -120,7 +120,7 @@ static void retired_on_timer(void *arg)
 void publish_retired(struct publication *publication)
 {
     struct store_face *face = &publication->fs->face;
-    content_tell(publication->content, CONTENT_RETIRED);
+    content_notify(publication->content, CONTENT_RETIRED);
     if (publish_again(publication))
         face->after(face->arg, LOCKED_PAUSE_MS, retired_on_timer, publication);
 }
@@ -176,7 +176,7 @@ static void end_as_unlinked(struct publication *publication)
     }
     content->astray = content->unsure;
     content_unlink(content);
-    content_tell(content, CONTENT_GONE);
+    content_notify(content, CONTENT_GONE);
     publish_end(publication, 0);
 }
 
@@ -303,7 +303,7 @@ static bool follow_forwarding(struct publication *publication, const struct seen
     if (!content->base.born || !moves_follow(&publication->trail, seen, &content->base.file, &to))
         return false;
     content_rename(content, to);
-    content_tell(content, CONTENT_MOVED);
+    content_notify(content, CONTENT_MOVED);
     publish_next(publication, PUBLISH_CONFLICT);
     return true;
 }
@@ -348,5 +348,5 @@ void publish_conflict(struct publication *publication)
     struct slice key = publication->content->key;
     publication->looked_at = hash64(key);
     if (publish_again(publication))
-        look(publication->fs, key, conflict_on_entry_read, publication);
+        dentry_read(publication->fs, key, conflict_on_entry_read, publication);
 }

@@ -49,7 +49,7 @@ static void sharing_end(struct sharing *sharing, int error, bool shared)
     } else if (shared) {
         content->file = publication->fs->face.op_new(publication->fs->face.arg);
         content->base.record_op = (struct toystore_op){0};
-        content_tell(content, CONTENT_MOVED);
+        content_notify(content, CONTENT_MOVED);
         publish_next(publication, PUBLISH_CHUNKS);
     } else {
         /* One of us is late. Only a look at the name, after this one at the record, tells that the
@@ -79,7 +79,7 @@ static void rival_name_seen(void *arg, int error, const struct seen *seen)
     if (error < 0 && error != -ENOENT)
         sharing_end(sharing, error, false);
     else if (shows(sharing, error, seen))
-        look(content->fs, content->key, own_name_seen, sharing);
+        dentry_read(content->fs, content->key, own_name_seen, sharing);
     else
         next_name(sharing);
 }
@@ -94,7 +94,7 @@ static void next_name(struct sharing *sharing)
             return;
         }
         if (!slice_equal(name, content->key)) {
-            look(content->fs, name, rival_name_seen, sharing);
+            dentry_read(content->fs, name, rival_name_seen, sharing);
             return;
         }
     }
@@ -167,7 +167,7 @@ static void replaced(struct publication *publication, const struct toystore_op *
     struct content *content = publication->content;
     struct published *base = &content->base;
     struct segments gone = {0};
-    named_replace(&base->named, &base->image.extents, &publication->target.extents, &gone);
+    chunk_refs_replace(&base->named, &base->image.extents, &publication->target.extents, &gone);
     publication->named = true;
     if (!sloppy)
         reclaim_replaced(

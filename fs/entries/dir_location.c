@@ -8,7 +8,7 @@ struct location {
     struct fs *fs;
     struct toystore_op file, claim, before;
     struct slice key; /* owned: the location to store */
-    home_done_fn *found;
+    dir_location_done_fn *found;
     void (*put)(void *arg, int error);
     void *arg;
 };
@@ -39,9 +39,10 @@ static void read_on_reply(void *arg, const struct toystore_result *result)
     location_free(location);
 }
 
-void home_of(struct fs *fs, const struct toystore_op *file, home_done_fn *done, void *arg)
+void dir_location_read(struct fs *fs, const struct toystore_op *file, dir_location_done_fn *done,
+                       void *arg)
 {
-    if (!places_move(fs)) {
+    if (!dir_renames_supported(fs)) {
         done(arg, 0, slice_of(NULL, 0), &(struct toystore_op){0});
         return;
     }
@@ -111,8 +112,9 @@ static void update_on_location_read(void *arg, const struct toystore_result *res
     fs_submit(location->fs, &request, update_on_claim_read, location);
 }
 
-void home_put(struct fs *fs, const struct toystore_op *file, struct slice key,
-              const struct toystore_op *claim, void (*done)(void *arg, int error), void *arg)
+void dir_location_update(struct fs *fs, const struct toystore_op *file, struct slice key,
+                         const struct toystore_op *claim, void (*done)(void *arg, int error),
+                         void *arg)
 {
     struct location *location = base_alloc(sizeof *location);
     *location =
@@ -126,8 +128,9 @@ static void write_on_reply(void *arg, const struct toystore_result *result)
     location_end(arg, error_of(result));
 }
 
-void home_say(struct fs *fs, const struct toystore_op *file, struct slice key,
-              const struct toystore_op *before, void (*done)(void *arg, int error), void *arg)
+void dir_location_write(struct fs *fs, const struct toystore_op *file, struct slice key,
+                        const struct toystore_op *before, void (*done)(void *arg, int error),
+                        void *arg)
 {
     struct location *location = base_alloc(sizeof *location);
     *location =
@@ -159,9 +162,9 @@ static void delete_on_location_read(void *arg, const struct toystore_result *res
     fs_submit(location->fs, &request, delete_on_reply, location);
 }
 
-void home_forget(struct fs *fs, const struct toystore_op *file)
+void dir_location_delete(struct fs *fs, const struct toystore_op *file)
 {
-    if (!places_move(fs))
+    if (!dir_renames_supported(fs))
         return;
     struct location *location = base_alloc(sizeof *location);
     *location = (struct location){.fs = fs, .file = *file};

@@ -9,7 +9,7 @@ enum {
     PROTOCOL_RETRY_MS = 30000 /* after that wait has failed, do not wait again for this long */
 };
 
-struct slice place_prefix(const struct seen *seen, struct slice key, struct file_key *scratch)
+struct slice dir_prefix_of(const struct seen *seen, struct slice key, struct file_key *scratch)
 {
     struct dir_place place;
     if (key.size == 0) /* the root's entries have no prefix */
@@ -23,14 +23,14 @@ struct slice place_prefix(const struct seen *seen, struct slice key, struct file
     return file_key_slice(scratch);
 }
 
-struct blob *place_value(struct slice prefix)
+struct blob *dir_prefix_encode(struct slice prefix)
 {
     struct buf value = {0};
     dir_place_encode(&value, &(struct dir_place){.prefix = prefix});
     return buf_take(&value);
 }
 
-bool places_move(const struct fs *fs)
+bool dir_renames_supported(const struct fs *fs)
 {
     return fs_allows(fs, PROTOCOL_MOVES);
 }
@@ -48,7 +48,7 @@ static void poll_protocol(void *arg)
     struct fs *fs = protocol_wait->fs;
     struct store_face *face = &fs->face;
     uint64_t now_ns = fs_now_ns(fs);
-    bool supported = places_move(fs);
+    bool supported = dir_renames_supported(fs);
     if (!supported && now_ns < protocol_wait->until_ns) {
         face->after(face->arg, PROTOCOL_POLL_MS, poll_protocol, protocol_wait);
         return;
@@ -60,10 +60,10 @@ static void poll_protocol(void *arg)
     ended.done(ended.arg, supported);
 }
 
-void places_want(struct fs *fs, void (*done)(void *arg, bool supported), void *arg)
+void dir_renames_await_support(struct fs *fs, void (*done)(void *arg, bool supported), void *arg)
 {
     uint64_t now_ns = fs_now_ns(fs);
-    bool supported = places_move(fs);
+    bool supported = dir_renames_supported(fs);
     if (supported || fs->moves_again_ns > now_ns) {
         done(arg, supported);
         return;

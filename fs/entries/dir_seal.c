@@ -61,9 +61,9 @@ static void seal_on_list_reply(void *arg, const struct toystore_result *result)
     if (result->status != TOYSTORE_OK || result->entry_count == 0) {
         seal->listed(seal, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
     } else if (has_only_intents(result) && seal->intents++ < INTENTS_MAX &&
-               name_join(place_prefix(seal->seen, seal->key, &scratch),
+               name_join(dir_prefix_of(seal->seen, seal->key, &scratch),
                          slice_from(result->entries[0].name), &key) == 0) {
-        moving_settle(seal->fs, key, seal_on_intent_resolved, seal);
+        rename_intent_resolve(seal->fs, key, seal_on_intent_resolved, seal);
         slice_free(key);
     } else {
         seal->listed(seal, -ENOTEMPTY);
@@ -73,7 +73,7 @@ static void seal_on_list_reply(void *arg, const struct toystore_result *result)
 static void seal_submit_list(struct seal *seal)
 {
     struct file_key scratch;
-    struct slice prefix = place_prefix(seal->seen, seal->key, &scratch);
+    struct slice prefix = dir_prefix_of(seal->seen, seal->key, &scratch);
     struct toystore_request request = {
         .type = TOYSTORE_LIST, .key = bytes_of(prefix), .limit = NAMES_AT_ONCE};
     fs_submit(seal->fs, &request, seal_on_list_reply, seal);
@@ -95,7 +95,7 @@ static void seal_put_flag(struct seal *seal, uint32_t flag, toystore_done_fn *do
     request.attributes = seen->attributes;
     request.attributes.file = seen->file;
     request.attributes.flags =
-        (place_left(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING) | flag;
+        (dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING) | flag;
     request.extra = bytes_of(blob_slice(seen->extra));
     fs_submit(seal->fs, &request, done, seal);
 }
@@ -136,8 +136,8 @@ static void seal_on_first_listing(struct seal *seal, int error)
         seal_end(seal, error);
 }
 
-void directory_close(struct fs *fs, struct slice key, struct seen *seen,
-                     void (*done)(void *arg, int error), void *arg)
+void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
+              void (*done)(void *arg, int error), void *arg)
 {
     struct seal *seal = base_alloc(sizeof *seal);
     *seal = (struct seal){.fs = fs, .key = key, .seen = seen, .done = done, .arg = arg};

@@ -7,7 +7,7 @@
 /* Seals the directory `seen` at `key` against new entries, and checks that it is empty. On success
  * `seen` is updated to the sealed version. Both must remain valid until `done`. Errors: -ENOTEMPTY;
  * -EAGAIN if the directory was changed concurrently and must be read again. */
-void directory_close(struct fs *fs, struct slice key, struct seen *seen,
-                     void (*done)(void *arg, int error), void *arg);
+void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
+              void (*done)(void *arg, int error), void *arg);
 
 #endif

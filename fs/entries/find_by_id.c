@@ -28,7 +28,7 @@ struct search {
     uint64_t requested_ns;       /* when the record was requested */
     bool in_buckets;
     struct toystore_op location_op; /* version of the location record that gave `key` */
-    seek_done_fn *done;
+    find_by_id_done_fn *done;
     void *arg;
 };
 
@@ -69,10 +69,10 @@ static void search_try_key(struct search *search, struct slice key)
     struct slice before = search->key;
     search->key = slice_of(base_string(key), key.size);
     slice_free(before);
-    if (search->how & SEEK_BRIEF)
-        glance(search->fs, search->key, 0, search_on_entry_read, search);
+    if (search->how & FIND_BRIEF)
+        dentry_stat(search->fs, search->key, 0, search_on_entry_read, search);
     else
-        look(search->fs, search->key, search_on_entry_read, search);
+        dentry_read(search->fs, search->key, search_on_entry_read, search);
 }
 
 static void search_directory(struct search *search, uint64_t after);
@@ -145,10 +145,10 @@ static void search_on_record_read(void *arg, const struct toystore_result *resul
     struct search *search = arg;
     struct toystore_op before = search->record.op;
     int error = links_take(&search->record, result);
-    if (error == -ENOENT && (search->how & SEEK_BESIDE)) {
+    if (error == -ENOENT && (search->how & FIND_IN_DIRECTORY)) {
         search_directory(search, 0);
     } else if (error == -ENOENT) {
-        home_of(search->fs, &search->file, search_on_location_read, search);
+        dir_location_read(search->fs, &search->file, search_on_location_read, search);
     } else if (error < 0) {
         search_fail(search, error);
     } else if (search->in_buckets) {
@@ -175,8 +175,8 @@ static void search_next_name(struct search *search)
     links_get(search->fs, &search->file, 0, search_on_record_read, search);
 }
 
-void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
-          seek_done_fn *done, void *arg)
+void find_by_id(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
+                find_by_id_done_fn *done, void *arg)
 {
     struct search *search = base_alloc(sizeof *search);
     *search = (struct search){.fs = fs, .file = *file, .how = how, .done = done, .arg = arg};

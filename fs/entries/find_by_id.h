@@ -7,15 +7,15 @@
 /* `key` is a current name and `seen` its entry; both are borrowed. If `key` is empty, the file's
  * remaining names are in link buckets, and `seen` is its file record. Errors: -ENOENT if no name is
  * left; -EBUSY if the file is renamed faster than the search can follow. */
-typedef void seek_done_fn(void *arg, int error, struct slice key, const struct seen *seen);
+typedef void find_by_id_done_fn(void *arg, int error, struct slice key, const struct seen *seen);
 
 enum {
-    SEEK_BRIEF = 1, /* read entries with glance() instead of look() */
-    SEEK_BESIDE = 2 /* for an inline file: as a last resort, list the directory of `key` */
+    FIND_BRIEF = 1,       /* read entries with dentry_stat() instead of dentry_read() */
+    FIND_IN_DIRECTORY = 2 /* for an inline file: as a last resort, list the directory of `key` */
 };
 
 /* Searches for `file`, starting at `key` unless that is empty. */
-void seek(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
-          seek_done_fn *done, void *arg);
+void find_by_id(struct fs *fs, const struct toystore_op *file, struct slice key, unsigned how,
+                find_by_id_done_fn *done, void *arg);
 
 #endif

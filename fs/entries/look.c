@@ -17,7 +17,7 @@ enum { LOOK_TRIES = 3 };
 
 struct looking {
     struct fs *fs;
-    look_done_fn *done;
+    dentry_read_done_fn *done;
     void *arg;
     struct blob *key;
     struct seen seen;
@@ -128,7 +128,7 @@ static void listed_again(void *arg, int error, const struct links_record *record
     (void)error;
     if (record)
         seen_take_links(&looking->seen, record);
-    buckets_recount(looking->fs, &looking->seen);
+    link_buckets_recount(looking->fs, &looking->seen);
     links_count(looking->fs, &looking->seen.file, blob_slice(looking->seen.value),
                 look_links_counted, looking);
 }
@@ -155,7 +155,7 @@ static void look_got_record(void *arg, const struct toystore_result *result)
     if (none || seen->sibling)
         look_listed(looking, !none);
     else
-        buckets_list(looking->fs, seen, blob_slice(looking->key), look_listed, looking);
+        link_buckets_check_name(looking->fs, seen, blob_slice(looking->key), look_listed, looking);
 }
 
 static void look_listed(void *arg, bool listed)
@@ -169,7 +169,7 @@ static void look_listed(void *arg, bool listed)
     else if (none)
         no_record(looking);
     else if (!listed) /* since a power loss: it would be forgotten when the others go */
-        links_stand(looking->fs, seen, blob_slice(looking->key), listed_again, looking);
+        links_confirm(looking->fs, seen, blob_slice(looking->key), listed_again, looking);
     else
         listed_again(looking, 0, NULL);
 }
@@ -259,7 +259,7 @@ static void look_settled(void *arg, int error)
 static bool directory_differs(struct looking *looking, const struct toystore_version *shown)
 {
     if (shown->attributes.flags & TOYSTORE_FLAG_MOVING) {
-        moving_settle(looking->fs, blob_slice(looking->key), look_settled, looking);
+        rename_intent_resolve(looking->fs, blob_slice(looking->key), look_settled, looking);
         return true;
     }
     bool unsaid = (shown->attributes.flags & TOYSTORE_FLAG_PREFIX) && shown->value.size == 0;
@@ -328,7 +328,8 @@ static void ask_name(struct looking *looking)
     fs_submit(fs, &request, look_got_name, looking);
 }
 
-static struct looking *looking_new(struct fs *fs, struct slice key, look_done_fn *done, void *arg)
+static struct looking *looking_new(struct fs *fs, struct slice key, dentry_read_done_fn *done,
+                                   void *arg)
 {
     struct looking *looking = base_alloc(sizeof *looking);
     *looking = (struct looking){.fs = fs, .done = done, .arg = arg, .key = blob_copy(key)};
@@ -336,19 +337,20 @@ static struct looking *looking_new(struct fs *fs, struct slice key, look_done_fn
     return looking;
 }
 
-void look(struct fs *fs, struct slice key, look_done_fn *done, void *arg)
+void dentry_read(struct fs *fs, struct slice key, dentry_read_done_fn *done, void *arg)
 {
     ask_name(looking_new(fs, key, done, arg));
 }
 
-void look_to_replace(struct fs *fs, struct slice key, look_done_fn *done, void *arg)
+void dentry_read_to_replace(struct fs *fs, struct slice key, dentry_read_done_fn *done, void *arg)
 {
     struct looking *looking = looking_new(fs, key, done, arg);
     looking->replaces = true;
     ask_name(looking);
 }
 
-void glance(struct fs *fs, struct slice key, unsigned deadline_ms, look_done_fn *done, void *arg)
+void dentry_stat(struct fs *fs, struct slice key, unsigned deadline_ms, dentry_read_done_fn *done,
+                 void *arg)
 {
     struct looking *looking = looking_new(fs, key, done, arg);
     looking->glance = true;

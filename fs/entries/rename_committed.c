@@ -4,20 +4,20 @@
 
 #include <stdlib.h>
 
-struct decided *decided_at(struct fs *fs, struct slice key)
+struct committed_name *rename_committed_at(struct fs *fs, struct slice key)
 {
     LIST_EACH(link, &fs->decided)
     {
-        struct decided *decided = container_of(link, struct decided, link);
+        struct committed_name *decided = container_of(link, struct committed_name, link);
         if (slice_equal(decided->key, key))
             return decided;
     }
     return NULL;
 }
 
-void decided_seen(const struct decided *decided, struct seen *ret)
+void rename_committed_entry(const struct committed_name *decided, struct seen *ret)
 {
-    const struct standing_at *comes = decided->comes;
+    const struct saved_entry *comes = decided->comes;
     *ret = (struct seen){.kind = comes->kind,
                          .file = comes->attributes.file,
                          .attributes = comes->attributes,
@@ -40,8 +40,8 @@ static void check_on_stat(void *arg, const struct toystore_result *result)
                           op_equal(&result->versions[0].op, &intent_check.intent));
 }
 
-void decided_stands(struct fs *fs, const struct decided *decided,
-                    void (*done)(void *arg, bool exists), void *arg)
+void rename_committed_check(struct fs *fs, const struct committed_name *decided,
+                            void (*done)(void *arg, bool exists), void *arg)
 {
     struct intent_check *intent_check = base_alloc(sizeof *intent_check);
     *intent_check = (struct intent_check){decided->mark, done, arg};

@@ -6,20 +6,20 @@
 
 #include "entries/rename_intent.h"
 
-struct decided {
+struct committed_name {
     struct list link; /* in fs->decided, until the put that replaces the intent record is sent */
     struct slice key;
     struct toystore_op mark;
-    const struct standing_at *comes;
+    const struct saved_entry *comes;
 };
 
 /* Returns the committed rename at `key`, or NULL. The result is valid until the next event. */
-struct decided *decided_at(struct fs *fs, struct slice key);
+struct committed_name *rename_committed_at(struct fs *fs, struct slice key);
 /* Returns the entry that will replace the intent record, without a version. The caller frees it. */
-void decided_seen(const struct decided *decided, struct seen *ret);
+void rename_committed_entry(const struct committed_name *decided, struct seen *ret);
 /* Checks whether the intent record still exists. If not, another mount has cleaned it up, and may
  * have changed the name since. */
-void decided_stands(struct fs *fs, const struct decided *decided,
-                    void (*done)(void *arg, bool stands), void *arg);
+void rename_committed_check(struct fs *fs, const struct committed_name *decided,
+                            void (*done)(void *arg, bool stands), void *arg);
 
 #endif

@@ -15,28 +15,28 @@ enum {
 
 /* ---- saved entries ---- */
 
-void standing_free(struct standing_at *standing)
+void standing_free(struct saved_entry *standing)
 {
     blob_unref(&standing->value);
     blob_unref(&standing->extra);
-    *standing = (struct standing_at){0};
+    *standing = (struct saved_entry){0};
 }
 
-void standing_of(struct standing_at *ret, const struct seen *seen, struct slice key)
+void saved_entry_init(struct saved_entry *ret, const struct seen *seen, struct slice key)
 {
     struct file_key scratch;
-    *ret = (struct standing_at){
+    *ret = (struct saved_entry){
         .kind = seen->kind, .attributes = seen->attributes, .extra = blob_ref(seen->extra)};
     ret->attributes.file = seen->file;
     if (seen->kind == TOYSTORE_DIRECTORY && !(seen->attributes.flags & TOYSTORE_FLAG_APART)) {
         ret->attributes.flags |= TOYSTORE_FLAG_PREFIX;
-        ret->value = place_value(place_prefix(seen, key, &scratch));
+        ret->value = dir_prefix_encode(dir_prefix_of(seen, key, &scratch));
     } else if (seen->kind != TOYSTORE_REFERENCE) { /* a reference's value here is its file record */
         ret->value = blob_ref(seen->value);
     }
 }
 
-static struct blob *standing_encoded(const struct standing_at *standing)
+static struct blob *standing_encoded(const struct saved_entry *standing)
 {
     struct buf out = {0};
     standing_encode(&out, &(struct standing){.kind = standing->kind,
@@ -46,12 +46,12 @@ static struct blob *standing_encoded(const struct standing_at *standing)
     return buf_take(&out);
 }
 
-static bool standing_from(struct slice bytes, struct standing_at *ret)
+static bool standing_from(struct slice bytes, struct saved_entry *ret)
 {
     struct standing standing;
     if (!standing_decode(bytes, &standing) || standing.kind > TOYSTORE_INTERNAL)
         return false;
-    *ret = (struct standing_at){.kind = (enum toystore_kind)standing.kind,
+    *ret = (struct saved_entry){.kind = (enum toystore_kind)standing.kind,
                                 .attributes = standing.attributes,
                                 .value = blob_copy(standing.value),
                                 .extra = blob_copy(standing.extra)};
@@ -60,7 +60,7 @@ static bool standing_from(struct slice bytes, struct standing_at *ret)
 
 /* ---- writing ---- */
 
-static struct blob *mark_encoded(const struct moving_mark *mark)
+static struct blob *mark_encoded(const struct rename_intent *mark)
 {
     struct blob *here = standing_encoded(mark->here), *comes = standing_encoded(mark->comes);
     struct buf out = {0};
@@ -75,9 +75,9 @@ static struct blob *mark_encoded(const struct moving_mark *mark)
     return buf_take(&out);
 }
 
-void moving_put(struct fs *fs, struct slice key, const struct moving_mark *mark,
-                const struct standing_at *standing, const struct match *over,
-                const struct toystore_op *session, toystore_done_fn *done, void *arg)
+void rename_intent_put(struct fs *fs, struct slice key, const struct rename_intent *mark,
+                       const struct saved_entry *standing, const struct match *over,
+                       const struct toystore_op *session, toystore_done_fn *done, void *arg)
 {
     struct toystore_request request =
         put_over(key, mark ? TOYSTORE_DIRECTORY : standing->kind, over);
@@ -107,7 +107,7 @@ struct rename_end {
     enum moving_state state;
     struct toystore_op move, claim;
     struct slice other; /* owned */
-    struct standing_at here, comes;
+    struct saved_entry here, comes;
 };
 
 struct settling {
@@ -187,11 +187,11 @@ static void settle_on_put(void *arg, const struct toystore_result *result)
 }
 
 static void settle_replace(struct settling *settling, struct slice key,
-                           const struct rename_end *end, const struct standing_at *standing)
+                           const struct rename_end *end, const struct saved_entry *standing)
 {
     struct match over;
     match_of(&over, &end->op, NULL);
-    moving_put(settling->fs, key, NULL, standing, &over, NULL, settle_on_put, settling);
+    rename_intent_put(settling->fs, key, NULL, standing, &over, NULL, settle_on_put, settling);
 }
 
 static struct slice settle_key_of(const struct settling *settling, const struct rename_end *end)
@@ -213,8 +213,8 @@ static void update_location(struct settling *settling, const struct rename_end *
                             void (*done)(void *arg, int error))
 {
     if (end->comes.kind == TOYSTORE_DIRECTORY)
-        home_put(settling->fs, &end->comes.attributes.file, settle_key_of(settling, end), &end->op,
-                 done, settling);
+        dir_location_update(settling->fs, &end->comes.attributes.file, settle_key_of(settling, end),
+                            &end->op, done, settling);
     else
         done(settling, 0);
 }
@@ -327,7 +327,8 @@ static struct settling *settling_new(struct fs *fs, struct slice key,
     return settling;
 }
 
-void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+void rename_intent_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                            void *arg)
 {
     settle_step(settling_new(fs, key, done, arg));
 }
@@ -339,7 +340,8 @@ static void settle_on_local_cleanup(void *arg, int error)
 }
 
 /* First waits for this mount's own cleanup of the key: the puts of two cleanups would conflict. */
-void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+void rename_intent_resolve(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                           void *arg)
 {
     struct settling *settling = settling_new(fs, key, done, arg);
     if (!firm_wait(fs, key, settle_on_local_cleanup, settling))

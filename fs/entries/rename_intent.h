@@ -11,7 +11,7 @@
 #include "entries/dir_prefix.h"
 
 /* A copy of a directory entry, to be put at its name or another one. Kind TOMBSTONE: no entry. */
-struct standing_at {
+struct saved_entry {
     enum toystore_kind kind;
     struct toystore_attributes attributes;
     struct blob *value, *extra; /* owned */
@@ -19,8 +19,8 @@ struct standing_at {
 
 /* Copies the entry `seen` at `key`. The copy of a directory states the prefix of its entries, so it
  * is valid under any name. */
-void standing_of(struct standing_at *ret, const struct seen *seen, struct slice key);
-void standing_free(struct standing_at *standing);
+void saved_entry_init(struct saved_entry *ret, const struct seen *seen, struct slice key);
+void standing_free(struct saved_entry *standing);
 
 enum moving_state {
     MOVING_BEGUN = 1, /* at the old name: not yet committed */
@@ -29,40 +29,46 @@ enum moving_state {
 };
 
 /* The intent record at one of the two names. */
-struct moving_mark {
+struct rename_intent {
     enum moving_state state;
     struct toystore_op move;  /* identifies the attempt */
     struct slice other;       /* the key of the other name */
     struct toystore_op claim; /* MOVING_DONE: the version of the valid claim */
-    const struct standing_at *here, *comes;
+    const struct saved_entry *here, *comes;
 };
 
 /* Puts `mark` at `key`, or `standing` if `mark` is NULL. The put is conditional on the versions in
  * `over`, or on absence if there are none. If `session` is given, the put is tied to that
  * session. */
-void moving_put(struct fs *fs, struct slice key, const struct moving_mark *mark,
-                const struct standing_at *standing, const struct match *over,
-                const struct toystore_op *session, toystore_done_fn *done, void *arg);
+void rename_intent_put(struct fs *fs, struct slice key, const struct rename_intent *mark,
+                       const struct saved_entry *standing, const struct match *over,
+                       const struct toystore_op *session, toystore_done_fn *done, void *arg);
 
 /* Waits until no rename is in progress at `key`. Completes or undoes an abandoned one. */
-void moving_settle(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg);
-/* Like moving_settle(), for the renaming operation, which must not wait for its own cleanup. */
-void moving_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
-                     void *arg);
+void rename_intent_resolve(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                           void *arg);
+/* Like rename_intent_resolve(), for the renaming operation, which must not wait for its own
+ * cleanup. */
+void rename_intent_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                            void *arg);
 
 /* ---- directory location records (entries/dir_location.c) ---- */
 /* Receives a directory's recorded key, and the version `said` of its location record; both are
  * borrowed. The key is empty if the directory was never renamed. */
-typedef void home_done_fn(void *arg, int error, struct slice key, const struct toystore_op *said);
-void home_of(struct fs *fs, const struct toystore_op *file, home_done_fn *done, void *arg);
+typedef void dir_location_done_fn(void *arg, int error, struct slice key,
+                                  const struct toystore_op *said);
+void dir_location_read(struct fs *fs, const struct toystore_op *file, dir_location_done_fn *done,
+                       void *arg);
 /* Records `key` as the directory's location, but only while `claim` is the version at `key`, so
  * that an earlier rename cannot overwrite the location from a later one. */
-void home_put(struct fs *fs, const struct toystore_op *file, struct slice key,
-              const struct toystore_op *claim, void (*done)(void *arg, int error), void *arg);
+void dir_location_update(struct fs *fs, const struct toystore_op *file, struct slice key,
+                         const struct toystore_op *claim, void (*done)(void *arg, int error),
+                         void *arg);
 /* Records `key` as the location, conditional on the record's version `said` (none: no record).
  * -EEXIST: the record has changed. */
-void home_say(struct fs *fs, const struct toystore_op *file, struct slice key,
-              const struct toystore_op *said, void (*done)(void *arg, int error), void *arg);
-void home_forget(struct fs *fs, const struct toystore_op *file); /* call after a removal */
+void dir_location_write(struct fs *fs, const struct toystore_op *file, struct slice key,
+                        const struct toystore_op *said, void (*done)(void *arg, int error),
+                        void *arg);
+void dir_location_delete(struct fs *fs, const struct toystore_op *file); /* call after a removal */
 
 #endif

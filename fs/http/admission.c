@@ -26,7 +26,7 @@ static bool is_own_host(const struct admission *admission, const char *host)
     gethostname(own, sizeof own - 1);
     return strcasecmp(host, "localhost") == 0 || strcasecmp(host, own) == 0 ||
            strcasecmp(host, admission->host) == 0 ||
-           credentials_name(&admission->credentials, host);
+           credentials_match_host(&admission->credentials, host);
 }
 
 /* Returns true if the request comes from no web page, from a page or form of this server, or from
@@ -52,16 +52,16 @@ static bool is_password(struct slice given, const char *password)
 /* Returns true if the request has the cluster's password, with any user name, or the password of
  * the limited scope that its user name describes. The latter sets *ret_limited and *ret_right. */
 static bool authenticate(const struct admission *admission, const struct exchange *exchange,
-                         struct right *ret_right, bool *ret_limited)
+                         struct access_scope *ret_right, bool *ret_limited)
 {
     const char *header = exchange_header(exchange, "Authorization");
     struct buf name = {0}, given = {0};
     bool valid = false, has_password = header && password_read(slice_str(header), &name, &given);
     for (unsigned i = 0; has_password && i < admission->password_count; i++)
         valid |= is_password(buf_slice(&given), admission->passwords[i]);
-    *ret_limited = has_password && !valid && right_read(buf_slice(&name), ret_right);
+    *ret_limited = has_password && !valid && access_scope_parse(buf_slice(&name), ret_right);
     for (unsigned i = 0; *ret_limited && i < admission->password_count; i++) {
-        char *password = right_password(admission->rights[i], buf_slice(&name));
+        char *password = scope_password(admission->rights[i], buf_slice(&name));
         valid |= is_password(buf_slice(&given), password);
         free(password);
     }
@@ -72,7 +72,7 @@ static bool authenticate(const struct admission *admission, const struct exchang
 
 /* Returns true if the scope allows the request. Within .toystore/ it allows only HTTP_TREE. POST /
  * is checked as a write to the root, because its form names the file only in the body. */
-static bool scope_allows(const struct right *right, const struct exchange *exchange)
+static bool scope_allows(const struct access_scope *right, const struct exchange *exchange)
 {
     bool reads = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
     const char *path = exchange->path;
@@ -82,10 +82,10 @@ static bool scope_allows(const struct right *right, const struct exchange *excha
     size_t size = strlen(path);
     if (reads && size > 0 && path[size - 1] == '/') /* a directory */
         size--;
-    return right_allows(right, !reads, slice_of(path, size));
+    return access_scope_allows(right, !reads, slice_of(path, size));
 }
 
-static void refuse_out_of_scope(const struct right *right, struct exchange *exchange)
+static void refuse_out_of_scope(const struct access_scope *right, struct exchange *exchange)
 {
     if (right->size == 0)
         reply_problem(exchange, 403, "this password allows only reading files");
@@ -99,7 +99,7 @@ bool admission_check(const struct admission *admission, struct exchange *exchang
 {
     const char *authority = exchange->host;
     char host[HOST_SIZE] = "";
-    struct right right;
+    struct access_scope right;
     bool limited = false;
     if (authority && !host_read(slice_str(authority), host)) {
         reply_problem(exchange, 400, "the Host header must be HOST or HOST:PORT");

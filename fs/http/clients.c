@@ -57,7 +57,7 @@ static void close_idle(const struct clients *clients, uint64_t now_ns)
     }
 }
 
-unsigned clients_look(struct clients *clients, uint64_t now_ns)
+unsigned clients_check(struct clients *clients, uint64_t now_ns)
 {
     bool full = clients->count >= CONNECTIONS;
     unsigned every_ms = full ? CHECK_FULL_MS : CHECK_MS;

@@ -23,6 +23,6 @@ void client_free(struct clients *clients, struct client *client);
 
 /* Makes libmicrohttpd notice disconnected clients, and closes idle connections at the connection
  * limit. Call it after each run of the server, and again after the number of ms that it returns. */
-unsigned clients_look(struct clients *clients, uint64_t now_ns);
+unsigned clients_check(struct clients *clients, uint64_t now_ns);
 
 #endif

@@ -32,7 +32,7 @@ static void health_on_get(void *arg, const struct toystore_result *result)
 {
     struct exchange *exchange = arg;
     bool well = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
-    exchange_asked(exchange);
+    exchange_submit_done(exchange);
     if (!exchange->gone && well)
         reply_well(exchange);
     else if (!exchange->gone)
@@ -71,7 +71,7 @@ static void serve_health(struct exchange *exchange)
         reply_problem(exchange, 503,
                       "no majority of the storage nodes is alive; see toystore status");
     else
-        exchange_ask(exchange, &request, health_on_get);
+        exchange_submit(exchange, &request, health_on_get);
 }
 
 void control_serve(struct exchange *exchange)

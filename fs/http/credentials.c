@@ -188,7 +188,7 @@ int credentials_find(const char *file, const struct secrets *secrets, const char
     return made ? 0 : -ENOTSUP;
 }
 
-bool credentials_name(const struct credentials *credentials, const char *host)
+bool credentials_match_host(const struct credentials *credentials, const char *host)
 {
     return credentials->names && X509_check_host(credentials->names, host, 0, 0, NULL) == 1;
 }

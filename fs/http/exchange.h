@@ -21,7 +21,7 @@ enum {
     VALUE_MAX = VFS_PUT_MAX, /* a body up to this size is received before the request is served */
     PIECE_MAX = 1 << 20,     /* buffered bytes of a larger body, or of a response */
     HEADERS_MAX = 32768,     /* bytes per request; more gives 431 */
-    SILENCE_S = 60           /* an idle connection is closed after this time */
+    IDLE_TIMEOUT_S = 60      /* an idle connection is closed after this time */
 };
 
 /* A second, read-only view of the files, for programs that copy whole trees. */
@@ -91,10 +91,10 @@ struct vfs *exchange_call(struct exchange *exchange);
 bool exchange_returned(struct exchange *exchange);
 /* Submits a request to the node. `done` is called with the exchange, even if its client has
  * gone. */
-void exchange_ask(struct exchange *exchange, const struct toystore_request *request,
-                  toystore_done_fn *done);
+void exchange_submit(struct exchange *exchange, const struct toystore_request *request,
+                     toystore_done_fn *done);
 /* Must be called first in that `done`, which then checks exchange->gone. */
-void exchange_asked(struct exchange *exchange);
+void exchange_submit_done(struct exchange *exchange);
 
 /* ---- credentials.c: the certificate and key for HTTPS ---- */
 struct credentials {
@@ -108,7 +108,7 @@ struct credentials {
  * server listens. 0, or a negative errno with a message that names the option. */
 int credentials_find(const char *file, const struct secrets *secrets, const char *host,
                      struct credentials *ret, char *error, size_t error_size);
-bool credentials_name(const struct credentials *credentials, const char *host);
+bool credentials_match_host(const struct credentials *credentials, const char *host);
 void credentials_free(struct credentials *credentials);
 
 /* ---- admission.c: access control ---- */
@@ -120,7 +120,7 @@ struct admission {
     struct credentials credentials;
     struct toystore *node;                /* for logging invalid files */
     char *secret_file, *certificate_file; /* the source files; NULL: none */
-    struct text_seen secret_seen, certificate_seen;
+    struct text_stamp secret_seen, certificate_seen;
     uint64_t looked_ns;
 };
 /* ---- renewal.c ---- */
@@ -129,7 +129,7 @@ struct admission {
 int admission_begin(struct admission *admission, struct toystore *node,
                     const struct http_config *config, char *error, size_t error_size);
 /* Reloads the files if they have changed. An invalid file changes nothing, and is logged. */
-void admission_renew(struct admission *admission);
+void admission_reload(struct admission *admission);
 void admission_free(struct admission *admission);
 /* The certificate callback. libmicrohttpd passes it no argument, so a process has one server. */
 extern gnutls_certificate_retrieve_function3 admission_certificate;

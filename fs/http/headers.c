@@ -199,7 +199,7 @@ enum tags_name tags_read(struct slice header, struct toystore_op *ret)
     if (header.size > 0 || versions > 1)
         return TAGS_MALFORMED;
     if (versions == 0)
-        return TAGS_STRANGE;
+        return TAGS_UNKNOWN;
     *ret = version;
     return TAGS_VERSION;
 }

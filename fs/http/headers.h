@@ -32,7 +32,7 @@ bool tags_have(struct slice header, struct slice tag, bool weakly);
 enum tags_name {
     TAGS_MALFORMED, /* or the tags name several versions */
     TAGS_VERSION,
-    TAGS_STRANGE /* no tag can be the version of any file */
+    TAGS_UNKNOWN /* no tag can be the version of any file */
 };
 /* Extracts the single version that the header's tags name. Sets *ret only for TAGS_VERSION. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret);

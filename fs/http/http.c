@@ -60,7 +60,7 @@ static void run(void *arg)
     http->timer = 0;
     http->closed = false;
     MHD_run(http->daemon);
-    unsigned check_ms = clients_look(&http->clients, toystore_now_ns());
+    unsigned check_ms = clients_check(&http->clients, toystore_now_ns());
     if (http->closed)
         run_after(http, 0);
     else if (MHD_get_timeout(http->daemon, &ms) == MHD_YES)
@@ -137,8 +137,8 @@ void exchange_wake(struct exchange *exchange)
     exchange_free(exchange);
 }
 
-void exchange_ask(struct exchange *exchange, const struct toystore_request *request,
-                  toystore_done_fn *done)
+void exchange_submit(struct exchange *exchange, const struct toystore_request *request,
+                     toystore_done_fn *done)
 {
     int error = toystore_submit(exchange->http->node, request, done, exchange);
     if (error < 0) {
@@ -149,7 +149,7 @@ void exchange_ask(struct exchange *exchange, const struct toystore_request *requ
     exchange->waits = true;
 }
 
-void exchange_asked(struct exchange *exchange)
+void exchange_submit_done(struct exchange *exchange)
 {
     exchange->asked--;
 }
@@ -314,7 +314,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
     struct http *http = cls;
     if (exchange == NULL) {
         *state = exchange = exchange_new(http, connection, url, method);
-        admission_renew(&http->admission);
+        admission_reload(&http->admission);
         if (!has_one_host(exchange, version))
             reply_problem(exchange, 400, "the request must have exactly one Host header");
         else if (!admission_check(&http->admission, exchange))
@@ -522,7 +522,7 @@ static bool start_daemon(struct http *http, int fd)
         MHD_OPTION_NOTIFY_COMPLETED, on_ended, http, MHD_OPTION_NOTIFY_CONNECTION, on_connection,
         http, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned)SILENCE_S, MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
+        (unsigned)IDLE_TIMEOUT_S, MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
         credentials->certificate ? secure : none, MHD_OPTION_END);
     return http->daemon != NULL;
 }
@@ -533,7 +533,7 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
     struct sockaddr_storage at = {0};
     struct http *http = base_alloc(sizeof *http);
     *http = (struct http){.node = node};
-    http->face = node_face(&http->node);
+    http->face = backend_node(&http->node);
     fs_memory_init(&http->memory);
     http->face.memory = &http->memory;
     list_init(&http->exchanges);
@@ -565,8 +565,8 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
     return 0;
 }
 
-int http_start_by(struct toystore *node, const struct options_more *options, struct http **ret,
-                  char *error, size_t error_size)
+int http_start_from_options(struct toystore *node, const struct options_more *options,
+                            struct http **ret, char *error, size_t error_size)
 {
     bool use_default = options->secret_file == NULL && access(SECRET_FILE, R_OK) == 0;
     struct http_config config = {.address = options->http,

@@ -19,8 +19,8 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
                char *error, size_t error_size);
 /* Like http_start(), configured from a program's options. */
 struct options_more;
-int http_start_by(struct toystore *node, const struct options_more *options, struct http **ret,
-                  char *error, size_t error_size);
+int http_start_from_options(struct toystore *node, const struct options_more *options,
+                            struct http **ret, char *error, size_t error_size);
 /* Frees the server, and aborts requests in progress. Call it after the node has been freed. */
 void http_free(struct http *http);
 

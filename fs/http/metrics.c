@@ -279,7 +279,7 @@ static void metrics_on_backup_read(void *arg, const struct toystore_result *resu
 {
     struct exchange *exchange = arg;
     uint64_t backup_s = 0;
-    exchange_asked(exchange);
+    exchange_submit_done(exchange);
     if (result->status == TOYSTORE_OK && result->version_count > 0)
         number_read(slice_from(result->versions[0].value), &backup_s);
     if (!exchange->gone)

@@ -48,7 +48,7 @@ static int read_all(struct admission *admission, char *error, size_t error_size)
             "--http: cannot list this machine's addresses (getifaddrs: %s), so the certificate "
             "names only those of IPv4; allow AF_NETLINK sockets, or use --http-cert",
             strerror(-admission->credentials.address_error));
-        node_say(admission->node, 1, line);
+        node_log(admission->node, 1, line);
     }
     if (status == 0 && secret)
         status = derive_passwords(admission, &secrets, error, error_size);
@@ -86,7 +86,7 @@ int admission_begin(struct admission *admission, struct toystore *node,
     return read_all(admission, error, error_size);
 }
 
-void admission_renew(struct admission *admission)
+void admission_reload(struct admission *admission)
 {
     uint64_t now_ns = toystore_now_ns();
     char error[500], line[600];
@@ -100,7 +100,7 @@ void admission_renew(struct admission *admission)
     next.password_count = 0;
     if (read_all(&next, error, sizeof error) < 0) {
         snprintf(line, sizeof line, "%s; HTTP keeps its previous passwords and certificate", error);
-        node_say(admission->node, 1, line);
+        node_log(admission->node, 1, line);
         free_keys(&next);
         return;
     }
@@ -137,7 +137,7 @@ int admission_certificate(gnutls_session_t session, const struct gnutls_cert_ret
 {
     (void)info;
     (void)ocsp;
-    admission_renew(serving);
+    admission_reload(serving);
     const struct credentials *credentials = &serving->credentials;
     /* Every ca.crt has the members' authority; only a browser needs the other one. */
     bool member = credentials->member_certificate && client_verifies_ed25519(session);

@@ -13,48 +13,49 @@
 
 #include "base/hash.h"
 
-static struct slice dentry_slice(const struct told_at *dentry)
+static struct slice dentry_slice(const struct dir_dentry *dentry)
 {
     return slice_of(dentry, sizeof *dentry);
 }
 
-struct inode *directory_told_at(struct fs *fs, uint64_t parent, struct slice key)
+struct inode *dir_dentry_get(struct fs *fs, uint64_t parent, struct slice key)
 {
-    struct told_at dentry = {parent, hash64(key)};
+    struct dir_dentry dentry = {parent, hash64(key)};
     return map_get(&fs->inodes->by_place, dentry_slice(&dentry));
 }
 
-void directory_untell(struct inode *inode)
+void dir_dentry_clear(struct inode *inode)
 {
     struct slice dentry = dentry_slice(&inode->told_at);
     if (map_get(&inode->fs->inodes->by_place, dentry) == inode)
         map_remove(&inode->fs->inodes->by_place, dentry);
 }
 
-void directory_tell_at(struct inode *inode, uint64_t parent, struct slice key)
+void dir_dentry_set(struct inode *inode, uint64_t parent, struct slice key)
 {
     inode->shown = true;
-    if (directory_told_at(inode->fs, parent, key) == inode)
+    if (dir_dentry_get(inode->fs, parent, key) == inode)
         return;
-    directory_untell(inode);
-    inode->told_at = (struct told_at){parent, hash64(key)};
+    dir_dentry_clear(inode);
+    inode->told_at = (struct dir_dentry){parent, hash64(key)};
     map_put(&inode->fs->inodes->by_place, dentry_slice(&inode->told_at), inode);
 }
 
-void directory_looked(struct fs *fs, uint64_t parent, struct slice key, const struct inode *found)
+void dir_dentry_note_lookup(struct fs *fs, uint64_t parent, struct slice key,
+                            const struct inode *found)
 {
-    struct inode *cached = directory_told_at(fs, parent, key);
+    struct inode *cached = dir_dentry_get(fs, parent, key);
     if (cached)
         cached->shown = cached == found;
 }
 
-uint64_t directory_shown_at(struct fs *fs, uint64_t parent, struct slice key)
+uint64_t dir_dentry_current_node(struct fs *fs, uint64_t parent, struct slice key)
 {
-    const struct inode *cached = directory_told_at(fs, parent, key);
+    const struct inode *cached = dir_dentry_get(fs, parent, key);
     return cached && cached->shown ? cached->id : 0;
 }
 
-bool directory_mistaken(struct fs *fs, uint64_t node, const struct seen *seen)
+bool dir_dentry_is_stale(struct fs *fs, uint64_t node, const struct seen *seen)
 {
     const struct inode *inode = node ? inode_get(fs, node) : NULL;
     return inode && !inode_is(inode, seen);

@@ -117,7 +117,7 @@ static void recreate_on_parent_checked(void *arg)
 static void recreate_finish(struct revival *revival)
 {
     if (revival->inode)
-        inode_name(revival->inode, revival->name);
+        inode_add_name(revival->inode, revival->name);
     parent_check(revival->fs, revival->name, recreate_on_parent_checked, revival);
 }
 
@@ -152,8 +152,9 @@ static void recreate_on_put(void *arg, const struct toystore_result *result)
         check_retry(revival);
     else if (result->status != TOYSTORE_OK)
         check_finish(revival);
-    else if (places_move(revival->fs))
-        home_of(revival->fs, &revival->inode->seen.file, recreate_on_location_reread, revival);
+    else if (dir_renames_supported(revival->fs))
+        dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_reread,
+                          revival);
     else
         recreate_finish(revival);
 }
@@ -179,7 +180,7 @@ static void recreate_put(struct revival *revival)
 {
     struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, NULL);
     request.attributes = recreated_attributes(revival);
-    struct blob *value = place_value(blob_slice(revival->prefix));
+    struct blob *value = dir_prefix_encode(blob_slice(revival->prefix));
     request.attributes.flags = TOYSTORE_FLAG_PREFIX;
     request.value = bytes_of(blob_slice(value));
     fs_submit(revival->fs, &request, recreate_on_put, revival);
@@ -193,7 +194,8 @@ static void remove_seal(struct revival *revival, const struct seen *seen)
     struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, &match);
     request.attributes = seen->attributes;
     request.extra = bytes_of(blob_slice(seen->extra));
-    request.attributes.flags = place_left(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
+    request.attributes.flags =
+        dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
     fs_submit(revival->fs, &request, check_on_undo_put, revival);
 }
 
@@ -229,7 +231,7 @@ static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
     struct revival *revival = arg;
     struct inode *inode = revival->inode;
     if (error == 0 && op_equal(&seen->file, &inode->seen.file)) { /* already recreated */
-        inode_name(inode, revival->name);
+        inode_add_name(inode, revival->name);
         check_retry(revival);
         return;
     }
@@ -239,8 +241,8 @@ static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
     }
     if (error == 0)
         use_restored_name(revival);
-    home_say(revival->fs, &inode->seen.file, revival->name, &revival->location_op,
-             recreate_on_location_put, revival);
+    dir_location_write(revival->fs, &inode->seen.file, revival->name, &revival->location_op,
+                       recreate_on_location_put, revival);
 }
 
 /* The directory was not found. Checks the name in the latest location record, or else its last
@@ -255,7 +257,7 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
     }
     revival->location_op = *location_op;
     set_name(revival, key.size ? key : inode_key(revival->inode));
-    glance(revival->fs, revival->name, 0, recreate_on_name_read, revival);
+    dentry_stat(revival->fs, revival->name, 0, recreate_on_name_read, revival);
 }
 
 /* ---- checking that the directory exists ---- */
@@ -263,13 +265,14 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
 static void check_on_read(void *arg, int error, const struct seen *seen)
 {
     struct revival *revival = arg;
-    bool renames_enabled = places_move(revival->fs);
+    bool renames_enabled = dir_renames_supported(revival->fs);
     if (revival->inode)
         set_name(revival, inode_key(revival->inode));
     if (error == 0 && (seen->attributes.flags & FLAG_CLOSING))
         remove_seal(revival, seen);
     else if (renames_enabled && (error == -ENOENT || error == -ESTALE))
-        home_of(revival->fs, &revival->inode->seen.file, recreate_on_location_read, revival);
+        dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_read,
+                          revival);
     else if (error == -ENOENT)
         recreate_put(revival);
     else
@@ -281,12 +284,12 @@ static void check_on_read(void *arg, int error, const struct seen *seen)
 static void check_start(struct revival *revival)
 {
     struct fs *fs = revival->fs;
-    bool by_name = !places_move(fs);
+    bool by_name = !dir_renames_supported(fs);
     revival->tries++;
     if (revival->inode)
-        inode_glance(revival->inode, 0, check_on_read, revival);
+        inode_revalidate_attr(revival->inode, 0, check_on_read, revival);
     else if (by_name)
-        glance(fs, blob_slice(revival->prefix), 0, check_on_read, revival);
+        dentry_stat(fs, blob_slice(revival->prefix), 0, check_on_read, revival);
     else
         check_finish(revival);
 }

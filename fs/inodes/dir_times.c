@@ -57,7 +57,7 @@ static int64_t updated_time(const struct times_update *update, int64_t known_ns)
     return update->at_ns && (future || update->at_ns > known_ns) ? update->at_ns : known_ns;
 }
 
-int64_t directory_time(struct fs *fs, struct slice directory, int64_t known_ns)
+int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns)
 {
     const struct times_update *update = map_get(&fs->inodes->touched, directory);
     return update ? updated_time(update, known_ns) : known_ns;
@@ -89,9 +89,11 @@ static void update_on_put(void *arg, const struct toystore_result *result)
 {
     struct times_update *update = arg;
     struct inode *inode = directory_at(update->fs, blob_slice(update->key));
-    bool elsewhere = result && result->status == TOYSTORE_NOT_FOUND && places_move(update->fs);
+    bool elsewhere =
+        result && result->status == TOYSTORE_NOT_FOUND && dir_renames_supported(update->fs);
     if (elsewhere && update->may_search && inode && inode != update->fs->root) {
-        inode_glance(inode, 0, update_on_revalidated, update); /* another mount has renamed it */
+        inode_revalidate_attr(inode, 0, update_on_revalidated,
+                              update); /* another mount has renamed it */
         return;
     }
     if (--update->in_flight > 0)
@@ -121,7 +123,7 @@ static void lower_times_on_read(void *arg, int error, const struct seen *seen)
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(record_key(update)),
                                        .condition = TOYSTORE_IF_MATCH,
-                                       .exclusive = places_move(update->fs),
+                                       .exclusive = dir_renames_supported(update->fs),
                                        .durable = update->durable,
                                        .match = match.ops,
                                        .match_count = match.count,
@@ -129,7 +131,7 @@ static void lower_times_on_read(void *arg, int error, const struct seen *seen)
                                        .kind = seen->kind,
                                        .attributes = seen->attributes,
                                        .extra = bytes_of(blob_slice(seen->extra))};
-    request.attributes.flags = place_left(seen->attributes.flags);
+    request.attributes.flags = dir_prefix_strip_flags(seen->attributes.flags);
     request.attributes.mtime_ns = updated_time(update, seen->attributes.mtime_ns);
     request.attributes.ctime_ns = updated_time(update, seen->attributes.ctime_ns);
     fs_submit(update->fs, &request, update_on_put, update);
@@ -144,10 +146,10 @@ static void put_raised_times(struct times_update *update)
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(record_key(update)),
                                        .change = TOYSTORE_TOUCH,
-                                       .exclusive = places_move(fs),
+                                       .exclusive = dir_renames_supported(fs),
                                        .durable = update->durable,
                                        .kind = TOYSTORE_DIRECTORY};
-    if (places_move(fs) && inode && inode != fs->root)
+    if (dir_renames_supported(fs) && inode && inode != fs->root)
         request.attributes.file = inode->seen.file;
     request.attributes.atime_ns = INT64_MIN; /* leaves atime unchanged */
     request.attributes.mtime_ns = request.attributes.ctime_ns = update->at_ns;
@@ -161,12 +163,12 @@ static void update_on_timer(void *arg)
     update->in_flight++;
     update->may_search = true;
     if (update->lowers)
-        look(update->fs, record_key(update), lower_times_on_read, update);
+        dentry_read(update->fs, record_key(update), lower_times_on_read, update);
     else
         put_raised_times(update);
 }
 
-void touch_directory(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns)
+void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns)
 {
     struct times_update *update = update_get_or_create(fs, directory);
     update->lowers = update->lowers || known_ns - at_ns > FUTURE_NS;
@@ -191,7 +193,7 @@ static void wait_for_puts(struct times_update *update, void (*done)(void *arg, i
     list_push_back(&update->waiters, &waiter->link);
 }
 
-void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg)
 {
     struct times_update *update = map_get(&fs->inodes->touched, directory);
@@ -213,8 +215,8 @@ static void update_start_now(struct times_update *update)
     update_on_timer(update);
 }
 
-void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
-                   void *arg)
+void dir_times_postpone(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                        void *arg)
 {
     struct times_update *update = map_get(&fs->inodes->touched, directory);
     if (update && update->timer) {
@@ -224,15 +226,15 @@ void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg
     wait_for_puts(update, done, arg);
 }
 
-void touch_now(struct fs *fs, struct slice directory)
+void dir_times_put_now(struct fs *fs, struct slice directory)
 {
     struct times_update *update = map_get(&fs->inodes->touched, directory);
     if (update && update->timer)
         update_start_now(update);
 }
 
-void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
-                void *arg)
+void dir_times_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                    void *arg)
 {
     struct times_update *update = map_get(&fs->inodes->touched, directory);
     if (update && update->timer) {
@@ -242,7 +244,7 @@ void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, i
     wait_for_puts(update, done, arg);
 }
 
-void touches_flush(struct fs *fs)
+void dir_times_flush(struct fs *fs)
 {
     MAP_EACH(entry, &fs->inodes->touched)
     {
@@ -252,7 +254,7 @@ void touches_flush(struct fs *fs)
     }
 }
 
-void touches_free(struct fs *fs)
+void dir_times_free(struct fs *fs)
 {
     MAP_EACH(entry, &fs->inodes->touched)
     {

@@ -53,12 +53,12 @@ static void evict_oldest(struct fs *fs)
     }
 }
 
-void inode_told(struct inode *inode)
+void inode_count_lookup(struct inode *inode)
 {
     struct fs *fs = inode->fs;
     size_t limit = fs->config.known_max ? fs->config.known_max : FS_KNOWN_MAX;
     if (fs->config.exports && inode->lookups == 0)
-        inode_take_node(inode);
+        inode_assign_persistent_id(inode);
     inode->lookups++;
     if (!fs->config.forget || inode->control || inode->seen.kind == TOYSTORE_DIRECTORY)
         return;
@@ -82,7 +82,7 @@ static void trim_on_timer(void *arg)
 #endif
 }
 
-void inode_forgotten(struct inode *inode)
+void inode_note_freed(struct inode *inode)
 {
     struct fs *fs = inode->fs;
     if (++fs->inodes->freed >= TRIM_COUNT && fs->inodes->trim_timer == 0)

@@ -36,7 +36,7 @@ void handle_free(struct fs *fs, struct handle *handle)
 }
 
 /* A handle that changed nothing must not publish content that another handle is still replacing. */
-bool handle_closes(const struct handle *handle)
+bool handle_close_publishes(const struct handle *handle)
 {
     return handle->written || handle->truncates || handle->made ||
            (handle_writable(handle) && !handle->content->replacing);
@@ -44,7 +44,7 @@ bool handle_closes(const struct handle *handle)
 
 /* ---- background failures ---- */
 
-int handle_ends(const struct handle *handle, int error, bool whole)
+int handle_result(const struct handle *handle, int error, bool whole)
 {
     if (handle == NULL || error < 0)
         return error;
@@ -53,7 +53,7 @@ int handle_ends(const struct handle *handle, int error, bool whole)
     return unreported && (whole || handle->written) ? content->failure : 0;
 }
 
-int handle_told(struct handle *handle, int error)
+int handle_mark_reported(struct handle *handle, int error)
 {
     if (handle && error < 0)
         handle->failures_told = handle->content->failures;
@@ -64,5 +64,5 @@ int handle_failure(const struct handle *handle)
 {
     if (handle->lock_lost)
         return -EIO;
-    return handle_ends(handle, content_lose_failed(handle->content), false);
+    return handle_result(handle, content_lose_failed(handle->content), false);
 }

@@ -82,7 +82,7 @@ static struct name *name_of(const struct inode *inode, struct slice key)
 }
 
 /* The last name stays in the list for revalidation, because it may lead to this inode again. */
-void inode_unname(struct inode *inode, struct slice key)
+void inode_remove_name(struct inode *inode, struct slice key)
 {
     struct name *name = name_of(inode, key);
     if (inode == inode->fs->root || name == NULL)
@@ -104,13 +104,13 @@ static bool same_directory(const struct inode *inode, const struct inode *other)
     return inode->seen.kind == TOYSTORE_DIRECTORY && inode_is(other, &inode->seen);
 }
 
-void inode_name(struct inode *inode, struct slice key)
+void inode_add_name(struct inode *inode, struct slice key)
 {
     struct inode *other = inode_at(inode->fs, key);
     if (other == inode)
         return;
     if (other && !same_directory(inode, other))
-        inode_unname(other, key);
+        inode_remove_name(other, key);
     struct name *name = base_alloc(sizeof *name);
     name->key = slice_of(base_string(key), key.size);
     struct name *old = first_name(inode);
@@ -155,9 +155,9 @@ static void index_by_prefix(struct inode *inode)
     const struct seen *seen = &inode->seen;
     if (seen->kind != TOYSTORE_DIRECTORY || inode == inode->fs->root || inode->control)
         return;
-    if (seen->value == NULL && !place_is_plain(seen->attributes.flags))
+    if (seen->value == NULL && !dir_prefix_is_implicit(seen->attributes.flags))
         return; /* a listing lacks the prefix; the next lookup supplies it */
-    struct slice prefix = place_prefix(seen, inode_key(inode), &buffer);
+    struct slice prefix = dir_prefix_of(seen, inode_key(inode), &buffer);
     if (inode->prefix.data && slice_equal(inode->prefix, prefix))
         return;
     unindex_prefix(inode);
@@ -209,7 +209,7 @@ static void prepare_file_id_change(struct inode *inode)
     unindex_file(inode);
 }
 
-void inode_is_file(struct inode *inode, const struct toystore_op *file)
+void inode_set_file_id(struct inode *inode, const struct toystore_op *file)
 {
     if (!op_equal(&inode->seen.file, file))
         prepare_file_id_change(inode);
@@ -233,7 +233,7 @@ static bool same_version(const struct seen *a, const struct seen *b)
     return a->kind == b->kind && op_equal(&a->op, &b->op) && op_equal(&a->record_op, &b->record_op);
 }
 
-void inode_saw(struct inode *inode, const struct seen *seen)
+void inode_cache_version(struct inode *inode, const struct seen *seen)
 {
     struct fs *fs = inode->fs;
     if (seen->brief && !inode->seen.listed && same_version(&inode->seen, seen)) {
@@ -256,19 +256,19 @@ void inode_saw(struct inode *inode, const struct seen *seen)
 
 /* Replies can arrive out of order, and a read that started during this mount's put may return the
  * previous version. */
-void inode_heard(struct inode *inode, const struct seen *seen)
+void inode_cache_reply(struct inode *inode, const struct seen *seen)
 {
     if (seen->at_ns < inode->seen.at_ns)
         return;
     if (seen->at_ns >= inode->put_ns)
-        inode_saw(inode, seen);
+        inode_cache_version(inode, seen);
     else if (seen->links > 0)
         inode->seen.links = seen->links; /* other mounts may link and unlink */
 }
 
-void inode_put(struct inode *inode, const struct seen *seen)
+void inode_cache_own_put(struct inode *inode, const struct seen *seen)
 {
-    inode_saw(inode, seen);
+    inode_cache_version(inode, seen);
     inode_expire(inode);
     inode->put_ns = fs_now_ns(inode->fs);
 }
@@ -317,7 +317,7 @@ static bool is_redundant_listing(const struct inode *inode, const struct seen *s
 static struct inode *directory_for(struct fs *fs, uint64_t parent, struct slice key,
                                    const struct seen *seen)
 {
-    struct inode *at_dentry = directory_told_at(fs, parent, key), *inode = inode_at(fs, key);
+    struct inode *at_dentry = dir_dentry_get(fs, parent, key), *inode = inode_at(fs, key);
     if (at_dentry && inode_is(at_dentry, seen))
         return at_dentry;
     bool elsewhere = inode && inode->lookups > 0 && inode->told_at.parent != 0;
@@ -359,11 +359,11 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
         inode->seen.kind = seen->kind;
         inode->seen.file = seen->file;
     }
-    inode_name(inode, key);
+    inode_add_name(inode, key);
     if (directory && parent != 0)
-        directory_tell_at(inode, parent, key);
+        dir_dentry_set(inode, parent, key);
     if (!is_redundant_listing(inode, seen))
-        inode_heard(inode, seen);
+        inode_cache_reply(inode, seen);
     return inode;
 }
 
@@ -382,7 +382,7 @@ struct content *inode_content(struct inode *inode)
 
 /* If a directory has two inodes, or two files map to one id, only the first gets the persistent
  * id. */
-void inode_take_node(struct inode *inode)
+void inode_assign_persistent_id(struct inode *inode)
 {
     const struct toystore_op *file = &inode->seen.file;
     uint64_t node = lasting_node(file);
@@ -401,9 +401,10 @@ static void delete_if_unused(struct inode *inode)
     if (inode->busy > 0 || inode->lookups > 0 || inode == fs->root)
         return;
     if (inode->prefix.data && directory_at(fs, inode->prefix) == inode)
-        touch_now(fs, inode->prefix); /* only the inode knows the key of the directory's record */
+        dir_times_put_now(
+            fs, inode->prefix); /* only the inode knows the key of the directory's record */
     unindex_file(inode);
-    inode_forgotten(inode);
+    inode_note_freed(inode);
     LIST_EACH(link, &inode->names)
     {
         struct name *name = container_of(link, struct name, link);
@@ -412,7 +413,7 @@ static void delete_if_unused(struct inode *inode)
         name_free(name);
     }
     unindex_prefix(inode);
-    directory_untell(inode);
+    dir_dentry_clear(inode);
     drop_value(inode);
     seen_free(&inode->seen);
     if (node_lasts(inode->id))

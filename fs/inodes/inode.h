@@ -20,21 +20,21 @@ enum control {
     CONTROL_LOCATE,
     CONTROL_CONFLICTS,
     CONTROL_AT,
-    CONTROL_MOMENT
+    CONTROL_SNAPSHOT
 };
 
 /* The kernel's dentry for a directory: the parent's node id, and a hash of the key. */
-struct told_at {
+struct dir_dentry {
     uint64_t parent, key;
 };
 
-enum { WAYS = 3 };
+enum { PATH_PREFETCH_LOOKUPS = 3 };
 /* The latest lookups in a directory, for path prefetch (inodes/path_prefetch.c). */
-struct way {
-    uint64_t next[WAYS]; /* the nodes found, newest first; 0: none */
-    bool differs;        /* a lookup has missed, or has found a different node */
-    uint64_t asked_ns;   /* time of the last prefetch */
-    uint64_t used_ns;    /* time of the last request for this inode */
+struct path_prefetch {
+    uint64_t next[PATH_PREFETCH_LOOKUPS]; /* the nodes found, newest first; 0: none */
+    bool differs;                         /* a lookup has missed, or has found a different node */
+    uint64_t asked_ns;                    /* time of the last prefetch */
+    uint64_t used_ns;                     /* time of the last request for this inode */
 };
 
 /* The last lookup that found a file. */
@@ -71,26 +71,26 @@ struct inode {
     bool gone;             /* no known name leads to it any more, or it has none yet */
     bool removed;          /* a directory or open file that a search did not find */
     struct seen seen;
-    struct list valued;      /* in fs->inodes->valued, when seen.value is kept */
-    struct content *content; /* open or with unpublished changes; else NULL */
-    uint64_t told;           /* the version whose attributes the kernel has; 0: none */
-    struct told_at told_at;  /* a directory's dentry (inodes/dir_dentry.c) */
-    struct way way;
+    struct list valued;        /* in fs->inodes->valued, when seen.value is kept */
+    struct content *content;   /* open or with unpublished changes; else NULL */
+    uint64_t told;             /* the version whose attributes the kernel has; 0: none */
+    struct dir_dentry told_at; /* a directory's dentry (inodes/dir_dentry.c) */
+    struct path_prefetch way;
     struct found_by found_by;
     bool watched;         /* an inotify or fanotify watch is, or was, on it (changes/watched.c) */
     bool shown;           /* the last lookup at `told_at` returned this inode */
     uint64_t pages;       /* the version in the kernel's page cache; 0: unknown */
     unsigned paged_opens; /* handles that use the page cache */
     unsigned dropping;    /* page cache invalidations in progress */
-    struct twins *twins;  /* copies of the kernel's pages; NULL: none are kept */
-    int64_t times_set_ns; /* when a directory's times were set; earlier changes are ignored */
+    struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
+    int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
     enum control control;
-    uint64_t moment_us;    /* CONTROL_MOMENT: the snapshot's time */
-    bool moment_entered;   /* CONTROL_MOMENT: see fs_moment_enter() */
-    struct locked *locked; /* locks/locks.h; NULL: not locked recently */
-    bool has_mutexes;      /* an LMDB lock file, which processes use as shared memory */
-    bool lock_foreseen;    /* the last read of its lock record found the expected version */
-    uint8_t brief_takes;   /* contended: so many more lock delegations are returned at once */
+    uint64_t moment_us;        /* CONTROL_SNAPSHOT: the snapshot's time */
+    bool moment_entered;       /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
+    struct file_locks *locked; /* locks/locks.h; NULL: not locked recently */
+    bool has_mutexes;          /* an LMDB lock file, which processes use as shared memory */
+    bool lock_foreseen;        /* the last read of its lock record found the expected version */
+    uint8_t brief_takes;       /* contended: so many more lock delegations are returned at once */
 };
 
 /* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
@@ -134,8 +134,9 @@ struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file); /* N
 /* Returns the inode of the file `seen` if `key` is its name, or if it was opened under `key` and a
  * lookup has since found another file there. NULL: there is no such inode. */
 struct inode *inode_named(struct fs *fs, struct slice key, const struct seen *seen);
-struct inode *inode_new(struct fs *fs);    /* returns one reference; it has no name yet */
-void inode_take_node(struct inode *inode); /* assigns a persistent id, before the first lookup */
+struct inode *inode_new(struct fs *fs); /* returns one reference; it has no name yet */
+void inode_assign_persistent_id(
+    struct inode *inode); /* assigns a persistent id, before the first lookup */
 void inode_hold(struct inode *inode);
 void inode_release(struct inode *inode);
 /* Returns the key of the inode's first name; empty for the root, or if it has no name. */
@@ -148,25 +149,25 @@ struct inode *directory_at(struct fs *fs, struct slice prefix);
  * directory_at() then returns this one, which the kernel will not forget during the request. */
 void directory_used(struct inode *inode);
 /* Makes `key` a name of this inode, and of no other. */
-void inode_name(struct inode *inode, struct slice key);
+void inode_add_name(struct inode *inode, struct slice key);
 /* Removes `key` from the inode's names. */
-void inode_unname(struct inode *inode, struct slice key);
+void inode_remove_name(struct inode *inode, struct slice key);
 /* Changes the inode's FILEID. An open file keeps its inode number, because programs compare the
  * results of fstat and stat. */
-void inode_is_file(struct inode *inode, const struct toystore_op *file);
+void inode_set_file_id(struct inode *inode, const struct toystore_op *file);
 
 /* Caches a copy of `seen`. An attributes-only read of the cached version just renews its age. */
-void inode_saw(struct inode *inode, const struct seen *seen);
-/* Like inode_saw(), for a reply from the store. Ignores a reply that may be older than the
- * cache. */
-void inode_heard(struct inode *inode, const struct seen *seen);
-/* Like inode_saw(), for a version that this mount has just put. */
-void inode_put(struct inode *inode, const struct seen *seen);
+void inode_cache_version(struct inode *inode, const struct seen *seen);
+/* Like inode_cache_version(), for a reply from the store. Ignores a reply that may be older than
+ * the cache. */
+void inode_cache_reply(struct inode *inode, const struct seen *seen);
+/* Like inode_cache_version(), for a version that this mount has just put. */
+void inode_cache_own_put(struct inode *inode, const struct seen *seen);
 bool inode_fresh(const struct inode *inode); /* is the cached version still valid? */
 void inode_expire(struct inode *inode);      /* marks the cached version as expired */
 /* Returns true if the inode is unlinked. A directory without a name may have been renamed by
  * another mount, so it counts only after a search has failed. */
-static inline bool inode_nowhere(const struct inode *inode)
+static inline bool inode_is_unlinked(const struct inode *inode)
 {
     return inode->gone && (inode->removed || inode->seen.kind != TOYSTORE_DIRECTORY);
 }
@@ -179,37 +180,39 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
 struct content *inode_content(struct inode *inode);
 
 /* ---- inodes/rename_pin.c ---- */
-/* Pins the inode for a rename and stores a reference in `*ret`, until inode_let_name(). Does
+/* Pins the inode for a rename and stores a reference in `*ret`, until rename_unpin(). Does
  * nothing if `*ret` is already set, or if `inode` is NULL or a directory. */
-void inode_hold_name(struct inode **ret, struct inode *inode);
-void inode_let_name(struct inode **held);
+void rename_pin(struct inode **ret, struct inode *inode);
+void rename_unpin(struct inode **held);
 /* If a rename has pinned the inode, schedules `again` in 1 ms and returns true. `inode` may be
  * NULL. */
-bool inode_wait_moved(const struct inode *inode, void (*again)(void *arg), void *arg);
+bool rename_pin_wait(const struct inode *inode, void (*again)(void *arg), void *arg);
 
 /* ---- inodes/open_state.c ---- */
 /* Returns true if the loaded content takes precedence over the store: it has unpublished changes,
  * is being published, or has lost its name. */
-bool inode_ahead(const struct inode *inode);
+bool inode_has_local_state(const struct inode *inode);
 /* Switches an open file to the newest version, `seen`. Unless that version only appends, the switch
  * requires that no reader is in the middle of the old one, because the kernel has read ahead.
  * `done` may run synchronously. An error changes nothing. */
-void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(void *arg, int error),
-                  void *arg);
+void inode_switch_version(struct inode *inode, const struct seen *seen,
+                          void (*done)(void *arg, int error), void *arg);
 void inode_published(struct inode *inode); /* call after its content was published */
-void inode_changed(struct inode *inode, int64_t ctime_ns); /* call after its names have changed */
+void inode_names_changed(struct inode *inode,
+                         int64_t ctime_ns); /* call after its names have changed */
 
 /* ---- inodes/kernel_cache.c ---- */
 uint64_t inode_stored(const struct inode *inode); /* bytes that it occupies in the store */
 void inode_stat(const struct inode *inode, struct stat *attr);
 /* Like inode_stat(), for a reply to the kernel, which caches attributes briefly. Records the
- * version for inode_untell(). */
-void inode_tell(struct inode *inode, struct stat *attr);
-/* Like inode_tell(), for a request that arrived at `asked_ns` and may have raced with an unlink. */
-void inode_tell_since(struct inode *inode, uint64_t asked_ns, struct stat *attr);
+ * version for inode_invalidate_attr(). */
+void inode_reply_attr(struct inode *inode, struct stat *attr);
+/* Like inode_reply_attr(), for a request that arrived at `asked_ns` and may have raced with an
+ * unlink. */
+void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr);
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg); /* counts a lookup */
 /* Invalidates the kernel's cached attributes if they are not those of the current version. */
-void inode_untell(struct inode *inode);
+void inode_invalidate_attr(struct inode *inode);
 /* Invalidates a range of the kernel's page cache (size 0: to the end). Calls `done` (may be NULL)
  * when the pages are gone, possibly synchronously. */
 void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
@@ -220,55 +223,58 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 /* ---- inodes/page_diff.c: page copies, so that writeback stores only the changed bytes ---- */
 /* Starts keeping page copies, until the file is closed. Returns true if this call started it; the
  * kernel's present pages are then invalidated. */
-bool twins_begin(struct inode *inode);
-void twins_end(struct inode *inode);
+bool page_diff_begin(struct inode *inode);
+void page_diff_end(struct inode *inode);
 /* These three record the bytes that the kernel's pages now hold. */
-void twins_read(struct inode *inode, uint64_t offset, const struct iovec *iov, size_t count);
-void twins_written(struct inode *inode, uint64_t offset, struct slice bytes);
-void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end);
+void page_diff_note_read(struct inode *inode, uint64_t offset, const struct iovec *iov,
+                         size_t count);
+void page_diff_note_write(struct inode *inode, uint64_t offset, struct slice bytes);
+void page_diff_note_zeroed(struct inode *inode, uint64_t first, uint64_t end);
 /* Like content_write(), but skips the bytes that equal the page's copy. */
-void twins_write_back(struct inode *inode, uint64_t offset, struct slice bytes);
+void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes);
 
 /* ---- inodes/revalidate.c ---- */
 /* Reads the inode from the store, under any name that still leads to it: another mount may have
  * renamed it, or removed a hard link. Errors: -ENOENT if no name is left; -ESTALE if the name now
  * refers to another file (both mark a directory as `removed`); -EBUSY if other mounts rename a
  * directory faster than it can be found. */
-void inode_look(struct inode *inode, look_done_fn *done, void *arg);
-/* Like inode_look(), but reads only the attributes, with glance(). */
-void inode_glance(struct inode *inode, unsigned deadline_ms, look_done_fn *done, void *arg);
+void inode_revalidate(struct inode *inode, dentry_read_done_fn *done, void *arg);
+/* Like inode_revalidate(), but reads only the attributes, with dentry_stat(). */
+void inode_revalidate_attr(struct inode *inode, unsigned deadline_ms, dentry_read_done_fn *done,
+                           void *arg);
 /* Returns true for an open file that has lost all names known to this mount, but may have
  * others. */
-bool inode_is_sought(const struct inode *inode);
+bool inode_needs_search(const struct inode *inode);
 
 /* ---- inodes/path_prefetch.c ---- */
 /* Records a lookup in the directory. `found` is NULL if the name did not exist. */
-void way_taken(struct inode *directory, const struct inode *found);
+void path_prefetch_record(struct inode *directory, const struct inode *found);
 /* Call at each request for the inode. Prefetches the lookups that followed it before, if their
  * leases have expired. */
-void way_ahead(struct inode *inode);
+void path_prefetch_start(struct inode *inode);
 
 /* ---- inodes/dir_dentry.c: directories, by kernel dentry (parent node and key) ---- */
 /* Returns the directory that the kernel last got for this dentry; NULL if none. */
-struct inode *directory_told_at(struct fs *fs, uint64_t parent, struct slice key);
+struct inode *dir_dentry_get(struct fs *fs, uint64_t parent, struct slice key);
 /* Records the directory's dentry, at its first lookup or after a rename by the kernel. */
-void directory_tell_at(struct inode *inode, uint64_t parent, struct slice key);
-void directory_untell(struct inode *inode); /* the kernel has forgotten the directory */
+void dir_dentry_set(struct inode *inode, uint64_t parent, struct slice key);
+void dir_dentry_clear(struct inode *inode); /* the kernel has forgotten the directory */
 /* Records the result of a lookup of this dentry. `found` is NULL if it was not a directory. */
-void directory_looked(struct fs *fs, uint64_t parent, struct slice key, const struct inode *found);
+void dir_dentry_note_lookup(struct fs *fs, uint64_t parent, struct slice key,
+                            const struct inode *found);
 /* Returns the node of the directory that the kernel now has at this dentry; 0 if none. */
-uint64_t directory_shown_at(struct fs *fs, uint64_t parent, struct slice key);
+uint64_t dir_dentry_current_node(struct fs *fs, uint64_t parent, struct slice key);
 /* Returns true if `seen`, which is about to be removed or replaced, is not the directory `node`.
  * The kernel would then mark the wrong directory as dead. */
-bool directory_mistaken(struct fs *fs, uint64_t node, const struct seen *seen);
+bool dir_dentry_is_stale(struct fs *fs, uint64_t node, const struct seen *seen);
 
 /* ---- inodes/evict.c ---- */
 /* Counts a lookup that returns the inode to the kernel. The first one may change `inode->id`. */
-void inode_told(struct inode *inode);
+void inode_count_lookup(struct inode *inode);
 /* Asks the kernel, asynchronously, to drop the dentries of a file. */
 void inode_forget_names(const struct inode *inode);
 void inode_forget_name(const struct inode *inode, struct slice key); /* drops one dentry */
-void inode_forgotten(struct inode *inode);                           /* call before freeing it */
+void inode_note_freed(struct inode *inode);                          /* call before freeing it */
 /* Returns true if dropping a dentry with this name could unmount a file system at or below it. */
 bool name_mounted(const struct fs *fs, struct slice name);
 
@@ -282,24 +288,25 @@ void inode_change(struct inode *inode, const struct change *changes, size_t coun
 /* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
 /* Schedules an update of the directory's times, because an entry was created or removed at `at_ns`.
  * `known_ns` is the directory's present time; 0 if unknown. */
-void touch_directory(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns);
+void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns);
 /* Returns the stored time `known_ns`, adjusted for a pending local update. */
-int64_t directory_time(struct fs *fs, struct slice directory, int64_t known_ns);
+int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns);
 /* Discards the pending update, because a program sets the times explicitly. Calls `done` when no
  * put of the times is in flight, possibly synchronously. */
-void untouch_directory(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg);
 /* Restarts the delay of the pending update, whose put would conflict with the directory's removal.
- * Calls `done` when no put is in flight. If the directory stays, touch_now() ends the delay. */
-void touch_put_off(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
-                   void *arg);
-void touch_now(struct fs *fs, struct slice directory);
+ * Calls `done` when no put is in flight. If the directory stays, dir_times_put_now() ends the
+ * delay. */
+void dir_times_postpone(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                        void *arg);
+void dir_times_put_now(struct fs *fs, struct slice directory);
 /* Puts the pending update now, durably. Calls `done` when no put is in flight, possibly
  * synchronously. */
-void touch_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
-                void *arg);
-void touches_flush(struct fs *fs); /* puts all pending updates now */
-void touches_free(struct fs *fs);
+void dir_times_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                    void *arg);
+void dir_times_flush(struct fs *fs); /* puts all pending updates now */
+void dir_times_free(struct fs *fs);
 
 /* ---- inodes/parent.c: effects of an entry on its directory, and the reverse ---- */
 /* Records in the parent directory that the entry `key` changed at `at_ns`. */
@@ -357,15 +364,15 @@ static inline bool handle_writable(const struct handle *handle)
 /* Returns the result of an operation on the handle: `error`, or else a background failure that was
  * not yet reported to it. A handle that has not written gets such a failure only if `whole` is set,
  * as for fsync, which covers the whole file. `handle` may be NULL. */
-int handle_ends(const struct handle *handle, int error, bool whole);
-/* Like handle_ends(), but called before an operation; -EIO after a lost lock. If a chunk could not
- * be stored, this discards the unpublished changes. */
+int handle_result(const struct handle *handle, int error, bool whole);
+/* Like handle_result(), but called before an operation; -EIO after a lost lock. If a chunk could
+ * not be stored, this discards the unpublished changes. */
 int handle_failure(const struct handle *handle);
 /* If `error` is negative, marks all failures so far as reported to the handle. Returns `error`.
  * Call it for a write or fsync, but not for FLUSH: a child process closes its inherited descriptors
  * at exec and exit without checking the result. */
-int handle_told(struct handle *handle, int error);
-bool handle_closes(const struct handle *handle); /* does its FLUSH or RELEASE publish? */
+int handle_mark_reported(struct handle *handle, int error);
+bool handle_close_publishes(const struct handle *handle); /* does its FLUSH or RELEASE publish? */
 
 /* ---- dir_recreate.c ---- */
 /* Call after creating `key`: checks that its parent exists, and recreates it otherwise. Calls

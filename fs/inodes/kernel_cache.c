@@ -48,12 +48,12 @@ void inode_stat(const struct inode *inode, struct stat *attr)
     const struct toystore_attributes *from =
         content ? &content->view.attributes : &inode->seen.attributes;
     int64_t mtime_ns = from->mtime_ns, ctime_ns = from->ctime_ns;
-    if (S_ISDIR(from->mode) && !inode_nowhere(inode)) {
-        mtime_ns = directory_time(inode->fs, inode_prefix(inode), mtime_ns);
-        ctime_ns = directory_time(inode->fs, inode_prefix(inode), ctime_ns);
+    if (S_ISDIR(from->mode) && !inode_is_unlinked(inode)) {
+        mtime_ns = dir_times_effective(inode->fs, inode_prefix(inode), mtime_ns);
+        ctime_ns = dir_times_effective(inode->fs, inode_prefix(inode), ctime_ns);
     }
     unsigned links = inode->seen.links;
-    if (links == 0 && !inode_nowhere(inode))
+    if (links == 0 && !inode_is_unlinked(inode))
         links = 1;
     *attr = (struct stat){
         .st_ino = number_of(inode),
@@ -81,7 +81,7 @@ static uint64_t version_of(const struct inode *inode)
                                  : hash64(slice_of(ops, sizeof ops)) | 1;
 }
 
-void inode_tell(struct inode *inode, struct stat *attr)
+void inode_reply_attr(struct inode *inode, struct stat *attr)
 {
     inode_stat(inode, attr);
     inode->told = version_of(inode);
@@ -90,16 +90,16 @@ void inode_tell(struct inode *inode, struct stat *attr)
 /* The kernel decrements its link count when the unlinking thread gets the reply, and refuses link()
  * at zero. So a request from before the reply gets the old count; if its own reply comes after the
  * decrement, the kernel ignores it. */
-void inode_tell_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
+void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
 {
-    inode_tell(inode, attr);
+    inode_reply_attr(inode, attr);
     if (asked_ns < inode->unlinked_ns)
         attr->st_nlink = inode->links_before;
 }
 
 /* The age of the reply does not matter: the kernel's timeout starts when the calling thread runs
  * again. */
-void inode_untell(struct inode *inode)
+void inode_invalidate_attr(struct inode *inode)
 {
     struct fs *fs = inode->fs;
     if (inode->told != 0 && inode->told != version_of(inode) && fs->config.invalidate)
@@ -152,8 +152,8 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg)
 {
-    inode_told(inode);
+    inode_count_lookup(inode);
     struct fs_answer answer = {.node = inode->id};
-    inode_tell(inode, &answer.attr);
+    inode_reply_attr(inode, &answer.attr);
     done(arg, &answer);
 }

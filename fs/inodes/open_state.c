@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-bool inode_ahead(const struct inode *inode)
+bool inode_has_local_state(const struct inode *inode)
 {
     const struct content *content = inode->content;
     return content && content->loaded &&
@@ -24,7 +24,7 @@ static void follow_on_read(void *arg, int error, const struct seen *seen)
 {
     struct follow_op *op = arg;
     if (error == 0)
-        inode_follow(op->inode, seen, op->done, op->arg);
+        inode_switch_version(op->inode, seen, op->done, op->arg);
     else
         op->done(op->arg, error);
     inode_release(op->inode);
@@ -36,15 +36,15 @@ static void follow_read_value(struct inode *inode, void (*done)(void *arg, int e
     struct follow_op *op = base_alloc(sizeof *op);
     *op = (struct follow_op){inode, done, arg};
     inode_hold(inode);
-    inode_look(inode, follow_on_read, op);
+    inode_revalidate(inode, follow_on_read, op);
 }
 
-void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(void *arg, int error),
-                  void *arg)
+void inode_switch_version(struct inode *inode, const struct seen *seen,
+                          void (*done)(void *arg, int error), void *arg)
 {
     struct content *content = inode->content;
-    if (content == NULL || !content->loaded || inode_ahead(inode) || !kind_is_file(seen->kind) ||
-        content_matches(content, seen)) {
+    if (content == NULL || !content->loaded || inode_has_local_state(inode) ||
+        !kind_is_file(seen->kind) || content_matches(content, seen)) {
         done(arg, 0);
         return;
     }
@@ -54,7 +54,7 @@ void inode_follow(struct inode *inode, const struct seen *seen, void (*done)(voi
     }
     uint64_t idle_ns = fs_now_ns(inode->fs) - content->read_ns;
     bool being_read = content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull;
-    content_renew(content, seen, being_read, done, arg);
+    content_revalidate(content, seen, being_read, done, arg);
 }
 
 /* Caches the published version in the inode, so that the next lookup of an inline file need not
@@ -79,7 +79,7 @@ static void cache_published(struct inode *inode)
         seen.value = blob_new(attributes->size);
         extent_map_copy_bytes(&base->image.extents, 0, seen.value->data, attributes->size);
     }
-    inode_put(inode, &seen);
+    inode_cache_own_put(inode, &seen);
     blob_unref(&seen.value);
 }
 
@@ -91,7 +91,7 @@ void inode_published(struct inode *inode)
     inode_expire(inode);
 }
 
-void inode_changed(struct inode *inode, int64_t ctime_ns)
+void inode_names_changed(struct inode *inode, int64_t ctime_ns)
 {
     struct content *content = inode->content;
     inode->seen.attributes.ctime_ns = ctime_ns;

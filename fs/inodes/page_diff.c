@@ -12,7 +12,7 @@
 
 enum { TWIN_SIZE = 4096, TWINS_MAX = 8192, RUNS_MAX = 64, GAP_MAX = 15 };
 
-struct twins {
+struct page_diff {
     struct map pages;    /* twins, by page number */
     struct map evicting; /* twins of pages that the kernel is dropping */
 };
@@ -25,7 +25,7 @@ static void free_pages(struct map *pages)
     *pages = (struct map){0};
 }
 
-bool twins_begin(struct inode *inode)
+bool page_diff_begin(struct inode *inode)
 {
     if (inode->twins || inode->content == NULL)
         return false;
@@ -34,7 +34,7 @@ bool twins_begin(struct inode *inode)
     return true;
 }
 
-void twins_end(struct inode *inode)
+void page_diff_end(struct inode *inode)
 {
     if (inode->twins == NULL)
         return;
@@ -56,7 +56,7 @@ static void zero_pages(struct map *pages, uint64_t first, uint64_t end)
     }
 }
 
-void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end)
+void page_diff_note_zeroed(struct inode *inode, uint64_t first, uint64_t end)
 {
     if (inode->twins == NULL)
         return;
@@ -64,7 +64,7 @@ void twins_zeroed(struct inode *inode, uint64_t first, uint64_t end)
     zero_pages(&inode->twins->evicting, first, end);
 }
 
-static uint8_t *twin_of(const struct twins *twins, uint64_t page)
+static uint8_t *twin_of(const struct page_diff *twins, uint64_t page)
 {
     uint8_t *twin = map_get(&twins->pages, slice_of(&page, sizeof page));
     return twin ? twin : map_get(&twins->evicting, slice_of(&page, sizeof page));
@@ -72,7 +72,7 @@ static uint8_t *twin_of(const struct twins *twins, uint64_t page)
 
 /* Returns the twin of a page that the kernel receives anew, creating it if needed. The twin
  * outlives an invalidation in progress, because the page may too. */
-static uint8_t *twin_get_or_create(struct twins *twins, uint64_t page)
+static uint8_t *twin_get_or_create(struct page_diff *twins, uint64_t page)
 {
     struct slice key = slice_of(&page, sizeof page);
     uint8_t *twin = map_get(&twins->pages, key);
@@ -95,7 +95,7 @@ static void evict_on_pages_dropped(void *arg)
 
 static void evict_if_full(struct inode *inode)
 {
-    struct twins *twins = inode->twins;
+    struct page_diff *twins = inode->twins;
     if (twins->pages.count < TWINS_MAX || twins->evicting.count > 0)
         return;
     twins->evicting = twins->pages;
@@ -116,7 +116,7 @@ static struct slice slice_after(struct slice bytes, struct slice part)
 
 /* Copies `bytes` into the twins. The kernel caches every page that it reads but only whole pages
  * that it writes, so a partial write updates existing twins only. */
-static void update_twins(struct twins *twins, uint64_t offset, struct slice bytes, bool read)
+static void update_twins(struct page_diff *twins, uint64_t offset, struct slice bytes, bool read)
 {
     while (bytes.size > 0) {
         struct slice part = in_one_page(offset, bytes);
@@ -130,7 +130,8 @@ static void update_twins(struct twins *twins, uint64_t offset, struct slice byte
     }
 }
 
-void twins_read(struct inode *inode, uint64_t offset, const struct iovec *iov, size_t count)
+void page_diff_note_read(struct inode *inode, uint64_t offset, const struct iovec *iov,
+                         size_t count)
 {
     if (inode->twins == NULL)
         return;
@@ -144,7 +145,7 @@ void twins_read(struct inode *inode, uint64_t offset, const struct iovec *iov, s
         memset(last + used, 0, TWIN_SIZE - used);
 }
 
-void twins_written(struct inode *inode, uint64_t offset, struct slice bytes)
+void page_diff_note_write(struct inode *inode, uint64_t offset, struct slice bytes)
 {
     if (inode->twins == NULL)
         return;
@@ -179,7 +180,7 @@ static void write_differences(struct content *content, uint64_t offset, struct s
     }
 }
 
-void twins_write_back(struct inode *inode, uint64_t offset, struct slice bytes)
+void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes)
 {
     while (bytes.size > 0) {
         struct slice part = inode->twins ? in_one_page(offset, bytes) : bytes;

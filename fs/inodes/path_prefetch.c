@@ -11,14 +11,14 @@ static bool lease_expired(uint64_t since_ns, uint64_t now_ns)
     return now_ns - since_ns > REMEMBERED_MS * 1000000ull;
 }
 
-void way_taken(struct inode *directory, const struct inode *found)
+void path_prefetch_record(struct inode *directory, const struct inode *found)
 {
-    struct way *way = &directory->way;
+    struct path_prefetch *way = &directory->way;
     way->differs = way->differs || found == NULL || (way->next[0] && way->next[0] != found->id);
     if (found == NULL)
         return;
     size_t at = 0;
-    while (at < WAYS - 1 && way->next[at] != found->id)
+    while (at < PATH_PREFETCH_LOOKUPS - 1 && way->next[at] != found->id)
         at++;
     memmove(way->next + 1, way->next, at * sizeof *way->next);
     way->next[0] = found->id;
@@ -27,13 +27,13 @@ void way_taken(struct inode *directory, const struct inode *found)
 /* Prefetches the listing of an idle directory in which several names were looked up, because the
  * next lookups will probably be for other names. For a directory in use, the node decides by itself
  * when to list (core/lease/dir_cache.h). */
-static void prefetch_listing(struct inode *directory, uint64_t now_ns)
+static void prefetch_listing_if_due(struct inode *directory, uint64_t now_ns)
 {
-    struct way *way = &directory->way;
+    struct path_prefetch *way = &directory->way;
     if (!way->differs || !lease_expired(way->used_ns, now_ns))
         return;
     way->differs = false;
-    ahead_names(directory->fs, inode_prefix(directory));
+    prefetch_listing(directory->fs, inode_prefix(directory));
 }
 
 /* Returns the directory's remembered lookup `which` if it is worth prefetching, or NULL. A file
@@ -56,23 +56,24 @@ static void prefetch_below(struct inode *inode, uint64_t now_ns)
     while (count > 0) {
         struct inode *at = stack[--count];
         if (at->seen.kind == TOYSTORE_REFERENCE)
-            ahead_record(at->fs, &at->seen.file);
+            prefetch_file_record(at->fs, &at->seen.file);
         if (at->seen.kind != TOYSTORE_DIRECTORY)
             continue;
-        for (size_t which = WAYS; which-- > 0;) {
+        for (size_t which = PATH_PREFETCH_LOOKUPS; which-- > 0;) {
             struct inode *next = next_to_prefetch(at, which, now_ns);
             if (next == NULL || steps + which >= STEPS_MAX)
                 continue;
-            ahead_name(at->fs, inode_key(next)); /* before the listing, or it would wait for that */
+            prefetch_entry(at->fs,
+                           inode_key(next)); /* before the listing, or it would wait for that */
             next->way.asked_ns = now_ns;
             stack[count++] = next;
             steps++;
         }
-        prefetch_listing(at, now_ns);
+        prefetch_listing_if_due(at, now_ns);
     }
 }
 
-void way_ahead(struct inode *inode)
+void path_prefetch_start(struct inode *inode)
 {
     uint64_t now_ns = fs_now_ns(inode->fs);
     if (!inode->control && !inode->fs->config.asks_always &&

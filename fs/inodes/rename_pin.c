@@ -12,7 +12,7 @@ static void update_content_flag(const struct inode *inode)
         inode->content->moving = inode->moving > 0;
 }
 
-void inode_hold_name(struct inode **ret, struct inode *inode)
+void rename_pin(struct inode **ret, struct inode *inode)
 {
     if (*ret || inode == NULL || inode->seen.kind == TOYSTORE_DIRECTORY)
         return;
@@ -22,7 +22,7 @@ void inode_hold_name(struct inode **ret, struct inode *inode)
     update_content_flag(inode);
 }
 
-void inode_let_name(struct inode **held)
+void rename_unpin(struct inode **held)
 {
     struct inode *inode = *held;
     if (inode == NULL)
@@ -33,7 +33,7 @@ void inode_let_name(struct inode **held)
     inode_release(inode);
 }
 
-bool inode_wait_moved(const struct inode *inode, void (*again)(void *arg), void *arg)
+bool rename_pin_wait(const struct inode *inode, void (*again)(void *arg), void *arg)
 {
     if (inode == NULL || inode->moving == 0)
         return false;

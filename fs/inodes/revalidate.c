@@ -17,7 +17,7 @@ struct revalidation {
     struct toystore_op location_version; /* version of the location record that was last followed */
     uint64_t key, named_ns; /* hash of the key being read, and inode->named_ns at that time */
     int error;
-    look_done_fn *done;
+    dentry_read_done_fn *done;
     void *arg;
 };
 
@@ -49,11 +49,11 @@ static void revalidate_on_location(void *arg, int error, struct slice key,
         return;
     }
     op->location_version = *version;
-    inode_name(op->inode, key);
+    inode_add_name(op->inode, key);
     revalidate_read(op);
 }
 
-bool inode_is_sought(const struct inode *inode)
+bool inode_needs_search(const struct inode *inode)
 {
     const struct content *content = inode->content;
     return inode->gone && !inode->removed && !inode->seen.sibling && content &&
@@ -65,10 +65,10 @@ bool inode_is_sought(const struct inode *inode)
 static void adopt_found_name(struct inode *inode, struct slice key)
 {
     const struct inode *other = inode_at(inode->fs, key);
-    if (key.size == 0 || !inode_is_sought(inode) || (other && other->content))
+    if (key.size == 0 || !inode_needs_search(inode) || (other && other->content))
         return;
-    inode_name(inode, key);
-    if (!inode_ahead(inode))
+    inode_add_name(inode, key);
+    if (!inode_has_local_state(inode))
         content_rename(inode->content, inode_key(inode)); /* `key` may have been its old one */
 }
 
@@ -85,11 +85,11 @@ static void revalidate_on_search(void *arg, int error, struct slice key, const s
 static void revalidate_search(struct revalidation *op, int error)
 {
     const struct inode *inode = op->inode;
-    unsigned how = op->brief ? SEEK_BRIEF : 0;
+    unsigned how = op->brief ? FIND_BRIEF : 0;
     if (!inode->content->base.reference)
-        how |= SEEK_BESIDE;
+        how |= FIND_IN_DIRECTORY;
     op->error = error;
-    seek(inode->fs, &inode->seen.file, inode_key(inode), how, revalidate_on_search, op);
+    find_by_id(inode->fs, &inode->seen.file, inode_key(inode), how, revalidate_on_search, op);
 }
 
 /* Repeats the read and returns true if a local rename is in progress or the inode's name has
@@ -97,7 +97,7 @@ static void revalidate_search(struct revalidation *op, int error)
 static bool revalidate_retry_if_renamed(struct revalidation *op)
 {
     const struct inode *inode = op->inode;
-    if (inode_wait_moved(inode, revalidate_read, op))
+    if (rename_pin_wait(inode, revalidate_read, op))
         return true;
     if (op->key == hash64(inode_key(inode)) && op->named_ns == inode->named_ns)
         return false;
@@ -115,18 +115,18 @@ static void revalidate_on_entry(void *arg, int error, const struct seen *seen)
     if (!root && (error == -ENOENT || error == -ESTALE)) {
         if (revalidate_retry_if_renamed(op))
             return;
-        inode_unname(inode, inode_key(inode));
+        inode_remove_name(inode, inode_key(inode));
         if (!inode->gone) { /* it has another name */
             revalidate_read(op);
             return;
         }
-        if (inode_is_sought(inode)) {
+        if (inode_needs_search(inode)) {
             revalidate_search(op, error);
             return;
         }
         if (inode->seen.kind == TOYSTORE_DIRECTORY && ++op->location_reads < LOCATION_READS_MAX) {
             op->error = error;
-            home_of(inode->fs, &inode->seen.file, revalidate_on_location, op);
+            dir_location_read(inode->fs, &inode->seen.file, revalidate_on_location, op);
             return;
         }
         if (inode->seen.kind == TOYSTORE_DIRECTORY)
@@ -134,7 +134,7 @@ static void revalidate_on_entry(void *arg, int error, const struct seen *seen)
     } else if (error == 0 && inode->gone && inode->seen.kind != TOYSTORE_DIRECTORY) {
         adopt_found_name(inode, inode_key(inode));
     } else if (error == 0 && inode->gone) {
-        inode_name(inode, inode_key(inode)); /* the directory is back at its old name */
+        inode_add_name(inode, inode_key(inode)); /* the directory is back at its old name */
     }
     revalidate_finish(op, error, seen);
 }
@@ -146,12 +146,13 @@ static void revalidate_read(void *arg)
     op->key = hash64(inode_key(inode));
     op->named_ns = inode->named_ns;
     if (op->brief)
-        glance(inode->fs, inode_key(inode), op->deadline_ms, revalidate_on_entry, op);
+        dentry_stat(inode->fs, inode_key(inode), op->deadline_ms, revalidate_on_entry, op);
     else
-        look(inode->fs, inode_key(inode), revalidate_on_entry, op);
+        dentry_read(inode->fs, inode_key(inode), revalidate_on_entry, op);
 }
 
-static struct revalidation *revalidation_new(struct inode *inode, look_done_fn *done, void *arg)
+static struct revalidation *revalidation_new(struct inode *inode, dentry_read_done_fn *done,
+                                             void *arg)
 {
     struct revalidation *op = base_alloc(sizeof *op);
     *op = (struct revalidation){.inode = inode, .done = done, .arg = arg};
@@ -159,12 +160,13 @@ static struct revalidation *revalidation_new(struct inode *inode, look_done_fn *
     return op;
 }
 
-void inode_look(struct inode *inode, look_done_fn *done, void *arg)
+void inode_revalidate(struct inode *inode, dentry_read_done_fn *done, void *arg)
 {
     revalidate_read(revalidation_new(inode, done, arg));
 }
 
-void inode_glance(struct inode *inode, unsigned deadline_ms, look_done_fn *done, void *arg)
+void inode_revalidate_attr(struct inode *inode, unsigned deadline_ms, dentry_read_done_fn *done,
+                           void *arg)
 {
     struct revalidation *op = revalidation_new(inode, done, arg);
     op->brief = true;

@@ -55,7 +55,7 @@ static void second_listed(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK && is_needed(look_again, result))
         parent_check(look_again->fs, look_again->key, NULL, NULL);
     else if (result->status == TOYSTORE_OK && look_again->directory)
-        home_forget(look_again->fs, &look_again->directory->seen.file);
+        dir_location_delete(look_again->fs, &look_again->directory->seen.file);
     second_free(look_again);
 }
 
@@ -83,7 +83,7 @@ void second_look(struct fs *fs, struct slice directory)
     if (look_again->directory)
         inode_hold(look_again->directory);
     look_again->removed_ns = fs_wall_ns(fs);
-    look_again->may_be_reused = !places_move(fs);
+    look_again->may_be_reused = !dir_renames_supported(fs);
     list_push_back(&fs->inodes->second_looks, &look_again->link);
     look_again->timer =
         fs->face.after(fs->face.arg, fs->config.timeout_ms + LATER_MS, second_due, look_again);

@@ -30,7 +30,7 @@ void inodes_new(struct fs *fs)
 void inodes_free(struct fs *fs)
 {
     struct inodes *inodes = fs->inodes;
-    touches_free(fs); /* first, or freeing a directory would put its times */
+    dir_times_free(fs); /* first, or freeing a directory would put its times */
     for (size_t i = 0; i < inodes->handles.capacity; i++)
         if (inodes->handles.objects[i])
             handle_free(fs, inodes->handles.objects[i]);

@@ -66,7 +66,7 @@ static struct slice entries_of(struct lookup *lookup, const struct toystore_vers
     if (seen.kind != TOYSTORE_DIRECTORY)
         return lookup->path;
     seen.value = lookup->value = blob_copy(slice_from(version->value));
-    return place_prefix(&seen, lookup->path, &lookup->room);
+    return dir_prefix_of(&seen, lookup->path, &lookup->room);
 }
 
 static void got_file(void *arg, const struct toystore_result *result)
@@ -128,7 +128,7 @@ void conflicts_lookup(struct fs *fs, struct inode *parent, const char *name, fs_
     lookup->name = base_string(slice_str(name));
     inode_hold(parent);
     if (path_of(parent).size > 0)
-        look(fs, key, sibling_seen, lookup);
+        dentry_read(fs, key, sibling_seen, lookup);
     else
         look_at_file(lookup);
 }

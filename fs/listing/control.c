@@ -20,7 +20,7 @@ struct inode *control_make(struct fs *fs, struct slice key, enum control control
         return inode;
     }
     inode = inode_new(fs);
-    inode_name(inode, key);
+    inode_add_name(inode, key);
     int64_t now_ns = fs_wall_ns(fs);
     inode->control = control;
     inode->seen.kind = S_ISDIR(mode) ? TOYSTORE_DIRECTORY : TOYSTORE_FILE;

@@ -80,7 +80,7 @@ static void records_ahead(struct dir *dir, const struct dir_entry *entry)
     for (; at < dir->count && asked < RECORDS_AHEAD; at++) {
         if (dir->entries[at].seen.kind != TOYSTORE_REFERENCE)
             continue;
-        ahead_record(dir->inode->fs, &dir->entries[at].seen.file);
+        prefetch_file_record(dir->inode->fs, &dir->entries[at].seen.file);
         asked++;
     }
     dir->ahead = at;
@@ -105,7 +105,7 @@ static bool seen_just_now(const struct inode *inode, uint32_t pid)
 
 struct inode *dirs_lookup(struct inode *directory, struct slice key, uint32_t pid)
 {
-    struct inode *inode = directory_told_at(directory->fs, directory->id, key);
+    struct inode *inode = dir_dentry_get(directory->fs, directory->id, key);
     struct dir *dir = read_by(directory, pid);
     if (dir) {
         char *name = base_string(key_last_of(key));

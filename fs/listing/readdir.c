@@ -92,12 +92,12 @@ static bool readdir_answer_one(struct listing *listing, struct handle *handle,
     if (inode) {
         entry.node = inode->id;
         entry.valid_us = TOLD_US;
-        inode_tell(inode, &entry.attr);
+        inode_reply_attr(inode, &entry.attr);
     }
     bool taken = listing->entry(listing->arg, from->name, &entry, from->cookie);
     if (inode) {
         if (taken)
-            inode_told(inode);
+            inode_count_lookup(inode);
         inode_release(inode);
     }
     return taken;
@@ -192,7 +192,7 @@ static bool waits_for_rename(struct listing *listing, const struct dir *dir)
             name_join(inode_prefix(dir->inode), slice_str(dir->entries[i].name), &key) < 0)
             continue;
         listing->renames++;
-        moving_settle(listing->fs, key, readdir_settled, listing);
+        rename_intent_resolve(listing->fs, key, readdir_settled, listing);
         slice_free(key);
         return true;
     }
@@ -321,7 +321,7 @@ void fs_readdir(struct fs *fs, uint64_t id, uint64_t offset, unsigned plus, fs_e
         return;
     }
     if (handle->inode->control == CONTROL_AT) {
-        moments_readdir(handle, offset, from_begin, entry, done, arg);
+        snapshots_readdir(handle, offset, from_begin, entry, done, arg);
         return;
     }
     if (handle->inode->control && handle->inode->control != CONTROL_CONFLICTS) {

@@ -114,10 +114,11 @@ static void lookup_on_list(struct moments_call *request, const char *list)
         return;
     }
     if (inode && (inode->moment_us != request->found_us || inode->removed))
-        inode_unname(inode, request->key); /* its users stay with the snapshot that they entered */
-    inode = control_make(fs, request->key, CONTROL_MOMENT, S_IFDIR | 0555);
+        inode_remove_name(inode,
+                          request->key); /* its users stay with the snapshot that they entered */
+    inode = control_make(fs, request->key, CONTROL_SNAPSHOT, S_IFDIR | 0555);
     inode->moment_us = request->found_us;
-    inode_told(inode);
+    inode_count_lookup(inode);
     /* The real attributes are those of the snapshot's root. */
     struct fs_answer answer = {.node = inode->id, .unsure = true};
     inode_stat(inode, &answer.attr);
@@ -125,7 +126,7 @@ static void lookup_on_list(struct moments_call *request, const char *list)
     inode_release(inode);
 }
 
-void moments_lookup(struct inode *directory, const char *name, fs_done_fn *done, void *arg)
+void snapshots_lookup(struct inode *directory, const char *name, fs_done_fn *done, void *arg)
 {
     struct moments_call request = {directory, lookup_on_list, .done = done, .arg = arg};
     int error = name_join(inode_key(directory), slice_str(name), &request.key);
@@ -167,8 +168,8 @@ static void readdir_on_list(struct moments_call *request, const char *list)
     answer_ok(request->done, request->arg);
 }
 
-void moments_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,
-                     fs_done_fn *done, void *arg)
+void snapshots_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,
+                       fs_done_fn *done, void *arg)
 {
     struct moments_call request = {handle->inode,    readdir_on_list, .handle = handle->id,
                                    .offset = offset, .entry = entry,  .done = done,
@@ -181,13 +182,13 @@ void moments_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entr
 
 /* ---- the top of a snapshot, for the mount ---- */
 
-uint64_t fs_moment(struct fs *fs, uint64_t node)
+uint64_t fs_snapshot_time(struct fs *fs, uint64_t node)
 {
     const struct inode *inode = inode_get(fs, node);
-    return inode && inode->control == CONTROL_MOMENT ? inode->moment_us : 0;
+    return inode && inode->control == CONTROL_SNAPSHOT ? inode->moment_us : 0;
 }
 
-struct slice fs_moment_enter(struct fs *fs, uint64_t node)
+struct slice fs_snapshot_enter(struct fs *fs, uint64_t node)
 {
     struct inode *inode = inode_get(fs, node);
     inode_hold(inode);
@@ -195,19 +196,19 @@ struct slice fs_moment_enter(struct fs *fs, uint64_t node)
     return key_last_of(inode_key(inode));
 }
 
-void fs_moment_leave(struct fs *fs, uint64_t node)
+void fs_snapshot_leave(struct fs *fs, uint64_t node)
 {
     struct inode *inode = inode_get(fs, node);
     inode->moment_entered = false;
     inode_release(inode);
 }
 
-void fs_moment_expired(struct fs *fs, uint64_t node)
+void fs_snapshot_expired(struct fs *fs, uint64_t node)
 {
     inode_get(fs, node)->removed = true;
 }
 
-void fs_moment_evict(struct fs *fs, uint64_t node)
+void fs_snapshot_evict(struct fs *fs, uint64_t node)
 {
     const struct inode *inode = inode_get(fs, node);
     const struct inode *parent = inode_at(fs, key_parent_of(inode_key(inode)));

@@ -8,9 +8,9 @@
 #include "listing/readdir.h"
 
 /* Answers an entry. -ESTALE: the snapshot is gone, and has been in use here; -ENOENT otherwise. */
-void moments_lookup(struct inode *directory, const char *name, fs_done_fn *done, void *arg);
+void snapshots_lookup(struct inode *directory, const char *name, fs_done_fn *done, void *arg);
 /* Lists the entries after `offset`, which counts "." and "..". `renew` reads the list anew. */
-void moments_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,
-                     fs_done_fn *done, void *arg);
+void snapshots_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,
+                       fs_done_fn *done, void *arg);
 
 #endif

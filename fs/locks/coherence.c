@@ -38,7 +38,7 @@ static void coherence_end(struct coherence *coherence)
     inode_release(ended.inode);
 }
 
-uint32_t sight_process(const struct fs *fs, uint32_t thread)
+uint32_t lock_process_of(const struct fs *fs, uint32_t thread)
 {
     return fs->config.process_of ? fs->config.process_of(thread) : thread;
 }
@@ -51,7 +51,7 @@ static bool may_have_written(uint32_t process, const struct content *content)
     if (process == 0 || changers->anybody || changers->count == 0)
         return true;
     for (size_t i = 0; i < changers->count; i++) {
-        uint32_t writer = sight_process(content->fs, changers->threads[i]);
+        uint32_t writer = lock_process_of(content->fs, changers->threads[i]);
         if (writer == process || writer == 0)
             return true;
     }
@@ -88,7 +88,7 @@ static bool may_have_open(struct lineage *lineage, struct handle *handle)
     const struct fs *fs = handle->inode->fs;
     uint32_t process = lineage->processes[0];
     if (!handle->traced)
-        handle->process = sight_process(fs, handle->pid);
+        handle->process = lock_process_of(fs, handle->pid);
     handle->traced = true;
     if (process == 0 || handle->process == 0 || handle->process == process)
         return true;
@@ -131,18 +131,18 @@ static void publish_mapped(struct coherence *coherence)
                        coherence);
 }
 
-void sight_publish(struct inode *inode, const struct fs_lock *lock,
-                   void (*done)(void *arg, int error), void *arg)
+void lock_flush(struct inode *inode, const struct fs_lock *lock, void (*done)(void *arg, int error),
+                void *arg)
 {
     struct coherence *coherence = coherence_new(inode, lock->pid, done, arg);
-    if (locks_owe(inode, lock))
+    if (locks_defer_writeback(inode, lock))
         publish_dirty_files(coherence);
     else
         publish_mapped(coherence);
 }
 
-void sight_publish_owed(struct inode *inode, const uint32_t *processes, size_t count,
-                        void (*done)(void *arg, int error), void *arg)
+void lock_flush_deferred(struct inode *inode, const uint32_t *processes, size_t count,
+                         void (*done)(void *arg, int error), void *arg)
 {
     struct coherence *all = coherence_new(inode, 0, done, arg);
     all->pending += count;
@@ -199,8 +199,8 @@ static void revalidate_on_entry_read(void *arg, int error, const struct seen *se
     else if (error < 0)
         revalidation_end(revalidation, error);
     else
-        content_renew(content, seen, !revalidation->locked && content->readers > 0,
-                      revalidate_on_loaded, revalidation);
+        content_revalidate(content, seen, !revalidation->locked && content->readers > 0,
+                           revalidate_on_loaded, revalidation);
 }
 
 /* Reads the newest version, which now includes the local changes. */
@@ -208,7 +208,7 @@ static void revalidate_on_published(void *arg, int error)
 {
     struct revalidation *revalidation = arg;
     (void)error; /* the writer gets the error */
-    inode_look(revalidation->inode, revalidate_on_entry_read, revalidation);
+    inode_revalidate(revalidation->inode, revalidate_on_entry_read, revalidation);
 }
 
 static void revalidate_file(struct coherence *coherence, struct inode *inode, bool locked)
@@ -216,7 +216,7 @@ static void revalidate_file(struct coherence *coherence, struct inode *inode, bo
     struct content *content = inode->content;
     if (content == NULL || !content->loaded || content_nameless(content) || !content->base.born)
         return; /* no other mount can have changed it */
-    if (!locked && inode_ahead(inode))
+    if (!locked && inode_has_local_state(inode))
         return; /* a local writer is still changing it */
     struct revalidation *revalidation = base_alloc(sizeof *revalidation);
     *revalidation = (struct revalidation){coherence, inode, locked};
@@ -225,8 +225,8 @@ static void revalidate_file(struct coherence *coherence, struct inode *inode, bo
     content_publish(content, revalidate_on_published, revalidation);
 }
 
-void sight_renew(struct inode *inode, bool current, uint32_t pid,
-                 void (*done)(void *arg, int error), void *arg)
+void lock_revalidate(struct inode *inode, bool current, uint32_t pid,
+                     void (*done)(void *arg, int error), void *arg)
 {
     struct fs *fs = inode->fs;
     struct coherence *coherence = coherence_new(inode, pid, done, arg);

@@ -12,10 +12,10 @@ static uint64_t waits_for(const struct fs *fs, uint64_t owner)
 {
     LIST_EACH(file, &fs->locks->files)
     {
-        const struct locked *locked = container_of(file, struct locked, link);
+        const struct file_locks *locked = container_of(file, struct file_locks, link);
         LIST_EACH(link, &locked->row)
         {
-            const struct asking *asking = container_of(link, struct asking, link);
+            const struct lock_request *asking = container_of(link, struct lock_request, link);
             if (asking->waits_for != 0 && asking->lock.owner == owner)
                 return asking->waits_for;
         }
@@ -26,7 +26,8 @@ static uint64_t waits_for(const struct fs *fs, uint64_t owner)
 /* Returns true if waiting for `blocker` would deadlock, because its owner waits, directly or not,
  * for the requester. Like the kernel, this checks again whenever the blocking owner changes.
  * flock(2) has no EDEADLK. */
-static bool would_deadlock(const struct fs *fs, struct asking *asking, const struct lock *blocker)
+static bool would_deadlock(const struct fs *fs, struct lock_request *asking,
+                           const struct lock *blocker)
 {
     uint64_t owner = blocker && !asking->lock.flock ? blocker->owner : 0;
     if (asking->waits_for == owner)
@@ -43,13 +44,13 @@ static bool would_deadlock(const struct fs *fs, struct asking *asking, const str
 }
 
 /* Returns the entry of another mount that holds the delegation or a conflicting lock, or NULL. */
-static const struct lock_entry *find_remote_blocker(const struct locked *locked,
+static const struct lock_entry *find_remote_blocker(const struct file_locks *locked,
                                                     const struct lock *lock)
 {
     for (size_t i = 0; i < locked->others.count; i++) {
         const struct lock_entry *entry = &locked->others.items[i];
-        if (entry->what == LOCK_WHOLE ||
-            (entry->what == LOCK_HELD && (locked->alone || locks_clash(&entry->lock, lock))))
+        if (entry->what == LOCK_DELEGATED ||
+            (entry->what == LOCK_HELD && (locked->alone || locks_conflict(&entry->lock, lock))))
             return entry;
     }
     return NULL;
@@ -57,7 +58,7 @@ static const struct lock_entry *find_remote_blocker(const struct locked *locked,
 
 /* Returns true if the request must wait, so that waiters on other mounts have LOCK_YIELD_MS to take
  * a lock that this mount has just released. */
-static bool must_yield(struct locked *locked, const struct asking *asking)
+static bool must_yield(struct file_locks *locked, const struct lock_request *asking)
 {
     uint64_t now_ns = fs_now_ns(locked->fs);
     bool wanted = false;
@@ -68,7 +69,7 @@ static bool must_yield(struct locked *locked, const struct asking *asking)
         if (remote_lock.owner == 0) /* an older mount does not record which lock it waits for */
             remote_lock =
                 (struct lock){.flock = asking->lock.flock, .exclusive = true, .last = UINT64_MAX};
-        if (!locks_clash(&remote_lock, &asking->lock) ||
+        if (!locks_conflict(&remote_lock, &asking->lock) ||
             lock_table_blocks(&locked->next, &remote_lock))
             continue;
         wanted = true;
@@ -78,14 +79,14 @@ static bool must_yield(struct locked *locked, const struct asking *asking)
     }
     if (!wanted || now_ns >= locked->yields_until_ns)
         return false;
-    locked_turn_after(locked, LOCK_YIELD_MS);
+    lock_pass_schedule(locked, LOCK_YIELD_MS);
     return true;
 }
 
 /* ---- verdicts ---- */
 
 /* Notes for the lock record that this mount is waiting. Only the oldest wanted lock is recorded. */
-static void record_wanted(struct locked *locked, const struct lock *lock)
+static void record_wanted(struct file_locks *locked, const struct lock *lock)
 {
     if (!locked->next_wants)
         locked->next_wanted = *lock;
@@ -94,21 +95,21 @@ static void record_wanted(struct locked *locked, const struct lock *lock)
 
 /* Asks the mount that holds the delegation to write out its locks. A non-blocking request fails
  * with -EAGAIN if that mount does not respond in time. */
-static int recall_delegation(struct locked *locked, const struct asking *asking)
+static int recall_delegation(struct file_locks *locked, const struct lock_request *asking)
 {
     record_wanted(locked, &asking->lock);
     if (asking->waits)
         return STILL_WAITS;
     unsigned timeout_ms = locked->silent ? LOCK_SILENT_MS : LOCK_TRY_MS;
-    if (locked_passed(locked, asking->since_ns, timeout_ms)) {
+    if (lock_time_elapsed(locked, asking->since_ns, timeout_ms)) {
         locked->silent = true;
         return -EAGAIN;
     }
-    locked_turn_after(locked, timeout_ms);
+    lock_pass_schedule(locked, timeout_ms);
     return STILL_WAITS;
 }
 
-static int decide_test(const struct locked *locked, struct asking *asking,
+static int decide_test(const struct file_locks *locked, struct lock_request *asking,
                        const struct lock *blocker, bool remote)
 {
     asking->blocked = blocker != NULL;
@@ -122,20 +123,20 @@ static int decide_test(const struct locked *locked, struct asking *asking,
     return 0;
 }
 
-static int decide_lock(struct locked *locked, struct asking *asking)
+static int decide_lock(struct file_locks *locked, struct lock_request *asking)
 {
     const struct lock *lock = &asking->lock, *local = lock_table_blocks(&locked->next, lock);
     const struct lock_entry *remote = local ? NULL : find_remote_blocker(locked, lock);
     if (asking->waits && would_deadlock(locked->fs, asking, local))
         return -EDEADLK;
-    bool pinned = remote && remote->what == LOCK_WHOLE && remote->lock.exclusive;
-    if (remote && remote->what == LOCK_WHOLE && !pinned)
+    bool pinned = remote && remote->what == LOCK_DELEGATED && remote->lock.exclusive;
+    if (remote && remote->what == LOCK_DELEGATED && !pinned)
         return recall_delegation(locked, asking);
     locked->silent = false;
     if (remote && locked->unsure && (pinned || !asking->waits))
         return STILL_WAITS; /* the holder's session may have ended; a query is in flight */
     const struct lock *blocker = local ? local : remote ? &remote->lock : NULL;
-    if (asking->asked == ASKED_TEST)
+    if (asking->asked == LOCK_OP_TEST)
         return decide_test(locked, asking, blocker, remote != NULL);
     if (pinned)
         return -ENOLCK;
@@ -165,13 +166,13 @@ static void close_handle(struct lock_table *table, const struct lock *closed)
 
 /* Starts locked->next from the held locks, and applies the unlocks and closes. They come first so
  * that waiters get the released ranges in the same pass. */
-static void apply_releases(struct locked *locked)
+static void apply_releases(struct file_locks *locked)
 {
     lock_table_copy(&locked->next, &locked->here);
     LIST_EACH(link, &locked->row)
     {
-        struct asking *asking = container_of(link, struct asking, link);
-        bool unlocks = asking->asked == ASKED_UNLOCK, closes = asking->asked == ASKED_CLOSE;
+        struct lock_request *asking = container_of(link, struct lock_request, link);
+        bool unlocks = asking->asked == LOCK_OP_UNLOCK, closes = asking->asked == LOCK_OP_CLOSE;
         if (unlocks)
             lock_table_drop(&locked->next, &asking->lock);
         else if (closes)
@@ -181,23 +182,23 @@ static void apply_releases(struct locked *locked)
 }
 
 /* Decides every request that is still waiting. Returns true if it granted a shared lock. */
-static bool decide_waiting(struct locked *locked)
+static bool decide_waiting(struct file_locks *locked)
 {
     bool shared = false;
     locked->next_wants = false;
     LIST_EACH(link, &locked->row)
     {
-        struct asking *asking = container_of(link, struct asking, link);
+        struct lock_request *asking = container_of(link, struct lock_request, link);
         if (asking->verdict != STILL_WAITS)
             continue;
         asking->verdict = asking->interrupted ? -EINTR : decide_lock(locked, asking);
         shared = shared ||
-                 (asking->asked == ASKED_LOCK && asking->verdict == 0 && !asking->lock.exclusive);
+                 (asking->asked == LOCK_OP_LOCK && asking->verdict == 0 && !asking->lock.exclusive);
     }
     return shared;
 }
 
-void lock_decide(struct locked *locked)
+void lock_decide(struct file_locks *locked)
 {
     apply_releases(locked);
     while (decide_waiting(locked))
@@ -206,12 +207,12 @@ void lock_decide(struct locked *locked)
         locked->next.count = 0;
 }
 
-void lock_release(struct locked *locked, int error)
+void lock_release(struct file_locks *locked, int error)
 {
     apply_releases(locked);
     LIST_EACH(link, &locked->row)
     {
-        struct asking *asking = container_of(link, struct asking, link);
+        struct lock_request *asking = container_of(link, struct lock_request, link);
         if (asking->verdict == STILL_WAITS)
             asking->verdict = error;
     }

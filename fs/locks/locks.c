@@ -19,14 +19,14 @@ static bool is_shared_memory(struct slice key)
     return key.size > size && memcmp(key.data + key.size - size, end, size) == 0;
 }
 
-static struct locked *locked_of(struct inode *inode)
+static struct file_locks *locked_of(struct inode *inode)
 {
     struct fs *fs = inode->fs;
     const struct content *content = inode->content;
     if (inode->locked)
         return inode->locked;
-    struct locked *locked = base_alloc(sizeof *locked);
-    *locked = (struct locked){.fs = fs, .inode = inode};
+    struct file_locks *locked = base_alloc(sizeof *locked);
+    *locked = (struct file_locks){.fs = fs, .inode = inode};
     locked->file = content && content->loaded ? content->file : inode->seen.file;
     if (content && content->astray && content->writers > 0) /* another inode may have its id */
         locked->file = fs->face.op_new(fs->face.arg);
@@ -41,7 +41,7 @@ static struct locked *locked_of(struct inode *inode)
     return locked;
 }
 
-static void locked_free(struct locked *locked)
+static void locked_free(struct file_locks *locked)
 {
     struct inode *inode = locked->inode;
     if (locked->timer)
@@ -59,12 +59,12 @@ static void locked_free(struct locked *locked)
 
 static void pass_on_timer(void *arg)
 {
-    struct locked *locked = arg;
+    struct file_locks *locked = arg;
     locked->timer = 0;
-    locked_turn(locked);
+    lock_pass_run(locked);
 }
 
-void locked_turn_after(struct locked *locked, uint64_t ms)
+void lock_pass_schedule(struct file_locks *locked, uint64_t ms)
 {
     struct store_face *face = &locked->fs->face;
     uint64_t at_ns = fs_now_ns(locked->fs) + ms * 1000000;
@@ -80,50 +80,50 @@ void locked_turn_after(struct locked *locked, uint64_t ms)
 
 /* A granted lock whose reply waits for revalidation, so that its holder sees earlier writes. */
 struct grant {
-    struct locked *locked;
-    struct asking *asking;
+    struct file_locks *locked;
+    struct lock_request *asking;
     unsigned taken; /* locked->taken at the start; 0: this mount had no delegation */
 };
 
-static void request_reply(struct asking *asking, int error)
+static void request_reply(struct lock_request *asking, int error)
 {
     if (asking->done)
         asking->done(asking->arg, error, asking->blocked ? &asking->blocker : NULL);
     free(asking);
 }
 
-static void request_enqueue(struct locked *locked, struct asking *asking)
+static void request_enqueue(struct file_locks *locked, struct lock_request *asking)
 {
     asking->since_ns = locked->used_ns = fs_now_ns(locked->fs);
     asking->verdict = STILL_WAITS;
     list_push_back(&locked->row, &asking->link);
-    locked_turn(locked);
+    lock_pass_run(locked);
 }
 
 /* Releases a granted lock whose requester is gone, or whose revalidation failed. */
-static void undo_grant(struct locked *locked, const struct lock *lock)
+static void undo_grant(struct file_locks *locked, const struct lock *lock)
 {
-    struct asking *unlock = base_alloc(sizeof *unlock);
-    *unlock = (struct asking){.asked = ASKED_UNLOCK, .lock = *lock};
+    struct lock_request *unlock = base_alloc(sizeof *unlock);
+    *unlock = (struct lock_request){.asked = LOCK_OP_UNLOCK, .lock = *lock};
     request_enqueue(locked, unlock);
 }
 
 static void grant_on_revalidated(void *arg, int error)
 {
     struct grant *grant = arg;
-    struct locked *locked = grant->locked;
+    struct file_locks *locked = grant->locked;
     locked->renewing--;
     if (error == 0 && locked->whole && grant->taken == locked->taken)
         locked->renewed[locked->renewed_count++ % LOCK_RENEWED_MAX] = grant->asking->lock.pid;
     if (error < 0 || grant->asking->done == NULL)
         undo_grant(locked, &grant->asking->lock);
     else
-        locked_turn(locked);
+        lock_pass_run(locked);
     request_reply(grant->asking, error < 0 ? -ENOLCK : 0);
     free(grant);
 }
 
-static bool is_revalidated(const struct locked *locked, uint32_t process)
+static bool is_revalidated(const struct file_locks *locked, uint32_t process)
 {
     for (size_t i = 0; i < min_size(locked->renewed_count, LOCK_RENEWED_MAX); i++)
         if (locked->renewed[i] == process || locked->renewed[i] == 0) /* 0 covers all files */
@@ -134,7 +134,7 @@ static bool is_revalidated(const struct locked *locked, uint32_t process)
 /* Replies to a granted request, after revalidating if necessary. While this mount holds the
  * delegation, no other mount writes under the lock. Each process must still revalidate once,
  * because it may have other files open than the process that locked first. */
-static void grant_begin(struct locked *locked, struct asking *asking)
+static void grant_begin(struct file_locks *locked, struct lock_request *asking)
 {
     if (locked->whole && is_revalidated(locked, asking->lock.pid) && asking->done) {
         request_reply(asking, 0);
@@ -144,31 +144,31 @@ static void grant_begin(struct locked *locked, struct asking *asking)
     *grant = (struct grant){locked, asking, locked->whole ? locked->taken : 0};
     locked->renewing++;
     bool current = locked->whole && locked->renewed_count > 0;
-    sight_renew(locked->inode, current, asking->lock.pid, grant_on_revalidated, grant);
+    lock_revalidate(locked->inode, current, asking->lock.pid, grant_on_revalidated, grant);
 }
 
-static void reply_to_request(struct locked *locked, struct asking *asking)
+static void reply_to_request(struct file_locks *locked, struct lock_request *asking)
 {
-    if (asking->asked == ASKED_LOCK && asking->verdict == 0)
+    if (asking->asked == LOCK_OP_LOCK && asking->verdict == 0)
         grant_begin(locked, asking);
     else
         request_reply(asking, asking->verdict);
 }
 
-static void reply_to_decided(struct locked *locked)
+static void reply_to_decided(struct file_locks *locked)
 {
     struct list waiting, decided, *link;
     list_init(&waiting);
     list_init(&decided);
     while ((link = list_pop_front(&locked->row)) != NULL) {
-        bool waits = container_of(link, struct asking, link)->verdict == STILL_WAITS;
+        bool waits = container_of(link, struct lock_request, link)->verdict == STILL_WAITS;
         list_push_back(waits ? &waiting : &decided, link);
     }
     while ((link = list_pop_front(&waiting)) != NULL)
         list_push_back(&locked->row, link);
     locked->renewing++; /* keeps `locked` alive during the callbacks */
     while ((link = list_pop_front(&decided)) != NULL)
-        reply_to_request(locked, container_of(link, struct asking, link));
+        reply_to_request(locked, container_of(link, struct lock_request, link));
     locked->renewing--;
 }
 
@@ -176,20 +176,20 @@ static void reply_to_decided(struct locked *locked)
 
 /* Returns true if the delegation is to be returned right after the last unlock. The next mount then
  * finds no record, and need not recall the delegation. */
-static bool returns_delegation_early(const struct locked *locked)
+static bool returns_delegation_early(const struct file_locks *locked)
 {
     return locked->brief || locked->inode->brief_takes > 0;
 }
 
-static bool is_idle(const struct locked *locked)
+static bool is_idle(const struct file_locks *locked)
 {
     return locked->here.count == 0 && list_empty(&locked->row) &&
            (locked->ends || returns_delegation_early(locked) ||
-            locked_passed(locked, locked->used_ns, LOCK_IDLE_MS));
+            lock_time_elapsed(locked, locked->used_ns, LOCK_IDLE_MS));
 }
 
 /* With no work pending, frees `locked` if it is unused, or else arms its timer and its watch. */
-static void wait_for_work(struct locked *locked)
+static void wait_for_work(struct file_locks *locked)
 {
     bool held = locked->whole || locked->here.count > 0 || !list_empty(&locked->row);
     if (!held && !locked->stands && locked->renewing == 0 && !locked->watching) {
@@ -197,26 +197,26 @@ static void wait_for_work(struct locked *locked)
         return;
     }
     if (locked->stale)
-        locked_turn_after(locked, LOCK_AGAIN_MS);
+        lock_pass_schedule(locked, LOCK_RETRY_MS);
     else if (locked->whole && locked->here.count == 0)
-        locked_turn_after(locked, returns_delegation_early(locked) ? 0 : LOCK_IDLE_MS);
+        lock_pass_schedule(locked, returns_delegation_early(locked) ? 0 : LOCK_IDLE_MS);
     if (locked->whole || !list_empty(&locked->row))
         lock_watch(locked);
 }
 
-static void pass_end(struct locked *locked)
+static void pass_end(struct file_locks *locked)
 {
     locked->turning = false;
     reply_to_decided(locked);
     /* Return an idle delegation at once, so that the put precedes any request that follows the
      * reply to the unlock. */
     if (locked->again || (locked->whole && !locked->stale && is_idle(locked)))
-        locked_turn(locked);
+        lock_pass_run(locked);
     else
         wait_for_work(locked);
 }
 
-static void apply_next_table(struct locked *locked)
+static void apply_next_table(struct file_locks *locked)
 {
     struct content *content = locked->inode->content;
     struct lock_table before = locked->here;
@@ -229,7 +229,7 @@ static void apply_next_table(struct locked *locked)
 
 /* Ends a pass that could not read or write the record. Releases take effect locally, and are
  * written to the record later. */
-static void pass_fail(struct locked *locked, int error)
+static void pass_fail(struct file_locks *locked, int error)
 {
     lock_release(locked, error);
     apply_next_table(locked);
@@ -239,11 +239,11 @@ static void pass_fail(struct locked *locked, int error)
     pass_end(locked);
 }
 
-static void pass_on_record_read(struct locked *locked, int error);
+static void pass_on_record_read(struct file_locks *locked, int error);
 
-static void pass_on_record_written(struct locked *locked, int error)
+static void pass_on_record_written(struct file_locks *locked, int error)
 {
-    if (error == -EAGAIN && ++locked->turns < LOCK_TURNS_MAX) {
+    if (error == -EAGAIN && ++locked->turns < LOCK_CONFLICTS_MAX) {
         lock_read(locked, pass_on_record_read);
         return;
     }
@@ -265,7 +265,7 @@ static void pass_on_record_written(struct locked *locked, int error)
     pass_end(locked);
 }
 
-static bool others_only_wait(const struct locked *locked)
+static bool others_only_wait(const struct file_locks *locked)
 {
     for (size_t i = 0; i < locked->others.count; i++)
         if (locked->others.items[i].what != LOCK_WANTED)
@@ -275,14 +275,14 @@ static bool others_only_wait(const struct locked *locked)
 
 /* Returns true if processes share the file's memory and hold locks on it, so that no other mount
  * may lock it. */
-static bool has_shared_memory_locks(const struct locked *locked)
+static bool has_shared_memory_locks(const struct file_locks *locked)
 {
     return locked->inode->has_mutexes && locked->next.count > 0;
 }
 
 /* Decides whether this mount holds the delegation after this pass. If the record lists no other
  * mount, the delegation is kept for the next local request. */
-static void decide_delegation(struct locked *locked)
+static void decide_delegation(struct file_locks *locked)
 {
     bool unclaimed = locked->others.count == 0 && !locked->inode->has_mutexes;
     bool used = locked->next.count > 0 || (locked->whole && !is_idle(locked));
@@ -293,7 +293,7 @@ static void decide_delegation(struct locked *locked)
 
 static void pass_on_deferred_published(void *arg, int error)
 {
-    struct locked *locked = arg;
+    struct file_locks *locked = arg;
     (void)error;
     decide_delegation(locked); /* only now is it known whether processes share the file's memory */
     lock_write(locked, pass_on_record_written);
@@ -301,19 +301,19 @@ static void pass_on_deferred_published(void *arg, int error)
 
 static void publish_deferred(void *arg, int error)
 {
-    struct locked *locked = arg;
+    struct file_locks *locked = arg;
     size_t owing_count = locked->owing_count;
     (void)error; /* the writer gets the error */
     locked->owing_count = 0;
-    sight_publish_owed(locked->inode, locked->owing, owing_count, pass_on_deferred_published,
-                       locked);
+    lock_flush_deferred(locked->inode, locked->owing, owing_count, pass_on_deferred_published,
+                        locked);
 }
 
 /* Publishes the pages that were written back in full for lack of a copy to compare with. Published
  * later, they could overwrite other mounts' writes to the same pages. */
 static void publish_whole_pages(void *arg)
 {
-    struct locked *locked = arg;
+    struct file_locks *locked = arg;
     struct content *content = locked->inode->content;
     if (content)
         content_publish(content, publish_deferred, locked);
@@ -322,7 +322,7 @@ static void publish_whole_pages(void *arg)
 }
 
 /* Returns true if this mount locks part of the file for writing while other mounts use it too. */
-static bool writes_beside_others(const struct locked *locked)
+static bool writes_beside_others(const struct file_locks *locked)
 {
     for (size_t i = 0; i < locked->next.count && locked->others.count > 0; i++) {
         const struct lock *lock = &locked->next.items[i];
@@ -332,7 +332,7 @@ static bool writes_beside_others(const struct locked *locked)
     return false;
 }
 
-static void pass_on_record_read(struct locked *locked, int error)
+static void pass_on_record_read(struct file_locks *locked, int error)
 {
     if (error < 0) {
         pass_fail(locked, error);
@@ -340,7 +340,7 @@ static void pass_on_record_read(struct locked *locked, int error)
     }
     lock_decide(locked);
     decide_delegation(locked);
-    bool had_no_twins = writes_beside_others(locked) && twins_begin(locked->inode);
+    bool had_no_twins = writes_beside_others(locked) && page_diff_begin(locked->inode);
     if (locked->next_whole || (!locked->whole && !had_no_twins)) {
         lock_write(locked, pass_on_record_written);
         return;
@@ -353,25 +353,25 @@ static void pass_on_record_read(struct locked *locked, int error)
 }
 
 /* Returns true if this mount holds a valid delegation, and may decide without the lock record. */
-static bool can_decide_locally(const struct locked *locked)
+static bool can_decide_locally(const struct file_locks *locked)
 {
     struct store_face *face = &locked->fs->face;
     struct toystore_op now = face->op_new(face->arg);
     return locked->whole && !locked->asked_for && !locked->stale && !is_idle(locked) &&
-           !locked_passed(locked, locked->heard_ns, LOCK_WHOLE_MS) &&
+           !lock_time_elapsed(locked, locked->heard_ns, LOCK_DELEGATION_MS) &&
            session_equal(&now, &locked->session);
 }
 
 /* Returns true if the pass may put the record without reading it. A wrong guess costs more than a
  * read, so this requires that the last read found no change, or that this mount holds the
  * delegation and is therefore notified of changes. */
-static bool may_skip_read(const struct locked *locked)
+static bool may_skip_read(const struct file_locks *locked)
 {
     return locked->others.count == 0 && (locked->whole || locked->inode->lock_foreseen) &&
            !locked->asked_for && !locked->stale && !locked->doubtful;
 }
 
-static bool has_work(const struct locked *locked)
+static bool has_work(const struct file_locks *locked)
 {
     bool left = locked->stands && !locked->whole && locked->here.count == 0;
     bool ends = locked->ends && (locked->stands || locked->here.count > 0);
@@ -379,7 +379,7 @@ static bool has_work(const struct locked *locked)
            (locked->whole && is_idle(locked));
 }
 
-void locked_turn(struct locked *locked)
+void lock_pass_run(struct file_locks *locked)
 {
     locked->again = locked->turning;
     if (locked->turning)
@@ -410,26 +410,26 @@ void locked_turn(struct locked *locked)
 
 /* ---- entry points ---- */
 
-void locks_heard(struct fs *fs)
+void locks_on_session_state(struct fs *fs)
 {
     LIST_EACH(link, &fs->locks->files)
     {
-        struct locked *locked = container_of(link, struct locked, link);
+        struct file_locks *locked = container_of(link, struct file_locks, link);
         if (!list_empty(&locked->row))
-            locked_turn_after(locked, 0); /* deferred, because a pass may free `locked` */
+            lock_pass_schedule(locked, 0); /* deferred, because a pass may free `locked` */
     }
 }
 
 void locks_check(struct inode *inode)
 {
-    struct locked *locked = inode->locked;
+    struct file_locks *locked = inode->locked;
     if (locked == NULL)
         return;
     locked->stale = true;
-    locked_turn(locked);
+    lock_pass_run(locked);
 }
 
-void locks_see(struct inode *inode, uint64_t offset, struct slice bytes)
+void locks_detect_lmdb(struct inode *inode, uint64_t offset, struct slice bytes)
 {
     static const uint32_t lmdb = 0xBEEFC0DE; /* in host byte order */
     if (offset == 0 && bytes.size >= sizeof lmdb)
@@ -452,9 +452,9 @@ bool locks_held(const struct inode *inode, uint64_t owner, uint64_t handle)
     return inode->locked && holds(inode, owner, handle, false);
 }
 
-bool locks_owe(struct inode *inode, const struct fs_lock *lock)
+bool locks_defer_writeback(struct inode *inode, const struct fs_lock *lock)
 {
-    struct locked *locked = inode->locked;
+    struct file_locks *locked = inode->locked;
     bool first_byte = !lock->flock && lock->type == FS_LOCK_SHARED && lock->first == 0;
     if (inode->fs->config.write_back == NULL || !holds(inode, lock->owner, lock->handle, true))
         return true; /* there is nothing to write back */
@@ -465,7 +465,7 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock)
     for (size_t i = 0; i < locked->owing_count; i++)
         if (locked->owing[i] == lock->pid)
             return true;
-    if (locked->owing_count == LOCK_OWING_MAX)
+    if (locked->owing_count == LOCK_DEFERRED_MAX)
         return false;
     locked->owing[locked->owing_count++] = lock->pid;
     return true;
@@ -473,14 +473,14 @@ bool locks_owe(struct inode *inode, const struct fs_lock *lock)
 
 /* Returns true for an unlock or close that cannot release any lock. It need not wait for the
  * record. */
-static bool releases_nothing(const struct inode *inode, const struct asking *asking)
+static bool releases_nothing(const struct inode *inode, const struct lock_request *asking)
 {
-    bool releases = asking->asked == ASKED_UNLOCK || asking->asked == ASKED_CLOSE;
+    bool releases = asking->asked == LOCK_OP_UNLOCK || asking->asked == LOCK_OP_CLOSE;
     bool queued = inode->locked && !list_empty(&inode->locked->row);
     return releases && !queued && !locks_held(inode, asking->lock.owner, asking->lock.handle);
 }
 
-void locks_ask(struct inode *inode, struct asking *asking)
+void locks_submit(struct inode *inode, struct lock_request *asking)
 {
     if (releases_nothing(inode, asking))
         request_reply(asking, 0);
@@ -488,7 +488,7 @@ void locks_ask(struct inode *inode, struct asking *asking)
         request_enqueue(locked_of(inode), asking);
 }
 
-void locks_forget(struct locked *locked, struct asking *asking)
+void locks_interrupt(struct file_locks *locked, struct lock_request *asking)
 {
     asking->interrupted = true;
     if (locked->turning && asking->verdict == 0)
@@ -501,24 +501,24 @@ void locks_forget(struct locked *locked, struct asking *asking)
         list_remove(&asking->link);
         free(asking);
     }
-    locked_turn(locked);
+    lock_pass_run(locked);
 }
 
 void locks_end(struct fs *fs)
 {
     LIST_EACH(link, &fs->locks->files)
     {
-        struct locked *locked = container_of(link, struct locked, link);
+        struct file_locks *locked = container_of(link, struct file_locks, link);
         LIST_EACH(waiting, &locked->row)
         {
-            struct asking *asking = container_of(waiting, struct asking, link);
+            struct lock_request *asking = container_of(waiting, struct lock_request, link);
             if (asking->done)
                 asking->done(asking->arg, -EIO, NULL);
             asking->done = NULL;
             asking->interrupted = true;
         }
         locked->ends = true;
-        locked_turn_after(locked, 0);
+        lock_pass_schedule(locked, 0);
     }
 }
 
@@ -526,9 +526,9 @@ void locks_free(struct fs *fs)
 {
     LIST_EACH(link, &fs->locks->files)
     {
-        struct locked *locked = container_of(link, struct locked, link);
+        struct file_locks *locked = container_of(link, struct file_locks, link);
         LIST_EACH(waiting, &locked->row)
-        free(container_of(waiting, struct asking, link));
+        free(container_of(waiting, struct lock_request, link));
         locked_free(locked);
     }
     sessions_free(fs);

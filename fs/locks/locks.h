@@ -30,42 +30,43 @@ struct locks {
  * appears in content->locked_by or content->lock_lost. */
 void locks_check(struct inode *inode);
 /* Inspects bytes that were read or written, to recognize an LMDB lock file by its first bytes. */
-void locks_see(struct inode *inode, uint64_t offset, struct slice bytes);
+void locks_detect_lmdb(struct inode *inode, uint64_t offset, struct slice bytes);
 /* Returns true if `owner` holds a lock on the file, or a lock was taken through `handle`. */
 bool locks_held(const struct inode *inode, uint64_t owner, uint64_t handle);
 /* Called before the owner's lock is released or downgraded. Returns true if the process's mapped
  * pages need no writeback now: either it has no exclusive lock, or this mount holds the delegation
  * and will keep it. In that case the writeback is deferred until before another mount gets a
  * lock. */
-bool locks_owe(struct inode *inode, const struct fs_lock *lock);
+bool locks_defer_writeback(struct inode *inode, const struct fs_lock *lock);
 /* Starts releasing all locks at unmount. That is complete when fs->locks->files is empty. */
 void locks_end(struct fs *fs);
 void locks_free(struct fs *fs);
 
 /* ---- locks/coherence.c: revalidate on lock, publish on unlock ---- */
-uint32_t sight_process(const struct fs *fs, uint32_t thread); /* the thread's process; 0: unknown */
+uint32_t lock_process_of(const struct fs *fs,
+                         uint32_t thread); /* the thread's process; 0: unknown */
 /* Publishes the file and the process's other changes. That includes mapped pages, unless
- * locks_owe() defers them. Never fails. */
-void sight_publish(struct inode *inode, const struct fs_lock *lock,
-                   void (*done)(void *arg, int error), void *arg);
-/* Like sight_publish(), for the writeback that was deferred for these processes. */
-void sight_publish_owed(struct inode *inode, const uint32_t *processes, size_t count,
-                        void (*done)(void *arg, int error), void *arg);
+ * locks_defer_writeback() defers them. Never fails. */
+void lock_flush(struct inode *inode, const struct fs_lock *lock, void (*done)(void *arg, int error),
+                void *arg);
+/* Like lock_flush(), for the writeback that was deferred for these processes. */
+void lock_flush_deferred(struct inode *inode, const uint32_t *processes, size_t count,
+                         void (*done)(void *arg, int error), void *arg);
 /* Loads the newest version of the locked file, unless it is `current`, and of the other files that
  * the process (0: unknown) may have open. */
-void sight_renew(struct inode *inode, bool current, uint32_t pid,
-                 void (*done)(void *arg, int error), void *arg);
+void lock_revalidate(struct inode *inode, bool current, uint32_t pid,
+                     void (*done)(void *arg, int error), void *arg);
 
 /* ---- locks/session_state.c ---- */
-enum session_state { SESSION_UNKNOWN, SESSION_LIVES, SESSION_ENDED };
+enum session_state { SESSION_UNKNOWN, SESSION_LIVE, SESSION_ENDED };
 /* Returns the state of another mount's session. SESSION_UNKNOWN means that a query is in flight;
- * locks_heard() is called when it completes. */
+ * locks_on_session_state() is called when it completes. */
 enum session_state session_state(struct fs *fs, const uint8_t session[12]);
 /* Calls `done` once the session's state is known, possibly before returning. `ended_ns` is when the
  * end was reported, or 0 if the session is live or the query failed. */
-void session_ask(struct fs *fs, const uint8_t session[12],
-                 void (*done)(void *arg, uint64_t ended_ns), void *arg);
+void session_state_query(struct fs *fs, const uint8_t session[12],
+                         void (*done)(void *arg, uint64_t ended_ns), void *arg);
 void sessions_free(struct fs *fs);
-void locks_heard(struct fs *fs);
+void locks_on_session_state(struct fs *fs);
 
 #endif

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 
 struct record_io {
-    struct locked *locked;
+    struct file_locks *locked;
     struct toystore_op session; /* this mount's current session */
     bool deletes;
     struct blob *own; /* this mount's entries in the put, encoded */
-    void (*done)(struct locked *locked, int error);
+    void (*done)(struct file_locks *locked, int error);
 };
 
 static void record_io_end(struct record_io *record_io, int error)
@@ -23,7 +23,8 @@ static void record_io_end(struct record_io *record_io, int error)
     ended.done(ended.locked, error);
 }
 
-static struct record_io *record_io_new(struct locked *locked, void (*done)(struct locked *, int))
+static struct record_io *record_io_new(struct file_locks *locked,
+                                       void (*done)(struct file_locks *, int))
 {
     struct record_io *record_io = base_alloc(sizeof *record_io);
     struct store_face *face = &locked->fs->face;
@@ -33,7 +34,7 @@ static struct record_io *record_io_new(struct locked *locked, void (*done)(struc
     return record_io;
 }
 
-static struct file_key record_key_of(const struct locked *locked)
+static struct file_key record_key_of(const struct file_locks *locked)
 {
     struct file_key key;
     file_lock_key(&key, &locked->file);
@@ -42,7 +43,7 @@ static struct file_key record_key_of(const struct locked *locked)
 
 /* ---- reading ---- */
 
-static bool is_ours(const struct locked *locked, const struct lock_entry *entry)
+static bool is_ours(const struct file_locks *locked, const struct lock_entry *entry)
 {
     return memcmp(entry->session, locked->session.session, sizeof entry->session) == 0 ||
            memcmp(entry->session, locked->trying.session, sizeof entry->session) == 0;
@@ -50,7 +51,7 @@ static bool is_ours(const struct locked *locked, const struct lock_entry *entry)
 
 /* Handles a record from which this mount's entries are missing. Another mount dropped them because
  * this one was declared dead, so its locks are lost. */
-static void handle_lost_locks(struct locked *locked)
+static void handle_lost_locks(struct file_locks *locked)
 {
     struct fs *fs = locked->fs;
     struct content *content = locked->inode->content;
@@ -81,7 +82,7 @@ static struct blob *encode_record(const struct lock_record *record)
     return buf_take(&out);
 }
 
-static void load_entries(struct locked *locked, const struct lock_record *record)
+static void load_entries(struct file_locks *locked, const struct lock_record *record)
 {
     struct lock_record own = {0};
     lock_record_free(&locked->others);
@@ -106,7 +107,7 @@ static void load_entries(struct locked *locked, const struct lock_record *record
     lock_record_free(&own);
 }
 
-static int load_result(struct locked *locked, const struct toystore_result *result)
+static int load_result(struct file_locks *locked, const struct toystore_result *result)
 {
     struct lock_record record = {0};
     bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
@@ -131,20 +132,20 @@ static int load_result(struct locked *locked, const struct toystore_result *resu
 static void read_on_reply(void *arg, const struct toystore_result *result)
 {
     struct record_io *record_io = arg;
-    struct locked *locked = record_io->locked;
+    struct file_locks *locked = record_io->locked;
     int error = load_result(locked, result);
     if (error == 0)
         locked->heard_ns = locked->asked_ns;
     record_io_end(record_io, error);
 }
 
-void lock_read(struct locked *locked, void (*done)(struct locked *locked, int error))
+void lock_read(struct file_locks *locked, void (*done)(struct file_locks *locked, int error))
 {
     struct file_key key = record_key_of(locked);
     struct toystore_request request = {.type = TOYSTORE_GET,
                                        .key = bytes_of(file_key_slice(&key)),
                                        .strict = 1,
-                                       .deadline_ms = LOCK_ASK_MS};
+                                       .deadline_ms = LOCK_REQUEST_MS};
     locked->guessed = false;
     locked->asked_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, read_on_reply, record_io_new(locked, done));
@@ -155,7 +156,7 @@ void lock_read(struct locked *locked, void (*done)(struct locked *locked, int er
 static void write_on_reply(void *arg, const struct toystore_result *result)
 {
     struct record_io *record_io = arg;
-    struct locked *locked = record_io->locked;
+    struct file_locks *locked = record_io->locked;
     bool again = result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_RETIRED ||
                  result->status == TOYSTORE_NOT_FOUND;
     locked->doubtful = locked->doubtful && again;
@@ -171,10 +172,10 @@ static void write_on_reply(void *arg, const struct toystore_result *result)
     record_io_end(record_io, result->status == TOYSTORE_OK ? 0 : again ? -EAGAIN : -ENOLCK);
 }
 
-static void add_own_entries(const struct locked *locked, const struct toystore_op *session,
+static void add_own_entries(const struct file_locks *locked, const struct toystore_op *session,
                             struct lock_record *record)
 {
-    struct lock_entry entry = {.what = LOCK_WHOLE};
+    struct lock_entry entry = {.what = LOCK_DELEGATED};
     if (locked->next_kept)
         entry.lock = (struct lock){.exclusive = true, .last = UINT64_MAX};
     memcpy(entry.session, session->session, sizeof entry.session);
@@ -191,7 +192,7 @@ static void add_own_entries(const struct locked *locked, const struct toystore_o
         lock_record_add(record, &entry);
 }
 
-void lock_write(struct locked *locked, void (*done)(struct locked *locked, int error))
+void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locked, int error))
 {
     struct record_io *record_io = record_io_new(locked, done);
     struct file_key key = record_key_of(locked);
@@ -222,7 +223,7 @@ void lock_write(struct locked *locked, void (*done)(struct locked *locked, int e
                                        .change = record.count ? TOYSTORE_SET : TOYSTORE_DELETE,
                                        .kind = TOYSTORE_INTERNAL,
                                        .value = bytes_of(blob_slice(value)),
-                                       .deadline_ms = LOCK_ASK_MS};
+                                       .deadline_ms = LOCK_REQUEST_MS};
     if (record.count == 0)
         request.value = (struct toystore_bytes){0};
     record_io->deletes = record.count == 0;
@@ -238,7 +239,7 @@ void lock_write(struct locked *locked, void (*done)(struct locked *locked, int e
 
 static void watch_on_reply(void *arg, const struct toystore_result *result)
 {
-    struct locked *locked = arg;
+    struct file_locks *locked = arg;
     bool answered = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
     bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
     struct toystore_op op = exists ? result->versions[0].op : (struct toystore_op){0};
@@ -251,19 +252,19 @@ static void watch_on_reply(void *arg, const struct toystore_result *result)
      * if a pass has run since the watch began, because that pass may have a newer version. */
     bool newest = !locked->turning && locked->asked_ns < locked->watched_ns;
     locked->read = !same && newest && load_result(locked, result) == 0;
-    bool at_once = !locked_passed(locked, locked->watched_ns, LOCK_PACE_MS);
+    bool at_once = !lock_time_elapsed(locked, locked->watched_ns, LOCK_POLL_MS);
     /* This watch got the lease, if leases are on. */
     bool leased = same && at_once && !locked->leased;
     locked->leased = leased;
     if (leased)
         lock_watch(locked);
     else if ((same || !answered) && at_once)
-        locked_turn_after(locked, LOCK_PACE_MS);
+        lock_pass_schedule(locked, LOCK_POLL_MS);
     else
-        locked_turn(locked);
+        lock_pass_run(locked);
 }
 
-void lock_watch(struct locked *locked)
+void lock_watch(struct file_locks *locked)
 {
     struct file_key key = record_key_of(locked);
     struct toystore_request request = {

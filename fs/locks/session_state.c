@@ -34,7 +34,7 @@ static void query_on_reply(void *arg, const struct toystore_result *result)
         waiter->done(waiter->arg, ended_ns);
         free(waiter);
     }
-    locks_heard(fs);
+    locks_on_session_state(fs);
 }
 
 /* When the cache is full, evicts the peers that have no query in flight and no waiters. */
@@ -77,7 +77,7 @@ static enum session_state state_of(struct fs *fs, struct peer *peer)
     if (peer->ended_ns)
         return SESSION_ENDED;
     if (peer->replied_ns && fs_now_ns(fs) - peer->replied_ns < (uint64_t)LIVE_CACHE_MS * 1000000)
-        return SESSION_LIVES;
+        return SESSION_LIVE;
     if (!peer->querying) {
         struct toystore_request request = {.type = TOYSTORE_ENDED};
         memcpy(request.op.session, peer->id, sizeof request.op.session);
@@ -92,8 +92,8 @@ enum session_state session_state(struct fs *fs, const uint8_t id[12])
     return state_of(fs, peer_of(fs, id));
 }
 
-void session_ask(struct fs *fs, const uint8_t id[12], void (*done)(void *arg, uint64_t ended_ns),
-                 void *arg)
+void session_state_query(struct fs *fs, const uint8_t id[12],
+                         void (*done)(void *arg, uint64_t ended_ns), void *arg)
 {
     struct peer *peer = peer_of(fs, id);
     if (state_of(fs, peer) != SESSION_UNKNOWN) {

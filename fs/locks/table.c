@@ -32,7 +32,7 @@ static bool overlap(const struct lock *a, const struct lock *b)
     return a->flock == b->flock && a->first <= b->last && b->first <= a->last;
 }
 
-bool locks_clash(const struct lock *a, const struct lock *b)
+bool locks_conflict(const struct lock *a, const struct lock *b)
 {
     return overlap(a, b) && (a->exclusive || b->exclusive);
 }
@@ -45,7 +45,7 @@ static bool same_owner(const struct lock *a, const struct lock *b)
 const struct lock *lock_table_blocks(const struct lock_table *table, const struct lock *wanted)
 {
     for (size_t i = 0; i < table->count; i++)
-        if (!same_owner(&table->items[i], wanted) && locks_clash(&table->items[i], wanted))
+        if (!same_owner(&table->items[i], wanted) && locks_conflict(&table->items[i], wanted))
             return &table->items[i];
     return NULL;
 }
@@ -153,7 +153,7 @@ static bool has_session(const struct lock_entry *entry, const uint8_t session[12
 static bool is_free(const struct lock_record *record, const struct lock *wanted)
 {
     for (size_t i = 0; i < record->count; i++)
-        if (record->items[i].what == LOCK_HELD && locks_clash(&record->items[i].lock, wanted))
+        if (record->items[i].what == LOCK_HELD && locks_conflict(&record->items[i].lock, wanted))
             return false;
     return wanted->owner != 0;
 }
@@ -162,13 +162,13 @@ void lock_record_grant(struct lock_record *record, const uint8_t own_session[12]
 {
     bool single_waiter = record->count > 0;
     for (size_t i = 0; i < record->count; i++) {
-        if (record->items[i].what == LOCK_WHOLE)
+        if (record->items[i].what == LOCK_DELEGATED)
             return;
         single_waiter = single_waiter && record->items[i].what == LOCK_WANTED &&
                         has_session(&record->items[i], record->items[0].session);
     }
     if (single_waiter && !has_session(&record->items[0], own_session)) {
-        record->items[0].what = LOCK_WHOLE;
+        record->items[0].what = LOCK_DELEGATED;
         record->items[0].lock = (struct lock){.owner = 0};
         record->count = 1;
         return;
@@ -202,7 +202,7 @@ void lock_record_encode(struct buf *out, const struct lock_record *record)
 static int take_entry(struct slice *in, struct lock_entry *ret)
 {
     uint64_t bits = take_number(in, 1);
-    *ret = (struct lock_entry){.what = (enum lock_what)(bits & 3)};
+    *ret = (struct lock_entry){.what = (enum lock_entry_type)(bits & 3)};
     if (bits > ENTRY_BITS || ret->what > LOCK_WANTED)
         return -EINVAL;
     memcpy(ret->session, in->data, sizeof ret->session);

@@ -27,7 +27,7 @@ struct lock_table {
 void lock_table_free(struct lock_table *table);
 void lock_table_copy(struct lock_table *to, const struct lock_table *from); /* `to` is replaced */
 /* Returns true if different owners cannot hold both locks at once. */
-bool locks_clash(const struct lock *a, const struct lock *b);
+bool locks_conflict(const struct lock *a, const struct lock *b);
 /* Returns the first lock of another owner that conflicts with `wanted`, or NULL. */
 const struct lock *lock_table_blocks(const struct lock_table *table, const struct lock *wanted);
 /* Removes the range of `lock` from its owner's locks. */
@@ -37,16 +37,16 @@ void lock_table_add(struct lock_table *table, const struct lock *lock);
 
 /* ---- records ---- */
 
-enum lock_what {
+enum lock_entry_type {
     LOCK_HELD = 0,
     /* The mount holds the delegation; if exclusive, the delegation is pinned for as long as the
      * file has locks, and other mounts are refused. */
-    LOCK_WHOLE = 1,
+    LOCK_DELEGATED = 1,
     LOCK_WANTED = 2 /* the mount waits for other mounts */
 };
 
 struct lock_entry {
-    enum lock_what what;
+    enum lock_entry_type what;
     uint8_t session[12]; /* of the mount */
     struct lock lock;    /* the lock that is held or wanted; owner 0: unknown */
 };

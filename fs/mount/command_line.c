@@ -153,7 +153,7 @@ static bool take_locks(struct mount_options *options, const char *word)
 
 static int take_word(struct mount_options *options, char *word, char *error, size_t error_size)
 {
-    mount_flags_take(&options->flags, word);
+    mount_flags_apply(&options->flags, word);
     if (strcmp(word, "remount") == 0) {
         options->remount = true;
         return 0;

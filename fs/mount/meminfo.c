@@ -67,7 +67,7 @@ static uint64_t spare_in(const char *root, const struct controller *controller, 
 }
 
 /* A cgroup counts its page cache as used, so this errs on the low side. */
-uint64_t spare_memory(const char *root)
+uint64_t meminfo_available(const char *root)
 {
     char path[PATH_MAX], line[PATH_MAX];
     snprintf(path, sizeof path, "%s/proc/meminfo", root);

@@ -6,6 +6,6 @@
 
 /* Bytes that are available on the machine and within every cgroup limit above this process. /proc
  * and /sys are read below `root`, which is "" except in tests. */
-uint64_t spare_memory(const char *root);
+uint64_t meminfo_available(const char *root);
 
 #endif

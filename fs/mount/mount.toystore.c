@@ -107,7 +107,7 @@ static void check_mount_point(void *arg)
     if (checking->result != -EBUSY || options->source == NULL || options->root == NULL)
         return;
     char *path = realpath(options->mountpoint, NULL);
-    if (path && mounts_have_part(path, options->source, options->root, options->read_only))
+    if (path && mounts_have_subdir(path, options->source, options->root, options->read_only))
         checking->result = -EALREADY;
     free(path);
 }
@@ -196,8 +196,9 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
         return result;
     if (secret || access(SECRET_FILE, R_OK) == 0)
         mount->secret_file = realpath(secret ? secret : SECRET_FILE, NULL);
-    if (mount->options.more.http && (result = http_start_by(mount->node, &mount->options.more,
-                                                            &mount->http, error, error_size)) < 0)
+    if (mount->options.more.http &&
+        (result = http_start_from_options(mount->node, &mount->options.more, &mount->http, error,
+                                          error_size)) < 0)
         return result;
     toystore_ask_always(mount->node, mount->options.ask_always);
     result = toystore_start(mount->node);
@@ -269,7 +270,7 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
     struct view view = {.namespace = mount->namespace,
                         .mountpoint = mount->mountpoint,
                         .directory = mount->options.root};
-    int result = view.directory ? view_begin(&view, error, error_size) : 0;
+    int result = view.directory ? subdir_begin(&view, error, error_size) : 0;
     if (result < 0)
         return result;
     if (view.directory)
@@ -279,7 +280,7 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
         result = toystore_post(mount->node, serve, mount);
     if (result < 0 || view.directory == NULL)
         return result;
-    result = view_show(&view, error, error_size);
+    result = subdir_attach(&view, error, error_size);
     if (result == 0) {
         session_moved(mount->session, mount->namespace);
         close(view.hidden);
@@ -323,7 +324,7 @@ static int run(struct mount *mount)
     sigaddset(&signals, SIGUSR1);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     signal(SIGPIPE, SIG_IGN);
-    int status = EXIT_FAILED, result = guard_begin();
+    int status = EXIT_FAILED, result = watchdog_start();
     if (result < 0)
         return fail(mount, strerror(-result), EXIT_FAILED);
     if (start_node(mount, &signals, error, sizeof error) < 0 ||
@@ -347,8 +348,8 @@ static void change_mount(void *arg)
 {
     struct checking *checking = arg;
     const struct mount_options *options = &checking->mount->options;
-    checking->result =
-        mount_again(options->mountpoint, &options->flags, checking->error, checking->error_size);
+    checking->result = remount_with_flags(options->mountpoint, &options->flags, checking->error,
+                                          checking->error_size);
 }
 
 /* Its process goes on as it is: what it was started with cannot change. */

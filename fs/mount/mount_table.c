@@ -128,7 +128,7 @@ static void match_subdir(void *arg, struct mount_line *mount)
                     (strncmp(mount->options, "ro", 2) == 0) == wanted->read_only;
 }
 
-bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only)
+bool mounts_have_subdir(const char *path, const char *source, const char *root, bool read_only)
 {
     struct subdir_query wanted = {path, source, root, read_only, false};
     read_mounts("thread-self", match_subdir, &wanted);

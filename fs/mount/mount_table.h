@@ -13,7 +13,7 @@ enum { MOUNTED_OPTIONS_SIZE = 1024 };
 bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE]);
 
 /* True if the directory `root` of the store `source` is mounted at `path`, in that mode. */
-bool mounts_have_part(const char *path, const char *source, const char *root, bool read_only);
+bool mounts_have_subdir(const char *path, const char *source, const char *root, bool read_only);
 
 /* A cache of the path components of all mount points, in every readable mount namespace. A zeroed
  * struct has not been read yet. */

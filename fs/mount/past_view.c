@@ -29,7 +29,7 @@ struct hold_waiter {
 
 struct past_view {
     struct past_view_config config;
-    struct past_face past;
+    struct backend_snapshot past;
     struct store_face face; /* of `past` */
     struct fs *fs;
     size_t requests;
@@ -46,7 +46,7 @@ static void mark_gone(struct past_view *view)
     if (view->gone)
         return;
     view->gone = true;
-    fs_moment_expired(view->config.present, view->config.top);
+    fs_snapshot_expired(view->config.present, view->config.top);
 }
 
 struct read {
@@ -102,9 +102,9 @@ struct past_view *past_view_new(const struct past_view_config *config)
     const struct fs_config *present = config->config;
     struct past_view *view = base_alloc(sizeof *view);
     view->config = *config;
-    view->past =
-        (struct past_face){.now = present->face, .at_us = fs_moment(config->present, config->top)};
-    view->face = past_face(&view->past);
+    view->past = (struct backend_snapshot){.now = present->face,
+                                           .at_us = fs_snapshot_time(config->present, config->top)};
+    view->face = backend_snapshot(&view->past);
     list_init(&view->hold_waiters);
     /* Nothing in a snapshot changes, so the kernel's caches are never invalidated. */
     struct fs_config own = {.face = view->face,

@@ -11,7 +11,7 @@
 #define MS_NOSYMFOLLOW 256
 #endif
 
-void mount_flags_take(struct mount_flags *flags, const char *word)
+void mount_flags_apply(struct mount_flags *flags, const char *word)
 {
     static const struct {
         const char *word;
@@ -41,8 +41,8 @@ void mount_flags_take(struct mount_flags *flags, const char *word)
         }
 }
 
-int mount_again(const char *mountpoint, const struct mount_flags *flags, char *error,
-                size_t error_size)
+int remount_with_flags(const char *mountpoint, const struct mount_flags *flags, char *error,
+                       size_t error_size)
 {
     char path[PATH_MAX], options[MOUNTED_OPTIONS_SIZE], *rest = options;
     const char *word;
@@ -58,7 +58,7 @@ int mount_again(const char *mountpoint, const struct mount_flags *flags, char *e
     }
     while ((word = strsep(&rest, ",")) != NULL)
         if (strcmp(word, "rw") != 0) /* the superblock's "rw" must not override the mount's "ro" */
-            mount_flags_take(&now, word);
+            mount_flags_apply(&now, word);
     unsigned long all = (now.set & ~flags->clear) | flags->set;
     if (mount("none", path, NULL, MS_REMOUNT | all, NULL) == 0)
         return 0;

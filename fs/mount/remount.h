@@ -10,10 +10,10 @@ struct mount_flags {
     unsigned long set, clear;
 };
 
-void mount_flags_take(struct mount_flags *flags, const char *word); /* ignores unknown options */
+void mount_flags_apply(struct mount_flags *flags, const char *word); /* ignores unknown options */
 /* Remounts with `flags`, keeping all other flags. Returns 0, or -errno with a message in
  * `error`. */
-int mount_again(const char *mountpoint, const struct mount_flags *flags, char *error,
-                size_t error_size);
+int remount_with_flags(const char *mountpoint, const struct mount_flags *flags, char *error,
+                       size_t error_size);
 
 #endif

@@ -32,7 +32,7 @@ struct entry {
     bool evicted; /* the kernel was asked to forget it, and no request has come since */
 };
 
-struct pasts {
+struct snapshot_fs {
     struct fs *present;
     struct fs_config config;
     struct fs_memory memory; /* one cache of chunks for all views */
@@ -44,28 +44,29 @@ struct pasts {
     uint64_t next_scan_ns;
 };
 
-struct pasts *pasts_new(struct fs *present, const struct fs_config *config, bool is_part)
+struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
+                                    bool is_part)
 {
-    struct pasts *pasts = base_alloc(sizeof *pasts);
-    *pasts = (struct pasts){.present = present, .config = *config, .is_part = is_part};
+    struct snapshot_fs *pasts = base_alloc(sizeof *pasts);
+    *pasts = (struct snapshot_fs){.present = present, .config = *config, .is_part = is_part};
     fs_memory_init(&pasts->memory);
     return pasts;
 }
 
-static uint64_t now_ns_of(const struct pasts *pasts)
+static uint64_t now_ns_of(const struct snapshot_fs *pasts)
 {
     return pasts->config.face.now_ns(pasts->config.face.arg);
 }
 
-static void entry_free(struct pasts *pasts, struct entry *entry)
+static void entry_free(struct snapshot_fs *pasts, struct entry *entry)
 {
     past_view_free(entry->view);
-    fs_moment_leave(pasts->present, entry->top);
+    fs_snapshot_leave(pasts->present, entry->top);
     *entry = (struct entry){0};
     pasts->count--;
 }
 
-void pasts_free(struct pasts *pasts)
+void snapshot_fs_free(struct snapshot_fs *pasts)
 {
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
         if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
@@ -78,18 +79,18 @@ void pasts_free(struct pasts *pasts)
 
 static void pin(void *arg, struct slice name)
 {
-    struct pasts *pasts = arg;
+    struct snapshot_fs *pasts = arg;
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
         if (pasts->entries[i].view && slice_equal(pasts->entries[i].name, name))
             pasts->entries[i].pinned = true;
 }
 
-static bool is_open(const struct pasts *pasts, const struct entry *entry)
+static bool is_open(const struct snapshot_fs *pasts, const struct entry *entry)
 {
     return pasts->is_part || fs_has_open(past_view_fs(entry->view)) || !past_view_idle(entry->view);
 }
 
-static void scan(struct pasts *pasts)
+static void scan(struct snapshot_fs *pasts)
 {
     bool needed = false;
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
@@ -112,7 +113,8 @@ static void scan(struct pasts *pasts)
         now_ns + min_u64(max_u64(SCAN_NS, (now_ns - begun_ns) * SCAN_COST), LINGER_NS / 2);
 }
 
-static void sweep_entry(struct pasts *pasts, struct entry *entry, uint64_t now_ns, uint64_t idle_ns)
+static void sweep_entry(struct snapshot_fs *pasts, struct entry *entry, uint64_t now_ns,
+                        uint64_t idle_ns)
 {
     if (entry->pinned || pasts->is_part || fs_has_open(past_view_fs(entry->view))) {
         entry->used_ns = now_ns;
@@ -126,13 +128,13 @@ static void sweep_entry(struct pasts *pasts, struct entry *entry, uint64_t now_n
     if (now_ns - entry->used_ns < idle_ns)
         return;
     if (!entry->evicted)
-        fs_moment_evict(pasts->present, entry->top);
+        fs_snapshot_evict(pasts->present, entry->top);
     entry->evicted = true;
     if (fs_forgotten(past_view_fs(entry->view)))
         entry_free(pasts, entry);
 }
 
-void pasts_sweep(struct pasts *pasts, unsigned device)
+void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device)
 {
     pasts->device = device;
     if (pasts->count == 0 || pasts->ending)
@@ -146,7 +148,7 @@ void pasts_sweep(struct pasts *pasts, unsigned device)
             sweep_entry(pasts, &pasts->entries[i], now_ns_of(pasts), idle_ns);
 }
 
-void pasts_end(struct pasts *pasts)
+void snapshot_fs_end(struct snapshot_fs *pasts)
 {
     pasts->ending = true;
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
@@ -158,7 +160,7 @@ void pasts_end(struct pasts *pasts)
 
 /* Returns the entry for a node of .toystore/at, creating its view if needed. NULL: too many views
  * are in use. */
-static struct entry *entry_at(struct pasts *pasts, uint64_t top)
+static struct entry *entry_at(struct snapshot_fs *pasts, uint64_t top)
 {
     unsigned number = 0;
     for (unsigned i = PAST_VIEWS_MAX; i >= 1; i--) {
@@ -170,7 +172,7 @@ static struct entry *entry_at(struct pasts *pasts, uint64_t top)
     if (number == 0)
         return NULL;
     struct entry *entry = &pasts->entries[number];
-    *entry = (struct entry){.top = top, .name = fs_moment_enter(pasts->present, top)};
+    *entry = (struct entry){.top = top, .name = fs_snapshot_enter(pasts->present, top)};
     entry->view = past_view_new(&(struct past_view_config){.present = pasts->present,
                                                            .config = &pasts->config,
                                                            .memory = &pasts->memory,
@@ -182,16 +184,16 @@ static struct entry *entry_at(struct pasts *pasts, uint64_t top)
     return entry;
 }
 
-bool pasts_has(struct fs *present, uint64_t node)
+bool snapshot_fs_has(struct fs *present, uint64_t node)
 {
-    return past_view_number(node) != 0 || fs_moment(present, node) != 0;
+    return past_view_number(node) != 0 || fs_snapshot_time(present, node) != 0;
 }
 
-size_t pasts_enter(struct pasts *pasts, struct ops *ops, void *bytes, size_t size,
-                   uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
+size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes, size_t size,
+                         uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
 {
     uint64_t *node = protocol_node(bytes, size);
-    if (node == NULL || !pasts_has(pasts->present, *node))
+    if (node == NULL || !snapshot_fs_has(pasts->present, *node))
         return 0;
     unsigned number = past_view_number(*node);
     struct entry *entry = number ? &pasts->entries[number] : entry_at(pasts, *node);
@@ -202,7 +204,7 @@ size_t pasts_enter(struct pasts *pasts, struct ops *ops, void *bytes, size_t siz
     entry->scanned = entry->evicted = false;
     ops->fs = past_view_fs(entry->view);
     ops->view = entry->view;
-    enum protocol_does does = protocol_does(bytes, size);
+    enum protocol_effect does = protocol_effect(bytes, size);
     if (does != PROTOCOL_READS)
         return protocol_refuse(bytes, size, does == PROTOCOL_LOCKS ? 0 : EROFS, ret_answer);
     if (past_view_gone(entry->view) && !ops->extra.closes)
@@ -212,13 +214,13 @@ size_t pasts_enter(struct pasts *pasts, struct ops *ops, void *bytes, size_t siz
     return 0;
 }
 
-void pasts_leave(struct pasts *pasts, struct ops *ops)
+void snapshot_fs_leave(struct snapshot_fs *pasts, struct ops *ops)
 {
     ops->fs = pasts->present;
     ops->view = NULL;
 }
 
-void pasts_forget(struct pasts *pasts, uint64_t node, uint64_t count)
+void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
 {
     const struct past_view *view = pasts->entries[past_view_number(node)].view;
     if (past_view_number(node) == 0)

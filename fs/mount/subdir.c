@@ -14,7 +14,7 @@ struct bind_mount {
     int tree; /* a detached mount of the directory, or -errno */
 };
 
-int view_begin(struct view *view, char *error, size_t error_size)
+int subdir_begin(struct view *view, char *error, size_t error_size)
 {
     view->hidden = mount_namespace_copy(view->namespace);
     if (view->hidden >= 0)
@@ -81,7 +81,7 @@ static const char *error_text(const struct view *view, int error)
     }
 }
 
-int view_show(const struct view *view, char *error, size_t error_size)
+int subdir_attach(const struct view *view, char *error, size_t error_size)
 {
     struct bind_mount mount = {.view = view};
     int result = mount_namespace_run(view->hidden, clone_directory, &mount);

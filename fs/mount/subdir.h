@@ -12,13 +12,13 @@ struct view {
     int namespace; /* the mount point's namespace; see mount/namespace.h */
     const char *mountpoint;
     const char *directory; /* a path in the store */
-    int hidden;            /* set by view_begin(): the private namespace for the whole store */
+    int hidden;            /* set by subdir_begin(): the private namespace for the whole store */
 };
 
 /* Creates the private namespace. Returns 0, or -errno with a message in `error`. */
-int view_begin(struct view *view, char *error, size_t error_size);
+int subdir_begin(struct view *view, char *error, size_t error_size);
 /* Attaches the directory at the mount point, once the whole store is being served. Returns as
- * view_begin() does. The caller then closes `hidden`, which unmounts the private mount. */
-int view_show(const struct view *view, char *error, size_t error_size);
+ * subdir_begin() does. The caller then closes `hidden`, which unmounts the private mount. */
+int subdir_attach(const struct view *view, char *error, size_t error_size);
 
 #endif

@@ -71,7 +71,7 @@ static void on_fatal_signal(int signal)
     raise(signal);
 }
 
-int guard_begin(void)
+int watchdog_start(void)
 {
     static const int crashes[] = {SIGSEGV, SIGBUS, SIGABRT, SIGILL, SIGFPE};
     int fds[2];
@@ -89,7 +89,7 @@ int guard_begin(void)
     return error;
 }
 
-void guard_watch(unsigned device)
+void watchdog_set_device(unsigned device)
 {
     if (write(watchdog_pipe, &device, sizeof device) < 0)
         return; /* the watchdog was killed: the mount works without it */

@@ -7,8 +7,8 @@
 
 /* Forks the watchdog. Call it on the main thread, before other threads exist. Returns 0 or
  * -errno. */
-int guard_begin(void);
+int watchdog_start(void);
 /* Sends the watchdog the mount's minor device number, which is also the name of its connection. */
-void guard_watch(unsigned device);
+void watchdog_set_device(unsigned device);
 
 #endif

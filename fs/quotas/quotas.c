@@ -375,7 +375,7 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
     return false;
 }
 
-bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg)
+bool quotas_wait_to_create(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg)
 {
     struct above above;
     quotas_find_above(fs, directory, &above);
@@ -426,7 +426,7 @@ void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t byt
                 count < 0 ? stored_blocks(bytes) : 0);
 }
 
-void quotas_follow(const struct content *content, uint64_t before)
+void quotas_count_resize(const struct content *content, uint64_t before)
 {
     struct fs *fs = content->fs;
     struct above above = {.count = 0};
@@ -451,8 +451,8 @@ void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64
             account(fs, target.quotas[i], 1, blocks, 0);
 }
 
-bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
-                 uint64_t *ret_free)
+bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
+                  uint64_t *ret_free)
 {
     struct above above;
     bool any = false;

@@ -24,7 +24,7 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
 /* Like quotas_wait(), for a lookup that may precede a create. Readers make such lookups too, so it
  * waits only if outdated usage would refuse the create, the first usage is being read, or a moved
  * tree is being measured. */
-bool quotas_wait_to_name(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg);
+bool quotas_wait_to_create(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg);
 /* Like quotas_wait(), for a reread of the list of quotas. Writes do not wait for that; they use the
  * old list. */
 bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg);
@@ -35,7 +35,7 @@ void quotas_expire(struct fs *fs);
 /* Accounts for an entry with `bytes` stored bytes that was created (`count` 1) or removed (-1). */
 void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes);
 /* Accounts for a change in the content's stored size, which was `before` bytes. */
-void quotas_follow(const struct content *content, uint64_t before);
+void quotas_count_resize(const struct content *content, uint64_t before);
 /* Accounts for a file that has moved to another directory. */
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes);
 /* Likewise for a directory tree; `prefix` is that of the moved directory. The tree's size is
@@ -48,7 +48,7 @@ void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
 
 /* For statfs: gets the limit and free space of the tightest quota on or above the directory.
  * Returns false if there is none. */
-bool quotas_room(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
-                 uint64_t *ret_free);
+bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
+                  uint64_t *ret_free);
 
 #endif

@@ -62,14 +62,14 @@ static void walk_on_parent_read(void *arg, int error, const struct seen *seen)
     else if (op_none(&walk->file))
         walk_end(walk, -EBUSY); /* it has moved, and its id is unknown */
     else
-        home_of(walk->fs, &walk->file, walk_on_parent_location_read, walk);
+        dir_location_read(walk->fs, &walk->file, walk_on_parent_location_read, walk);
 }
 
 static void walk_read_parent(struct walk *walk, struct slice key)
 {
     slice_free(walk->key);
     walk->key = slice_of(base_string(key), key.size);
-    look(walk->fs, walk->key, walk_on_parent_read, walk);
+    dentry_read(walk->fs, walk->key, walk_on_parent_read, walk);
 }
 
 /* Tries the recorded location, unless this version was already tried. Another mount may have
@@ -98,7 +98,7 @@ static void walk_to_parent(struct walk *walk, struct slice prefix)
         walk_move_to(walk, parent);
     } else if (dirs_file(prefix, &walk->file)) {
         walk->location_op = (struct toystore_op){0};
-        home_of(walk->fs, &walk->file, walk_on_parent_location_read, walk);
+        dir_location_read(walk->fs, &walk->file, walk_on_parent_location_read, walk);
     } else { /* the prefix is the parent's own key */
         walk->file = (struct toystore_op){0};
         walk_read_parent(walk, prefix);
@@ -122,8 +122,8 @@ static void walk_on_location_read(void *arg, int error, struct slice key,
     if (error < 0 || key.size > 0)
         walk_on_location_written(walk, error);
     else
-        home_say(walk->fs, &inode->seen.file, inode_key(inode), location_op,
-                 walk_on_location_written, walk);
+        dir_location_write(walk->fs, &inode->seen.file, inode_key(inode), location_op,
+                           walk_on_location_written, walk);
 }
 
 static void walk_on_directory_read(void *arg, int error, const struct seen *seen)
@@ -132,7 +132,7 @@ static void walk_on_directory_read(void *arg, int error, const struct seen *seen
     if (error < 0)
         walk_end(walk, error == -ESTALE ? -ENOENT : error);
     else if (seen->attributes.flags & TOYSTORE_FLAG_APART)
-        home_of(walk->fs, &walk->inode->seen.file, walk_on_location_read, walk);
+        dir_location_read(walk->fs, &walk->inode->seen.file, walk_on_location_read, walk);
     else
         walk_on_location_written(walk, 0);
 }
@@ -147,11 +147,11 @@ static void walk_check_directory(struct walk *walk)
     else if (++walk->steps >= STEPS_MAX)
         walk_end(walk, -EBUSY);
     else
-        inode_glance(inode, 0, walk_on_directory_read, walk);
+        inode_revalidate_attr(inode, 0, walk_on_directory_read, walk);
 }
 
-void climb(struct fs *fs, struct slice key, const struct toystore_op *below,
-           void (*done)(void *arg, int error), void *arg)
+void ancestors_walk(struct fs *fs, struct slice key, const struct toystore_op *below,
+                    void (*done)(void *arg, int error), void *arg)
 {
     struct walk *walk = base_alloc(sizeof *walk);
     *walk = (struct walk){.fs = fs, .below = below, .done = done, .arg = arg};

@@ -25,9 +25,9 @@ struct fs_move {
     uint64_t shown; /* the node that the kernel believes is the target */
     bool no_replace, exchange, whiteout;
     struct seen source, target; /* target.kind TOMBSTONE: no entry */
-    struct turn *turn;
+    struct rename_lock *turn;
     uint64_t moved[2];     /* nodes of the renamed directories */
-    struct inode *held[2]; /* see inode_hold_name() */
+    struct inode *held[2]; /* see rename_pin() */
     struct toystore_op session;
     unsigned tries, listed; /* listed: how many of the two entries have been prepared */
     fs_done_fn *done;
@@ -46,8 +46,8 @@ static void move_update_local_state(struct fs_move *move);
 
 static void move_unpin_names(struct fs_move *move)
 {
-    inode_let_name(&move->held[0]);
-    inode_let_name(&move->held[1]);
+    rename_unpin(&move->held[0]);
+    rename_unpin(&move->held[1]);
 }
 
 static void move_finish(struct fs_move *move, int error)
@@ -55,7 +55,7 @@ static void move_finish(struct fs_move *move, int error)
     move_unpin_names(move);
     struct fs_answer answer = {.error = error, .node = move->moved[0], .exchanged = move->moved[1]};
     if (move->turn)
-        turn_give(move->turn);
+        rename_lock_release(move->turn);
     move->done(move->arg, &answer);
     seen_free(&move->source);
     seen_free(&move->target);
@@ -96,7 +96,7 @@ void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *
     move->no_replace = (flags & FS_RENAME_NOREPLACE) != 0;
     move->exchange = (flags & FS_RENAME_EXCHANGE) != 0;
     move->whiteout = (flags & FS_RENAME_WHITEOUT) != 0;
-    places_want(fs, move_on_protocol_known, move);
+    dir_renames_await_support(fs, move_on_protocol_known, move);
 }
 
 static void move_on_protocol_known(void *arg, bool supported)
@@ -114,15 +114,15 @@ static void move_on_protocol_known(void *arg, bool supported)
  * there, uses that entry without waiting. This rename then takes the name over (rename/finish.c),
  * or fails and reads the store on its retry. */
 static void move_read_entry(struct fs_move *move, struct slice key, enum toystore_kind kind,
-                            look_done_fn *done)
+                            dentry_read_done_fn *done)
 {
-    const struct decided *decided = decided_at(move->fs, key);
+    const struct committed_name *decided = rename_committed_at(move->fs, key);
     struct seen seen;
     if (decided == NULL || decided->comes->kind != kind || move->exchange || move->tries > 0) {
-        look(move->fs, key, done, move);
+        dentry_read(move->fs, key, done, move);
         return;
     }
-    decided_seen(decided, &seen);
+    rename_committed_entry(decided, &seen);
     done(move, kind == TOYSTORE_TOMBSTONE ? -ENOENT : 0, &seen);
     seen_free(&seen);
 }
@@ -147,7 +147,7 @@ static void move_read_source(struct fs_move *move)
     move_read_entry(move, move->from, TOYSTORE_DIRECTORY, move_on_source_read);
 }
 
-static void move_on_lock_taken(void *arg, int error, struct turn *turn)
+static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn)
 {
     struct fs_move *move = arg;
     move->turn = turn;
@@ -155,13 +155,13 @@ static void move_on_lock_taken(void *arg, int error, struct turn *turn)
         move_finish(move, error);
         return;
     }
-    move->session = turn_session(turn);
+    move->session = rename_lock_session(turn);
     move_read_source(move);
 }
 
 static void move_take_lock(struct fs_move *move)
 {
-    turn_take(move->fs, move_on_lock_taken, move);
+    rename_lock_acquire(move->fs, move_on_lock_taken, move);
 }
 
 static int move_check(const struct fs_move *move)
@@ -199,10 +199,10 @@ static void move_on_target_read(void *arg, int error, const struct seen *seen)
     if (error == -ENOENT || error == 0)
         error = move_check(move);
     if (error == 0 && op_equal(&move->source.file, &move->target.file)) {
-        look(move->fs, move->from, move_on_source_reread, move);
+        dentry_read(move->fs, move->from, move_on_source_reread, move);
         return;
     }
-    if (error == 0 && !move->exchange && directory_mistaken(move->fs, move->shown, &move->target))
+    if (error == 0 && !move->exchange && dir_dentry_is_stale(move->fs, move->shown, &move->target))
         error = -ESTALE;
     if (error < 0)
         move_finish(move, error);
@@ -232,14 +232,14 @@ static void move_on_target_ancestors_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (error == 0 && move->exchange && is_directory(&move->target))
-        climb(move->fs, move->from, &move->target.file, move_on_ancestors_checked, move);
+        ancestors_walk(move->fs, move->from, &move->target.file, move_on_ancestors_checked, move);
     else
         move_on_ancestors_checked(move, error);
 }
 
 static void move_check_ancestors(struct fs_move *move)
 {
-    climb(move->fs, move->to, &move->source.file, move_on_target_ancestors_checked, move);
+    ancestors_walk(move->fs, move->to, &move->source.file, move_on_target_ancestors_checked, move);
 }
 
 /* ---- preparation ----
@@ -276,17 +276,17 @@ static void move_prepare(struct fs_move *move)
 {
     struct file_key scratch;
     if (!move->exchange && is_directory(&move->target)) {
-        if (content_made_in(move->fs, place_prefix(&move->target, move->to, &scratch)))
+        if (content_made_in(move->fs, dir_prefix_of(&move->target, move->to, &scratch)))
             move_finish(move, -ENOTEMPTY);
         else
-            directory_close(move->fs, move->to, &move->target, move_on_prepared, move);
+            dir_seal(move->fs, move->to, &move->target, move_on_prepared, move);
         return;
     }
     for (; move->exchange && move->listed < 2; move->listed++) {
         bool first = move->listed == 0;
         const struct seen *seen = first ? &move->source : &move->target;
         struct slice here = first ? move->from : move->to, there = first ? move->to : move->from;
-        if (own_before_move(move->fs, here, seen, move_on_prepared, move))
+        if (promote_before_rename(move->fs, here, seen, move_on_prepared, move))
             return;
         if (seen->kind == TOYSTORE_REFERENCE) {
             links_add(move->fs, seen, there, here, move_on_link_added, move);
@@ -324,17 +324,17 @@ static bool tie_to_creating_session(struct fs_move *move)
 static void move_run_steps(struct fs_move *move)
 {
     bool tied = tie_to_creating_session(move) || move->turn;
-    struct move_of of = {.from = move->from,
-                         .to = move->to,
-                         .source = &move->source,
-                         .target = &move->target,
-                         .exchange = move->exchange,
-                         .whiteout = move->whiteout,
-                         .session = tied ? &move->session : NULL,
-                         .turn = &move->turn};
-    inode_hold_name(&move->held[0], inode_named(move->fs, move->from, &move->source));
-    inode_hold_name(&move->held[1], inode_named(move->fs, move->to, &move->target));
-    move_name(move->fs, &of, move_on_steps_done, move);
+    struct rename_steps_args of = {.from = move->from,
+                                   .to = move->to,
+                                   .source = &move->source,
+                                   .target = &move->target,
+                                   .exchange = move->exchange,
+                                   .whiteout = move->whiteout,
+                                   .session = tied ? &move->session : NULL,
+                                   .turn = &move->turn};
+    rename_pin(&move->held[0], inode_named(move->fs, move->from, &move->source));
+    rename_pin(&move->held[1], inode_named(move->fs, move->to, &move->target));
+    rename_steps_run(move->fs, &of, move_on_steps_done, move);
 }
 
 /* ---- updating local state after the rename ---- */
@@ -343,14 +343,14 @@ static void move_run_steps(struct fs_move *move)
 static uint64_t rename_inode(struct inode *inode, uint64_t parent, struct slice key, int64_t now_ns)
 {
     struct content *content = inode->content;
-    inode_name(inode, key);
+    inode_add_name(inode, key);
     if (inode->seen.kind == TOYSTORE_DIRECTORY)
-        directory_tell_at(inode, parent, key);
+        dir_dentry_set(inode, parent, key);
     inode_expire(inode);
-    inode_changed(inode, now_ns);
+    inode_names_changed(inode, now_ns);
     if (content)
         content_rename(content, key);
-    handle_follows(inode);
+    export_record_update(inode);
     return inode->seen.kind == TOYSTORE_DIRECTORY ? inode->id : 0;
 }
 
@@ -360,7 +360,7 @@ static struct inode *kernel_inode_at(struct fs *fs, uint64_t parent, struct slic
 {
     if (!is_directory(seen))
         return inode_named(fs, key, seen);
-    struct inode *inode = directory_told_at(fs, parent, key);
+    struct inode *inode = dir_dentry_get(fs, parent, key);
     return inode && inode_is(inode, seen) ? inode : NULL;
 }
 
@@ -385,7 +385,7 @@ static void update_quotas(struct fs *fs, const struct seen *seen, struct slice f
     uint64_t bytes = seen->kind == TOYSTORE_REFERENCE ? seen->stored : seen->attributes.size;
     if (is_directory(seen))
         quotas_moved_tree(fs, key_parent_of(from), key_parent_of(to),
-                          place_prefix(seen, from, &scratch));
+                          dir_prefix_of(seen, from, &scratch));
     else
         quotas_moved_file(fs, key_parent_of(from), key_parent_of(to), bytes);
 }
@@ -398,11 +398,11 @@ static void move_update_local_state(struct fs_move *move)
     int64_t now_ns = fs_wall_ns(fs);
     if (target && !move->exchange) {
         second_look(fs, inode_prefix(target)); /* a concurrent create must not be lost */
-        fs_gone(fs, move->to, &move->target);
+        fs_name_removed(fs, move->to, &move->target);
     }
     if (source) {
         move->moved[0] = rename_inode(source, move->to_parent, move->to, now_ns);
-        inode_unname(source, move->from);
+        inode_remove_name(source, move->from);
     }
     if (target && move->exchange)
         move->moved[1] = rename_inode(target, move->from_parent, move->from, now_ns);

@@ -36,7 +36,7 @@ struct relink {
     bool replaced;              /* another file now has the old name */
     bool shared;                /* another rename put the new name, so this one must not undo it */
     unsigned tries, same_tries;
-    struct inode *held; /* see inode_hold_name() */
+    struct inode *held; /* see rename_pin() */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -54,7 +54,7 @@ static void relink_undo(struct relink *relink); /* only if the old name was lost
 static void relink_end(struct relink *relink, int error)
 {
     struct relink ended = *relink;
-    inode_let_name(&ended.held);
+    rename_unpin(&ended.held);
     seen_free(&ended.source);
     seen_free(&ended.target);
     blob_unref(&ended.extra);
@@ -77,7 +77,7 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
     struct relink *relink = base_alloc(sizeof *relink);
     *relink =
         (struct relink){.fs = fs, .from = from, .to = to, .flags = flags, .done = done, .arg = arg};
-    inode_hold_name(&relink->held, inode_at(fs, from));
+    rename_pin(&relink->held, inode_at(fs, from));
     seen_take(&relink->source, source);
     if (target) {
         seen_take(&relink->target, target);
@@ -113,7 +113,7 @@ static void relink_on_source_read(void *arg, int error, const struct seen *seen)
 
 static void relink_read_source(struct relink *relink)
 {
-    look(relink->fs, relink->from, relink_on_source_read, relink);
+    dentry_read(relink->fs, relink->from, relink_on_source_read, relink);
 }
 
 /* ---- reading the new name ---- */
@@ -196,7 +196,7 @@ static void relink_on_target_read(void *arg, int error, const struct seen *seen)
 
 static void relink_read_target(struct relink *relink)
 {
-    look_to_replace(relink->fs, relink->to, relink_on_target_read, relink);
+    dentry_read_to_replace(relink->fs, relink->to, relink_on_target_read, relink);
 }
 
 /* ---- preconditions for putting the new name ---- */
@@ -253,16 +253,16 @@ static void relink_prepare(struct relink *relink)
     struct fs *fs = relink->fs;
     const struct seen *source = &relink->source, *target = &relink->target;
     bool has_record = source->kind == TOYSTORE_REFERENCE;
-    if (source->kind == TOYSTORE_FILE && !own_made(fs, &source->file))
-        inode_let_name(&relink->held); /* it is about to be published */
-    if (own_before_move(fs, relink->from, source, relink_on_promoted, relink))
+    if (source->kind == TOYSTORE_FILE && !created_by_this_session(fs, &source->file))
+        rename_unpin(&relink->held); /* it is about to be published */
+    if (promote_before_rename(fs, relink->from, source, relink_on_promoted, relink))
         return;
     if (has_record && !relink->listed)
         links_add(fs, source, relink->to, relink->from, relink_on_link_added, relink);
     else if (has_record && !relink->data_synced && target->kind != TOYSTORE_TOMBSTONE)
         firm_file(fs, source, relink_on_data_synced, relink); /* before it replaces the target */
     else if (target->kind == TOYSTORE_REFERENCE && !relink->target_marked && !seen_lost(target))
-        links_unsure(fs, target, relink->to, relink_on_target_marked, relink);
+        links_mark_in_doubt(fs, target, relink->to, relink_on_target_marked, relink);
     else
         relink_put(relink);
 }
@@ -314,7 +314,7 @@ static void relink_on_target_put(void *arg, const struct toystore_result *result
     if (relink->durable)
         firm_stands(relink->fs, relink->to, result->op);
     if (relink->source.kind == TOYSTORE_REFERENCE)
-        links_stand(relink->fs, &relink->source, relink->to, relink_on_link_confirmed, relink);
+        links_confirm(relink->fs, &relink->source, relink->to, relink_on_link_confirmed, relink);
     else
         relink_sync_name(relink, NULL);
 }
@@ -350,7 +350,7 @@ static void relink_put(struct relink *relink)
 {
     struct fs *fs = relink->fs;
     struct seen *source = &relink->source;
-    inode_hold_name(&relink->held, inode_at(fs, relink->from));
+    rename_pin(&relink->held, inode_at(fs, relink->from));
     bool again_over_ours = !op_none(&relink->linked);
     bool absent = !again_over_ours && relink->target.kind == TOYSTORE_TOMBSTONE;
     struct match match;
@@ -394,7 +394,7 @@ static void relink_sync_name(struct relink *relink, const struct links_record *r
     if (record)
         firm_record(firm, &relink->source.file, record->op);
     if (record &&
-        buckets_find(blob_slice(record->value), &relink->source.file, relink->to, &bucket))
+        link_buckets_find(blob_slice(record->value), &relink->source.file, relink->to, &bucket))
         firm_record(firm, &bucket, (struct toystore_op){0});
     firm_try(firm, relink_on_name_synced, relink);
 }
@@ -448,27 +448,27 @@ static void relink_update_local_state(struct relink *relink)
     struct inode *inode = inode_named(fs, relink->from, source);
     int64_t now_ns = fs_wall_ns(fs);
     if (target->kind != TOYSTORE_TOMBSTONE)
-        fs_gone(fs, relink->to, target);
+        fs_name_removed(fs, relink->to, target);
     if (inode) {
         struct content *content = inode->content;
         bool named = content && slice_equal(content->key, relink->from);
         quotas_moved_file(fs, key_parent_of(relink->from), key_parent_of(relink->to),
                           inode_stored(inode));
-        inode_name(inode, relink->to);
-        inode_unname(inode, relink->from);
+        inode_add_name(inode, relink->to);
+        inode_remove_name(inode, relink->from);
         inode_expire(inode);
-        inode_changed(inode, now_ns);
+        inode_names_changed(inode, now_ns);
         if (named) {
             /* The old name may have had a version that this content has not loaded. */
             bool same = op_equal(&content->base.name_op, &source->op);
             content_rename(content, relink->to);
             if (same)
-                content_stands(content, &relink->linked, relink->extra);
+                content_set_entry_version(content, &relink->linked, relink->extra);
         }
-        handle_follows(inode);
+        export_record_update(inode);
     }
     if (seen_lost(target))
-        links_lose(fs, &target->file);
+        links_delete_lost_record(fs, &target->file);
     else if (target->kind == TOYSTORE_REFERENCE && !relink->sync_failed)
         links_settle(fs, &target->file, relink->to, NULL, NULL);
     if (source->kind == TOYSTORE_REFERENCE)

@@ -28,7 +28,7 @@ static bool is_new_name(const struct finishing *finishing)
 /* Passes the result of the put to the rename that takes the name over, if there is one. */
 static void notify_next(struct finishing *finishing, const struct toystore_result *result)
 {
-    struct moving_name *next = finishing->next;
+    struct rename_steps *next = finishing->next;
     finishing->next = NULL;
     if (next && is_new_name(finishing))
         step_begun(next, result);
@@ -44,11 +44,11 @@ static void abandon_name(struct finishing *finishing)
     notify_next(finishing, &(struct toystore_result){.status = TOYSTORE_CONFLICT});
 }
 
-static void clean_up(struct moving_name *moving)
+static void clean_up(struct rename_steps *moving)
 {
     abandon_name(&moving->old_name);
     abandon_name(&moving->new_name);
-    moving_clean_up(moving->fs, moving->from, finish_on_cleaned_up, moving);
+    rename_intent_clean_up(moving->fs, moving->from, finish_on_cleaned_up, moving);
 }
 
 static void finish_name(struct finishing *finishing);
@@ -70,14 +70,14 @@ static void finish_on_put(void *arg, const struct toystore_result *result)
 /* Puts step 4 or 5, or in its place the intent record of the rename that takes the name over. */
 static void finish_name(struct finishing *finishing)
 {
-    struct decided *name = &finishing->name;
-    struct moving_name *next = finishing->next;
+    struct committed_name *name = &finishing->name;
+    struct rename_steps *next = finishing->next;
     struct match over;
     list_remove(&name->link);
     match_of(&over, &name->mark, NULL);
     if (next == NULL) {
-        moving_put(finishing->of->fs, name->key, NULL, name->comes, &over, NULL, finish_on_put,
-                   finishing);
+        rename_intent_put(finishing->of->fs, name->key, NULL, name->comes, &over, NULL,
+                          finish_on_put, finishing);
     } else if (is_new_name(finishing)) {
         next->source = over;
         step_begin(next, finish_on_put, finishing);
@@ -89,32 +89,33 @@ static void finish_name(struct finishing *finishing)
 
 static void finish_on_location_written(void *arg, int error)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     if (error == 0)
         finish_name(&moving->new_name);
     else
         clean_up(moving);
 }
 
-static void register_name(struct moving_name *moving, struct finishing *finishing,
-                          struct decided name)
+static void register_name(struct rename_steps *moving, struct finishing *finishing,
+                          struct committed_name name)
 {
     *finishing = (struct finishing){.name = name, .of = moving};
     list_push_back(&moving->fs->decided, &finishing->name.link);
 }
 
-static void write_location(struct moving_name *moving, const struct toystore_op *done)
+static void write_location(struct rename_steps *moving, const struct toystore_op *done)
 {
     register_name(
         moving, &moving->new_name,
-        (struct decided){.key = moving->to, .mark = moving->claim, .comes = &moving->moved});
-    register_name(moving, &moving->old_name,
-                  (struct decided){.key = moving->from, .mark = *done, .comes = &moving->behind});
-    home_say(moving->fs, &moving->moved.attributes.file, moving->to, &moving->home,
-             finish_on_location_written, moving);
+        (struct committed_name){.key = moving->to, .mark = moving->claim, .comes = &moving->moved});
+    register_name(
+        moving, &moving->old_name,
+        (struct committed_name){.key = moving->from, .mark = *done, .comes = &moving->behind});
+    dir_location_write(moving->fs, &moving->moved.attributes.file, moving->to, &moving->home,
+                       finish_on_location_written, moving);
 }
 
-static void reply_early(struct moving_name *moving)
+static void reply_early(struct rename_steps *moving)
 {
     void (*done)(void *arg, int error) = moving->done;
     moving->done = NULL;
@@ -126,7 +127,7 @@ static void reply_early(struct moving_name *moving)
     done(moving->arg, 0);
 }
 
-void finish_begin(struct moving_name *moving, const struct toystore_op *done)
+void finish_begin(struct rename_steps *moving, const struct toystore_op *done)
 {
     if (moving->knows_home)
         write_location(moving, done);
@@ -136,10 +137,10 @@ void finish_begin(struct moving_name *moving, const struct toystore_op *done)
         reply_early(moving);
 }
 
-bool finish_hands_over(struct moving_name *moving, struct slice key,
-                       const struct standing_at *wanted)
+bool finish_take_over(struct rename_steps *moving, struct slice key,
+                      const struct saved_entry *wanted)
 {
-    struct decided *name = decided_at(moving->fs, key);
+    struct committed_name *name = rename_committed_at(moving->fs, key);
     if (name == NULL || moving->exchange || name->comes->kind != wanted->kind ||
         !op_equal(&name->comes->attributes.file, &wanted->attributes.file))
         return false;

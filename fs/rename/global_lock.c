@@ -7,11 +7,11 @@
 
 #include <stdlib.h>
 
-struct turn {
+struct rename_lock {
     struct fs *fs;
     struct lock lock;
     uint64_t until_ns;
-    void (*done)(void *arg, int error, struct turn *turn);
+    void (*done)(void *arg, int error, struct rename_lock *turn);
     void *arg;
 };
 
@@ -25,13 +25,13 @@ static struct inode *turn_inode(struct fs *fs)
     return fs->locks->turn;
 }
 
-static void submit_request(struct turn *turn, enum asked asked,
+static void submit_request(struct rename_lock *turn, enum asked asked,
                            void (*done)(void *arg, int error, const struct lock *blocker))
 {
-    struct asking *asking = base_alloc(sizeof *asking);
-    *asking = (struct asking){
+    struct lock_request *asking = base_alloc(sizeof *asking);
+    *asking = (struct lock_request){
         .asked = asked, .lock = turn->lock, .waits = true, .done = done, .arg = turn};
-    locks_ask(turn_inode(turn->fs), asking);
+    locks_submit(turn_inode(turn->fs), asking);
 }
 
 static void acquire_retry(void *arg);
@@ -41,7 +41,7 @@ static void acquire_retry(void *arg);
  * example because its holder died, is released, and the rename fails. */
 static void acquire_on_reply(void *arg, int error, const struct lock *blocker)
 {
-    struct turn *turn = arg;
+    struct rename_lock *turn = arg;
     struct store_face *face = &turn->fs->face;
     (void)blocker;
     if (error == -ENOLCK && fs_now_ns(turn->fs) < turn->until_ns) {
@@ -50,7 +50,7 @@ static void acquire_on_reply(void *arg, int error, const struct lock *blocker)
     }
     if (error == 0 && fs_now_ns(turn->fs) >= turn->until_ns) {
         turn->done(turn->arg, -ETIMEDOUT, NULL);
-        turn_give(turn);
+        rename_lock_release(turn);
         return;
     }
     if (error == -ENOLCK)
@@ -62,22 +62,23 @@ static void acquire_on_reply(void *arg, int error, const struct lock *blocker)
 
 static void acquire_retry(void *arg)
 {
-    submit_request(arg, ASKED_LOCK, acquire_on_reply);
+    submit_request(arg, LOCK_OP_LOCK, acquire_on_reply);
 }
 
-void turn_take(struct fs *fs, void (*done)(void *arg, int error, struct turn *turn), void *arg)
+void rename_lock_acquire(struct fs *fs,
+                         void (*done)(void *arg, int error, struct rename_lock *turn), void *arg)
 {
-    struct turn *turn = base_alloc(sizeof *turn);
-    *turn = (struct turn){.fs = fs, .done = done, .arg = arg};
+    struct rename_lock *turn = base_alloc(sizeof *turn);
+    *turn = (struct rename_lock){.fs = fs, .done = done, .arg = arg};
     turn->lock = (struct lock){
         .flock = true, .exclusive = true, .owner = ++fs->locks->turns, .last = UINT64_MAX};
     turn->until_ns = fs_now_ns(fs) + (uint64_t)fs->config.timeout_ms * 1000000;
-    submit_request(turn, ASKED_LOCK, acquire_on_reply);
+    submit_request(turn, LOCK_OP_LOCK, acquire_on_reply);
 }
 
-struct toystore_op turn_session(const struct turn *turn)
+struct toystore_op rename_lock_session(const struct rename_lock *turn)
 {
-    const struct locked *locked = turn->fs->locks->turn->locked;
+    const struct file_locks *locked = turn->fs->locks->turn->locked;
     return locked ? locked->session : (struct toystore_op){0};
 }
 
@@ -88,7 +89,7 @@ static void release_on_reply(void *arg, int error, const struct lock *blocker)
     free(arg);
 }
 
-void turn_give(struct turn *turn)
+void rename_lock_release(struct rename_lock *turn)
 {
-    submit_request(turn, ASKED_UNLOCK, release_on_reply);
+    submit_request(turn, LOCK_OP_UNLOCK, release_on_reply);
 }

@@ -23,7 +23,7 @@ struct renaming {
     struct seen source; /* a sibling */
     unsigned flags;     /* FS_RENAME_ */
     unsigned tries;
-    struct inode *held; /* see inode_hold_name */
+    struct inode *held; /* see rename_pin */
     fs_done_fn *done;
     void *arg;
 };
@@ -31,7 +31,7 @@ struct renaming {
 static void rename_answer(void *arg, const struct fs_answer *answer)
 {
     struct renaming *renaming = arg;
-    inode_let_name(&renaming->held);
+    rename_unpin(&renaming->held);
     renaming->done(renaming->arg, answer);
     seen_free(&renaming->source);
     slice_free(renaming->from);
@@ -58,7 +58,7 @@ static void sibling_taken(void *arg, int error)
 {
     struct renaming *renaming = arg;
     if (error == 0)
-        fs_gone(renaming->fs, renaming->from, &renaming->source);
+        fs_name_removed(renaming->fs, renaming->from, &renaming->source);
     rename_end(renaming, error);
 }
 
@@ -114,14 +114,14 @@ static void rename_file_ended(void *arg, int error)
     if (error != -EAGAIN)
         rename_end(renaming, error);
     else if (rename_again(renaming))
-        look(renaming->fs, renaming->from, rename_source_seen, renaming);
+        dentry_read(renaming->fs, renaming->from, rename_source_seen, renaming);
 }
 
 /* `target`: NULL: to be looked at. */
 static void rename_this_file(struct renaming *renaming, const struct seen *source,
                              const struct seen *target)
 {
-    inode_let_name(&renaming->held); /* rename_file() has its own hold */
+    rename_unpin(&renaming->held); /* rename_file() has its own hold */
     rename_file(renaming->fs, renaming->from, renaming->to, renaming->flags, source, target,
                 rename_file_ended, renaming);
 }
@@ -145,14 +145,14 @@ static void rename_source_seen(void *arg, int error, const struct seen *seen)
 static void rename_begin(struct renaming *renaming, struct inode *source,
                          const struct inode *target)
 {
-    inode_hold_name(&renaming->held, source);
+    rename_pin(&renaming->held, source);
     bool known = source && inode_fresh(source) && source->seen.value;
     bool both = known && target && inode_fresh(target) &&
                 !(renaming->flags & FS_RENAME_NOREPLACE) && !source->seen.sibling &&
                 !target->seen.sibling && source->seen.kind != TOYSTORE_DIRECTORY &&
                 target->seen.kind != TOYSTORE_DIRECTORY && target->seen.value &&
                 !op_equal(&source->seen.file, &target->seen.file);
-    const struct decided *decided = decided_at(renaming->fs, renaming->from);
+    const struct committed_name *decided = rename_committed_at(renaming->fs, renaming->from);
     if (decided && decided->comes->kind == TOYSTORE_DIRECTORY)
         rename_directory(renaming);
     else if (both)
@@ -160,7 +160,7 @@ static void rename_begin(struct renaming *renaming, struct inode *source,
     else if (known)
         rename_source_seen(renaming, 0, &source->seen);
     else
-        look(renaming->fs, renaming->from, rename_source_seen, renaming);
+        dentry_read(renaming->fs, renaming->from, rename_source_seen, renaming);
 }
 
 static void rename_publish_both(void *arg, int error)
@@ -168,10 +168,10 @@ static void rename_publish_both(void *arg, int error)
     struct renaming *renaming = arg;
     struct inode *source = inode_at(renaming->fs, renaming->from);
     const struct inode *target = inode_at(renaming->fs, renaming->to);
-    const struct inode *ahead = source && inode_ahead(source) ? source
-                                : target && inode_ahead(target) && !target->content->base.born
-                                    ? target
-                                    : NULL;
+    const struct inode *ahead =
+        source && inode_has_local_state(source)                                  ? source
+        : target && inode_has_local_state(target) && !target->content->base.born ? target
+                                                                                 : NULL;
     if (error < 0)
         rename_end(renaming, error);
     else if (ahead && rename_again(renaming))
@@ -218,14 +218,14 @@ void fs_rename(struct fs *fs, uint64_t parent_id, const char *name, uint64_t new
     *renaming = (struct renaming){.fs = fs, .from = from, .to = to, .done = done, .arg = arg};
     renaming->from_parent = parent_id;
     renaming->to_parent = new_parent_id;
-    renaming->shown = directory_shown_at(fs, new_parent_id, to);
+    renaming->shown = dir_dentry_current_node(fs, new_parent_id, to);
     renaming->flags = flags;
     rename_publish_both(renaming, 0);
 }
 
-void fs_rename_untold(struct fs *fs, uint64_t node)
+void fs_rename_unacknowledged(struct fs *fs, uint64_t node)
 {
     struct inode *inode = node ? inode_get(fs, node) : NULL;
     if (inode)
-        directory_untell(inode); /* whoever looks at the new place is told of another node */
+        dir_dentry_clear(inode); /* whoever looks at the new place is told of another node */
 }

@@ -27,33 +27,35 @@ void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *
 /* Checks every ancestor directory of `key`. Errors: -EINVAL if `below` is one of them; -ENOENT if
  * one was removed; -EBUSY if concurrent renames prevent the walk. `key` and `below` must remain
  * valid until `done`. */
-void climb(struct fs *fs, struct slice key, const struct toystore_op *below,
-           void (*done)(void *arg, int error), void *arg);
+void ancestors_walk(struct fs *fs, struct slice key, const struct toystore_op *below,
+                    void (*done)(void *arg, int error), void *arg);
 
 /* ---- rename/global_lock.c ---- */
-struct turn;
+struct rename_lock;
 /* Waits for the cluster-wide rename lock. Errors: -EIO if the lock record's replicas are
  * unavailable; -ETIMEDOUT if the lock is granted too late. */
-void turn_take(struct fs *fs, void (*done)(void *arg, int error, struct turn *turn), void *arg);
-void turn_give(struct turn *turn);
+void rename_lock_acquire(struct fs *fs,
+                         void (*done)(void *arg, int error, struct rename_lock *turn), void *arg);
+void rename_lock_release(struct rename_lock *turn);
 /* Returns the session that holds the lock. Puts under the lock must be tied to it, because another
  * mount may get the lock once that session has ended. */
-struct toystore_op turn_session(const struct turn *turn);
+struct toystore_op rename_lock_session(const struct rename_lock *turn);
 
 /* ---- rename/steps.c ---- */
-struct move_of {
+struct rename_steps_args {
     struct slice from, to;
     const struct seen *source, *target; /* as read; target TOMBSTONE: no entry */
     bool exchange;                      /* swap the entries instead of replacing the target */
     bool whiteout;                      /* leave a whiteout at the old name */
     const struct toystore_op *session;  /* the puts are tied to it; NULL: not tied */
-    struct turn **turn; /* the rename lock; a successful move may take it over and release it */
+    struct rename_lock *
+        *turn; /* the rename lock; a successful move may take it over and release it */
 };
 /* Runs the steps of a rename. -EAGAIN: one of the names has changed, and nothing was moved. A
  * directory rename that is not an exchange calls `done` at the commit, and finishes in the
- * background. Source and target may come from decided_seen(). */
-void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, int error),
-               void *arg);
+ * background. Source and target may come from rename_committed_entry(). */
+void rename_steps_run(struct fs *fs, const struct rename_steps_args *of,
+                      void (*done)(void *arg, int error), void *arg);
 /* Returns the attributes of a whiteout: character device 0/0, which hides lower layers in
  * overlayfs. */
 struct toystore_attributes rename_whiteout(struct fs *fs);

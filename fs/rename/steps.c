@@ -17,11 +17,11 @@
 
 #include <stdlib.h>
 
-void step_end(struct moving_name *moving, int error)
+void step_end(struct rename_steps *moving, int error)
 {
     if (moving->done == NULL)
         firm_let(moving->fs, &moving->hold);
-    struct moving_name ended = *moving;
+    struct rename_steps ended = *moving;
     standing_free(&ended.moved);
     standing_free(&ended.over);
     standing_free(&ended.behind);
@@ -29,30 +29,30 @@ void step_end(struct moving_name *moving, int error)
     slice_free(ended.to);
     free(moving);
     if (ended.taken)
-        turn_give(ended.taken);
+        rename_lock_release(ended.taken);
     if (ended.done)
         ended.done(ended.arg, error);
 }
 
-void step_put(struct moving_name *moving, enum moving_state state, toystore_done_fn *done,
+void step_put(struct rename_steps *moving, enum moving_state state, toystore_done_fn *done,
               void *arg)
 {
     bool at_source = state != MOVING_CLAIM;
-    struct moving_mark mark = {.state = state,
-                               .move = moving->move,
-                               .other = at_source ? moving->to : moving->from,
-                               .claim = moving->claim,
-                               .here = at_source ? &moving->moved : &moving->over,
-                               .comes = at_source ? &moving->behind : &moving->moved};
-    moving_put(moving->fs, at_source ? moving->from : moving->to, &mark, NULL,
-               at_source ? &moving->source : &moving->target,
-               moving->tied ? &moving->session : NULL, done, arg);
+    struct rename_intent mark = {.state = state,
+                                 .move = moving->move,
+                                 .other = at_source ? moving->to : moving->from,
+                                 .claim = moving->claim,
+                                 .here = at_source ? &moving->moved : &moving->over,
+                                 .comes = at_source ? &moving->behind : &moving->moved};
+    rename_intent_put(moving->fs, at_source ? moving->from : moving->to, &mark, NULL,
+                      at_source ? &moving->source : &moving->target,
+                      moving->tied ? &moving->session : NULL, done, arg);
 }
 
-void step_begin(struct moving_name *moving, toystore_done_fn *done, void *arg)
+void step_begin(struct rename_steps *moving, toystore_done_fn *done, void *arg)
 {
     if (moves_one_directory(moving))
-        ahead_home(moving->fs, &moving->moved.attributes.file);
+        prefetch_dir_location(moving->fs, &moving->moved.attributes.file);
     step_put(moving, MOVING_BEGUN, done, arg);
 }
 
@@ -60,28 +60,28 @@ void step_begin(struct moving_name *moving, toystore_done_fn *done, void *arg)
 
 static void outcome_on_source_read(void *arg, int error, const struct seen *seen)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     bool found = error == 0 && op_equal(&seen->file, &moving->moved.attributes.file);
     step_end(moving, found ? -EAGAIN : error < 0 && error != -ENOENT ? error : moving->error);
 }
 
 static void outcome_on_target_read(void *arg, int error, const struct seen *seen)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     if (error == 0 && op_equal(&seen->file, &moving->moved.attributes.file))
         step_end(moving, 0);
     else if (error < 0 && error != -ENOENT)
         step_end(moving, error);
     else
-        look(moving->fs, moving->from, outcome_on_source_read, moving);
+        dentry_read(moving->fs, moving->from, outcome_on_source_read, moving);
 }
 
 /* Determines the outcome by reading both names, which resolves their intent records. The entry is
  * then at one of them, unless it has been renamed again. */
-static void find_outcome(struct moving_name *moving, int error)
+static void find_outcome(struct rename_steps *moving, int error)
 {
     moving->error = error;
-    look(moving->fs, moving->to, outcome_on_target_read, moving);
+    dentry_read(moving->fs, moving->to, outcome_on_target_read, moving);
 }
 
 /* ---- the steps ---- */
@@ -96,11 +96,11 @@ static void step_on_undone_elsewhere(void *arg, int error)
  * still existed, so the version that was read is not from a later rename. */
 static void step_on_commit(void *arg, const struct toystore_result *result)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     if (result->status == TOYSTORE_OK)
         finish_begin(moving, &result->op);
     else if (result->status == TOYSTORE_CONFLICT) /* another mount has undone the rename */
-        moving_settle(moving->fs, moving->from, step_on_undone_elsewhere, moving);
+        rename_intent_resolve(moving->fs, moving->from, step_on_undone_elsewhere, moving);
     else
         find_outcome(moving, error_of(result));
 }
@@ -111,27 +111,27 @@ static void step_on_undone(void *arg, const struct toystore_result *result)
     step_end(arg, -EAGAIN);
 }
 
-static void confirm_links_and_commit(struct moving_name *moving);
+static void confirm_links_and_commit(struct rename_steps *moving);
 
 static void step_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     (void)record;
     if (error < 0 && error != -EIO) /* a record with siblings never drops a name */
-        moving_settle(moving->fs, moving->from, step_on_undone_elsewhere, moving);
+        rename_intent_resolve(moving->fs, moving->from, step_on_undone_elsewhere, moving);
     else
         confirm_links_and_commit(moving);
 }
 
-static void confirm_links_and_commit(struct moving_name *moving)
+static void confirm_links_and_commit(struct rename_steps *moving)
 {
     while (moving->listed < 2) {
         bool first = moving->listed++ == 0;
-        const struct standing_at *standing = first ? &moving->moved : &moving->behind;
+        const struct saved_entry *standing = first ? &moving->moved : &moving->behind;
         if (standing->kind != TOYSTORE_REFERENCE)
             continue;
-        links_stand(moving->fs, &(struct seen){.file = standing->attributes.file},
-                    first ? moving->to : moving->from, step_on_link_confirmed, moving);
+        links_confirm(moving->fs, &(struct seen){.file = standing->attributes.file},
+                      first ? moving->to : moving->from, step_on_link_confirmed, moving);
         return;
     }
     step_put(moving, MOVING_DONE, step_on_commit, moving);
@@ -140,7 +140,7 @@ static void confirm_links_and_commit(struct moving_name *moving)
 static void step_on_location_read(void *arg, int error, struct slice key,
                                   const struct toystore_op *location_op)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     (void)key;
     moving->knows_home = error == 0;
     moving->home = *location_op;
@@ -149,16 +149,17 @@ static void step_on_location_read(void *arg, int error, struct slice key,
 
 void step_claimed(void *arg, const struct toystore_result *result)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     if (result->status == TOYSTORE_OK) {
         moving->claim = result->op;
         if (moves_one_directory(moving))
-            home_of(moving->fs, &moving->moved.attributes.file, step_on_location_read, moving);
+            dir_location_read(moving->fs, &moving->moved.attributes.file, step_on_location_read,
+                              moving);
         else
             confirm_links_and_commit(moving);
     } else if (result->status == TOYSTORE_CONFLICT) { /* the new name has changed */
-        moving_put(moving->fs, moving->from, NULL, &moving->moved, &moving->source, NULL,
-                   step_on_undone, moving);
+        rename_intent_put(moving->fs, moving->from, NULL, &moving->moved, &moving->source, NULL,
+                          step_on_undone, moving);
     } else {
         find_outcome(moving, error_of(result));
     }
@@ -166,10 +167,10 @@ void step_claimed(void *arg, const struct toystore_result *result)
 
 void step_begun(void *arg, const struct toystore_result *result)
 {
-    struct moving_name *moving = arg;
+    struct rename_steps *moving = arg;
     if (result->status == TOYSTORE_OK) {
         match_of(&moving->source, &result->op, NULL);
-        if (!finish_hands_over(moving, moving->to, &moving->over))
+        if (!finish_take_over(moving, moving->to, &moving->over))
             step_put(moving, MOVING_CLAIM, step_claimed, moving);
     } else if (result->status == TOYSTORE_CONFLICT) {
         step_end(moving, -EAGAIN);
@@ -191,7 +192,7 @@ struct toystore_attributes rename_whiteout(struct fs *fs)
 }
 
 /* Records in a file's entry that it came to its name through a rename. */
-static void mark_as_renamed(struct standing_at *standing)
+static void mark_as_renamed(struct saved_entry *standing)
 {
     if (!kind_is_file(standing->kind))
         return;
@@ -199,26 +200,26 @@ static void mark_as_renamed(struct standing_at *standing)
     standing->extra = moves_with_came(slice_of(NULL, 0), (struct came){0});
 }
 
-void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, int error),
-               void *arg)
+void rename_steps_run(struct fs *fs, const struct rename_steps_args *of,
+                      void (*done)(void *arg, int error), void *arg)
 {
-    struct moving_name *moving = base_alloc(sizeof *moving);
+    struct rename_steps *moving = base_alloc(sizeof *moving);
     bool absent = of->target->kind == TOYSTORE_TOMBSTONE;
-    *moving = (struct moving_name){
+    *moving = (struct rename_steps){
         .fs = fs, .move = fs->face.op_new(fs->face.arg), .done = done, .arg = arg};
     moving->from = slice_of(base_string(of->from), of->from.size);
     moving->to = slice_of(base_string(of->to), of->to.size);
     match_of(&moving->source, &of->source->op, of->source->equal);
-    standing_of(&moving->moved, of->source, of->from);
+    saved_entry_init(&moving->moved, of->source, of->from);
     moving->moved.attributes.ctime_ns = fs_wall_ns(fs);
     mark_as_renamed(&moving->moved);
     if (!absent) {
         match_of(&moving->target, &of->target->op, of->target->equal);
-        standing_of(&moving->over, of->target, of->to);
+        saved_entry_init(&moving->over, of->target, of->to);
         moving->over.attributes.flags &= ~(uint32_t)FLAG_CLOSING;
     }
     if (of->exchange) {
-        standing_of(&moving->behind, of->target, of->to);
+        saved_entry_init(&moving->behind, of->target, of->to);
         moving->behind.attributes.ctime_ns = moving->moved.attributes.ctime_ns;
         mark_as_renamed(&moving->behind);
     } else if (of->whiteout) {
@@ -233,6 +234,6 @@ void move_name(struct fs *fs, const struct move_of *of, void (*done)(void *arg, 
     }
     if (!op_none(&of->source->op))
         step_begin(moving, step_begun, moving);
-    else if (!finish_hands_over(moving, moving->from, &moving->moved))
+    else if (!finish_take_over(moving, moving->from, &moving->moved))
         step_end(moving, -EAGAIN);
 }

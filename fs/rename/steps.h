@@ -8,21 +8,21 @@
 
 /* One of the two names, from step 3 until its intent record is replaced. */
 struct finishing {
-    struct decided name;
-    struct moving_name *of, *next; /* next: the rename that takes the name over */
+    struct committed_name name;
+    struct rename_steps *of, *next; /* next: the rename that takes the name over */
 };
 
-struct moving_name {
+struct rename_steps {
     struct fs *fs;
     struct slice from, to;                  /* owned */
-    struct standing_at moved, over, behind; /* source entry, target entry, final entry at `from` */
+    struct saved_entry moved, over, behind; /* source entry, target entry, final entry at `from` */
     struct toystore_op move, session, claim;
     struct match source, target; /* the versions that the next puts replace */
     bool tied;
     bool exchange;
     bool knows_home;
-    struct toystore_op home;    /* version of the location record, read before step 3 */
-    struct turn **turn, *taken; /* the caller's rename lock; that lock, once taken over */
+    struct toystore_op home;           /* version of the location record, read before step 3 */
+    struct rename_lock **turn, *taken; /* the caller's rename lock; that lock, once taken over */
     struct firm_hold hold;
     struct finishing new_name, old_name;
     unsigned taken_over; /* consecutive takeovers up to this rename */
@@ -32,7 +32,7 @@ struct moving_name {
     void *arg;
 };
 
-static inline bool moves_one_directory(const struct moving_name *moving)
+static inline bool moves_one_directory(const struct rename_steps *moving)
 {
     return moving->moved.kind == TOYSTORE_DIRECTORY && !moving->exchange;
 }
@@ -40,19 +40,19 @@ static inline bool moves_one_directory(const struct moving_name *moving)
 /* ---- rename/steps.c ---- */
 /* step_begin() puts step 1, conditional on `source`. step_put() puts step 2 (MOVING_CLAIM),
  * conditional on `target`, or step 3 (MOVING_DONE). */
-void step_begin(struct moving_name *moving, toystore_done_fn *done, void *arg);
-void step_put(struct moving_name *moving, enum moving_state state, toystore_done_fn *done,
+void step_begin(struct rename_steps *moving, toystore_done_fn *done, void *arg);
+void step_put(struct rename_steps *moving, enum moving_state state, toystore_done_fn *done,
               void *arg);
 toystore_done_fn step_begun, step_claimed; /* continue after steps 1 and 2 */
-void step_end(struct moving_name *moving, int error);
+void step_end(struct rename_steps *moving, int error);
 
 /* ---- rename/finish.c ---- */
 /* Starts steps 4 and 5. `done` is the version that step 3 has put. */
-void finish_begin(struct moving_name *moving, const struct toystore_op *done);
+void finish_begin(struct rename_steps *moving, const struct toystore_op *done);
 /* Returns true if `key` belongs to an earlier rename that will leave `wanted` there, and can be
  * taken over. That rename then puts this one's step 1 (if `wanted` is `moved`) or step 2 (`over`)
  * in place of its own step. */
-bool finish_hands_over(struct moving_name *moving, struct slice key,
-                       const struct standing_at *wanted);
+bool finish_take_over(struct rename_steps *moving, struct slice key,
+                      const struct saved_entry *wanted);
 
 #endif

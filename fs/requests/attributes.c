@@ -22,7 +22,7 @@ static void get_end(struct getting *getting, int error)
 {
     struct fs_answer answer = {.error = error, .node = getting->inode->id};
     if (error == 0)
-        inode_tell_since(getting->inode, getting->asked_ns, &answer.attr);
+        inode_reply_attr_since(getting->inode, getting->asked_ns, &answer.attr);
     getting->done(getting->arg, &answer);
     inode_release(getting->inode);
     free(getting);
@@ -40,7 +40,7 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     struct inode *inode = getting->inode;
     if (inode == getting->fs->root && getting->fs->config.past) {
         if (error == 0)
-            inode_heard(inode, seen);
+            inode_cache_reply(inode, seen);
         else if (error == -ENOENT) /* nobody had changed the root: the defaults hold */
             inode->seen.at_ns = getting->asked_ns;
         get_end(getting, error == -ENOENT ? 0 : error);
@@ -50,7 +50,7 @@ static void get_seen(void *arg, int error, const struct seen *seen)
         /* Every path begins here. Where its own owners cannot be asked soon, what was known of it
          * holds, or nothing below could be reached, whoever owns that. */
         if (error == 0)
-            inode_heard(inode, seen);
+            inode_cache_reply(inode, seen);
         get_end(getting, 0);
         return;
     }
@@ -59,8 +59,8 @@ static void get_seen(void *arg, int error, const struct seen *seen)
         get_end(getting, gone && (inode->content || inode->removed) ? 0 : error); /* it is open */
         return;
     }
-    inode_heard(inode, seen);
-    inode_follow(inode, seen, attr_followed, getting);
+    inode_cache_reply(inode, seen);
+    inode_switch_version(inode, seen, attr_followed, getting);
 }
 
 uint64_t fs_inode_number(struct fs *fs, uint64_t node)
@@ -84,13 +84,14 @@ void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done
     *getting = (struct getting){
         .fs = fs, .inode = inode, .asked_ns = fs_now_ns(fs), .done = done, .arg = arg};
     inode_hold(inode);
-    way_ahead(inode);
-    bool nowhere = inode_nowhere(inode) && !inode_is_sought(inode);
+    path_prefetch_start(inode);
+    bool nowhere = inode_is_unlinked(inode) && !inode_needs_search(inode);
     bool root = inode == fs->root, final = root && fs->config.past && inode->seen.at_ns != 0;
-    if (inode->control || final || nowhere || inode_ahead(inode) || inode_fresh(inode))
+    if (inode->control || final || nowhere || inode_has_local_state(inode) || inode_fresh(inode))
         get_end(getting, 0);
     else
-        inode_glance(inode, root && !fs->config.past ? ROOT_PATIENCE_MS : 0, get_seen, getting);
+        inode_revalidate_attr(inode, root && !fs->config.past ? ROOT_PATIENCE_MS : 0, get_seen,
+                              getting);
 }
 
 /* ---- setattr ---- */
@@ -106,7 +107,7 @@ static void set_end(void *arg, int error)
     struct setting *setting = arg;
     struct fs_answer answer = {.error = error};
     if (error == 0)
-        inode_tell(setting->inode, &answer.attr);
+        inode_reply_attr(setting->inode, &answer.attr);
     setting->done(setting->arg, &answer);
     inode_release(setting->inode);
     free(setting);
@@ -222,5 +223,5 @@ void fs_readlink(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
     if (S_ISLNK(inode->seen.attributes.mode) && inode->seen.value && inode_fresh(inode))
         link_seen(linking, 0, &inode->seen);
     else
-        inode_look(inode, link_seen, linking);
+        inode_revalidate(inode, link_seen, linking);
 }

@@ -78,7 +78,7 @@ static void log_changes(struct change_op *op, bool awaited)
         blob_ref(change.value);
         if (change.type == CHANGE_TRUNCATE) {
             content_truncate(content, change.offset);
-            twins_zeroed(op->inode, change.offset, UINT64_MAX);
+            page_diff_note_zeroed(op->inode, change.offset, UINT64_MAX);
         } else {
             content_change(content, change);
         }
@@ -86,7 +86,7 @@ static void log_changes(struct change_op *op, bool awaited)
             content_lose_privileges(content, false);
     }
     content->awaited = false;
-    quotas_follow(content, before);
+    quotas_count_resize(content, before);
 }
 
 /* A file that is neither open nor named was removed or renamed after the kernel looked it up.
@@ -129,10 +129,10 @@ static void change_content(struct change_op *op, const struct seen *seen)
 {
     struct inode *inode = op->inode;
     struct content *content = op->content = inode_content(inode);
-    if (seen == NULL || inode_ahead(inode))
+    if (seen == NULL || inode_has_local_state(inode))
         change_on_loaded(op, 0);
     else
-        content_renew(content, seen, false, change_on_loaded, op);
+        content_revalidate(content, seen, false, change_on_loaded, op);
 }
 
 /* ---- other kinds: read, modify, conditional put ---- */
@@ -144,13 +144,13 @@ static void change_on_put(void *arg, const struct toystore_result *result)
     struct change_op *op = arg;
     struct inode *inode = op->inode;
     if (result->status == TOYSTORE_CONFLICT && ++op->tries < CONFLICTS_MAX) {
-        inode_look(inode, change_on_read, op);
+        inode_revalidate(inode, change_on_read, op);
         return;
     }
     if (result->status == TOYSTORE_OK) {
         op->seen.op = result->op;
         blob_unref(&op->seen.equal);
-        inode_put(inode, &op->seen);
+        inode_cache_own_put(inode, &op->seen);
     }
     change_end(op, error_of(result));
 }
@@ -180,8 +180,8 @@ static void put_changed(struct change_op *op, const struct image *image, bool ex
         .extra = bytes_of(blob_slice(to->extra)),
     };
     if (to->kind == TOYSTORE_DIRECTORY) {
-        request.exclusive = places_move(op->fs);
-        request.attributes.flags = place_left(to->attributes.flags);
+        request.exclusive = dir_renames_supported(op->fs);
+        request.attributes.flags = dir_prefix_strip_flags(to->attributes.flags);
         request.value = (struct toystore_bytes){0};
     }
     fs_submit(op->fs, &request, change_on_put, op);
@@ -245,7 +245,7 @@ static void change_on_read(void *arg, int error, const struct seen *seen)
         change_end(op, error);
         return;
     }
-    inode_heard(inode, seen);
+    inode_cache_reply(inode, seen);
     if (kind_is_file(seen->kind))
         change_content(op, seen);
     else
@@ -257,12 +257,12 @@ static void change_begin(void *arg, int error)
     struct change_op *op = arg;
     struct inode *inode = op->inode;
     (void)error;
-    if (inode_ahead(inode))
+    if (inode_has_local_state(inode))
         change_content(op, NULL);
-    else if (inode_nowhere(inode) && inode->content == NULL)
+    else if (inode_is_unlinked(inode) && inode->content == NULL)
         change_locally(op);
     else
-        inode_look(inode, change_on_read, op);
+        inode_revalidate(inode, change_on_read, op);
 }
 
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
@@ -286,9 +286,9 @@ void inode_change(struct inode *inode, const struct change *changes, size_t coun
     inode_hold(inode);
     if (inode->control || inode->seen.sibling) {
         change_end(op, inode->control ? -EPERM : -EROFS);
-    } else if (times && inode->seen.kind == TOYSTORE_DIRECTORY && !inode_nowhere(inode)) {
+    } else if (times && inode->seen.kind == TOYSTORE_DIRECTORY && !inode_is_unlinked(inode)) {
         inode->times_set_ns = fs_wall_ns(fs); /* earlier events must not change the times */
-        untouch_directory(fs, inode_prefix(inode), change_begin, op);
+        dir_times_discard(fs, inode_prefix(inode), change_begin, op);
     } else {
         change_begin(op, 0);
     }

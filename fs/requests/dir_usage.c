@@ -18,7 +18,7 @@ struct usage_op {
     void *arg;
 };
 
-bool sums_name(const char *name)
+bool dir_usage_is_xattr(const char *name)
 {
     return strcmp(name, bytes_name) == 0 || strcmp(name, files_name) == 0;
 }
@@ -50,7 +50,7 @@ static void usage_on_counted(void *arg, const struct toystore_result *result)
     usage_end(op, error);
 }
 
-void sums_get(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
+void dir_usage_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
     bool counts = inode != NULL && inode->control == CONTROL_NONE && !fs->config.past &&

@@ -5,7 +5,7 @@
 
 #include "store/fs_priv.h"
 
-bool sums_name(const char *name);
-void sums_get(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg);
+bool dir_usage_is_xattr(const char *name);
+void dir_usage_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg);
 
 #endif

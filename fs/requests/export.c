@@ -105,7 +105,7 @@ static void record_get(struct record_op *recording)
     fs_submit(recording->inode->fs, &request, record_on_get, recording);
 }
 
-void fs_note_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg)
+void fs_export_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg)
 {
     struct inode *inode = inode_get(fs, node);
     if (inode == NULL || !node_lasts(node) || inode->gone || is_recorded(inode)) {
@@ -115,7 +115,7 @@ void fs_note_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *a
     struct record_op *recording = base_alloc(sizeof *recording);
     *recording = (struct record_op){.inode = inode, .done = done, .arg = arg};
     inode_hold(inode);
-    if (inode->noted == 0 && own_made(fs, &inode->seen.file))
+    if (inode->noted == 0 && created_by_this_session(fs, &inode->seen.file))
         record_put(recording, NULL); /* no record can exist yet */
     else
         record_get(recording);
@@ -126,10 +126,10 @@ static void record_on_done(void *arg)
     (void)arg;
 }
 
-void handle_follows(struct inode *inode)
+void export_record_update(struct inode *inode)
 {
     if (inode->noted != 0)
-        fs_note_node(inode->fs, inode->id, record_on_done, NULL);
+        fs_export_node(inode->fs, inode->id, record_on_done, NULL);
 }
 
 static void delete_on_put(void *arg, const struct toystore_result *result)
@@ -138,7 +138,7 @@ static void delete_on_put(void *arg, const struct toystore_result *result)
     (void)result;
 }
 
-void handle_forget(struct inode *inode)
+void export_record_delete(struct inode *inode)
 {
     if (inode->noted == 0)
         return;
@@ -197,10 +197,11 @@ static void resolve_on_record(void *arg, const struct toystore_result *result)
     else if (op_none(&resolve->file))
         resolve_end(resolve, -ESTALE);
     else if (recorded && op_equal(&resolve->file, &result->versions[0].attributes.file))
-        seek(resolve->fs, &resolve->file, slice_from(result->versions[0].value), SEEK_BRIEF,
-             resolve_on_found, resolve);
+        find_by_id(resolve->fs, &resolve->file, slice_from(result->versions[0].value), FIND_BRIEF,
+                   resolve_on_found, resolve);
     else
-        seek(resolve->fs, &resolve->file, slice_of(NULL, 0), SEEK_BRIEF, resolve_on_found, resolve);
+        find_by_id(resolve->fs, &resolve->file, slice_of(NULL, 0), FIND_BRIEF, resolve_on_found,
+                   resolve);
 }
 
 /* Finds the file of `node` through its handle record. `file` is its FILEID, or NULL if unknown. */
@@ -269,7 +270,7 @@ static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
         free(lookup);
     } else { /* the parent's prefix is also its key */
         lookup->prefix = slice_of(base_string(prefix), prefix.size);
-        glance(fs, lookup->prefix, 0, node_lookup_on_parent, lookup);
+        dentry_stat(fs, lookup->prefix, 0, node_lookup_on_parent, lookup);
     }
 }
 

@@ -11,7 +11,7 @@ enum { NEXT_MS = 100, PASS_PAUSE_MS = 60 * 60 * 1000 };
 /* A file that was just made may have no name yet. */
 #define YOUNG_NS (60 * 60 * 1000000000ll)
 
-struct handles_left {
+struct export_gc {
     struct fs *fs;
     uint64_t timer, after, node;
     struct toystore_op record; /* the version of the record being checked */
@@ -20,7 +20,7 @@ struct handles_left {
 
 static void scan_next(void *arg);
 
-static void scan_after(struct handles_left *gc, unsigned ms)
+static void scan_after(struct export_gc *gc, unsigned ms)
 {
     const struct store_face *face = &gc->fs->face;
     if (!gc->ended)
@@ -35,7 +35,7 @@ static void scan_on_deleted(void *arg, const struct toystore_result *result)
 
 static void scan_on_lookup(void *arg, const struct fs_answer *answer)
 {
-    struct handles_left *gc = arg;
+    struct export_gc *gc = arg;
     if (answer->error == 0)
         fs_forget(gc->fs, answer->node, 1);
     if (answer->error != -ESTALE) {
@@ -52,7 +52,7 @@ static void scan_on_lookup(void *arg, const struct fs_answer *answer)
 
 static void scan_on_listed(void *arg, const struct toystore_result *result)
 {
-    struct handles_left *gc = arg;
+    struct export_gc *gc = arg;
     struct fs *fs = gc->fs;
     if (result->status != TOYSTORE_OK || result->entry_count == 0) {
         gc->after = 0;
@@ -71,7 +71,7 @@ static void scan_on_listed(void *arg, const struct toystore_result *result)
 
 static void scan_next(void *arg)
 {
-    struct handles_left *gc = arg;
+    struct export_gc *gc = arg;
     gc->timer = 0;
     struct toystore_request request = {.type = TOYSTORE_LIST,
                                        .key = bytes_of(slice_str(HANDLES_DIR)),
@@ -80,19 +80,19 @@ static void scan_next(void *arg)
     fs_submit(gc->fs, &request, scan_on_listed, gc);
 }
 
-void handles_left_begin(struct fs *fs)
+void export_gc_start(struct fs *fs)
 {
     if (!fs->config.exports)
         return;
-    struct handles_left *gc = fs->handles_left = base_alloc(sizeof *gc);
+    struct export_gc *gc = fs->handles_left = base_alloc(sizeof *gc);
     struct toystore_op any = fs->face.op_new(fs->face.arg);
-    *gc = (struct handles_left){.fs = fs, .after = hash64(slice_of(&any, sizeof any)) >> 1};
+    *gc = (struct export_gc){.fs = fs, .after = hash64(slice_of(&any, sizeof any)) >> 1};
     scan_after(gc, NEXT_MS);
 }
 
-void handles_left_end(struct fs *fs)
+void export_gc_stop(struct fs *fs)
 {
-    struct handles_left *gc = fs->handles_left;
+    struct export_gc *gc = fs->handles_left;
     if (gc == NULL)
         return;
     gc->ended = true;

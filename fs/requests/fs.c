@@ -14,11 +14,11 @@
 static void content_moved(struct inode *inode, const struct content *content)
 {
     const struct inode *other = inode_at(inode->fs, content->key);
-    inode_is_file(inode, &content->file);
+    inode_set_file_id(inode, &content->file);
     if (inode->gone || (other && other->content) || slice_equal(inode_key(inode), content->key))
         return;
-    inode_unname(inode, inode_key(inode));
-    inode_name(inode, content->key);
+    inode_remove_name(inode, inode_key(inode));
+    inode_add_name(inode, content->key);
 }
 
 /* What contents tell of themselves (enum content_event). */
@@ -35,7 +35,7 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
         inode_published(inode);
         break;
     case CONTENT_LOADED: /* a new file may go on as another one */
-        inode_is_file(inode, &content->file);
+        inode_set_file_id(inode, &content->file);
         if (inode->pages != content_version(content))
             inode_drop_pages(inode, 0, 0, NULL, NULL);
         break;
@@ -50,12 +50,12 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
         break;
     case CONTENT_GONE:
         while (!inode->gone)
-            inode_unname(inode, inode_key(inode));
+            inode_remove_name(inode, inode_key(inode));
         break;
     case CONTENT_CLOSED:
         if (content->doomed_ns != 0 && content->put_ns > content->doomed_ns)
             reclaim_file(fs, &content->file); /* its own puts may have kept the record */
-        twins_end(inode);
+        page_diff_end(inode);
         inode->content = NULL;
         inode_release(inode);
         break;
@@ -91,7 +91,7 @@ struct fs *fs_new(const struct fs_config *config)
     quotas_new(fs);
     fs->locks = base_alloc(sizeof *fs->locks);
     list_init(&fs->locks->files);
-    handles_left_begin(fs);
+    export_gc_start(fs);
     return fs;
 }
 
@@ -153,13 +153,13 @@ static void drained_one(void *arg, int error)
         end_drain(drain);
         return;
     }
-    touches_flush(fs);
+    dir_times_flush(fs);
     locks_end(fs);
     drain->timer = fs->face.after(fs->face.arg, DRAIN_POLL_MS, wait_tidy, drain);
     reclaim_finish(fs, wait_tidy, drain);
 }
 
-void fs_spare(struct fs *fs, uint64_t bytes)
+void fs_set_free_memory(struct fs *fs, uint64_t bytes)
 {
     segments_keep(fs, bytes / 8);
 }
@@ -168,7 +168,7 @@ void fs_drain(struct fs *fs, void (*done)(void *arg), void *arg)
 {
     struct drain *drain = base_alloc(sizeof *drain);
     *drain = (struct drain){.fs = fs, .pending = 1, .done = done, .arg = arg};
-    handles_left_end(fs);
+    export_gc_stop(fs);
     struct list *link = fs->contents->all.next;
     while (link != &fs->contents->all) {
         struct content *content = content_ref(container_of(link, struct content, link));
@@ -192,7 +192,7 @@ bool fs_forgotten(const struct fs *fs)
 
 void fs_free(struct fs *fs)
 {
-    handles_left_end(fs);
+    export_gc_stop(fs);
     free(fs->handles_left);
     quotas_free(fs);
     locks_free(fs);
@@ -202,7 +202,7 @@ void fs_free(struct fs *fs)
     reclaim_free(fs);
     firm_forget(fs);
     free(fs->contents);
-    buckets_forget(fs);
+    link_buckets_cache_clear(fs);
     map_free(&fs->chunks->settling);
     free(fs->chunks);
     free(fs);

@@ -38,10 +38,10 @@ void fs_lookup_parent(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg)
 /* With config.exports, call this before returning a node to the kernel. Calls `done`, possibly
  * before returning, when other mounts can resolve the node's handle too, or the store has
  * failed. */
-void fs_note_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg);
+void fs_export_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg);
 uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the id is valid only in this mount */
 /* Reports how much of this machine's memory is free. The read cache may use part of it. */
-void fs_spare(struct fs *fs, uint64_t bytes);
+void fs_set_free_memory(struct fs *fs, uint64_t bytes);
 /* The st_ino of a node, from local memory; 0 if the node is unknown. */
 uint64_t fs_inode_number(struct fs *fs, uint64_t node);
 /* handle 0: none. */
@@ -102,7 +102,7 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
                   void *arg);
 /* Cancels the waiting lock request whose callback argument is `arg`. It fails at once with
  * -EINTR. */
-void fs_lock_forget(struct fs *fs, const void *arg);
+void fs_lock_cancel(struct fs *fs, const void *arg);
 /* Makes the kernel write back and drop the pages of every file that may be mapped for writing. This
  * is the fallback when the mappings of a process that releases a lock cannot be found. `done` may
  * be called before the function returns. */
@@ -136,7 +136,7 @@ void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_pa
                const char *new_name, unsigned flags, fs_done_fn *done, void *arg);
 /* Reports that the kernel missed a rename of `node` (0: none), because the calling process was
  * killed first. The kernel still has the node under its old name. */
-void fs_rename_untold(struct fs *fs, uint64_t node);
+void fs_rename_unacknowledged(struct fs *fs, uint64_t node);
 
 /* ---- directories: listing/listing.h ---- */
 /* `with_times`: fsync(2), not fdatasync(2). Other mounts see the directory's times from then on. */

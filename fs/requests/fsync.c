@@ -67,7 +67,7 @@ static void add_bucket(struct firm *firm, const struct content *content)
     const struct published *base = &content->base;
     struct toystore_op bucket;
     for (size_t i = 0; i < base->name_count; i++)
-        if (buckets_has(blob_slice(base->names[i]), &content->file, content->key, &bucket))
+        if (link_buckets_match(blob_slice(base->names[i]), &content->file, content->key, &bucket))
             firm_record(firm, &bucket, (struct toystore_op){0});
 }
 
@@ -140,7 +140,8 @@ static void file_synced(void *arg, int error)
 {
     struct fsync *fsync = arg;
     struct handle *handle = handle_get(fsync->fs, fsync->handle);
-    struct fs_answer answer = {.error = handle_told(handle, handle_ends(handle, error, true))};
+    struct fs_answer answer = {
+        .error = handle_mark_reported(handle, handle_result(handle, error, true))};
     if (handle && answer.error == 0)
         answer.error = handle->owed;
     if (handle)
@@ -167,7 +168,7 @@ void fs_fsync(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
     int failed = handle_writable(handle) ? handle_failure(handle) : 0;
     if (failed < 0) {
         handle->owed = 0;
-        answer_error(handle_told(handle, failed), done, arg);
+        answer_error(handle_mark_reported(handle, failed), done, arg);
         return;
     }
     content_sync(handle->content, file_synced, fsync_new(fs, id, done, arg));
@@ -206,7 +207,7 @@ void fs_fsyncdir(struct fs *fs, uint64_t id, bool with_times, fs_done_fn *done, 
     fsync->directory = blob_copy(key);
     fsync->under_way = with_times ? 2 : 1;
     if (with_times)
-        touch_sync(fs, key, directory_synced, fsync);
+        dir_times_sync(fs, key, directory_synced, fsync);
     struct firm *firm = firm_new(fs);
     unsynced_add(fs, key, firm);
     add_directories(fs, firm, key);

@@ -48,8 +48,8 @@ static void allocate(const struct allocate_op *op)
     uint64_t before = content->view.extents.bytes;
     content_note_changer(content, op->thread);
     content_punch(content, op->offset, punches ? op->size : 0);
-    twins_zeroed(handle->inode, op->offset, punches ? end : op->offset);
-    quotas_follow(content, before);
+    page_diff_note_zeroed(handle->inode, op->offset, punches ? end : op->offset);
+    quotas_count_resize(content, before);
     if (!(op->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
         content_truncate(content, end);
     content_lose_privileges(content, op->clears_set_id);

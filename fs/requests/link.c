@@ -65,7 +65,7 @@ static void link_on_named(void *arg, int error)
         link_end(op, error);
         return;
     }
-    inode_name(op->inode, op->key);
+    inode_add_name(op->inode, op->key);
     quotas_count(op->fs, key_parent_of(op->key), 1, inode_stored(op->inode));
     link_on_parent_checked(op); /* the publication has checked the parent */
 }
@@ -87,9 +87,9 @@ static void link_on_counted(void *arg, int error, unsigned count)
     struct link_op *op = arg;
     struct inode *inode = op->inode;
     (void)error;
-    inode_name(inode, op->key);
+    inode_add_name(inode, op->key);
     inode->seen.links = count > 2 ? count : 2;
-    inode_changed(inode, op->seen.attributes.ctime_ns);
+    inode_names_changed(inode, op->seen.attributes.ctime_ns);
     link_end(op, 0);
 }
 
@@ -110,9 +110,9 @@ static void link_on_put(void *arg, const struct toystore_result *result)
 {
     struct link_op *op = arg;
     struct fs *fs = op->fs;
-    if (result->status == TOYSTORE_CONFLICT && places_move(fs) && !op->settled) {
+    if (result->status == TOYSTORE_CONFLICT && dir_renames_supported(fs) && !op->settled) {
         op->settled = true;
-        moving_settle(fs, op->key, link_retry, op);
+        rename_intent_resolve(fs, op->key, link_retry, op);
         return;
     }
     if (result->status != TOYSTORE_OK) { /* the record lists a name that does not refer to it */
@@ -120,7 +120,7 @@ static void link_on_put(void *arg, const struct toystore_result *result)
         link_end(op, error_of(result));
         return;
     }
-    links_stand(fs, &op->seen, op->key, link_on_confirmed, op);
+    links_confirm(fs, &op->seen, op->key, link_on_confirmed, op);
 }
 
 static void link_on_name_added(void *arg, int error, const struct links_record *record)
@@ -181,13 +181,13 @@ static void link_on_source_read(void *arg, int error, const struct seen *seen)
     }
     if (op->content == NULL)
         op->content = inode_content(inode);
-    content_renew(op->content, seen, false, link_on_loaded, op);
+    content_revalidate(op->content, seen, false, link_on_loaded, op);
 }
 
 static void link_read_source(struct link_op *op)
 {
     if (++op->tries < CONFLICTS_MAX)
-        inode_look(op->inode, link_on_source_read, op);
+        inode_revalidate(op->inode, link_on_source_read, op);
     else
         link_end(op, -ETIMEDOUT);
 }
@@ -216,7 +216,7 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
     inode_hold(inode);
     if (first)
         link_first_name(op);
-    else if (inode_ahead(inode)) /* local changes must be published first */
+    else if (inode_has_local_state(inode)) /* local changes must be published first */
         content_publish(inode->content, link_retry, op);
     else
         link_read_source(op);

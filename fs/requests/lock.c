@@ -52,13 +52,13 @@ static void lock_on_answer(void *arg, int error, const struct lock *blocker)
 
 static void lock_op_submit(struct lock_op *op)
 {
-    struct asking *asking = base_alloc(sizeof *asking);
-    *asking = (struct asking){.asked = op->asked,
-                              .lock = lock_from_kernel(&op->lock),
-                              .waits = op->waits,
-                              .done = lock_on_answer,
-                              .arg = op};
-    locks_ask(op->inode, asking);
+    struct lock_request *asking = base_alloc(sizeof *asking);
+    *asking = (struct lock_request){.asked = op->asked,
+                                    .lock = lock_from_kernel(&op->lock),
+                                    .waits = op->waits,
+                                    .done = lock_on_answer,
+                                    .arg = op};
+    locks_submit(op->inode, asking);
 }
 
 /* Continues after the new file, or the changes made under the lock, have been published. */
@@ -97,12 +97,12 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
     if (op == NULL)
         return;
     op->waits = waits;
-    op->asked = lock->type == FS_UNLOCK ? ASKED_UNLOCK : ASKED_LOCK;
+    op->asked = lock->type == FS_UNLOCK ? LOCK_OP_UNLOCK : LOCK_OP_LOCK;
     struct content *content = inode->content;
     if (content && lock->type != FS_UNLOCK)
         content->never_sloppy = true;
     if (inode->locked && lock->type != FS_LOCK_EXCLUSIVE) /* others may read from now on */
-        sight_publish(inode, lock, lock_on_published, op);
+        lock_flush(inode, lock, lock_on_published, op);
     else if (content && !content->base.born && content_dirty(content))
         content_publish(content, lock_on_published, op);
     else
@@ -119,22 +119,22 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
     struct lock_op *op = lock_op_new(fs, node, lock, done, arg);
     if (op == NULL)
         return;
-    op->asked = ASKED_TEST;
+    op->asked = LOCK_OP_TEST;
     lock_op_submit(op);
 }
 
-void fs_lock_forget(struct fs *fs, const void *arg)
+void fs_lock_cancel(struct fs *fs, const void *arg)
 {
     LIST_EACH(file, &fs->locks->files)
     {
-        struct locked *locked = container_of(file, struct locked, link);
+        struct file_locks *locked = container_of(file, struct file_locks, link);
         LIST_EACH(link, &locked->row)
         {
-            struct asking *asking = container_of(link, struct asking, link);
+            struct lock_request *asking = container_of(link, struct lock_request, link);
             const struct lock_op *op = asking->arg;
-            if (asking->asked != ASKED_LOCK || asking->done == NULL || op->arg != arg)
+            if (asking->asked != LOCK_OP_LOCK || asking->done == NULL || op->arg != arg)
                 continue;
-            locks_forget(locked, asking);
+            locks_interrupt(locked, asking);
             return;
         }
     }
@@ -204,10 +204,10 @@ static void close_on_flushed(void *arg, const struct fs_answer *answer)
 {
     struct close_op *op = arg;
     op->answer = *answer;
-    struct asking *asking = base_alloc(sizeof *asking);
-    *asking =
-        (struct asking){.asked = op->asked, .lock = op->lock, .done = close_on_unlocked, .arg = op};
-    locks_ask(op->inode, asking);
+    struct lock_request *asking = base_alloc(sizeof *asking);
+    *asking = (struct lock_request){
+        .asked = op->asked, .lock = op->lock, .done = close_on_unlocked, .arg = op};
+    locks_submit(op->inode, asking);
 }
 
 static struct close_op *close_op_new(struct inode *inode, enum asked asked, fs_done_fn *done,
@@ -236,13 +236,13 @@ void fs_flush_by(struct fs *fs, uint64_t id, uint64_t owner, uint32_t thread, fs
         fs_flush(fs, id, done, arg);
         return;
     }
-    struct close_op *op = close_op_new(handle->inode, ASKED_UNLOCK, done, arg);
+    struct close_op *op = close_op_new(handle->inode, LOCK_OP_UNLOCK, done, arg);
     op->lock = (struct lock){.owner = owner, .last = UINT64_MAX, .handle = id};
     content_unlock(handle->content);
     if (locks_held(handle->inode, owner, id)) {
         const struct fs_lock lock = {
-            .owner = owner, .handle = id, .pid = sight_process(fs, thread), .type = FS_UNLOCK};
-        sight_publish(handle->inode, &lock, close_on_published, op);
+            .owner = owner, .handle = id, .pid = lock_process_of(fs, thread), .type = FS_UNLOCK};
+        lock_flush(handle->inode, &lock, close_on_published, op);
     } else {
         close_on_published(op, 0);
     }
@@ -255,7 +255,7 @@ void fs_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         handle_release(fs, id, done, arg);
         return;
     }
-    struct close_op *op = close_op_new(handle->inode, ASKED_CLOSE, done, arg);
+    struct close_op *op = close_op_new(handle->inode, LOCK_OP_CLOSE, done, arg);
     op->lock.handle = id;
     content_unlock(handle->content);
     handle_release(fs, id, close_on_flushed, op);

@@ -42,8 +42,8 @@ static void lookup_free(struct lookup *lookup)
 
 static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
 {
-    directory_looked(lookup->fs, lookup->parent->id, lookup->key, inode);
-    way_taken(lookup->parent, inode);
+    dir_dentry_note_lookup(lookup->fs, lookup->parent->id, lookup->key, inode);
+    path_prefetch_record(lookup->parent, inode);
     struct open_retry *retry = lookup->whole ? open_retry_of(lookup->fs, lookup->thread) : NULL;
     if (retry && inode)
         retry->node = inode->id;
@@ -52,9 +52,9 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
     if (inode) {
         inode->found_by =
             (struct found_by){lookup->thread, hash64(lookup->key), fs_now_ns(lookup->fs)};
-        inode_told(inode);
+        inode_count_lookup(inode);
         struct fs_answer answer = {.node = inode->id};
-        inode_tell_since(inode, lookup->started_ns, &answer.attr);
+        inode_reply_attr_since(inode, lookup->started_ns, &answer.attr);
         lookup->done(lookup->arg, &answer);
         inode_release(inode);
     } else {
@@ -71,7 +71,7 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
 static void lookup_failed(struct lookup *lookup, int error)
 {
     struct fs *fs = lookup->fs;
-    struct inode *inode = directory_told_at(fs, lookup->parent->id, lookup->key);
+    struct inode *inode = dir_dentry_get(fs, lookup->parent->id, lookup->key);
     if (inode == NULL)
         inode = inode_at(fs, lookup->key);
     if (inode == NULL || inode->lookups == 0 || !name_mounted(fs, key_last_of(lookup->key))) {
@@ -79,7 +79,7 @@ static void lookup_failed(struct lookup *lookup, int error)
         return;
     }
     struct fs_answer answer = {.node = inode->id, .unsure = inode->seen.kind != TOYSTORE_DIRECTORY};
-    inode_told(inode);
+    inode_count_lookup(inode);
     inode_stat(inode, &answer.attr);
     lookup->done(lookup->arg, &answer);
     lookup_free(lookup);
@@ -104,7 +104,7 @@ static void lookup_found(struct lookup *lookup, const struct seen *seen)
         inode->number = 0;
         inode->is_second = false;
     }
-    inode_follow(lookup->inode, seen, lookup_on_updated, lookup);
+    inode_switch_version(lookup->inode, seen, lookup_on_updated, lookup);
 }
 
 /* Returns the inode of an inline file that this mount knows under another name, or NULL. The file
@@ -137,7 +137,7 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
 {
     struct lookup *lookup = arg;
     struct inode *inode = inode_under_other_name(lookup, &lookup->seen);
-    if (inode_wait_moved(inode, lookup_read, lookup))
+    if (rename_pin_wait(inode, lookup_read, lookup))
         return;
     bool moved = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file));
     if (moved && lookup->first_name_exists) {
@@ -145,8 +145,8 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
         return;
     }
     if (moved && inode) {
-        inode_unname(inode, inode_key(inode));
-        inode_name(inode, lookup->key);
+        inode_remove_name(inode, inode_key(inode));
+        inode_add_name(inode, lookup->key);
         if (inode->content)
             content_rename(inode->content, lookup->key);
     }
@@ -160,7 +160,7 @@ static void lookup_absent(void *arg)
 {
     struct lookup *lookup = arg;
     if (lookup->quota_waits++ >= 2 ||
-        !quotas_wait_to_name(lookup->fs, key_parent_of(lookup->key), lookup_absent, lookup))
+        !quotas_wait_to_create(lookup->fs, key_parent_of(lookup->key), lookup_absent, lookup))
         lookup_end(lookup, NULL, -ENOENT);
 }
 
@@ -170,7 +170,7 @@ static void lookup_on_parent_read(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
     if (error == 0)
-        inode_heard(lookup->parent, seen);
+        inode_cache_reply(lookup->parent, seen);
     lookup->parent->removed = error == -ENOENT || error == -ESTALE;
     lookup_absent(lookup);
 }
@@ -189,7 +189,7 @@ static bool reconcile_name(struct lookup *lookup, struct inode *inode, int error
                            const struct seen *seen)
 {
     struct content *content = inode->content;
-    bool is_new = inode_ahead(inode) && !content->base.born;
+    bool is_new = inode_has_local_state(inode) && !content->base.born;
     if (seen->at_ns <= inode->named_ns) {
         lookup_read(lookup);
     } else if (is_new && error < 0) {
@@ -198,7 +198,7 @@ static bool reconcile_name(struct lookup *lookup, struct inode *inode, int error
     } else if (is_new) { /* the two files merge, or the local one was replaced */
         content_publish(content, lookup_on_published, lookup);
     } else {
-        inode_unname(inode, lookup->key);
+        inode_remove_name(inode, lookup->key);
         return true;
     }
     return false;
@@ -259,7 +259,8 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
     struct inode *inode = inode_at(fs, lookup->key);
     bool answered = error == 0 || error == -ENOENT;
     bool matches = inode && error == 0 && inode_is(inode, seen);
-    if (inode && inode_ahead(inode) && (matches || !answered)) { /* the local state is newer */
+    if (inode && inode_has_local_state(inode) &&
+        (matches || !answered)) { /* the local state is newer */
         if (matches && seen->links > 0)
             inode->seen.links = seen->links; /* except for links changed by other mounts */
         inode_hold(inode);
@@ -268,8 +269,8 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
     }
     const struct inode *found = error == 0 ? inode_of_file(fs, &seen->file) : NULL;
     if (answered && !matches &&
-        (inode_wait_moved(inode, lookup_read, lookup) ||
-         inode_wait_moved(found, lookup_read, lookup)))
+        (rename_pin_wait(inode, lookup_read, lookup) ||
+         rename_pin_wait(found, lookup_read, lookup)))
         return;
     if (inode && answered && !matches && !reconcile_name(lookup, inode, error, seen))
         return;
@@ -279,7 +280,7 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
     }
     if (error < 0) {
         if (lookup->parent != fs->root && !inode_fresh(lookup->parent))
-            inode_glance(lookup->parent, 0, lookup_on_parent_read, lookup);
+            inode_revalidate_attr(lookup->parent, 0, lookup_on_parent_read, lookup);
         else
             lookup_absent(lookup);
         return;
@@ -287,13 +288,13 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
     const struct name *first = name_found_before(lookup, seen);
     if (first) {
         seen_take(&lookup->seen, seen);
-        glance(fs, first->key, 0, lookup_on_first_name_read, lookup);
+        dentry_stat(fs, first->key, 0, lookup_on_first_name_read, lookup);
         return;
     }
     const struct inode *known = inode_under_other_name(lookup, seen);
     if (known) {
         seen_take(&lookup->seen, seen);
-        glance(fs, inode_key(known), 0, lookup_on_old_name_read, lookup);
+        dentry_stat(fs, inode_key(known), 0, lookup_on_old_name_read, lookup);
         return;
     }
     lookup_found(lookup, seen);
@@ -303,9 +304,9 @@ static void lookup_read(void *arg)
 {
     struct lookup *lookup = arg;
     if (lookup->whole)
-        look(lookup->fs, lookup->key, lookup_on_read, lookup);
+        dentry_read(lookup->fs, lookup->key, lookup_on_read, lookup);
     else
-        glance(lookup->fs, lookup->key, 0, lookup_on_read, lookup);
+        dentry_stat(lookup->fs, lookup->key, 0, lookup_on_read, lookup);
 }
 
 /* ---- committed directory renames ----
@@ -313,11 +314,11 @@ static void lookup_read(void *arg)
  * This mount has just renamed a directory, and both names still carry intent records. The lookup
  * returns the final state, which the kernel already has. */
 
-static const struct decided *cached_committed_rename(const struct lookup *lookup)
+static const struct committed_name *cached_committed_rename(const struct lookup *lookup)
 {
-    const struct decided *decided = decided_at(lookup->fs, lookup->key);
+    const struct committed_name *decided = rename_committed_at(lookup->fs, lookup->key);
     const struct inode *inode = inode_at(lookup->fs, lookup->key);
-    if (decided == NULL || inode != directory_told_at(lookup->fs, lookup->parent->id, lookup->key))
+    if (decided == NULL || inode != dir_dentry_get(lookup->fs, lookup->parent->id, lookup->key))
         return NULL;
     bool known = inode ? op_equal(&inode->seen.file, &decided->comes->attributes.file)
                        : decided->comes->kind == TOYSTORE_TOMBSTONE;
@@ -328,12 +329,12 @@ static void lookup_on_rename_checked(void *arg, bool matches)
 {
     struct lookup *lookup = arg;
     struct inode *inode = inode_at(lookup->fs, lookup->key);
-    const struct decided *decided = matches ? cached_committed_rename(lookup) : NULL;
+    const struct committed_name *decided = matches ? cached_committed_rename(lookup) : NULL;
     if (decided == NULL) {
         lookup_read(lookup);
     } else if (inode) {
-        decided_seen(decided, &lookup->seen);
-        inode_saw(inode, &lookup->seen);
+        rename_committed_entry(decided, &lookup->seen);
+        inode_cache_version(inode, &lookup->seen);
         inode_hold(inode);
         lookup_end(lookup, inode, 0);
     } else {
@@ -356,7 +357,7 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
         return;
     }
     if (parent->control == CONTROL_AT) {
-        moments_lookup(parent, name, done, arg);
+        snapshots_lookup(parent, name, done, arg);
         return;
     }
     if (parent->control == CONTROL_CONFLICTS) {
@@ -374,16 +375,16 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     inode_hold(parent);
     struct inode *inode = inode_at(fs, key);
     if (inode)
-        way_ahead(inode);
+        path_prefetch_start(inode);
     lookup->started_ns = fs_now_ns(fs);
     lookup->thread = caller.pid;
     lookup->whole = open_retry_of(fs, caller.pid) != NULL;
     inode = lookup->whole ? NULL : dirs_lookup(parent, key, caller.pid);
-    const struct decided *decided = cached_committed_rename(lookup);
+    const struct committed_name *decided = cached_committed_rename(lookup);
     if (inode)
         lookup_end(lookup, inode, 0);
     else if (decided)
-        decided_stands(fs, decided, lookup_on_rename_checked, lookup);
+        rename_committed_check(fs, decided, lookup_on_rename_checked, lookup);
     else
         lookup_read(lookup);
 }

@@ -66,7 +66,7 @@ static void moved_seen(void *arg, int error, const struct seen *seen)
     struct making *making = arg;
     struct inode *inode = making->inode;
     if (error == 0)
-        inode_saw(inode, seen);
+        inode_cache_version(inode, seen);
     if (error == 0 || inode->removed)
         is_made(making);
     else
@@ -84,7 +84,7 @@ static void made_seen(void *arg, int error, const struct seen *seen)
         making->seen.attributes.flags |= TOYSTORE_FLAG_PREFIX; /* its entries stand elsewhere */
         blob_unref(&making->seen.value);
         take_inode(making, &making->seen);
-        inode_look(making->inode, moved_seen, making);
+        inode_revalidate(making->inode, moved_seen, making);
     } else if (error < 0) {
         make_end(making, error);
     } else {
@@ -100,9 +100,10 @@ static void make_done(void *arg, const struct toystore_result *result)
     struct making *making = arg;
     making->seen.op = result->op;
     if (result->status == TOYSTORE_OK && result->more && !making->apart) {
-        look(making->fs, making->key, made_seen, making);
-    } else if (result->status == TOYSTORE_CONFLICT && places_move(making->fs) && !making->settled) {
-        moving_settle(making->fs, making->key, make_again, making);
+        dentry_read(making->fs, making->key, made_seen, making);
+    } else if (result->status == TOYSTORE_CONFLICT && dir_renames_supported(making->fs) &&
+               !making->settled) {
+        rename_intent_resolve(making->fs, making->key, make_again, making);
     } else if (result->status == TOYSTORE_OK) {
         making->seen.attributes.flags |= making->apart ? TOYSTORE_FLAG_APART : 0u;
         take_inode(making, &making->seen);
@@ -132,7 +133,7 @@ static void ask_for_names(struct making *making)
 static void put_made(struct making *making)
 {
     const struct seen *seen = &making->seen;
-    making->apart = seen->kind == TOYSTORE_DIRECTORY && places_move(making->fs);
+    making->apart = seen->kind == TOYSTORE_DIRECTORY && dir_renames_supported(making->fs);
     if (making->apart && !making->settled)
         ask_for_names(making);
     struct toystore_request request = put_over(making->key, seen->kind, NULL);
@@ -202,7 +203,7 @@ static void make_put(struct fs *fs, uint64_t parent_id, const char *name, mode_t
     seen->file = seen->attributes.file;
     seen->value = blob_copy(value);
     if (is_deep(making))
-        places_want(fs, place_wanted, making);
+        dir_renames_await_support(fs, place_wanted, making);
     else if (!firm_wait(fs, key, make_behind, making))
         put_made(making);
 }
@@ -255,7 +256,7 @@ static void bury_end(struct burying *burying, int error)
         inode_release(burying->inode);
     }
     if (burying->prefix && error < 0)
-        touch_now(burying->fs, blob_slice(burying->prefix));
+        dir_times_put_now(burying->fs, blob_slice(burying->prefix));
     burying->done(burying->arg, &answer);
     blob_unref(&burying->prefix);
     seen_free(&burying->seen);
@@ -285,7 +286,7 @@ static struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char
 }
 
 /* One that has other names, known here or not, goes on; a lookup of them finds it by its file. */
-void fs_gone(struct fs *fs, struct slice key, const struct seen *seen)
+void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
 {
     struct inode *inode = inode_at(fs, key);
     if (inode == NULL || inode == fs->root || !inode_is(inode, seen))
@@ -296,13 +297,13 @@ void fs_gone(struct fs *fs, struct slice key, const struct seen *seen)
     struct toystore_attributes *attributes = &inode->seen.attributes;
     if (seen->kind == TOYSTORE_DIRECTORY) { /* a new one of that name has times of its own */
         struct slice prefix = inode_prefix(inode);
-        attributes->mtime_ns = directory_time(fs, prefix, attributes->mtime_ns);
-        attributes->ctime_ns = directory_time(fs, prefix, attributes->ctime_ns);
+        attributes->mtime_ns = dir_times_effective(fs, prefix, attributes->mtime_ns);
+        attributes->ctime_ns = dir_times_effective(fs, prefix, attributes->ctime_ns);
         inode->removed = true;
     }
-    inode_unname(inode, key);
+    inode_remove_name(inode, key);
     inode_expire(inode);
-    inode_changed(inode, fs_wall_ns(fs));
+    inode_names_changed(inode, fs_wall_ns(fs));
     inode->seen.links = others;
     struct content *content = inode->content;
     /* Another mount may be linking a file in a record just now, until that is deleted. */
@@ -316,7 +317,7 @@ void fs_gone(struct fs *fs, struct slice key, const struct seen *seen)
     if (content)
         content->removed = true;
     if (inode->gone && others == 0)
-        handle_forget(inode);
+        export_record_delete(inode);
 }
 
 static void put_tombstone(struct burying *burying);
@@ -335,9 +336,9 @@ static void unlink_buried(void *arg, const struct toystore_result *result)
         bury_end(burying, error_of(result));
         return;
     }
-    fs_gone(fs, burying->key, seen);
+    fs_name_removed(fs, burying->key, seen);
     if (seen_lost(seen))
-        links_lose(fs, &seen->file);
+        links_delete_lost_record(fs, &seen->file);
     else if (seen->kind == TOYSTORE_REFERENCE)
         links_settle(fs, &seen->file, burying->key, NULL, NULL);
     parent_changed(fs, burying->key, fs_wall_ns(fs));
@@ -348,7 +349,7 @@ static void sibling_removed(void *arg, int error)
 {
     struct burying *burying = arg;
     if (error == 0) {
-        fs_gone(burying->fs, burying->key, &burying->seen);
+        fs_name_removed(burying->fs, burying->key, &burying->seen);
         ++*directory_mark(burying->fs, key_parent_of(burying->key));
     }
     bury_end(burying, error);
@@ -372,7 +373,7 @@ static void bury(struct burying *burying)
     if (burying->seen.sibling)
         sibling_remove(burying->fs, burying->key, &burying->seen.op, sibling_removed, burying);
     else if (burying->seen.kind == TOYSTORE_REFERENCE && !seen_lost(&burying->seen))
-        links_unsure(burying->fs, &burying->seen, burying->key, unlink_unsure, burying);
+        links_mark_in_doubt(burying->fs, &burying->seen, burying->key, unlink_unsure, burying);
     else
         put_tombstone(burying);
 }
@@ -405,7 +406,7 @@ static void bury_seen(void *arg, int error, const struct seen *seen)
 
 static void bury_look(struct burying *burying)
 {
-    glance(burying->fs, burying->key, 0, bury_seen, burying);
+    dentry_stat(burying->fs, burying->key, 0, bury_seen, burying);
 }
 
 static void unlink_published(void *arg, int error)
@@ -429,7 +430,7 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
         burying->inode = inode;
     }
     if (content && !content->base.born && !content->publishing) { /* never left this mount */
-        fs_gone(fs, burying->key, &inode->seen);
+        fs_name_removed(fs, burying->key, &inode->seen);
         parent_changed(fs, burying->key, fs_wall_ns(fs));
         bury_end(burying, 0);
     } else if (content && !content->base.born) {
@@ -470,8 +471,8 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
         return;
     }
     struct file_key room;
-    second_look(burying->fs, place_prefix(&burying->seen, burying->key, &room));
-    fs_gone(burying->fs, burying->key, &burying->seen);
+    second_look(burying->fs, dir_prefix_of(&burying->seen, burying->key, &room));
+    fs_name_removed(burying->fs, burying->key, &burying->seen);
     parent_changed(burying->fs, burying->key, fs_wall_ns(burying->fs));
     bury_end(burying, 0);
 }
@@ -499,19 +500,19 @@ static void rmdir_seen(void *arg, int error, const struct seen *seen)
     struct burying *burying = arg;
     if (error == 0 && seen->kind != TOYSTORE_DIRECTORY)
         error = -ENOTDIR;
-    else if (error == 0 && directory_mistaken(burying->fs, burying->shown, seen))
+    else if (error == 0 && dir_dentry_is_stale(burying->fs, burying->shown, seen))
         error = -ESTALE;
     if (error < 0) {
         bury_end(burying, error);
         return;
     }
     seen_take(&burying->seen, seen);
-    directory_close(burying->fs, burying->key, &burying->seen, rmdir_closed, burying);
+    dir_seal(burying->fs, burying->key, &burying->seen, rmdir_closed, burying);
 }
 
 static void rmdir_look(struct burying *burying)
 {
-    glance(burying->fs, burying->key, 0, rmdir_seen, burying);
+    dentry_stat(burying->fs, burying->key, 0, rmdir_seen, burying);
 }
 
 static void rmdir_untouched(void *arg, int error)
@@ -525,7 +526,7 @@ void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done
     struct burying *burying = burying_new(fs, parent, name, done, arg);
     if (burying == NULL)
         return;
-    burying->shown = directory_shown_at(fs, parent, burying->key);
+    burying->shown = dir_dentry_current_node(fs, parent, burying->key);
     const struct inode *inode = inode_at(fs, burying->key);
     struct slice prefix = inode ? inode_prefix(inode) : burying->key;
     if (content_made_in(fs, prefix)) {
@@ -533,5 +534,5 @@ void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done
         return;
     }
     burying->prefix = blob_copy(prefix);
-    touch_put_off(fs, prefix, rmdir_untouched, burying);
+    dir_times_postpone(fs, prefix, rmdir_untouched, burying);
 }

@@ -72,7 +72,8 @@ static struct opening *opening_new(struct inode *inode, int flags, struct fs_cal
 static unsigned how_to_read(struct handle *handle)
 {
     struct inode *inode = handle->inode;
-    bool silent = !handle_writable(handle) && !handle_closes(handle) && !inode->fs->config.locks;
+    bool silent =
+        !handle_writable(handle) && !handle_close_publishes(handle) && !inode->fs->config.locks;
     unsigned open = silent ? FS_OPEN_NO_FLUSH : 0; /* a close releases locks */
     uint64_t version = content_version(handle->content);
     handle->direct = (handle->flags & O_ACCMODE) == O_WRONLY && inode->paged_opens == 0;
@@ -103,12 +104,12 @@ static void answer_open(struct opening *opening)
     handle->truncated = content->logged;
     content->writers += handle_writable(handle);
     if (opening->made)
-        inode_told(inode);
+        inode_count_lookup(inode);
     else
-        inode_untell(inode);
+        inode_invalidate_attr(inode);
     struct fs_answer answer = {.node = inode->id, .handle = handle->id};
     answer.open = how_to_read(handle);
-    inode_tell(inode, &answer.attr);
+    inode_reply_attr(inode, &answer.attr);
     opening->done(opening->arg, &answer);
     opening_free(opening);
 }
@@ -135,7 +136,7 @@ static void owned(void *arg, int error)
     struct content *content = opening->content;
     if (error == -EIO && opening->unread) {
         opening->unread = false;
-        inode_glance(opening->inode, 0, same_still, opening);
+        inode_revalidate_attr(opening->inode, 0, same_still, opening);
         return;
     }
     if (error == 0 && content->astray && is_to_change(opening))
@@ -151,8 +152,8 @@ static void owned(void *arg, int error)
         uint64_t before = content->view.extents.bytes;
         content_note_changer(content, opening->caller.pid);
         content_truncate(content, 0);
-        twins_zeroed(opening->inode, 0, UINT64_MAX);
-        quotas_follow(content, before);
+        page_diff_note_zeroed(opening->inode, 0, UINT64_MAX);
+        quotas_count_resize(content, before);
         content_lose_privileges(content, opening->caller.kills_set_id);
         /* Until then nobody else sees it half written. */
         content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
@@ -164,7 +165,7 @@ static void open_loaded(void *arg, int error)
 {
     struct opening *opening = arg;
     if (error == 0 && is_to_change(opening) && !(opening->flags & FS_OPEN_WHOLE))
-        own_before_change(opening->inode, owned, opening);
+        promote_before_change(opening->inode, owned, opening);
     else
         owned(opening, error);
 }
@@ -176,17 +177,17 @@ static void open_seen(struct opening *opening, const struct seen *seen)
         return;
     }
     struct content *content = opening->content = inode_content(opening->inode);
-    if (inode_ahead(opening->inode))
+    if (inode_has_local_state(opening->inode))
         open_loaded(opening, 0);
     else
-        content_renew(content, seen, false, open_loaded, opening);
+        content_revalidate(content, seen, false, open_loaded, opening);
 }
 
 static void begun_anew(void *arg, const struct toystore_result *result)
 {
     struct opening *opening = arg;
     if (result->status == TOYSTORE_OK)
-        links_lose(opening->fs, &opening->inode->seen.file);
+        links_delete_lost_record(opening->fs, &opening->inode->seen.file);
     /* Another file stands there now: the kernel looks it up. */
     open_fail(opening, result->status == TOYSTORE_OK ? -ESTALE : -EIO);
 }
@@ -226,7 +227,7 @@ static void open_looked(void *arg, int error, const struct seen *seen)
     struct opening *opening = arg;
     struct inode *inode = opening->inode;
     if (error == -EIO && (opening->flags & O_TRUNC)) {
-        inode_glance(inode, 0, emptied, opening);
+        inode_revalidate_attr(inode, 0, emptied, opening);
         return;
     }
     bool removed_here = inode->content && inode->content->loaded && inode->content->removed;
@@ -241,7 +242,7 @@ static void open_looked(void *arg, int error, const struct seen *seen)
         open_fail(opening, error);
         return;
     }
-    inode_heard(inode, seen);
+    inode_cache_reply(inode, seen);
     open_seen(opening, seen);
 }
 
@@ -278,7 +279,7 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
         retry->until_ns = 0;
     if (inode->control) {
         open_control(opening);
-    } else if (inode_ahead(inode)) {
+    } else if (inode_has_local_state(inode)) {
         opening->content = content_ref(inode->content);
         open_loaded(opening, 0);
     } else if ((inode_fresh(inode) || opening->last_try) && inode->seen.value) {
@@ -287,7 +288,7 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
         open_seen(opening, &seen);
         seen_free(&seen);
     } else {
-        inode_look(inode, open_looked, opening);
+        inode_revalidate(inode, open_looked, opening);
     }
 }
 
@@ -299,7 +300,7 @@ static void created(void *arg, int error)
     struct content *content = opening->content;
     content->exclusive = false;
     if (error < 0) {
-        inode_unname(opening->inode, content->key);
+        inode_remove_name(opening->inode, content->key);
         content_unlink(content);
         open_fail(opening, error);
     } else if (opening->closed) {
@@ -323,11 +324,11 @@ static struct opening *open_new(struct inode *parent, struct slice key, mode_t m
     inode->seen.kind = TOYSTORE_FILE;
     inode->seen.attributes = attributes;
     if (key.size > 0)
-        inode_name(inode, key);
+        inode_add_name(inode, key);
     inode_hold(inode); /* until it is closed */
-    inode->content = content_unborn(fs, inode, key, &attributes, xattrs);
+    inode->content = content_new_unpublished(fs, inode, key, &attributes, xattrs);
     content_note_changer(inode->content, caller.pid);
-    inode_is_file(inode, &attributes.file);
+    inode_set_file_id(inode, &attributes.file);
     opening->content = inode->content;
     opening->made = true;
     return opening;
@@ -382,7 +383,7 @@ void fs_create(struct fs *fs, uint64_t parent_id, const char *name, mode_t mode,
     /* Whatever another mount makes there at this moment is truncated, too. */
     if (flags & O_TRUNC)
         content_truncate(opening->content, 0);
-    touch_directory(fs, inode_prefix(parent), fs_wall_ns(fs), parent->seen.attributes.mtime_ns);
+    dir_times_update(fs, inode_prefix(parent), fs_wall_ns(fs), parent->seen.attributes.mtime_ns);
     content_publish_later(opening->content, CREATE_DELAY_MS);
     answer_open(opening);
 }
@@ -430,7 +431,7 @@ void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         answer_ok(done, arg);
         return;
     }
-    bool closes = handle_closes(handle);
+    bool closes = handle_close_publishes(handle);
     struct releasing *releasing = base_alloc(sizeof *releasing);
     *releasing = (struct releasing){fs, content_ref(content), done, arg};
     handle_free(fs, handle);

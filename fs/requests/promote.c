@@ -14,7 +14,7 @@
 
 #include <stdlib.h>
 
-bool own_made(struct fs *fs, const struct toystore_op *file)
+bool created_by_this_session(struct fs *fs, const struct toystore_op *file)
 {
     struct toystore_op now = fs->face.op_new(fs->face.arg);
     return !fs->config.guest && session_equal(&now, file);
@@ -78,18 +78,18 @@ static void promote_on_read(void *arg, int error, const struct seen *seen)
     if (error < 0)
         promote_end(op, error == -ENOENT ? -ESTALE : error);
     else
-        content_renew(op->content, seen, false, promote_on_renewed, op);
+        content_revalidate(op->content, seen, false, promote_on_renewed, op);
 }
 
 static void promote_on_session_state(void *arg, uint64_t ended_ns)
 {
     struct promote_op *op = arg;
     struct fs *fs = op->inode->fs;
-    bool is_current = op->content->base.at_ns > ended_ns || inode_ahead(op->inode);
+    bool is_current = op->content->base.at_ns > ended_ns || inode_has_local_state(op->inode);
     if (ended_ns && is_current)
         promote_end(op, 0);
     else if (ended_ns)
-        inode_look(op->inode, promote_on_read, op);
+        inode_revalidate(op->inode, promote_on_read, op);
     else if (fs->face.majority && !fs->face.majority(fs->face.arg))
         promote_on_published(op, -EIO);
     else {
@@ -98,15 +98,15 @@ static void promote_on_session_state(void *arg, uint64_t ended_ns)
     }
 }
 
-void own_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg)
+void promote_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg)
 {
     struct fs *fs = inode->fs;
     const struct content *content = inode->content;
-    if (!stands_in_its_name(content) || own_made(fs, &content->base.file))
+    if (!stands_in_its_name(content) || created_by_this_session(fs, &content->base.file))
         done(arg, 0);
     else
-        session_ask(fs, content->base.file.session, promote_on_session_state,
-                    promote_new(inode, done, arg));
+        session_state_query(fs, content->base.file.session, promote_on_session_state,
+                            promote_new(inode, done, arg));
 }
 
 /* ---- before a rename ---- */
@@ -120,14 +120,14 @@ static void promote_on_loaded(void *arg, int error)
         content_to_record(op->content, promote_end, op);
 }
 
-bool own_before_move(struct fs *fs, struct slice key, const struct seen *seen,
-                     void (*done)(void *arg, int error), void *arg)
+bool promote_before_rename(struct fs *fs, struct slice key, const struct seen *seen,
+                           void (*done)(void *arg, int error), void *arg)
 {
-    if (seen->kind != TOYSTORE_FILE || seen->sibling || own_made(fs, &seen->file))
+    if (seen->kind != TOYSTORE_FILE || seen->sibling || created_by_this_session(fs, &seen->file))
         return false;
     struct inode *inode = inode_for(fs, 0, key, seen);
     struct promote_op *op = promote_new(inode, done, arg);
     inode_release(inode);
-    content_renew(op->content, seen, false, promote_on_loaded, op);
+    content_revalidate(op->content, seen, false, promote_on_loaded, op);
     return true;
 }

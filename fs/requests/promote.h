@@ -7,15 +7,15 @@
 #include "inodes/inode.h"
 
 /* Returns true if this mount created the file in its current session, and is not a guest in it. */
-bool own_made(struct fs *fs, const struct toystore_op *file);
+bool created_by_this_session(struct fs *fs, const struct toystore_op *file);
 
 /* Promotes a loaded file that is about to be changed, if it needs a file record. Calls `done`
  * afterwards, possibly before returning. */
-void own_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg);
+void promote_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg);
 
 /* Prepares the entry `seen` at `key` for a rename. Returns false if it can be renamed as it is.
  * Otherwise promotes it and calls `done`, which must read the entry again. */
-bool own_before_move(struct fs *fs, struct slice key, const struct seen *seen,
-                     void (*done)(void *arg, int error), void *arg);
+bool promote_before_rename(struct fs *fs, struct slice key, const struct seen *seen,
+                           void (*done)(void *arg, int error), void *arg);
 
 #endif

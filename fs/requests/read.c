@@ -68,7 +68,7 @@ static size_t gather(const struct extent_map *map, uint64_t offset, size_t size,
 
 static void read_give(struct reading *reading, const struct fs_answer *answer)
 {
-    twins_read(reading->content->inode, reading->offset, answer->iov, answer->iov_count);
+    page_diff_note_read(reading->content->inode, reading->offset, answer->iov, answer->iov_count);
     reading->done(reading->arg, answer);
 }
 
@@ -86,8 +86,8 @@ static void read_answer(struct reading *reading)
         answer.iov_count = 1;
     }
     if (answer.iov_count > 0)
-        locks_see(reading->content->inode, reading->offset,
-                  slice_of(iov[0].iov_base, iov[0].iov_len));
+        locks_detect_lmdb(reading->content->inode, reading->offset,
+                          slice_of(iov[0].iov_base, iov[0].iov_len));
     read_give(reading, &answer);
     free(copy);
     read_end(reading);
@@ -145,7 +145,7 @@ static void read_got_record(void *arg, const struct toystore_result *result)
     struct reading *reading = arg;
     struct content *content = reading->content;
     if (result->status == TOYSTORE_NOT_FOUND)
-        look(reading->fs, content->key, looked_at_name, reading);
+        dentry_read(reading->fs, content->key, looked_at_name, reading);
     else if (result->status != TOYSTORE_OK || result->version_count == 0)
         read_fail(reading, result->status == TOYSTORE_OK ? -EIO : error_of(result));
     else if (!op_equal(&content->base.record_op, &reading->record))

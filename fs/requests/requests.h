@@ -19,15 +19,15 @@ void make_closed_file(struct inode *parent, const char *name, mode_t mode, struc
 
 /* ---- requests/make_remove.c ---- */
 /* Records that the file has lost the name `key`. Open handles keep its content. */
-void fs_gone(struct fs *fs, struct slice key, const struct seen *seen);
+void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);
 
 /* ---- requests/export.c ---- */
 /* Updates the inode's NFS handle record, if it has one, after its name has changed. */
-void handle_follows(struct inode *inode);
-void handle_forget(struct inode *inode); /* deletes the handle record of a removed file */
+void export_record_update(struct inode *inode);
+void export_record_delete(struct inode *inode); /* deletes the handle record of a removed file */
 
 /* ---- requests/export_gc.c ---- */
-void handles_left_begin(struct fs *fs);
-void handles_left_end(struct fs *fs); /* call before draining; a request may still be in flight */
+void export_gc_start(struct fs *fs);
+void export_gc_stop(struct fs *fs); /* call before draining; a request may still be in flight */
 
 #endif

@@ -56,8 +56,8 @@ static void statfs_quotas_known(void *arg)
     uint64_t size, left;
     if (asking->waited++ < 2 && quotas_wait(asking->fs, directory, statfs_quotas_known, asking))
         return;
-    quotas_room(asking->fs, directory, QUOTA_FILES, &answer->files, &answer->files_free);
-    if (quotas_room(asking->fs, directory, QUOTA_BYTES, &size, &left)) {
+    quotas_space(asking->fs, directory, QUOTA_FILES, &answer->files, &answer->files_free);
+    if (quotas_space(asking->fs, directory, QUOTA_BYTES, &size, &left)) {
         answer->room_size = min_u64(answer->room_size, size);
         answer->room_free = min_u64(answer->room_free, left);
     }

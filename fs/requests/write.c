@@ -49,7 +49,7 @@ static void write_written(void *arg, int error)
 {
     struct writing *writing = arg;
     struct handle *handle = handle_get(writing->fs, writing->handle);
-    writing->error = handle_told(handle, handle_ends(handle, error, false));
+    writing->error = handle_mark_reported(handle, handle_result(handle, error, false));
     if (handle && handle->direct) /* others may read through the kernel's pages */
         inode_drop_pages(handle->inode, writing->offset, writing->size, write_pages_dropped,
                          writing);
@@ -99,7 +99,7 @@ static void refuse_over_quota(struct writing *writing, const struct handle *hand
     if (handle->truncates && content->replacing && !content->publishing &&
         changes_only_empty(&content->log)) {
         content_drop_all(content);
-        quotas_follow(content, before);
+        quotas_count_resize(content, before);
     }
     write_end(writing, -EDQUOT);
 }
@@ -112,7 +112,7 @@ static void write_now(struct writing *writing, struct slice data)
         return;
     }
     struct content *content = handle->content;
-    int failed = handle_told(handle, handle_failure(handle));
+    int failed = handle_mark_reported(handle, handle_failure(handle));
     if (failed < 0) {
         handle->owed = failed;
         write_end(writing, failed);
@@ -133,7 +133,7 @@ static void write_now(struct writing *writing, struct slice data)
     if (handle->truncates && lost) {
         content_truncate(content, 0);
         handle->truncated = content->logged;
-        quotas_follow(content, before);
+        quotas_count_resize(content, before);
         before = 0;
     }
     if (is_growing(content, writing) && content->key.size > 0 &&
@@ -151,14 +151,14 @@ static void write_now(struct writing *writing, struct slice data)
     bool awaited = durable || is_awaited(writing, handle);
     content->awaited = awaited;
     if (writing->writes_back && !append)
-        twins_write_back(handle->inode, writing->offset, data);
+        page_diff_write_back(handle->inode, writing->offset, data);
     else
         content_write(content, writing->offset, data, append);
     if (!handle->direct)
-        twins_written(handle->inode, writing->offset, data);
+        page_diff_note_write(handle->inode, writing->offset, data);
     content->awaited = false;
-    quotas_follow(content, before);
-    locks_see(handle->inode, writing->offset, data);
+    quotas_count_resize(content, before);
+    locks_detect_lmdb(handle->inode, writing->offset, data);
     content_lose_privileges(content, writing->set_id_goes);
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     if (durable)
@@ -293,7 +293,7 @@ static void write_flushed(void *arg, int error)
 {
     struct flushing *flushing = arg;
     const struct handle *handle = handle_get(flushing->fs, flushing->handle);
-    error = handle_ends(handle, error, false);
+    error = handle_result(handle, error, false);
     struct fs_answer answer = {.error = error == 0 && handle ? handle->owed : error};
     flushing->done(flushing->arg, &answer);
     free(flushing);
@@ -317,7 +317,7 @@ void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         return;
     }
     struct content *content = handle->content;
-    if (content == NULL || !handle_closes(handle)) {
+    if (content == NULL || !handle_close_publishes(handle)) {
         answer_ok(done, arg);
         return;
     }

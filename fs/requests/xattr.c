@@ -135,20 +135,20 @@ static void xattr_read(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn
     struct xattr_get_op *op = base_alloc(sizeof *op);
     *op = (struct xattr_get_op){inode, name, done, arg};
     inode_hold(inode);
-    if (inode_ahead(inode))
+    if (inode_has_local_state(inode))
         xattr_answer(op, blob_slice(inode->content->view.xattrs));
     else if (inode_fresh(inode) &&
              (inode->seen.kind != TOYSTORE_REFERENCE || inode->seen.value != NULL))
         xattr_on_read(op, 0, &inode->seen);
     else
-        inode_glance(inode, 0, xattr_on_read, op);
+        inode_revalidate_attr(inode, 0, xattr_on_read, op);
 }
 
 void fs_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
 {
     int error = check_name(name);
-    if (sums_name(name))
-        sums_get(fs, id, name, done, arg);
+    if (dir_usage_is_xattr(name))
+        dir_usage_getxattr(fs, id, name, done, arg);
     else if (error < 0)
         answer_error(error, done, arg);
     else

@@ -49,7 +49,7 @@ static bool backend_majority(void *arg)
     return toystore_majority(node_of(arg));
 }
 
-struct store_face node_face(struct toystore **node)
+struct store_face backend_node(struct toystore **node)
 {
     return (struct store_face){.arg = node,
                                .submit = backend_submit,

@@ -6,6 +6,6 @@
 
 /* Returns the backend, which keeps the pointer `node`. The caller sets *node to NULL once the node,
  * and with it its timers, is freed. */
-struct store_face node_face(struct toystore **node);
+struct store_face backend_node(struct toystore **node);
 
 #endif

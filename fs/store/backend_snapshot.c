@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-bool past_request(struct toystore_request *request, uint64_t at_us)
+bool backend_snapshot_convert(struct toystore_request *request, uint64_t at_us)
 {
     switch (request->type) {
     case TOYSTORE_GET:
@@ -31,50 +31,50 @@ bool past_request(struct toystore_request *request, uint64_t at_us)
 static int backend_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                           void *done_arg)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     struct toystore_request converted = *request;
-    if (!past_request(&converted, snapshot->at_us))
+    if (!backend_snapshot_convert(&converted, snapshot->at_us))
         return -EROFS;
     return snapshot->now.submit(snapshot->now.arg, &converted, done, done_arg);
 }
 
 static struct toystore_op backend_op_new(void *arg)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     return snapshot->now.op_new(snapshot->now.arg);
 }
 
 static uint64_t backend_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     return snapshot->now.after(snapshot->now.arg, ms, fire, fire_arg);
 }
 
 static void backend_cancel(void *arg, uint64_t timer)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     snapshot->now.cancel(snapshot->now.arg, timer);
 }
 
 static uint64_t backend_now_ns(void *arg)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     return snapshot->now.now_ns(snapshot->now.arg);
 }
 
 static int64_t backend_wall_ns(void *arg)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     return snapshot->now.wall_ns(snapshot->now.arg);
 }
 
 static unsigned backend_protocol(void *arg)
 {
-    const struct past_face *snapshot = arg;
+    const struct backend_snapshot *snapshot = arg;
     return snapshot->now.protocol(snapshot->now.arg);
 }
 
-struct store_face past_face(struct past_face *snapshot)
+struct store_face backend_snapshot(struct backend_snapshot *snapshot)
 {
     return (struct store_face){.arg = snapshot,
                                .submit = backend_submit,

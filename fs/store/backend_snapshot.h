@@ -6,13 +6,13 @@
 
 /* Converts `request` to read the snapshot at `at_us`. Returns false if a snapshot cannot serve it:
  * a write or a usage request. */
-bool past_request(struct toystore_request *request, uint64_t at_us);
+bool backend_snapshot_convert(struct toystore_request *request, uint64_t at_us);
 
-struct past_face {
+struct backend_snapshot {
     struct store_face now;
     uint64_t at_us;
 };
 /* Returns the backend, which keeps the pointer `past`. */
-struct store_face past_face(struct past_face *past);
+struct store_face backend_snapshot(struct backend_snapshot *past);
 
 #endif

@@ -133,9 +133,9 @@ struct fs {
     struct locks *locks;       /* locks/locks.h */
     uint64_t room_ns, room_free; /* when the cluster was asked for its room, and what is left of it
                                     (requests/holes.c) */
-    struct handles_left *handles_left; /* requests/export_gc.c; NULL: it does not export */
-    struct quotas *quotas;             /* quotas/quotas.h; NULL: it heeds none */
-    struct counted counted;            /* the last one (requests/dir_usage.c) */
+    struct export_gc *handles_left; /* requests/export_gc.c; NULL: it does not export */
+    struct quotas *quotas;          /* quotas/quotas.h; NULL: it heeds none */
+    struct counted counted;         /* the last one (requests/dir_usage.c) */
 };
 
 /* A waiter for a publication, a load, a segment, room. */

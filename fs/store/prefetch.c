@@ -62,19 +62,19 @@ static void prefetch_submit(struct fs *fs, enum toystore_request_type type, stru
     list_push_back(&fs->store.ahead, &prefetch->link);
 }
 
-void ahead_name(struct fs *fs, struct slice key)
+void prefetch_entry(struct fs *fs, struct slice key)
 {
     prefetch_submit(fs, TOYSTORE_STAT, key);
 }
 
-void ahead_record(struct fs *fs, const struct toystore_op *file)
+void prefetch_file_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
     file_record_key(&key, file);
     prefetch_submit(fs, TOYSTORE_GET, file_key_slice(&key));
 }
 
-void ahead_home(struct fs *fs, const struct toystore_op *directory)
+void prefetch_dir_location(struct fs *fs, const struct toystore_op *directory)
 {
     struct file_key key;
     dirs_key(&key, directory);
@@ -82,7 +82,7 @@ void ahead_home(struct fs *fs, const struct toystore_op *directory)
         prefetch_submit(fs, TOYSTORE_GET, file_key_slice(&key));
 }
 
-void ahead_names(struct fs *fs, struct slice directory)
+void prefetch_listing(struct fs *fs, struct slice directory)
 {
     prefetch_submit(fs, TOYSTORE_LIST, directory);
 }
@@ -119,8 +119,8 @@ static void prefetch_limit_wait(struct prefetch *prefetch)
             face->after(face->arg, 1 + (unsigned)elapsed_ms / 2, prefetch_on_timeout, prefetch);
 }
 
-bool ahead_wait(struct fs *fs, const struct toystore_request *request,
-                void (*resume)(void *arg, int error), void *arg)
+bool prefetch_wait(struct fs *fs, const struct toystore_request *request,
+                   void (*resume)(void *arg, int error), void *arg)
 {
     LIST_EACH(link, &fs->store.ahead)
     {

@@ -9,14 +9,14 @@
 /* How long the node may cache a result, provided that the key does not change. */
 enum { REMEMBERED_MS = 1800 };
 
-void ahead_name(struct fs *fs, struct slice key);
-void ahead_record(struct fs *fs, const struct toystore_op *file);
-void ahead_home(struct fs *fs, const struct toystore_op *directory);
-void ahead_names(struct fs *fs, struct slice directory);
+void prefetch_entry(struct fs *fs, struct slice key);
+void prefetch_file_record(struct fs *fs, const struct toystore_op *file);
+void prefetch_dir_location(struct fs *fs, const struct toystore_op *directory);
+void prefetch_listing(struct fs *fs, struct slice directory);
 
 /* If a prefetch in flight covers `request`, returns true and calls `go_on` with error 0 when the
  * prefetch completes or is overdue, but never before returning. Otherwise returns false. */
-bool ahead_wait(struct fs *fs, const struct toystore_request *request,
-                void (*go_on)(void *arg, int error), void *arg);
+bool prefetch_wait(struct fs *fs, const struct toystore_request *request,
+                   void (*go_on)(void *arg, int error), void *arg);
 
 #endif

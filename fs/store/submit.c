@@ -174,7 +174,7 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
         submission->mark = directory_mark(fs, key_parent_of(slice_from(request->key)));
         ++*submission->mark;
     }
-    if (ahead_wait(fs, request, ahead_came, submission)) {
+    if (prefetch_wait(fs, request, ahead_came, submission)) {
         submission->copy = copy_request(request);
         return;
     }

@@ -267,7 +267,7 @@ static void deliver(void *arg)
     struct vfs_call *call = arg;
     if (call->vfs
             ->root_has_no_record) /* a put of its times would be refused, and leave a promise */
-        untouch_directory(call->vfs->fs, slice_of(NULL, 0), root_on_untouched, NULL);
+        dir_times_discard(call->vfs->fs, slice_of(NULL, 0), root_on_untouched, NULL);
     vfs_node_unref(call->path.at);
     vfs_node_unref(call->dir);
     vfs_node_unref(call->node);

@@ -68,7 +68,7 @@ static void prepare_on_root(void *arg, int error, const struct seen *seen)
     /* The root has no record until its attributes are changed. As on a mount, it is taken as last
      * seen if its replicas do not answer; otherwise they would block every top-level write. */
     if (error == 0)
-        inode_heard(call->vfs->fs->root, seen);
+        inode_cache_reply(call->vfs->fs->root, seen);
     call->vfs->root_has_no_record = error == -ENOENT;
     prepare_quotas(call);
 }
@@ -80,7 +80,7 @@ void vfs_prepare_directory(struct vfs_call *call, vfs_step_fn *next)
     call->quota_waits = 0;
     vfs_directory_changes(call->dir);
     if (call->dir->id == FS_ROOT) /* the one directory that no lookup refreshes */
-        inode_glance(call->vfs->fs->root, ROOT_TIMEOUT_MS, prepare_on_root, call);
+        inode_revalidate_attr(call->vfs->fs->root, ROOT_TIMEOUT_MS, prepare_on_root, call);
     else
         prepare_quotas(call);
 }
@@ -192,7 +192,7 @@ static void walk_glance(struct vfs_call *call)
     if (error < 0)
         vfs_finish(call, error);
     else
-        glance(call->vfs->fs, call->key, BLIND_AFTER_MS, walk_on_glance, call);
+        dentry_stat(call->vfs->fs, call->key, BLIND_AFTER_MS, walk_on_glance, call);
 }
 
 int vfs_find_key(struct vfs_call *call)

@@ -23,12 +23,12 @@ void vfs_close(struct vfs_file *file)
     if (file->name && content_dirty(content)) {
         uint64_t before = content->view.extents.bytes;
         content_drop_all(content);
-        quotas_follow(content, before);
+        quotas_count_resize(content, before);
     }
     if (file->name && !content->base.born && !content->unlinked) {
         if (!is_unnamed(file)) {
             quotas_count(file->vfs->fs, vfs_node_prefix(file->dir), -1, 0);
-            inode_unname(vfs_inode(file->node), content->key);
+            inode_remove_name(vfs_inode(file->node), content->key);
         }
         content_unlink(content);
     }
@@ -43,7 +43,7 @@ void vfs_close(struct vfs_file *file)
 static uint64_t quota_allowance(const struct vfs_call *call)
 {
     uint64_t limit, left;
-    if (!quotas_room(call->vfs->fs, vfs_node_prefix(call->dir), QUOTA_BYTES, &limit, &left))
+    if (!quotas_space(call->vfs->fs, vfs_node_prefix(call->dir), QUOTA_BYTES, &limit, &left))
         return UINT64_MAX;
     uint64_t had = call->node ? stored_blocks(inode_stored(vfs_inode(call->node))) : 0;
     return had + left + limit / 100;

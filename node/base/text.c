@@ -209,16 +209,16 @@ char *text_path(const char *path)
     return absolute;
 }
 
-bool text_changed(const char *path, struct text_seen *seen)
+bool text_changed(const char *path, struct text_stamp *seen)
 {
     struct stat st;
     if (stat(path, &st) < 0)
         return false;
-    struct text_seen now = {.device = st.st_dev,
-                            .inode = st.st_ino,
-                            .size = (uint64_t)st.st_size,
-                            .changed_ns =
-                                st.st_ctim.tv_sec * (int64_t)1000000000 + st.st_ctim.tv_nsec};
+    struct text_stamp now = {.device = st.st_dev,
+                             .inode = st.st_ino,
+                             .size = (uint64_t)st.st_size,
+                             .changed_ns =
+                                 st.st_ctim.tv_sec * (int64_t)1000000000 + st.st_ctim.tv_nsec};
     bool changed = now.device != seen->device || now.inode != seen->inode ||
                    now.size != seen->size || now.changed_ns != seen->changed_ns;
     *seen = now;

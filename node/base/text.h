@@ -15,13 +15,13 @@ int text_convert(struct slice bytes, char **ret_text, char *error, size_t error_
 /* Returns `path` as an absolute path, which stays valid after a chdir. The caller frees it. */
 char *text_path(const char *path);
 /* A file's state at the last check; all zero before the first check. */
-struct text_seen {
+struct text_stamp {
     uint64_t device, inode, size;
     int64_t changed_ns;
 };
 /* Returns true if the file was replaced or modified since `seen`, and updates `seen`. A missing
  * file counts as unchanged. */
-bool text_changed(const char *path, struct text_seen *seen);
+bool text_changed(const char *path, struct text_stamp *seen);
 /* Removes the next line from *rest and returns it trimmed, or returns NULL at the end. */
 char *text_line(char **rest);
 /* Extracts a value in place: the text between quotes, or the text before a comment. A '#' starts a

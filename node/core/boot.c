@@ -112,7 +112,7 @@ static void start_modules(struct core *core)
     fill_self(core);
     core->started = true;
     swim_start(core);
-    level_start(core);
+    negotiate_start(core);
     grants_start(core);
     move_start(core);
     lead_start(core);
@@ -121,7 +121,7 @@ static void start_modules(struct core *core)
     collect_start(core);
     retire_start(core);
     history_start(core);
-    troubles_start(core);
+    health_start(core);
 }
 
 /* ---- step 3: note this start ---- */

@@ -52,13 +52,13 @@ struct core *core_new(const struct core_config *config)
     core->members = members_new();
     core->rpc = rpc_new(core);
     core->views = views_new(core);
-    core->levels = levels_new();
+    core->levels = negotiate_new();
     core->holders = holders_new();
     core->swim = swim_new(core);
     core->grants = grants_new();
-    core->memory = memory_new();
-    core->names = names_new();
-    core->follows = follows_new();
+    core->memory = key_cache_new();
+    core->names = dir_cache_new();
+    core->follows = subscriptions_new();
     core->replica = replica_new(core);
     core->trees = trees_new();
     core->syncs = syncs_new();
@@ -106,13 +106,13 @@ void core_free(struct core *core)
     syncs_free(core->syncs);
     trees_free(core->trees);
     replica_free(core->replica);
-    follows_free(core->follows);
-    names_free(core->names);
-    memory_free(core->memory);
+    subscriptions_free(core->follows);
+    dir_cache_free(core->names);
+    key_cache_free(core->memory);
     grants_free(core->grants);
     swim_free(core->swim);
     holders_free(core->holders);
-    levels_free(core->levels);
+    negotiate_free(core->levels);
     views_free(core->views);
     rpc_free(core->rpc);
     members_free(core->members);
@@ -236,7 +236,7 @@ static void on_event(struct core *core, const struct core_event *event)
         if (event->resume.fn != NULL)
             event->resume.fn(core, event, event->resume);
         else if (event->type == EVENT_ROOM && core->started)
-            troubles_measured(core, event);
+            health_on_disk_measured(core, event);
         if (event->type == EVENT_COMMITTED && event->status == -EUCLEAN && !core->stopped)
             core_stop(core, -EUCLEAN,
                       "the store is damaged and takes no more writes: started again, it saves what "
@@ -367,9 +367,9 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_PART] = replica_handle,
     [METHOD_LEASE] = replica_handle,
     [METHOD_WATCH] = replica_handle,
-    [METHOD_RECALL] = memory_handle_recall,
-    [METHOD_FOLLOW] = follow_handle,
-    [METHOD_CHANGED] = follow_handle_changed,
+    [METHOD_RECALL] = key_cache_handle_recall,
+    [METHOD_FOLLOW] = subscriptions_handle_follow,
+    [METHOD_CHANGED] = subscriptions_handle_changed,
     [METHOD_PREPARE] = replica_handle,
     [METHOD_PUT] = replica_handle,
     [METHOD_PUT_TELL] = replica_handle,
@@ -396,8 +396,8 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_HOLDING] = move_handle_holding,
     [METHOD_RETIRED] = retire_handle,
     [METHOD_ENDED] = retire_handle_ended,
-    [METHOD_PROTOCOL] = level_handle,
-    [METHOD_WANT] = level_handle_want,
+    [METHOD_PROTOCOL] = negotiate_handle,
+    [METHOD_WANT] = negotiate_handle_want,
     [METHOD_SEAL] = history_handle_seal,
     [METHOD_CHANGE] = move_handle_change,
     [METHOD_CALL] = client_handle,
@@ -465,7 +465,7 @@ static void on_session_over(struct core *core, const struct session *session, co
 
 static void on_gone(struct core *core, node_id id)
 {
-    grants_on_gone(core);
+    grants_on_member_removed(core);
     view_on_gone(core, id);
 }
 
@@ -483,7 +483,7 @@ static void on_view_changed(struct core *core)
 static void on_damaged(struct core *core, struct slice key)
 {
     move_on_damage(core, key);
-    troubles_soon(core);
+    health_check_soon(core);
 }
 
 static void on_outdated(struct core *core, uint64_t nonce)

@@ -11,11 +11,11 @@ static bool is_plain(uint8_t byte)
 static bool is_user_key(struct slice key)
 {
     char error[160];
-    return key.size <= RIGHT_BELOW_MAX && key_check(key, error, sizeof error) == TOYSTORE_OK &&
+    return key.size <= ACCESS_SCOPE_KEY_MAX && key_check(key, error, sizeof error) == TOYSTORE_OK &&
            !key_is_reserved(key);
 }
 
-bool right_name(bool writes, struct slice below, struct buf *ret)
+bool access_scope_format(bool writes, struct slice below, struct buf *ret)
 {
     static const char digits[] = "0123456789ABCDEF";
     if (!is_user_key(below) || (writes && below.size == 0))
@@ -39,10 +39,10 @@ static int digit(uint8_t byte)
     return byte >= 'A' && byte <= 'F' ? byte - 'A' + 10 : -1;
 }
 
-bool right_read(struct slice name, struct right *ret)
+bool access_scope_parse(struct slice name, struct access_scope *ret)
 {
-    *ret = (struct right){.writes = false};
-    if (name.size < 2 || name.size > RIGHT_NAME_MAX || name.data[1] != '/' ||
+    *ret = (struct access_scope){.writes = false};
+    if (name.size < 2 || name.size > ACCESS_SCOPE_NAME_MAX || name.data[1] != '/' ||
         (name.data[0] != 'r' && name.data[0] != 'w'))
         return false;
     ret->writes = name.data[0] == 'w';
@@ -56,7 +56,7 @@ bool right_read(struct slice name, struct right *ret)
             byte = (uint8_t)(high << 4 | low);
             at += 2;
         }
-        if (ret->size == RIGHT_BELOW_MAX)
+        if (ret->size == ACCESS_SCOPE_KEY_MAX)
             return false;
         ret->below[ret->size++] = byte;
     }
@@ -64,7 +64,7 @@ bool right_read(struct slice name, struct right *ret)
 }
 
 /* Every entry point rejects keys with `..` and the like. They are denied here as well. */
-bool right_allows(const struct right *right, bool writes, struct slice key)
+bool access_scope_allows(const struct access_scope *right, bool writes, struct slice key)
 {
     char error[160];
     if ((writes && !right->writes) || key_check(key, error, sizeof error) != TOYSTORE_OK ||

@@ -7,22 +7,22 @@
 
 #include "base/buf.h"
 
-enum { RIGHT_BELOW_MAX = 1000, RIGHT_NAME_MAX = 2 + 3 * RIGHT_BELOW_MAX };
+enum { ACCESS_SCOPE_KEY_MAX = 1000, ACCESS_SCOPE_NAME_MAX = 2 + 3 * ACCESS_SCOPE_KEY_MAX };
 
-struct right {
+struct access_scope {
     bool writes;
-    uint16_t size;                  /* length of `below`; 0: the whole tree */
-    uint8_t below[RIGHT_BELOW_MAX]; /* the directory's key */
+    uint16_t size;                       /* length of `below`; 0: the whole tree */
+    uint8_t below[ACCESS_SCOPE_KEY_MAX]; /* the directory's key */
 };
 
 /* Appends the scope's name to `ret`. Bytes other than visible ASCII, '%', and ':' (which ends a
  * user name in HTTP) are written as %XX. Returns false for an invalid scope; write access to the
  * whole tree requires the secret. */
-bool right_name(bool writes, struct slice below, struct buf *ret);
+bool access_scope_format(bool writes, struct slice below, struct buf *ret);
 /* Parses a scope name. Returns false if it is invalid. */
-bool right_read(struct slice name, struct right *ret);
+bool access_scope_parse(struct slice name, struct access_scope *ret);
 /* Whether the scope permits reading the key or, with `writes`, changing it. The scope's directory
  * itself can only be read. */
-bool right_allows(const struct right *right, bool writes, struct slice key);
+bool access_scope_allows(const struct access_scope *right, bool writes, struct slice key);
 
 #endif

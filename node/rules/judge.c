@@ -331,8 +331,8 @@ static bool left_behind(const struct record *base, const struct op_id *op)
 static void follow_past(struct arena *arena, const struct record *base, const struct judge_put *put,
                         struct judgement *ret)
 {
-    static const struct past_rules none;
-    if (!past_follow(arena, put->past ? put->past : &none, base, put->op.time_us, &ret->record.reg,
+    static const struct old_version_rules none;
+    if (!old_versions_on_put(arena, put->past ? put->past : &none, base, put->op.time_us, &ret->record.reg,
                      &ret->copy))
         ret->verdict = VERDICT_COPY;
 }

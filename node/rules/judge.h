@@ -19,7 +19,7 @@ struct judge_put {
     node_id node;         /* the coordinator, for display */
     struct era era;       /* of the coordinator's view */
     struct era collected; /* what covers of an older era cover has left all disks (PROTOCOL 8) */
-    const struct past_rules *past; /* NULL: it is not kept */
+    const struct old_version_rules *past; /* NULL: it is not kept */
 };
 
 enum verdict {
@@ -41,7 +41,7 @@ struct judgement {
     struct version replaced; /* its kind and file, if that is in chunks; else a TOMBSTONE */
     uint64_t floor_us;       /* TOO_LATE: what a new op must be above */
     struct era born;
-    struct past_copy copy;
+    struct old_version_copy copy;
 };
 
 /* Results borrow from `base`, `put` and the arena. */

@@ -97,12 +97,12 @@ static const struct record *next_lower(const struct tally *tally, const struct r
     return lower;
 }
 
-void late_put_resolve(struct tally *tally, const struct past_rules *rules)
+void late_put_resolve(struct tally *tally, const struct old_version_rules *rules)
 {
     struct record *base = &tally->base;
     const struct record *older = next_lower(tally, base);
     if (classify(tally, base) == MAYBE_CHOSEN) {
-        past_disown(&tally->arena, rules, older, &base->reg);
+        old_versions_restamp_with_gap(&tally->arena, rules, older, &base->reg);
         return;
     }
     while (older->has_register && classify(tally, older) == NEVER_CHOSEN)
@@ -110,5 +110,5 @@ void late_put_resolve(struct tally *tally, const struct past_rules *rules)
     struct record shown = *older;
     shown.sloppy = base->sloppy;
     shown.sloppy_count = base->sloppy_count;
-    past_restamp(&tally->arena, rules, &shown, &base->reg);
+    old_versions_restamp(&tally->arena, rules, &shown, &base->reg);
 }

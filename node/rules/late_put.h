@@ -24,6 +24,6 @@ bool late_put_needs_round(const struct electorate *electorate, node_id from,
  * stamp is sealed. More promises may decide that. */
 bool late_put_check(struct tally *tally, uint64_t fence_us);
 /* Gives such a base a new stamp, and the history that snapshots have shown so far. */
-void late_put_resolve(struct tally *tally, const struct past_rules *rules);
+void late_put_resolve(struct tally *tally, const struct old_version_rules *rules);
 
 #endif

@@ -27,7 +27,8 @@ static bool is_absorbed(const struct record *record, const struct sloppy *sloppy
     return record->has_register && register_has(&record->reg, &sloppy->version.op);
 }
 
-static uint64_t stamp(const struct past_rules *rules, const struct record *base, uint64_t asker_us)
+static uint64_t stamp(const struct old_version_rules *rules, const struct record *base,
+                      uint64_t asker_us)
 {
     uint64_t base_us = base->has_register ? base->reg.since_us : 0;
     if (rules->monotonic) {
@@ -35,7 +36,7 @@ static uint64_t stamp(const struct past_rules *rules, const struct record *base,
             base_us = max_u64(base_us, base->sloppy[i].since_us);
         return max_u64(rules->now_us, base_us + 1);
     }
-    uint64_t most_us = rules->now_us + PAST_FOLLOW_US_MAX;
+    uint64_t most_us = rules->now_us + STAMP_AHEAD_MAX_US;
     uint64_t since_us = max_u64(rules->now_us, min_u64(asker_us, most_us));
     return base_us >= since_us && base_us <= most_us ? base_us + 1 : since_us;
 }
@@ -43,8 +44,8 @@ static uint64_t stamp(const struct past_rules *rules, const struct record *base,
 /* ---- reading ---- */
 
 /* Finds the version that was visible at a time when the register, if any, was already current. */
-static enum past_sight current_at(struct arena *arena, const struct record *record, uint64_t at_us,
-                                  const struct version **ret_version)
+static enum old_version_result current_at(struct arena *arena, const struct record *record,
+                                          uint64_t at_us, const struct version **ret_version)
 {
     struct record then = *record;
     then.sloppy = record->sloppy_count > 0
@@ -56,14 +57,14 @@ static enum past_sight current_at(struct arena *arena, const struct record *reco
         if (sloppy_since_us(sloppy) <= at_us)
             then.sloppy[then.sloppy_count++] = *sloppy;
         else if (sloppy_first_us(sloppy) <= at_us && !is_absorbed(record, sloppy))
-            return PAST_UNKNOWN; /* it has replaced the sloppy put of that time */
+            return OLD_VERSION_LOST; /* it has replaced the sloppy put of that time */
     }
     struct visible visible;
     record_visible(&then, &visible);
     if (visible.count == 0)
-        return PAST_NOTHING;
+        return OLD_VERSION_ABSENT;
     *ret_version = visible.sloppy[0] ? visible.versions[0] : &record->reg.version;
-    return PAST_SEEN;
+    return OLD_VERSION_FOUND;
 }
 
 static uint64_t end_of(const struct past *list, size_t count, size_t index, uint64_t last_end_us)
@@ -71,51 +72,53 @@ static uint64_t end_of(const struct past *list, size_t count, size_t index, uint
     return index + 1 < count ? list[index + 1].since_us : last_end_us;
 }
 
-static struct op_id file_of(const struct past_rules *rules, const struct version *version)
+static struct op_id file_of(const struct old_version_rules *rules, const struct version *version)
 {
     return rules->file.sequence != 0 ? rules->file : op_from_public(version->attributes.file);
 }
 
-static bool is_forgotten(const struct past_rules *rules, const struct past *past, uint64_t end_us)
+static bool is_forgotten(const struct old_version_rules *rules, const struct past *past,
+                         uint64_t end_us)
 {
     struct op_id file = file_of(rules, &past->version);
     return past->version.kind != TOYSTORE_TOMBSTONE &&
            retention_forgets(rules->plan, &past->version.op, &file, end_us);
 }
 
-static enum past_sight replaced_at(const struct past_rules *rules, const struct reg *reg,
-                                   uint64_t at_us, const struct version **ret_version)
+static enum old_version_result replaced_at(const struct old_version_rules *rules,
+                                           const struct reg *reg, uint64_t at_us,
+                                           const struct version **ret_version)
 {
     for (size_t i = reg->past_count; i-- > 0;) {
         const struct past *past = &reg->past[i];
         if (past->since_us > at_us)
             continue;
         if (is_forgotten(rules, past, end_of(reg->past, reg->past_count, i, reg->since_us)))
-            return PAST_NOTHING;
+            return OLD_VERSION_ABSENT;
         *ret_version = &past->version;
-        return past->how == PAST_GAP                      ? PAST_UNKNOWN
-               : past->version.kind == TOYSTORE_TOMBSTONE ? PAST_NOTHING
-               : past->how == PAST_COPY                   ? PAST_COPIED
-                                                          : PAST_SEEN;
+        return past->how == PAST_GAP                      ? OLD_VERSION_LOST
+               : past->version.kind == TOYSTORE_TOMBSTONE ? OLD_VERSION_ABSENT
+               : past->how == PAST_COPY                   ? OLD_VERSION_COPIED
+                                                          : OLD_VERSION_FOUND;
     }
-    return PAST_NOTHING;
+    return OLD_VERSION_ABSENT;
 }
 
-enum past_sight past_at(struct arena *arena, const struct past_rules *rules,
-                        const struct record *record, uint64_t at_us,
-                        const struct version **ret_version)
+enum old_version_result old_version_at(struct arena *arena, const struct old_version_rules *rules,
+                                       const struct record *record, uint64_t at_us,
+                                       const struct version **ret_version)
 {
-    enum past_sight sight = record->has_register && record->reg.since_us > at_us
-                                ? replaced_at(rules, &record->reg, at_us, ret_version)
-                                : current_at(arena, record, at_us, ret_version);
-    if (sight != PAST_SEEN && sight != PAST_COPIED)
+    enum old_version_result sight = record->has_register && record->reg.since_us > at_us
+                                        ? replaced_at(rules, &record->reg, at_us, ret_version)
+                                        : current_at(arena, record, at_us, ret_version);
+    if (sight != OLD_VERSION_FOUND && sight != OLD_VERSION_COPIED)
         return sight;
     /* The name of a large file does not change with its contents. It must go with them. */
     struct op_id file = file_of(rules, *ret_version);
-    return at_us < retention_visible_from(rules->plan, &file) ? PAST_NOTHING : sight;
+    return at_us < retention_visible_from(rules->plan, &file) ? OLD_VERSION_ABSENT : sight;
 }
 
-struct op_id past_copy_name(const struct op_id *op, struct slice value)
+struct op_id old_version_copy_name(const struct op_id *op, struct slice value)
 {
     struct cursor cursor = cursor_of(value);
     struct op_id name;
@@ -144,8 +147,8 @@ static bool is_redundant(const struct past *past, size_t older_count)
     return older_count == 0 && past->how != PAST_GAP && past->version.kind == TOYSTORE_TOMBSTONE;
 }
 
-bool past_is_needed(const struct past_rules *rules, const struct reg *reg, size_t index,
-                    struct snapshot_span *ret_span)
+bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
+                           size_t index, struct snapshot_span *ret_span)
 {
     const struct past *past = &reg->past[index];
     uint64_t end_us = end_of(reg->past, reg->past_count, index, reg->since_us);
@@ -167,7 +170,7 @@ static size_t limit_count(struct past *list, size_t count)
 }
 
 /* Sets the history of `reg` to the entries that snapshots need. Its stamp must be set. */
-static void keep_needed(const struct past_rules *rules, struct past *list, size_t count,
+static void keep_needed(const struct old_version_rules *rules, struct past *list, size_t count,
                         struct reg *reg)
 {
     size_t kept = 0;
@@ -191,7 +194,8 @@ static struct past *copy_list(struct arena *arena, const struct reg *reg, size_t
     return list;
 }
 
-void past_let_go(struct arena *arena, const struct past_rules *rules, struct reg *reg)
+void old_versions_expire(struct arena *arena, const struct old_version_rules *rules,
+                         struct reg *reg)
 {
     if (reg->past_count > 0)
         keep_needed(rules, copy_list(arena, reg, 0), reg->past_count, reg);
@@ -213,13 +217,13 @@ static uint64_t next_change_us(const struct record *base, uint64_t after_us)
     return next_us;
 }
 
-static struct past entry_at(struct arena *arena, const struct past_rules *rules,
+static struct past entry_at(struct arena *arena, const struct old_version_rules *rules,
                             const struct record *base, uint64_t at_us)
 {
     const struct version *version = NULL;
-    enum past_sight sight = current_at(arena, base, at_us, &version);
-    if (sight != PAST_SEEN)
-        return entry_without_value(at_us, sight == PAST_UNKNOWN ? PAST_GAP : PAST_WHOLE);
+    enum old_version_result sight = current_at(arena, base, at_us, &version);
+    if (sight != OLD_VERSION_FOUND)
+        return entry_without_value(at_us, sight == OLD_VERSION_LOST ? PAST_GAP : PAST_WHOLE);
     struct past past = {.since_us = at_us, .how = PAST_WHOLE, .version = *version};
     past.version.covers = NULL;
     past.version.cover_count = 0;
@@ -230,7 +234,7 @@ static struct past entry_at(struct arena *arena, const struct past_rules *rules,
 
 /* Gives `reg` the history of `base`, followed by the versions that were visible in `base` until the
  * stamp of `reg`. Returns that list. */
-static struct past *inherit(struct arena *arena, const struct past_rules *rules,
+static struct past *inherit(struct arena *arena, const struct old_version_rules *rules,
                             const struct record *base, struct reg *reg)
 {
     static const struct reg none;
@@ -265,11 +269,12 @@ static size_t inline_bytes(const struct reg *reg)
 static void fit_record(struct past *list, const struct reg *reg)
 {
     for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > INLINE_BYTES_MAX;)
-        if (size_of(&list[i]) > PAST_VALUE_MAX)
+        if (size_of(&list[i]) > OLD_VERSION_INLINE_MAX)
             leave_out_value(&list[i], PAST_GAP);
 }
 
-static const struct past_copy *copy_of(const struct past_rules *rules, const struct op_id *op)
+static const struct old_version_copy *copy_of(const struct old_version_rules *rules,
+                                              const struct op_id *op)
 {
     for (size_t i = 0; i < rules->copy_count; i++)
         if (op_id_equal(&rules->copies[i].op, op))
@@ -279,18 +284,19 @@ static const struct past_copy *copy_of(const struct past_rules *rules, const str
 
 /* Describes the copy to store for list[first]. A sloppy put can have several entries, which share
  * one copy. */
-static struct past_copy wanted_copy(const struct past *list, size_t count, size_t first)
+static struct old_version_copy wanted_copy(const struct past *list, size_t count, size_t first)
 {
     size_t last = count - 1;
     while (!op_id_equal(&list[last].version.op, &list[first].version.op))
         last--;
-    return (struct past_copy){.op = list[first].version.op,
-                              .since_us = list[first].since_us,
-                              .until_us = end_of(list, count, last, 0),
-                              .version = &list[first].version};
+    return (struct old_version_copy){.op = list[first].version.op,
+                                     .since_us = list[first].since_us,
+                                     .until_us = end_of(list, count, last, 0),
+                                     .version = &list[first].version};
 }
 
-static void refer_to_copy(struct arena *arena, struct past *past, const struct past_copy *copy)
+static void refer_to_copy(struct arena *arena, struct past *past,
+                          const struct old_version_copy *copy)
 {
     struct buf name = {0};
     leave_out_value(past, PAST_COPY);
@@ -303,18 +309,20 @@ static void refer_to_copy(struct arena *arena, struct past *past, const struct p
 
 /* Moves large values to copies, because every put of a live register carries its whole history.
  * Returns false if the copy *ret_copy must be stored first. */
-static bool move_to_copies(struct arena *arena, const struct past_rules *rules, struct past *list,
-                           const struct reg *reg, struct past_copy *ret_copy)
+static bool move_to_copies(struct arena *arena, const struct old_version_rules *rules,
+                           struct past *list, const struct reg *reg,
+                           struct old_version_copy *ret_copy)
 {
     bool deleted = reg->version.kind == TOYSTORE_TOMBSTONE;
     size_t carried = 0;
     for (size_t i = 0; i < reg->past_count; i++)
         carried += size_of(&list[i]);
     for (size_t i = 0; i < reg->past_count; i++) {
-        if (size_of(&list[i]) <= PAST_VALUE_MAX || (deleted && carried <= PAST_BURIED_MAX))
+        if (size_of(&list[i]) <= OLD_VERSION_INLINE_MAX ||
+            (deleted && carried <= OLD_VERSIONS_TOMBSTONE_MAX))
             continue;
         carried -= size_of(&list[i]);
-        const struct past_copy *copy = copy_of(rules, &list[i].version.op);
+        const struct old_version_copy *copy = copy_of(rules, &list[i].version.op);
         if (copy == NULL) {
             *ret_copy = wanted_copy(list, reg->past_count, i);
             return false;
@@ -326,8 +334,9 @@ static bool move_to_copies(struct arena *arena, const struct past_rules *rules, 
     return true;
 }
 
-bool past_follow(struct arena *arena, const struct past_rules *rules, const struct record *base,
-                 uint64_t asker_us, struct reg *reg, struct past_copy *ret_copy)
+bool old_versions_on_put(struct arena *arena, const struct old_version_rules *rules,
+                         const struct record *base, uint64_t asker_us, struct reg *reg,
+                         struct old_version_copy *ret_copy)
 {
     reg->since_us = 0;
     reg->past = NULL;
@@ -338,8 +347,8 @@ bool past_follow(struct arena *arena, const struct past_rules *rules, const stru
     return move_to_copies(arena, rules, inherit(arena, rules, base, reg), reg, ret_copy);
 }
 
-void past_stamp_sloppy(const struct past_rules *rules, const struct record *base,
-                       struct sloppy *sloppy)
+void old_versions_stamp_sloppy(const struct old_version_rules *rules, const struct record *base,
+                               struct sloppy *sloppy)
 {
     if (rules->now_us == 0 || !rules->monotonic)
         return;
@@ -353,15 +362,15 @@ void past_stamp_sloppy(const struct past_rules *rules, const struct record *base
 
 /* ---- a put that is found after its stamp was sealed ---- */
 
-void past_restamp(struct arena *arena, const struct past_rules *rules, const struct record *chosen,
-                  struct reg *reg)
+void old_versions_restamp(struct arena *arena, const struct old_version_rules *rules,
+                          const struct record *chosen, struct reg *reg)
 {
     reg->since_us = max_u64(stamp(rules, chosen, 0), reg->since_us + 1);
     fit_record(inherit(arena, rules, chosen, reg), reg);
 }
 
-void past_disown(struct arena *arena, const struct past_rules *rules, const struct record *older,
-                 struct reg *reg)
+void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,
+                                   const struct record *older, struct reg *reg)
 {
     struct past *list = copy_list(arena, reg, 1);
     size_t count = reg->past_count;

@@ -7,26 +7,27 @@
 #include "rules/version.h"
 
 enum {
-    PAST_VALUE_MAX = 256,         /* bytes of one old version that a live register carries itself */
-    PAST_BURIED_MAX = 32 * 1024,  /* bytes of all old versions that a tombstone carries itself */
-    PAST_FOLLOW_US_MAX = 5000000, /* protocol 4: how far a stamp follows a clock that is ahead */
+    OLD_VERSION_INLINE_MAX = 256, /* bytes of one old version that a live register carries itself */
+    OLD_VERSIONS_TOMBSTONE_MAX =
+        32 * 1024,                /* bytes of all old versions that a tombstone carries itself */
+    STAMP_AHEAD_MAX_US = 5000000, /* protocol 4: how far a stamp follows a clock that is ahead */
 };
 
 /* The inputs of a coordinator for one key. */
-struct past_rules {
+struct old_version_rules {
     const struct retention *plan;
-    uint64_t now_us;                /* the stamp to give; 0: the key keeps no history */
-    bool monotonic;                 /* protocol 5: stamps are logical, and never decrease */
-    struct op_id file;              /* of a file record's key; else zero */
-    const struct past_copy *copies; /* those made for this put */
+    uint64_t now_us;                       /* the stamp to give; 0: the key keeps no history */
+    bool monotonic;                        /* protocol 5: stamps are logical, and never decrease */
+    struct op_id file;                     /* of a file record's key; else zero */
+    const struct old_version_copy *copies; /* those made for this put */
     size_t copy_count;
     bool unread; /* the replaced value is corrupt */
 };
 
 /* An old version that is stored as an immutable key, so that later puts need not carry it. */
-struct past_copy {
+struct old_version_copy {
     struct op_id op;             /* of the version */
-    struct op_id name;           /* of the copy: see past_copy_name() */
+    struct op_id name;           /* of the copy: see old_version_copy_name() */
     bool lost;                   /* it could not be stored */
     uint64_t since_us, until_us; /* when the version was current; until_us 0: until this put */
     const struct version *version;
@@ -34,37 +35,40 @@ struct past_copy {
 
 /* Stamps `reg`, which is about to replace `base`, and gives it its history. `asker_us` is the time
  * of the op. Returns false if the copy *ret_copy must be stored first. */
-bool past_follow(struct arena *arena, const struct past_rules *rules, const struct record *base,
-                 uint64_t asker_us, struct reg *reg, struct past_copy *ret_copy);
+bool old_versions_on_put(struct arena *arena, const struct old_version_rules *rules,
+                         const struct record *base, uint64_t asker_us, struct reg *reg,
+                         struct old_version_copy *ret_copy);
 /* Stamps a new sloppy put, whose covers are complete, made over `base`. */
-void past_stamp_sloppy(const struct past_rules *rules, const struct record *base,
-                       struct sloppy *sloppy);
+void old_versions_stamp_sloppy(const struct old_version_rules *rules, const struct record *base,
+                               struct sloppy *sloppy);
 
 /* For a register that reached too few replicas before its stamp was sealed. Both give it a new
  * stamp. The first is for one that was certainly never chosen: snapshots go on showing `chosen`.
  * The second is for one that may have been: reading it in those snapshots becomes an error. */
-void past_restamp(struct arena *arena, const struct past_rules *rules, const struct record *chosen,
-                  struct reg *reg);
-void past_disown(struct arena *arena, const struct past_rules *rules, const struct record *older,
-                 struct reg *reg);
+void old_versions_restamp(struct arena *arena, const struct old_version_rules *rules,
+                          const struct record *chosen, struct reg *reg);
+void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,
+                                   const struct record *older, struct reg *reg);
 
 /* Removes the versions that no snapshot needs. */
-void past_let_go(struct arena *arena, const struct past_rules *rules, struct reg *reg);
+void old_versions_expire(struct arena *arena, const struct old_version_rules *rules,
+                         struct reg *reg);
 /* Returns true if a snapshot needs reg->past[index] as it is, and then which snapshots. */
-bool past_is_needed(const struct past_rules *rules, const struct reg *reg, size_t index,
-                    struct snapshot_span *ret_span);
+bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
+                           size_t index, struct snapshot_span *ret_span);
 
-enum past_sight {
-    PAST_NOTHING, /* the key was absent */
-    PAST_SEEN,    /* *ret_version */
-    PAST_COPIED,  /* *ret_version, whose value and extra are in a copy */
-    PAST_UNKNOWN  /* the version is lost */
+enum old_version_result {
+    OLD_VERSION_ABSENT, /* the key was absent */
+    OLD_VERSION_FOUND,  /* *ret_version */
+    OLD_VERSION_COPIED, /* *ret_version, whose value and extra are in a copy */
+    OLD_VERSION_LOST    /* the version is lost */
 };
 /* Finds the version of the record that the snapshot at the logical time `at_us` shows. */
-enum past_sight past_at(struct arena *arena, const struct past_rules *rules,
-                        const struct record *record, uint64_t at_us,
-                        const struct version **ret_version);
-/* The copy of a PAST_COPIED version with this op and value is the chunk "OP/NAME". Returns NAME. */
-struct op_id past_copy_name(const struct op_id *op, struct slice value);
+enum old_version_result old_version_at(struct arena *arena, const struct old_version_rules *rules,
+                                       const struct record *record, uint64_t at_us,
+                                       const struct version **ret_version);
+/* The copy of a OLD_VERSION_COPIED version with this op and value is the chunk "OP/NAME". Returns
+ * NAME. */
+struct op_id old_version_copy_name(const struct op_id *op, struct slice value);
 
 #endif

@@ -27,13 +27,13 @@ static bool note_reporter(struct quota_use *use, const struct session *reporter)
     for (size_t i = 0; i < use->teller_count; i++)
         if (session_compare(&use->tellers[i], reporter) == 0)
             return true;
-    if (use->teller_count < QUOTA_TELLERS_MAX)
+    if (use->teller_count < QUOTA_REPORTERS_MAX)
         use->tellers[use->teller_count++] = *reporter;
     return false;
 }
 
-void quota_told(struct quota_use *use, const struct session *reporter,
-                const struct quota_change *change)
+void quota_add_report(struct quota_use *use, const struct session *reporter,
+                      const struct quota_change *change)
 {
     bool counts = note_reporter(use, reporter);
     for (int k = 0; k < QUOTA_KINDS; k++) {

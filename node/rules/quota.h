@@ -8,7 +8,7 @@
 
 enum quota_kind { QUOTA_BYTES, QUOTA_FILES, QUOTA_KINDS };
 enum {
-    QUOTA_TELLERS_MAX = 256
+    QUOTA_REPORTERS_MAX = 256
 }; /* concurrent mounts; additions by further ones wait for the next count */
 
 struct quota_change {
@@ -23,14 +23,14 @@ struct quota_use {
     uint64_t removed_since[QUOTA_KINDS]; /* since the running count began */
     uint64_t doubtful[QUOTA_KINDS];      /* added, and left out because the count may include it */
     struct session
-        tellers[QUOTA_TELLERS_MAX]; /* sessions that have reported since the last count */
+        tellers[QUOTA_REPORTERS_MAX]; /* sessions that have reported since the last count */
     size_t teller_count;
 };
 
 void quota_begin(struct quota_use *use); /* a count begins */
 void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS]);
-void quota_told(struct quota_use *use, const struct session *teller,
-                const struct quota_change *change);
+void quota_add_report(struct quota_use *use, const struct session *teller,
+                      const struct quota_change *change);
 void quota_moved(struct quota_use *use); /* a directory of unknown size moved in or out */
 /* Returns an upper bound of the usage, according to the mounts' reports. It decides when to count,
  * never whether to refuse a write. */

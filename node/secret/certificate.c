@@ -192,7 +192,7 @@ enum authority_kind certificate_kind(const X509 *certificate)
     return AUTHORITY_MEMBERS;
 }
 
-char *certificate_right(const X509 *certificate)
+char *certificate_scope(const X509 *certificate)
 {
     X509_NAME *subject = X509_get_subject_name(certificate);
     int size = X509_NAME_get_text_by_NID(subject, NID_name, NULL, 0);

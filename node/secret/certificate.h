@@ -45,6 +45,6 @@ bool authorities_write(FILE *file, const struct secrets *secrets);
 /* Returns the authority that issued a certificate. The certificate must already be verified. */
 enum authority_kind certificate_kind(const X509 *certificate);
 /* Returns the name of the certificate's scope. The caller frees the string. */
-char *certificate_right(const X509 *certificate);
+char *certificate_scope(const X509 *certificate);
 
 #endif

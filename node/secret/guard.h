@@ -28,7 +28,7 @@ void tls_free(struct tls *tls);
 ssize_t tls_read(struct tls *tls, struct slice *bytes, uint8_t *plain, size_t room,
                  struct buf *answer);
 /* Whether received data is left that did not fit into the buffer of tls_read(). */
-bool tls_holds(const struct tls *tls);
+bool tls_has_pending(const struct tls *tls);
 /* Encrypts `plain` and appends the result to `bytes`. Returns false if the connection is broken. */
 bool tls_write(struct tls *tls, struct slice plain, struct buf *bytes);
 bool tls_ready(const struct tls *tls); /* the handshake is complete */
@@ -38,9 +38,9 @@ bool tls_is_trusted(const struct tls *tls, const struct guard *guard);
 bool tls_is_client(const struct tls *tls);
 /* Returns the name of the peer's scope (rules/access_scope.h), which the caller frees, or NULL if
  * its certificate is not limited. */
-char *tls_right(const struct tls *tls);
+char *tls_peer_scope(const struct tls *tls);
 /* Whether `bytes` looks like the start of a TLS handshake. */
-static inline bool tls_begins(struct slice bytes)
+static inline bool tls_is_handshake(struct slice bytes)
 {
     return bytes.size > 0 && bytes.data[0] == 0x16;
 }

@@ -153,7 +153,7 @@ char *secret_of_rights(const char *secret)
     return derive_text(secret, "toystore rights", slice_of(NULL, 0));
 }
 
-char *right_password(const char *secret_of_rights, struct slice name)
+char *scope_password(const char *secret_of_rights, struct slice name)
 {
     return derive_text(secret_of_rights, "toystore right", name);
 }

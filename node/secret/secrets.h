@@ -28,7 +28,7 @@ char *secret_password(const char *secret);
 /* Derive the secret for limited scopes (rules/access_scope.h), and from it the password for one
  * scope name. Both return strings as secret_password() does. */
 char *secret_of_rights(const char *secret);
-char *right_password(const char *secret_of_rights, struct slice name);
+char *scope_password(const char *secret_of_rights, struct slice name);
 /* Derives a key of `size` bytes for one purpose with HKDF. The key reveals nothing about other keys
  * or the secret. `salt` may be empty. */
 bool secret_derive(const char *secret, const char *purpose, struct slice salt, uint8_t *ret,

@@ -106,7 +106,7 @@ static ssize_t read_error(const struct tls *tls, int result)
     return error == SSL_ERROR_WANT_READ ? 0 : -EBADMSG;
 }
 
-bool tls_holds(const struct tls *tls)
+bool tls_has_pending(const struct tls *tls)
 {
     return tls->in.size > 0 || SSL_has_pending(tls->ssl) == 1;
 }
@@ -123,7 +123,7 @@ ssize_t tls_read(struct tls *tls, struct slice *bytes, uint8_t *plain, size_t ro
         tls->ready = result == 1;
         got = tls->ready ? 0 : read_error(tls, result);
     }
-    while (tls->ready && (size_t)got < room && tls_holds(tls)) {
+    while (tls->ready && (size_t)got < room && tls_has_pending(tls)) {
         int result = SSL_read(tls->ssl, plain + got, (int)(room - (size_t)got));
         if (result <= 0) {
             got = got > 0 ? got : read_error(tls, result);
@@ -177,9 +177,9 @@ bool tls_is_client(const struct tls *tls)
     return certificate == NULL || certificate_kind(certificate) != AUTHORITY_MEMBERS;
 }
 
-char *tls_right(const struct tls *tls)
+char *tls_peer_scope(const struct tls *tls)
 {
     const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
     bool limited = certificate && certificate_kind(certificate) == AUTHORITY_RIGHTS;
-    return limited ? certificate_right(certificate) : NULL;
+    return limited ? certificate_scope(certificate) : NULL;
 }

@@ -79,9 +79,9 @@ static struct file_name *first_with(const struct file_names *names, enum file_na
     return NULL;
 }
 
-struct file_name *file_names_asked(const struct file_names *names)
+struct file_name *file_names_pending(const struct file_names *names)
 {
-    return first_with(names, NAME_ASKED);
+    return first_with(names, NAME_READING);
 }
 
 struct file_name *file_names_next(const struct file_names *names)
@@ -89,7 +89,7 @@ struct file_name *file_names_next(const struct file_names *names)
     struct file_name *doubted = first_with(names, NAME_DOUBTED);
     if (doubted)
         return doubted;
-    if (first_with(names, NAME_ASKED) || first_with(names, NAME_REFERS) ||
+    if (first_with(names, NAME_READING) || first_with(names, NAME_REFERS) ||
         first_with(names, NAME_UNKNOWN))
         return NULL;
     for (size_t i = 0; i < names->count; i++) /* prefer a name to a bucket */
@@ -100,11 +100,11 @@ struct file_name *file_names_next(const struct file_names *names)
 
 static bool is_unlinked(const struct file_name *name)
 {
-    return name->found == NAME_GONE || name->found == NAME_SMALL;
+    return name->found == NAME_GONE || name->found == NAME_INLINE;
 }
 
-void file_name_saw(struct file_name *name, const struct toystore_result *result,
-                   const struct toystore_op *file)
+void file_name_set_result(struct file_name *name, const struct toystore_result *result,
+                          const struct toystore_op *file)
 {
     struct op_id wanted = op_from_public(*file);
     bool known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
@@ -121,7 +121,7 @@ void file_name_saw(struct file_name *name, const struct toystore_result *result,
         else if (same && (version->kind == TOYSTORE_REFERENCE || file_name_is_bucket(name->key)))
             name->found = NAME_REFERS;
         else if (same && version->kind == TOYSTORE_FILE)
-            name->found = NAME_SMALL;
+            name->found = NAME_INLINE;
     }
 }
 
@@ -148,14 +148,14 @@ static void swap(struct file_name *a, struct file_name *b)
     *b = old;
 }
 
-bool file_names_settle(struct file_names *names, struct slice gone, bool quiet)
+bool file_names_reconcile(struct file_names *names, struct slice gone, bool quiet)
 {
-    bool deleted = file_names_count(names) == 0 && (quiet || !first_with(names, NAME_SMALL));
+    bool deleted = file_names_count(names) == 0 && (quiet || !first_with(names, NAME_INLINE));
     bool changed = false;
     size_t kept = 0;
     for (size_t i = 0; i < names->count; i++) {
         struct file_name *name = &names->items[i];
-        bool is_dead = name->found == NAME_GONE || (quiet && name->found == NAME_SMALL);
+        bool is_dead = name->found == NAME_GONE || (quiet && name->found == NAME_INLINE);
         if (is_dead && (deleted || quiet || slice_equal(name->key, gone)))
             continue;
         bool sure = name->sure ? !is_dead : quiet && name->found == NAME_REFERS;

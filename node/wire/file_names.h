@@ -14,9 +14,9 @@ enum {
 enum file_name_found {
     NAME_TRUSTED, /* sure, and not read */
     NAME_DOUBTED, /* must be read */
-    NAME_ASKED,   /* a read is pending */
+    NAME_READING, /* a read is pending */
     NAME_REFERS,
-    NAME_SMALL,  /* the inline file, in promotion: no link yet, but the record stays */
+    NAME_INLINE, /* the inline file, in promotion: no link yet, but the record stays */
     NAME_GONE,   /* the entry does not refer to the file */
     NAME_UNKNOWN /* the read was inconclusive */
 };
@@ -55,10 +55,11 @@ int file_names_add(struct file_names *names, struct slice key);
  * may be read concurrently. The others are read one at a time, until one refers to the file. The
  * check is complete when this returns NULL and no read is pending. */
 struct file_name *file_names_next(const struct file_names *names);
-struct file_name *file_names_asked(const struct file_names *names); /* a name being read, or NULL */
+struct file_name *
+file_names_pending(const struct file_names *names); /* a name being read, or NULL */
 /* Sets name->found and name->shown from the result of reading the name. */
-void file_name_saw(struct file_name *name, const struct toystore_result *result,
-                   const struct toystore_op *file);
+void file_name_set_result(struct file_name *name, const struct toystore_result *result,
+                          const struct toystore_op *file);
 /* Returns the number of names that may refer to the file, including those that could not be
  * read. */
 size_t file_names_count(const struct file_names *names);
@@ -69,7 +70,7 @@ size_t file_names_links(const struct file_names *names);
  * does not refer to the file. `quiet` means that no link or unlink of a listed name can be in
  * progress: then all names that do not refer to the file are dropped, and those that do become
  * sure. If no name refers to the file, all are dropped. */
-bool file_names_settle(struct file_names *names, struct slice gone, bool quiet);
+bool file_names_reconcile(struct file_names *names, struct slice gone, bool quiet);
 
 /* Returns the record's flags for `count` names, of which `sure_count` are sure. */
 unsigned file_names_flags(size_t count, size_t sure_count);

@@ -93,7 +93,7 @@ struct version {
 /* A version that a register has replaced, and that some moment still shows (PROTOCOL 12). */
 enum past_how {
     PAST_WHOLE,
-    PAST_COPY, /* its value and extra are in a copy; see past_copy_name() */
+    PAST_COPY, /* its value and extra are in a copy; see old_version_copy_name() */
     PAST_GAP   /* it could not be kept */
 };
 

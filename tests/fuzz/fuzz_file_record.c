@@ -40,7 +40,7 @@ static void other_names(struct slice bytes, const struct file_record *record)
     for (struct file_name *name; (name = file_names_next(&names)) != NULL;)
         name->found = name->key.size % 2 ? NAME_GONE : NAME_REFERS;
     size_t count = file_names_count(&names);
-    file_names_settle(&names, slice_of(NULL, 0), true);
+    file_names_reconcile(&names, slice_of(NULL, 0), true);
     assert(names.count == count && count + names.forgotten == record->name_count);
     bool added = file_names_add(&names, slice_str("new")) == 0;
     file_names_encode(&out, bytes, &names);

@@ -26,7 +26,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
 {
     struct lock_record record = {0};
     for (uint64_t i = prng_below(prng, 10); i > 0; i--) {
-        struct lock_entry entry = {.what = (enum lock_what)prng_below(prng, 3),
+        struct lock_entry entry = {.what = (enum lock_entry_type)prng_below(prng, 3),
                                    .session = {(uint8_t)i}};
         entry.lock = (struct lock){.exclusive = prng_chance(prng, 1, 2), .owner = i};
         entry.lock.last = prng_below(prng, 1000);

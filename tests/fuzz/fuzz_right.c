@@ -6,15 +6,16 @@
 
 void fuzz_one(struct slice bytes)
 {
-    struct right right, again;
-    if (!right_read(bytes, &right))
+    struct access_scope right, again;
+    if (!access_scope_parse(bytes, &right))
         return;
     struct slice below = slice_of(right.below, right.size);
     struct buf name = {0};
     assert(!key_is_reserved(below) && (right.size != 0 || !right.writes));
-    assert(right_name(right.writes, below, &name) && right_read(buf_slice(&name), &again));
+    assert(access_scope_format(right.writes, below, &name) &&
+           access_scope_parse(buf_slice(&name), &again));
     assert(again.writes == right.writes && slice_equal(slice_of(again.below, again.size), below));
-    assert(right_allows(&right, false, below) && !right_allows(&right, true, below));
+    assert(access_scope_allows(&right, false, below) && !access_scope_allows(&right, true, below));
     buf_free(&name);
 }
 

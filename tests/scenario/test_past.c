@@ -203,7 +203,7 @@ static void what_is_forgotten_no_moment_shows(void **state)
     struct entry entry;
     struct record record;
     assert_true(cluster_stored(0, "k", &entry, &record));
-    struct op_id copy = past_copy_name(&secret, record.reg.past[1].version.value);
+    struct op_id copy = old_version_copy_name(&secret, record.reg.past[1].version.value);
     struct toystore_request fetch = {.type = TOYSTORE_FETCH,
                                      .key = key_part(text, KEY_CHUNKS, &secret, &copy)};
     assert_int_equal(cluster_call(0, &fetch)->status, TOYSTORE_OK);

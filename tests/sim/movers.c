@@ -388,7 +388,7 @@ static void found(void *arg, const struct fs_answer *answer)
     check_error(look, answer, "a lookup of");
     now_listed(look)->node = answer->node;
     struct fs *fs = look->mount->fs;
-    home_of(fs, &inode_get(fs, answer->node)->seen.file, home_read, look);
+    dir_location_read(fs, &inode_get(fs, answer->node)->seen.file, home_read, look);
 }
 
 static void check_notes(struct sim *sim)

@@ -26,7 +26,7 @@ enum {
 };
 
 static uint8_t file[FILE_SIZE];
-static struct pages *pages;
+static struct invalidate_queue *pages;
 static unsigned dropped;
 static int posts[2]; /* a pipe of struct call */
 
@@ -114,7 +114,7 @@ static void drop_more(void *arg)
     (void)arg;
     unsigned which = dropped++ % (WORKERS + 1);
     uint64_t size = which == WORKERS ? 0 : FILE_SIZE / WORKERS;
-    pages_drop(pages, FILE_NODE, which * size, size, drop_more, NULL);
+    invalidate_pages(pages, FILE_NODE, which * size, size, drop_more, NULL);
 }
 
 /* ---- who works on the file ---- */
@@ -184,8 +184,8 @@ int main(int argc, char **argv)
     for (unsigned worker = 0; worker < WORKERS; worker++)
         if (fork() == 0)
             work(argv[1], worker);
-    const struct pages_config config = {.drop = tell_kernel, .post = post, .arg = session};
-    REQUIRE(pages_new(&config, &pages) == 0);
+    const struct invalidate_config config = {.drop = tell_kernel, .post = post, .arg = session};
+    REQUIRE(invalidate_new(&config, &pages) == 0);
     drop_more(NULL);
     struct fuse_buf buffer = {0};
     int status, failed = 0;
@@ -197,11 +197,11 @@ int main(int argc, char **argv)
         }
     }
     bool idle = false;
-    pages_end(pages, note_end, &idle);
+    invalidate_end(pages, note_end, &idle);
     while (!idle)
         serve_once(session, &buffer);
-    pages_close(pages);
-    pages_free(pages);
+    invalidate_close(pages);
+    invalidate_free(pages);
     fuse_session_unmount(session);
     fuse_session_destroy(session);
     free(buffer.mem);

@@ -110,7 +110,7 @@ static inline void act_buried(void *arg, const struct toystore_result *result)
 {
     struct act *act = arg;
     if (result->status == TOYSTORE_CONFLICT && act->kind == ACT_RENAME) {
-        links_unsure(act->fs, &act->seen, act->to, act_undo, act);
+        links_mark_in_doubt(act->fs, &act->seen, act->to, act_undo, act);
         return;
     }
     if (result->status == TOYSTORE_OK)
@@ -139,7 +139,7 @@ static inline void act_referred(void *arg, const struct toystore_result *result)
         return;
     }
     act->reference = result->op;
-    links_stand(act->fs, &act->seen, act->to, act_stands, act);
+    links_confirm(act->fs, &act->seen, act->to, act_stands, act);
 }
 
 static inline void act_added(void *arg, int error, const struct links_record *record)
@@ -180,7 +180,7 @@ static inline void act_seen(void *arg, int error, const struct seen *seen)
     act->seen = *seen;
     seen_hold(&act->seen);
     if (act->kind == ACT_UNLINK)
-        links_unsure(act->fs, &act->seen, act->from, act_unsure, act);
+        links_mark_in_doubt(act->fs, &act->seen, act->from, act_unsure, act);
     else
         links_add(act->fs, &act->seen, act->to,
                   act->kind == ACT_RENAME ? act->from : slice_of(NULL, 0), act_added, act);
@@ -191,7 +191,7 @@ static inline void act_begin(struct act *act, struct fs *fs, enum act_kind kind,
                              const char *to)
 {
     *act = (struct act){.fs = fs, .kind = kind, .from = slice_str(from), .to = slice_str(to)};
-    look(fs, act->from, act_seen, act);
+    dentry_read(fs, act->from, act_seen, act);
 }
 
 static inline int act_now(struct fs *fs, enum act_kind kind, const char *from, const char *to)

@@ -200,7 +200,7 @@ bool grant_watch(struct core *core, struct slice key, node_id from, const struct
     return grant_lease(core, key, from, asker);
 }
 
-void follow_changed(struct core *core, struct slice key, struct slice before,
+void subscriptions_notify(struct core *core, struct slice key, struct slice before,
                     const struct record *now)
 {
     (void)core, (void)key, (void)before, (void)now;
@@ -224,7 +224,7 @@ void grants_changing(struct core *core, struct slice key)
     (void)key;
 }
 
-void grant_told(struct core *core, struct slice key, node_id holder)
+void grant_recall_confirmed(struct core *core, struct slice key, node_id holder)
 {
     (void)core, (void)key, (void)holder;
 }

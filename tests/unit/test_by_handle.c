@@ -44,7 +44,7 @@ static void note_ended(void *arg)
 static uint64_t tell(struct fs *fs, uint64_t node)
 {
     bool noted = false;
-    fs_note_node(fs, node, note_ended, &noted);
+    fs_export_node(fs, node, note_ended, &noted);
     pump();
     assert_true(noted);
     return node;

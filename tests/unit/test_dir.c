@@ -352,15 +352,15 @@ static void a_directory_is_remembered_until_all_its_touches_are_answered(void **
         make_directory(directory, name);
         pass_ms(TOUCH_DELAY_MS);
     }
-    int64_t touched_ns = directory_time(a, slice_str("d"), 0);
+    int64_t touched_ns = dir_times_effective(a, slice_str("d"), 0);
     assert_true(touched_ns > 0);
     let_one_go();
     let_one_go(); /* of the root */
     pump();
-    assert_int_equal(directory_time(a, slice_str("d"), 0), touched_ns);
+    assert_int_equal(dir_times_effective(a, slice_str("d"), 0), touched_ns);
     let_all_go();
     pump();
-    assert_int_equal(directory_time(a, slice_str("d"), 0), 0);
+    assert_int_equal(dir_times_effective(a, slice_str("d"), 0), 0);
 }
 
 static int64_t stored_mtime(const struct map *versions, const char *key)
@@ -376,7 +376,7 @@ static void an_fsync_of_a_directory_publishes_its_times(void **state)
     uint64_t directory = last.node;
     pass_ms(1);
     make_directory(directory, "x");
-    int64_t touched_ns = directory_time(a, slice_str("d"), 0);
+    int64_t touched_ns = dir_times_effective(a, slice_str("d"), 0);
     fs_opendir(a, directory, reader, keep, NULL);
     assert_int_equal(ended(), 0);
     uint64_t handle = last.handle;

@@ -127,11 +127,11 @@ static bool names(const struct extent_map *map, uint64_t chunk)
     return false;
 }
 
-static void check_gone(struct world *world, const struct extent_map *old, struct named *named)
+static void check_gone(struct world *world, const struct extent_map *old, struct chunk_refs *named)
 {
     struct segments gone = {0};
     bool went[VERSIONS * CHANGES] = {0};
-    named_replace(named, old, &world->map, &gone);
+    chunk_refs_replace(named, old, &world->map, &gone);
     for (size_t i = 0; i < gone.count; i++) {
         uint64_t chunk = gone.items[i]->chunk.sequence;
         assert_false(went[chunk]);
@@ -140,7 +140,7 @@ static void check_gone(struct world *world, const struct extent_map *old, struct
     for (uint64_t chunk = 1; chunk <= world->chunks; chunk++) {
         struct toystore_op op = {.sequence = chunk};
         assert_int_equal(went[chunk], names(old, chunk) && !names(&world->map, chunk));
-        assert_int_equal(named_has(named, &op), names(&world->map, chunk));
+        assert_int_equal(chunk_refs_has(named, &op), names(&world->map, chunk));
     }
     segments_free(&gone);
 }
@@ -151,7 +151,7 @@ static void a_map_shows_what_was_written(void **state)
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         struct world world = {0};
         struct extent_map before = {0};
-        struct named named = {0};
+        struct chunk_refs named = {0};
         prng_seed(&world.prng, seed);
         next_segment(&world);
         for (int version = 0; version < VERSIONS; version++) {
@@ -168,7 +168,7 @@ static void a_map_shows_what_was_written(void **state)
         }
         extent_map_truncate(&world.map, 0);
         assert_int_equal(world.map.bytes + world.map.page_count + world.map.top.count, 0);
-        named_free(&named);
+        chunk_refs_free(&named);
         extent_map_free(&before);
         extent_map_free(&world.map);
         segment_unref(world.segment);

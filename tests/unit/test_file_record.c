@@ -223,10 +223,10 @@ static void names_in_doubt_are_looked_at(void **state)
 {
     (void)state;
     open_list(3, 1);
-    assert_string_equal(look(NAME_ASKED), "c");
+    assert_string_equal(look(NAME_READING), "c");
     assert_string_equal(look(NAME_REFERS), "d");
     assert_string_equal(look(NAME_GONE), "");
-    file_names_asked(&list)->found = NAME_GONE;
+    file_names_pending(&list)->found = NAME_GONE;
     assert_string_equal(look(NAME_GONE), "");
     assert_int_equal(file_names_count(&list), 2);
 }
@@ -241,7 +241,7 @@ static void one_name_at_least_is_seen_to_refer(void **state)
     assert_string_equal(look(NAME_GONE), "c");
     assert_string_equal(look(NAME_GONE), "");
     assert_int_equal(file_names_count(&list), 0);
-    assert_true(file_names_settle(&list, slice_str("d"), false));
+    assert_true(file_names_reconcile(&list, slice_str("d"), false));
     assert_int_equal(list.count, 0);
     assert_int_equal(list.forgotten, 3);
 }
@@ -256,9 +256,9 @@ static void a_record_waits_for_its_reference(void **state)
         struct toystore_version small = {.kind = TOYSTORE_FILE, .attributes = {.file = op}};
         struct toystore_result shown = {
             .status = TOYSTORE_OK, .versions = &small, .version_count = 1};
-        file_name_saw(&list.items[0], &shown, &op);
+        file_name_set_result(&list.items[0], &shown, &op);
         assert_int_equal(file_names_count(&list), 0);
-        assert_int_equal(file_names_settle(&list, slice_str(""), quiet), quiet);
+        assert_int_equal(file_names_reconcile(&list, slice_str(""), quiet), quiet);
         assert_int_equal(list.count, 1 - quiet);
     }
 }
@@ -271,7 +271,7 @@ static void what_nobody_can_see_is_kept(void **state)
     assert_string_equal(look(NAME_UNKNOWN), "c");
     assert_string_equal(look(NAME_GONE), "d");
     assert_string_equal(look(NAME_GONE), "");
-    assert_true(file_names_settle(&list, slice_str("d"), false));
+    assert_true(file_names_reconcile(&list, slice_str("d"), false));
     assert_string_equal(written(), "|a/b,c"); /* somebody may be adding a/b */
     assert_int_equal(list.forgotten, 1);
     assert_true(slice_equal(list.items[list.count].key, slice_str("d")));
@@ -284,7 +284,7 @@ static void doubts_end_when_all_is_quiet(void **state)
         open_list(3, 1);
         look(NAME_GONE);
         look(NAME_REFERS);
-        assert_int_equal(file_names_settle(&list, slice_str("a/b"), quiet), quiet);
+        assert_int_equal(file_names_reconcile(&list, slice_str("a/b"), quiet), quiet);
         assert_string_equal(written(), quiet ? "a/b,d" : "a/b|c,d");
     }
 }

@@ -119,14 +119,14 @@ static void a_condition_names_one_version(void **state)
     names("\"" SESSION "-8f\"", TAGS_VERSION);
     names(SESSION "-8f", TAGS_VERSION);
     names("\"other\", \"" SESSION "-8f\"", TAGS_VERSION);
-    names("\"other\"", TAGS_STRANGE);
-    names("\"\"", TAGS_STRANGE);
-    names("W/\"" SESSION "-8f\"", TAGS_STRANGE);
-    names("\"" SESSION "-0\"", TAGS_STRANGE); /* that would be any version */
-    names("\"" SESSION "-\"", TAGS_STRANGE);
-    names("\"" SESSION "\"", TAGS_STRANGE);
-    names("\"" SESSION "-8F\"", TAGS_STRANGE);
-    names("\"" SESSION "-10000000000000000\"", TAGS_STRANGE);
+    names("\"other\"", TAGS_UNKNOWN);
+    names("\"\"", TAGS_UNKNOWN);
+    names("W/\"" SESSION "-8f\"", TAGS_UNKNOWN);
+    names("\"" SESSION "-0\"", TAGS_UNKNOWN); /* that would be any version */
+    names("\"" SESSION "-\"", TAGS_UNKNOWN);
+    names("\"" SESSION "\"", TAGS_UNKNOWN);
+    names("\"" SESSION "-8F\"", TAGS_UNKNOWN);
+    names("\"" SESSION "-10000000000000000\"", TAGS_UNKNOWN);
     names("\"" SESSION "-8f\", \"" SESSION "-8e\"", TAGS_MALFORMED);
     names("\"" SESSION "-8f\" x", TAGS_MALFORMED);
     names("*", TAGS_MALFORMED);

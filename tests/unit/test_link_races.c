@@ -67,7 +67,7 @@ static void who_adds_a_name_leaves_the_doubt_of_others(void **state)
     act_begin(&act, a.fs, ACT_LINK, "a", "b");
     pump();
     assert_true(refers("b") && !act.ended);
-    links_unsure(b.fs, &(struct seen){.file = file}, held_key, note_listed, &error);
+    links_mark_in_doubt(b.fs, &(struct seen){.file = file}, held_key, note_listed, &error);
     pump();
     assert_int_equal(error, 0);
     let_all_go();
@@ -149,7 +149,7 @@ static void find(const char *name)
     if (!refers(name) || version == NULL || lists(name))
         return;
     if (record().value)
-        links_stand(b.fs, &(struct seen){.file = file}, slice_str(name), note_listed, &error);
+        links_confirm(b.fs, &(struct seen){.file = file}, slice_str(name), note_listed, &error);
     else
         links_orphan(b.fs, &file, slice_str(name), &version->op, note_error, &error);
     pump();

@@ -159,7 +159,7 @@ static void open_all(struct fs *mounts[MOUNTS])
 static void act(struct prng *prng, struct process *process)
 {
     if (process->asking && prng_chance(prng, 1, 8))
-        fs_lock_forget(process->fs, process);
+        fs_lock_cancel(process->fs, process);
     if (process->asking)
         return;
     process->asking = true;
@@ -400,7 +400,7 @@ static void who_is_interrupted_keeps_what_it_had(void **state)
         ask_byte(HERE, HERE, FS_LOCK_EXCLUSIVE, 0, true);
         for (unsigned i = 0; i < answers && !list_empty(&store.answers); i++)
             double_answer_one();
-        fs_lock_forget(processes[HERE].fs, &processes[HERE]);
+        fs_lock_cancel(processes[HERE].fs, &processes[HERE]);
         pass_ms(50);
         assert_false(processes[HERE].asking);
         ask_byte(HERE + NEXT, HERE, FS_LOCK_EXCLUSIVE, 0, false);

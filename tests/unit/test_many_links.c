@@ -35,8 +35,8 @@ static bool finds(const char *name)
     struct double_version now = record();
     if (now.value == NULL)
         return false;
-    buckets_list(b.fs, &(struct seen){.file = file, .value = now.value}, slice_str(name),
-                 note_found, &listed);
+    link_buckets_check_name(b.fs, &(struct seen){.file = file, .value = now.value}, slice_str(name),
+                            note_found, &listed);
     pump();
     return listed;
 }
@@ -68,7 +68,7 @@ static void leave_alone(void)
         pass_ms(i == 0 ? QUIET_MS : 1000);
         for (const char *name = "abcde"; *name; name++) {
             char text[] = {*name, 0};
-            look(b.fs, slice_str(text), look_again, &error);
+            dentry_read(b.fs, slice_str(text), look_again, &error);
             pump();
         }
     }
@@ -231,7 +231,7 @@ static bool taken_away(const struct act *acts, size_t count, struct slice name)
 static void find(const char *name)
 {
     int error = 0;
-    look(b.fs, slice_str(name), look_again, &error);
+    dentry_read(b.fs, slice_str(name), look_again, &error);
     pump();
     assert_int_equal(error, refers(name) ? 0 : -ENOENT);
     assert_true(finds(name) || !refers(name));

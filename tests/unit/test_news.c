@@ -25,7 +25,7 @@ static void tell(struct slice key, const struct double_version *was)
         changed.attributes = was->attributes;
     }
     for (int i = 0; i < 3; i++)
-        news_heard(news, &changed);
+        news_on_change(news, &changed);
 }
 
 static int submit_and_tell(void *arg, const struct toystore_request *request,
@@ -67,9 +67,9 @@ static const char *heard(void)
         while (news_take(news, &step)) {
             size_t used = strlen(steps);
             snprintf(steps + used, sizeof steps - used, "%s%s", used ? ", " : "", words[step.what]);
-            if (step.what == NEWS_GONE || step.what == NEWS_MOVED)
+            if (step.what == NEWS_REMOVED || step.what == NEWS_RENAMED)
                 note_place(&step.from);
-            if (step.what != NEWS_GONE)
+            if (step.what != NEWS_REMOVED)
                 note_place(&step.to);
             news_step_free(&step);
         }
@@ -106,7 +106,7 @@ static int begin(void **state)
     news = news_new(&config);
     const struct news_watch root = {FS_ROOT, IN_ALL_EVENTS};
     pass_ms(1000);
-    news_watched(news, &root, 1, fs_wall_ns(here));
+    news_set_watches(news, &root, 1, fs_wall_ns(here));
     pump();
     return 0;
 }
@@ -228,14 +228,14 @@ static void what_was_changed_since_is_told(void **state)
     (void)state;
     put("old", "1");
     heard();
-    news_watched(news, NULL, 0, 0);
+    news_set_watches(news, NULL, 0, 0);
     pass_ms(1000);
     int64_t since_ns = fs_wall_ns(here);
     pass_ms(1);
     put("new", "1");
     pass_ms(100);
     const struct news_watch root = {FS_ROOT, IN_ALL_EVENTS};
-    news_watched(news, &root, 1, since_ns);
+    news_set_watches(news, &root, 1, since_ns);
     assert_string_equal(heard(), "made new");
 }
 

@@ -39,14 +39,14 @@ static void parts_stay_parts_without_memory(void **state)
 static void with_memory_all_of_it_is_here_soon(void **state)
 {
     (void)state;
-    fs_spare(fs, 17ull * SIZE);
+    fs_set_free_memory(fs, 17ull * SIZE);
     uint64_t handle = open_file(fs, "f", O_RDONLY);
     size_t asked = 0;
     for (unsigned i = 0; i < 4; i++)
         asked += read_here_and_there(handle, i * PART);
     assert_int_equal(asked, 5 * CHUNKS);
     assert_int_equal(read_here_and_there(handle, 10 * PART), 0);
-    fs_spare(fs, 0); /* somebody else needs it */
+    fs_set_free_memory(fs, 0); /* somebody else needs it */
     assert_int_not_equal(read_here_and_there(handle, 11 * PART), 0);
     release(fs, handle);
 }
@@ -55,7 +55,7 @@ static void with_memory_all_of_it_is_here_soon(void **state)
 static void what_is_read_in_order_takes_no_spare_memory(void **state)
 {
     (void)state;
-    fs_spare(fs, 17ull * SIZE);
+    fs_set_free_memory(fs, 17ull * SIZE);
     uint64_t handle = open_file(fs, "f", O_RDONLY);
     for (uint64_t at = 0; at < SIZE; at += CHUNK_SIZE_MAX) {
         fs_read(fs, handle, at, PART, keep, NULL);

@@ -18,14 +18,14 @@ static const uint64_t noon = 20000 * DAY + 12 * HOUR;
 static struct arena arena;
 static struct record record;
 static struct retention plan;
-static struct past_rules rules;
+static struct old_version_rules rules;
 
 static int begin(void **state)
 {
     (void)state;
     record = (struct record){0};
     plan = (struct retention){.known = true, .minute_us = MINUTE, .closed_us = noon};
-    rules = (struct past_rules){.plan = &plan, .monotonic = true};
+    rules = (struct old_version_rules){.plan = &plan, .monotonic = true};
     return 0;
 }
 
@@ -49,13 +49,13 @@ static struct version version_of(uint64_t now_us, const char *value)
 
 /* Returns false if the put needs a copy first. */
 static bool put_copying(uint64_t now_us, uint64_t asker_us, const char *value,
-                        struct past_copy *ret_copy)
+                        struct old_version_copy *ret_copy)
 {
     struct reg reg = {.version = version_of(now_us, value)};
     rules.now_us = now_us;
     for (size_t i = 0; i < record.sloppy_count; i++)
         covers_add_one(&arena, &reg.version, &record.sloppy[i].version.op, (struct era){0});
-    bool done = past_follow(&arena, &rules, &record, asker_us, &reg, ret_copy);
+    bool done = old_versions_on_put(&arena, &rules, &record, asker_us, &reg, ret_copy);
     if (done)
         record = (struct record){.has_register = true, .reg = reg};
     return done;
@@ -63,7 +63,7 @@ static bool put_copying(uint64_t now_us, uint64_t asker_us, const char *value,
 
 static void put(uint64_t now_us, const char *value)
 {
-    struct past_copy copy;
+    struct old_version_copy copy;
     assert_true(put_copying(now_us, 0, value, &copy));
 }
 
@@ -76,23 +76,23 @@ static void put_sloppy(uint64_t now_us, const char *value)
     sloppy->version.time_us = 5; /* the asker's clock decides nothing */
     sloppy->sees = record.reg.ballot;
     rules.now_us = now_us;
-    past_stamp_sloppy(&rules, &record, sloppy);
+    old_versions_stamp_sloppy(&rules, &record, sloppy);
     record.sloppy = sloppy;
     record.sloppy_count = 1;
 }
 
-static enum past_sight sight_at(uint64_t at_us)
+static enum old_version_result sight_at(uint64_t at_us)
 {
     const struct version *version = NULL;
-    return past_at(&arena, &rules, &record, at_us, &version);
+    return old_version_at(&arena, &rules, &record, at_us, &version);
 }
 
 static bool shows_at(uint64_t at_us, const char *value)
 {
     const struct version *version = NULL;
-    enum past_sight sight = past_at(&arena, &rules, &record, at_us, &version);
-    return value ? sight == PAST_SEEN && slice_equal(version->value, slice_str(value))
-                 : sight == PAST_NOTHING;
+    enum old_version_result sight = old_version_at(&arena, &rules, &record, at_us, &version);
+    return value ? sight == OLD_VERSION_FOUND && slice_equal(version->value, slice_str(value))
+                 : sight == OLD_VERSION_ABSENT;
 }
 
 static void assert_encodes(void)
@@ -107,7 +107,7 @@ static void assert_encodes(void)
 
 static const char *large_value(void)
 {
-    static char large[PAST_VALUE_MAX + 2];
+    static char large[OLD_VERSION_INLINE_MAX + 2];
     memset(large, 'x', sizeof large - 1);
     return large;
 }
@@ -154,7 +154,7 @@ static void a_stamp_never_goes_back(void **state)
 
 static void protocol_4_follows_an_asker_for_five_seconds(void **state)
 {
-    struct past_copy copy;
+    struct old_version_copy copy;
     (void)state;
     rules.monotonic = false;
     put_copying(noon + 1000, noon + 3000, "one", &copy);
@@ -162,12 +162,12 @@ static void protocol_4_follows_an_asker_for_five_seconds(void **state)
     put(noon + 2000, "two");
     assert_int_equal(record.reg.since_us, noon + 3001);
     put_copying(noon + 4000, noon + DAY, "three", &copy);
-    assert_int_equal(record.reg.since_us, noon + 4000 + PAST_FOLLOW_US_MAX);
+    assert_int_equal(record.reg.since_us, noon + 4000 + STAMP_AHEAD_MAX_US);
 }
 
 static void a_large_value_is_copied_first(void **state)
 {
-    struct past_copy copy = {0};
+    struct old_version_copy copy = {0};
     const struct version *version = NULL;
     (void)state;
     put(noon + 1, large_value());
@@ -180,15 +180,16 @@ static void a_large_value_is_copied_first(void **state)
     rules.copies = &copy;
     rules.copy_count = 1;
     put(noon + 2 * MINUTE, "again");
-    assert_int_equal(past_at(&arena, &rules, &record, noon + MINUTE, &version), PAST_COPIED);
-    assert_int_equal(past_copy_name(&version->op, version->value).sequence, 77);
+    assert_int_equal(old_version_at(&arena, &rules, &record, noon + MINUTE, &version),
+                     OLD_VERSION_COPIED);
+    assert_int_equal(old_version_copy_name(&version->op, version->value).sequence, 77);
 }
 
 static void a_value_without_a_copy_stays_in_the_record(void **state)
 {
     (void)state;
     put(noon + 1, large_value());
-    struct past_copy lost = {.op = record.reg.version.op, .lost = true};
+    struct old_version_copy lost = {.op = record.reg.version.op, .lost = true};
     rules.copies = &lost;
     rules.copy_count = 1;
     put(noon + MINUTE + 1, "small");
@@ -202,10 +203,10 @@ static void a_version_goes_with_its_last_snapshot(void **state)
     put(noon + MINUTE + 1, "two");
     plan.closed_us = noon + DAY;
     retention_add(&plan, noon + MINUTE);
-    past_let_go(&arena, &rules, &record.reg);
+    old_versions_expire(&arena, &rules, &record.reg);
     assert_true(shows_at(noon + MINUTE, "one"));
     plan.time_count = 0;
-    past_let_go(&arena, &rules, &record.reg);
+    old_versions_expire(&arena, &rules, &record.reg);
     assert_int_equal(record.reg.past_count, 0);
 }
 
@@ -218,7 +219,7 @@ static void an_overflow_spares_the_oldest_versions(void **state)
         put(noon + MINUTE + i, "later");
     assert_int_equal(record.reg.past_count, PAST_VERSIONS_MAX);
     assert_true(shows_at(noon + MINUTE, "named"));
-    assert_int_equal(sight_at(noon + MINUTE + 2ull * PAST_VERSIONS_MAX), PAST_UNKNOWN);
+    assert_int_equal(sight_at(noon + MINUTE + 2ull * PAST_VERSIONS_MAX), OLD_VERSION_LOST);
     assert_encodes();
 }
 
@@ -244,7 +245,7 @@ static void a_replaced_sloppy_put_is_an_error(void **state)
     put_sloppy(noon + 2 * MINUTE + 1, "three");
     for (int absorbed = 0; absorbed < 2; absorbed++) {
         assert_true(shows_at(noon + MINUTE, "one"));
-        assert_int_equal(sight_at(noon + 2 * MINUTE), PAST_UNKNOWN);
+        assert_int_equal(sight_at(noon + 2 * MINUTE), OLD_VERSION_LOST);
         assert_true(shows_at(noon + 3 * MINUTE, "three"));
         put(noon + 4 * MINUTE, "four");
     }
@@ -262,7 +263,7 @@ static void a_forgotten_file_keeps_only_its_current_version(void **state)
     assert_true(shows_at(noon + 2 * MINUTE, "public"));
     file.visible_from_us = noon + 3 * MINUTE;
     assert_true(shows_at(noon + 2 * MINUTE, NULL));
-    past_let_go(&arena, &rules, &record.reg);
+    old_versions_expire(&arena, &rules, &record.reg);
     assert_int_equal(record.reg.past_count, 0);
 }
 

@@ -50,8 +50,8 @@ static void tell(struct world *world, int who)
 {
     const struct session teller = {{(uint8_t)who, world->deaths}};
     struct mount *mount = &world->mounts[who];
-    quota_told(&world->use, &teller,
-               &(struct quota_change){.added = {mount->added}, .removed = {mount->removed}});
+    quota_add_report(&world->use, &teller,
+                     &(struct quota_change){.added = {mount->added}, .removed = {mount->removed}});
     *mount = (struct mount){0, 0};
     if (who == 0) {
         world->known = world->use.known;
@@ -178,7 +178,7 @@ static void what_is_left_out_brings_the_next_count_nearer(void **state)
     (void)state;
     quota_begin(&use);
     quota_end(&use, (uint64_t[QUOTA_KINDS]){1, 1});
-    quota_told(&use, &teller, &(struct quota_change){.added = {9}});
+    quota_add_report(&use, &teller, &(struct quota_change){.added = {9}});
     assert_int_equal(quota_used(&use, QUOTA_BYTES), 1);
     assert_int_equal(quota_used_at_most(&use, QUOTA_BYTES), 10);
     quota_begin(&use);

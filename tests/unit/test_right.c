@@ -10,9 +10,9 @@
 
 static bool allows(const char *name, bool writes, const char *key)
 {
-    struct right right;
-    assert_true(right_read(slice_str(name), &right));
-    return right_allows(&right, writes, slice_str(key));
+    struct access_scope right;
+    assert_true(access_scope_parse(slice_str(name), &right));
+    return access_scope_allows(&right, writes, slice_str(key));
 }
 
 static void whole_names_are_compared(void **state)
@@ -45,7 +45,7 @@ static void who_reads_everything_reads_files(void **state)
 static void name_is(bool writes, const char *below, const char *expected)
 {
     struct buf name = {0};
-    assert_int_equal(right_name(writes, slice_str(below), &name), expected != NULL);
+    assert_int_equal(access_scope_format(writes, slice_str(below), &name), expected != NULL);
     if (expected)
         assert_true(slice_equal(buf_slice(&name), slice_str(expected)));
     buf_free(&name);
@@ -71,9 +71,9 @@ static void what_is_no_right_is_none(void **state)
     static const char *const words[] = {"",      "toystore", "r",      "r photos",         "w/",
                                         "x/",    "r/a%3",    "r/a%zz", "r/.toystore/tree", "r//a",
                                         "r/a%00"};
-    struct right right;
+    struct access_scope right;
     for (size_t i = 0; i < ARRAY_COUNT(words); i++)
-        assert_false(right_read(slice_str(words[i]), &right));
+        assert_false(access_scope_parse(slice_str(words[i]), &right));
 }
 
 int main(void)

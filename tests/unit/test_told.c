@@ -206,7 +206,7 @@ static void the_kernel_does_not_rename_what_it_was_not_told_of(void **state)
     uint64_t new = look_up(b, q, "d");
     assert_int_equal(rename_d(b, q, p), 0);
     assert_int_equal(last.answer.node, new);
-    fs_rename_untold(b, new);
+    fs_rename_unacknowledged(b, new);
     uint64_t other = look_up(b, p, "d");
     assert_true(other != 0 && other != new);
     assert_int_equal(get_attributes(new), 0);

@@ -359,26 +359,26 @@ static void a_directory_that_was_replaced_is_none_for_who_has_it_open(void **sta
     assert_true(S_ISREG(last.answer.attr.st_mode));
 }
 
-static void keep_turn(void *arg, int error, struct turn *turn)
+static void keep_turn(void *arg, int error, struct rename_lock *turn)
 {
     assert_int_equal(error, 0);
-    *(struct turn **)arg = turn;
+    *(struct rename_lock **)arg = turn;
 }
 
 static void a_move_whose_time_is_over_is_not_made_later(void **state)
 {
     (void)state;
-    struct turn *turn = NULL;
+    struct rename_lock *turn = NULL;
     fs_mkdir(b, FS_ROOT, "d", 0755, user, keep, NULL);
     assert_int_equal(ended(), 0);
     fs_mkdir(b, FS_ROOT, "into", 0755, user, keep, NULL);
     assert_int_equal(ended(), 0);
     uint64_t into = last.answer.node;
-    turn_take(a, keep_turn, &turn);
+    rename_lock_acquire(a, keep_turn, &turn);
     pump();
     fs_rename(b, FS_ROOT, "d", into, "d", 0, keep, NULL);
     pass_ms(b->config.timeout_ms + 5000);
-    turn_give(turn);
+    rename_lock_release(turn);
     pass_ms(5000);
     assert_int_equal(ended(), -ETIMEDOUT);
     assert_true(lookup(b, "d") != 0);

@@ -37,7 +37,7 @@ static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
     if (!remote_is_past(cli->remote) ||
         (cluster_allows(cli, PROTOCOL_SEALS) && copier->vanished == 0))
         return true;
-    json_t *report = moments_ask(cli);
+    json_t *report = snapshots_fetch(cli);
     const json_t *snapshots = json_object_get(report, "moments");
     bool listed = false;
     for (size_t i = 0; i < json_array_size(snapshots); i++)
@@ -110,7 +110,7 @@ static void choose_source(struct cli *cli)
     struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
     char why[400];
     nanosleep(&lag, NULL);
-    if (!cli->live && !moment_take(cli, why, sizeof why) && why[0] != '\0')
+    if (!cli->live && !snapshot_take_and_switch(cli, why, sizeof why) && why[0] != '\0')
         fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
                 why);
 }

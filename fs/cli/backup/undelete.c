@@ -108,14 +108,14 @@ static int find_last_complete(struct cli *cli, const json_t *report, const char 
 static int go_to_last_complete(struct cli *cli, const char *path)
 {
     const json_t *snapshot;
-    json_t *report = moments_ask(cli);
+    json_t *report = snapshots_fetch(cli);
     if (report == NULL)
         return cli->exit_status;
     int status = find_last_complete(cli, report, path, &snapshot);
     if (status == EXIT_DONE && snapshot == NULL) {
         report_path(path, "not found in any snapshot; for backups, see toystore-backup(7)");
         status = EXIT_NO;
-    } else if (status == EXIT_DONE && !moment_hold(cli, us_of(snapshot))) {
+    } else if (status == EXIT_DONE && !snapshot_hold_and_switch(cli, us_of(snapshot))) {
         status = cli->exit_status;
     } else if (status == EXIT_DONE) {
         fprintf(stderr, "toystore: %s comes back as of %s\n", path,

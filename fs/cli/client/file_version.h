@@ -1,6 +1,6 @@
 /* Looks up which version a path has in a snapshot, for `toystore history`. */
-#ifndef TOYSTORE_CLI_FILE_VERSION_H
-#define TOYSTORE_CLI_FILE_VERSION_H
+#ifndef TOYSTORE_CLI_CLIENT_FILE_VERSION_H
+#define TOYSTORE_CLI_CLIENT_FILE_VERSION_H
 
 #include "cli/cli.h"
 #include "wire/types.h"

@@ -1,7 +1,7 @@
 /* Blocking lookups of one path through transfer/vfs.h, in the present or in the remote's snapshot,
  * and the one translation of that layer's errors into messages and exit statuses. */
-#ifndef TOYSTORE_CLI_LOOKUP_H
-#define TOYSTORE_CLI_LOOKUP_H
+#ifndef TOYSTORE_CLI_CLIENT_LOOKUP_H
+#define TOYSTORE_CLI_CLIENT_LOOKUP_H
 
 #include "cli/cli.h"
 #include "transfer/vfs.h"

@@ -128,7 +128,7 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
         asked.type = TOYSTORE_FETCH;
         asked.after = asked.limit = 0;
     }
-    if (remote->at_us != 0 && !past_request(&asked, remote->at_us))
+    if (remote->at_us != 0 && !backend_snapshot_convert(&asked, remote->at_us))
         return -EROFS;
     remote_request_encode(&params, &asked);
     if (params.size + 64 > FRAME_SIZE_MAX) {
@@ -283,7 +283,7 @@ static bool take_sealed(struct remote *remote, struct slice bytes)
         got = tls_read(remote->tls, &bytes, remote->in.blob->data + remote->in.size, READ_SIZE,
                        &remote->sealed);
         remote->in.size += got > 0 ? (size_t)got : 0;
-    } while (got > 0 && tls_holds(remote->tls));
+    } while (got > 0 && tls_has_pending(remote->tls));
     return got >= 0 ||
            remote_turned_away(remote,
                               "the node has another secret; give its secret with --secret-file");

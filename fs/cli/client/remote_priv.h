@@ -1,7 +1,7 @@
 /* remote_priv: the connection state that cli/client/remote.c shares with
  * cli/client/remote_methods.c. */
-#ifndef TOYSTORE_FS_REMOTE_PRIV_H
-#define TOYSTORE_FS_REMOTE_PRIV_H
+#ifndef TOYSTORE_CLI_CLIENT_REMOTE_PRIV_H
+#define TOYSTORE_CLI_CLIENT_REMOTE_PRIV_H
 
 #include "cli/client/remote.h"
 

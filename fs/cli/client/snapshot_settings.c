@@ -61,7 +61,7 @@ static bool fetch_clocks(struct cli *cli, struct stored_settings *stored)
     if (!alive)
         cli->exit_status = cli_finish(cli, false);
     else if (report == NULL && !too_old)
-        cli->exit_status = moments_say_unreadable(status, text);
+        cli->exit_status = snapshots_print_failure(status, text);
     free(text);
     json_decref(report);
     return report != NULL || too_old;

@@ -1,7 +1,7 @@
 /* Reads and changes the cluster's history settings (PROTOCOL 12) from the command line. Functions
  * that fail print the cause and set cli->exit_status. */
-#ifndef TOYSTORE_CLI_SNAPSHOT_SETTINGS_H
-#define TOYSTORE_CLI_SNAPSHOT_SETTINGS_H
+#ifndef TOYSTORE_CLI_CLIENT_SNAPSHOT_SETTINGS_H
+#define TOYSTORE_CLI_CLIENT_SNAPSHOT_SETTINGS_H
 
 #include "cli/cli.h"
 #include "rules/history_edit.h"

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-int moments_say_unreadable(enum toystore_status status, const char *text)
+int snapshots_print_failure(enum toystore_status status, const char *text)
 {
     fprintf(stderr, "toystore: cannot list the snapshots: %s; see toystore status\n",
             status == TOYSTORE_OK ? "the node's reply is malformed"
@@ -16,7 +16,7 @@ int moments_say_unreadable(enum toystore_status status, const char *text)
     return EXIT_NO_QUORUM;
 }
 
-json_t *moments_ask(struct cli *cli)
+json_t *snapshots_fetch(struct cli *cli)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
@@ -29,7 +29,7 @@ json_t *moments_ask(struct cli *cli)
         cli->exit_status =
             cli_complain(cli->node, "this node does not support snapshots; it may need an upgrade");
     } else if (report == NULL) {
-        cli->exit_status = moments_say_unreadable(status, text);
+        cli->exit_status = snapshots_print_failure(status, text);
     } else if (!json_is_true(json_object_get(report, "history"))) {
         fputs("toystore: snapshots are off; turn them on with toystore config history on\n",
               stderr);
@@ -41,7 +41,7 @@ json_t *moments_ask(struct cli *cli)
     return report;
 }
 
-void moment_say_none(void)
+void snapshots_print_none(void)
 {
     fputs("toystore: there are no snapshots at present; toystore snapshot NAME creates one\n",
           stderr);
@@ -98,7 +98,7 @@ static const json_t *find_by_time(const json_t *report, const char *word, struct
         return before;
 
     if (before == NULL && after == NULL)
-        moment_say_none();
+        snapshots_print_none();
     else if (before == NULL)
         fprintf(stderr, "toystore: --at %s: no snapshot is that old; the oldest is %s UTC\n", word,
                 time_of(after));
@@ -131,14 +131,14 @@ static const json_t *moment_select(const json_t *report, const char *word)
     return NULL;
 }
 
-bool moment_go_to(struct cli *cli, const char *word)
+bool snapshot_switch_to(struct cli *cli, const char *word)
 {
-    json_t *report = moments_ask(cli);
+    json_t *report = snapshots_fetch(cli);
     if (report == NULL)
         return false;
     const json_t *found = moment_select(report, word);
     uint64_t time_us = (uint64_t)us_of(found);
     cli->exit_status = found ? EXIT_DONE : EXIT_NO;
     json_decref(report);
-    return time_us != 0 && moment_hold(cli, time_us);
+    return time_us != 0 && snapshot_hold_and_switch(cli, time_us);
 }

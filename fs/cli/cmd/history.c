@@ -162,7 +162,7 @@ int run_history(struct cli *cli)
         return settings_change(cli, acknowledge, NULL);
     if (cli->forget && cluster_allows(cli, PROTOCOL_SEALS)) /* also with history off */
         return run_forget(cli);
-    json_t *report = moments_ask(cli);
+    json_t *report = snapshots_fetch(cli);
     if (report == NULL)
         return cli->exit_status;
     const json_t *snapshots = json_object_get(report, "moments");
@@ -176,7 +176,7 @@ int run_history(struct cli *cli)
     else
         print_snapshots(report, isatty(STDOUT_FILENO));
     if (cli->argc == 1 && json_array_size(snapshots) == 0)
-        moment_say_none();
+        snapshots_print_none();
     json_decref(report);
     return status;
 }

@@ -1,6 +1,6 @@
 /* The list of quotas, for `toystore config`. */
-#ifndef TOYSTORE_CLI_QUOTA_H
-#define TOYSTORE_CLI_QUOTA_H
+#ifndef TOYSTORE_CLI_CMD_QUOTA_H
+#define TOYSTORE_CLI_CMD_QUOTA_H
 
 #include "cli/cli.h"
 

@@ -78,7 +78,7 @@ static bool write_client(const char *directory, const struct secrets *secrets, c
 static int print_password(const struct secrets *secrets, const char *right)
 {
     char *rights = right ? secret_of_rights(secrets->texts[0]) : NULL;
-    char *password = rights  ? right_password(rights, slice_str(right))
+    char *password = rights  ? scope_password(rights, slice_str(right))
                      : right ? NULL
                              : secret_password(secrets->texts[0]);
     free(rights);
@@ -94,7 +94,8 @@ static int print_password(const struct secrets *secrets, const char *right)
 static bool scope_name(const struct secret_wanted *wanted, struct buf *ret)
 {
     struct slice below = slice_str(wanted->below ? wanted->below : "");
-    if ((wanted->below && below.size == 0) || !right_name(!wanted->reads_only, below, ret)) {
+    if ((wanted->below && below.size == 0) ||
+        !access_scope_format(!wanted->reads_only, below, ret)) {
         fprintf(stderr,
                 "toystore: invalid --below \"%s\": name a directory of the store other than its "
                 "root, such as photos/2019\n",

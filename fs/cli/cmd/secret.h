@@ -1,6 +1,6 @@
 /* secret: the options of `toystore secret`; see secret.c. */
-#ifndef TOYSTORE_FS_SECRET_H
-#define TOYSTORE_FS_SECRET_H
+#ifndef TOYSTORE_CLI_CMD_SECRET_H
+#define TOYSTORE_CLI_CMD_SECRET_H
 
 #include <stdbool.h>
 

@@ -91,7 +91,7 @@ static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *re
 
 /* ---- for other commands ---- */
 
-bool moment_take(struct cli *cli, char *why, size_t why_size)
+bool snapshot_take_and_switch(struct cli *cli, char *why, size_t why_size)
 {
     struct taken taken = {.status = TOYSTORE_UNAVAILABLE};
     struct stored_settings *stored = settings_fetch(cli);
@@ -121,7 +121,7 @@ static void hold_on_result(void *arg, const struct toystore_result *result)
              result->message[0] ? result->message : toystore_status_meaning(result->status));
 }
 
-bool moment_hold(struct cli *cli, uint64_t time_us)
+bool snapshot_hold_and_switch(struct cli *cli, uint64_t time_us)
 {
     struct taken held = {.status = TOYSTORE_OK};
     struct buf value = {0};

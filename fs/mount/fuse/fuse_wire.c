@@ -82,7 +82,7 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
         break;
     case FUSE_OPEN:
         extra.kills_set_id = (open_flags(bytes, size) & FUSE_OPEN_KILL_SUIDGID) != 0;
-        extra.repeatable = protocol_does(bytes, size) == PROTOCOL_READS;
+        extra.repeatable = protocol_effect(bytes, size) == PROTOCOL_READS;
         break;
     case FUSE_WRITE:
         extra.kills_set_id = (write_flags(bytes, size) & FUSE_WRITE_KILL_SUIDGID) != 0;
@@ -135,7 +135,7 @@ uint64_t *protocol_node(void *bytes, size_t size)
     return has ? &header->nodeid : NULL;
 }
 
-enum protocol_does protocol_does(void *bytes, size_t size)
+enum protocol_effect protocol_effect(void *bytes, size_t size)
 {
     const struct fuse_in_header *header = bytes;
     const struct fuse_open_in *open = body_of(bytes, size, sizeof *open);

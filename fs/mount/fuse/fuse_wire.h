@@ -1,7 +1,7 @@
 /* fuse_wire: FUSE features that libfuse 3.14 neither requests nor passes to its handlers. We read
  * and patch the raw messages between the device and libfuse. */
-#ifndef TOYSTORE_FS_MOUNT_FUSE_WIRE_H
-#define TOYSTORE_FS_MOUNT_FUSE_WIRE_H
+#ifndef TOYSTORE_FS_MOUNT_FUSE_FUSE_WIRE_H
+#define TOYSTORE_FS_MOUNT_FUSE_FUSE_WIRE_H
 
 #include "base/base.h"
 
@@ -28,8 +28,8 @@ size_t protocol_refuse(const void *bytes, size_t size, int error,
 /* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */
 uint64_t *protocol_node(void *bytes, size_t size);
 /* Whether a request reads, changes or locks a file. */
-enum protocol_does { PROTOCOL_READS, PROTOCOL_CHANGES, PROTOCOL_LOCKS };
-enum protocol_does protocol_does(void *bytes, size_t size);
+enum protocol_effect { PROTOCOL_READS, PROTOCOL_CHANGES, PROTOCOL_LOCKS };
+enum protocol_effect protocol_effect(void *bytes, size_t size);
 /* Adds our feature flags to the body of the reply to INIT. */
 void protocol_init_answer(const struct protocol *protocol, void *bytes, size_t size);
 

@@ -1,7 +1,7 @@
 /* ino32: maps 63-bit inode numbers and directory offsets to consecutive 32-bit numbers, for -o
  * inode32. 32-bit programs reject larger ones. A mapping lasts as long as the mount. */
-#ifndef TOYSTORE_FS_MOUNT_INO32_H
-#define TOYSTORE_FS_MOUNT_INO32_H
+#ifndef TOYSTORE_FS_MOUNT_FUSE_INO32_H
+#define TOYSTORE_FS_MOUNT_FUSE_INO32_H
 
 #include "base/base.h"
 

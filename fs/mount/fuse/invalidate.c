@@ -14,25 +14,25 @@ struct job {
     struct list link;
     uint64_t node, offset, size;
     char *name;              /* dentry to drop in the directory `node`; NULL: drop pages */
-    void (*call)(void *arg); /* if set, run this instead: see pages_call() */
+    void (*call)(void *arg); /* if set, run this instead: see invalidate_call() */
     bool skip;               /* only post `done` */
     void (*done)(void *arg);
     void *arg;
 };
 
-struct pages {
-    struct pages_config config;
+struct invalidate_queue {
+    struct invalidate_config config;
     pthread_t thread;
     pthread_mutex_t mutex; /* protects all below */
     pthread_cond_t changed;
     struct list queue; /* of jobs, oldest first */
     bool dropping;     /* a job has left the queue and is in progress */
-    bool ending;       /* pages_end() was called */
-    bool closed;       /* pages_close() was called */
+    bool ending;       /* invalidate_end() was called */
+    bool closed;       /* invalidate_close() was called */
 };
 
 /* Waits for the next job. Returns NULL if the thread must end. */
-static struct job *next_job(struct pages *pages)
+static struct job *next_job(struct invalidate_queue *pages)
 {
     pthread_mutex_lock(&pages->mutex);
     pages->dropping = false;
@@ -45,8 +45,8 @@ static struct job *next_job(struct pages *pages)
 }
 
 /* Posts the job's `done`; returns false if that must be retried. Holds the mutex, so that nothing
- * is posted once pages_close() has returned. */
-static bool post_done(struct pages *pages, const struct job *job)
+ * is posted once invalidate_close() has returned. */
+static bool post_done(struct invalidate_queue *pages, const struct job *job)
 {
     int error = 0;
     pthread_mutex_lock(&pages->mutex);
@@ -56,7 +56,7 @@ static bool post_done(struct pages *pages, const struct job *job)
     return error != -EBUSY;
 }
 
-static void run_job(const struct pages_config *config, const struct job *job)
+static void run_job(const struct invalidate_config *config, const struct job *job)
 {
     if (job->skip)
         return;
@@ -76,7 +76,7 @@ static void job_free(struct job *job)
 
 static void *worker_main(void *arg)
 {
-    struct pages *pages = arg;
+    struct invalidate_queue *pages = arg;
     struct job *job;
     while ((job = next_job(pages)) != NULL) {
         run_job(&pages->config, job);
@@ -87,10 +87,10 @@ static void *worker_main(void *arg)
     return NULL;
 }
 
-int pages_new(const struct pages_config *config, struct pages **ret_pages)
+int invalidate_new(const struct invalidate_config *config, struct invalidate_queue **ret_pages)
 {
-    struct pages *pages = base_alloc(sizeof *pages);
-    *pages = (struct pages){.config = *config};
+    struct invalidate_queue *pages = base_alloc(sizeof *pages);
+    *pages = (struct invalidate_queue){.config = *config};
     pthread_mutex_init(&pages->mutex, NULL);
     pthread_cond_init(&pages->changed, NULL);
     list_init(&pages->queue);
@@ -105,7 +105,7 @@ int pages_new(const struct pages_config *config, struct pages **ret_pages)
     return -error;
 }
 
-static void enqueue(struct pages *pages, struct job *job)
+static void enqueue(struct invalidate_queue *pages, struct job *job)
 {
     pthread_mutex_lock(&pages->mutex);
     job->skip |= pages->ending;
@@ -114,8 +114,8 @@ static void enqueue(struct pages *pages, struct job *job)
     pthread_mutex_unlock(&pages->mutex);
 }
 
-void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t size,
-                void (*done)(void *done_arg), void *done_arg)
+void invalidate_pages(struct invalidate_queue *pages, uint64_t node, uint64_t offset, uint64_t size,
+                      void (*done)(void *done_arg), void *done_arg)
 {
     struct job *job = base_alloc(sizeof *job);
     *job =
@@ -123,21 +123,22 @@ void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t si
     enqueue(pages, job);
 }
 
-void pages_call(struct pages *pages, void (*call)(void *arg), void (*done)(void *arg), void *arg)
+void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
+                     void (*done)(void *arg), void *arg)
 {
     struct job *job = base_alloc(sizeof *job);
     *job = (struct job){.call = call, .done = done, .arg = arg};
     enqueue(pages, job);
 }
 
-void pages_forget(struct pages *pages, uint64_t parent, const char *name)
+void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name)
 {
     struct job *job = base_alloc(sizeof *job);
     *job = (struct job){.node = parent, .name = base_string(slice_str(name))};
     enqueue(pages, job);
 }
 
-void pages_end(struct pages *pages, void (*ended)(void *ended_arg), void *ended_arg)
+void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg), void *ended_arg)
 {
     struct job *last = base_alloc(sizeof *last);
     *last = (struct job){.skip = true, .done = ended, .arg = ended_arg};
@@ -147,7 +148,7 @@ void pages_end(struct pages *pages, void (*ended)(void *ended_arg), void *ended_
     pthread_mutex_unlock(&pages->mutex);
 }
 
-void pages_close(struct pages *pages)
+void invalidate_close(struct invalidate_queue *pages)
 {
     pthread_mutex_lock(&pages->mutex);
     pages->closed = true;
@@ -155,7 +156,7 @@ void pages_close(struct pages *pages)
     pthread_mutex_unlock(&pages->mutex);
 }
 
-bool pages_idle(struct pages *pages)
+bool invalidate_idle(struct invalidate_queue *pages)
 {
     pthread_mutex_lock(&pages->mutex);
     bool idle = pages->closed && !pages->dropping;
@@ -163,7 +164,7 @@ bool pages_idle(struct pages *pages)
     return idle;
 }
 
-void pages_free(struct pages *pages)
+void invalidate_free(struct invalidate_queue *pages)
 {
     pthread_join(pages->thread, NULL);
     LIST_EACH(link, &pages->queue)

@@ -1,12 +1,12 @@
 /* invalidate: asynchronous invalidation of the kernel's cached pages and dentries. */
-#ifndef TOYSTORE_FS_MOUNT_INVALIDATE_H
-#define TOYSTORE_FS_MOUNT_INVALIDATE_H
+#ifndef TOYSTORE_FS_MOUNT_FUSE_INVALIDATE_H
+#define TOYSTORE_FS_MOUNT_FUSE_INVALIDATE_H
 
 #include "base/base.h"
 
-struct pages;
+struct invalidate_queue;
 
-struct pages_config {
+struct invalidate_config {
     /* Invalidates the pages, and returns when they are gone. Called on the worker thread. */
     void (*drop)(void *arg, uint64_t node, uint64_t offset, uint64_t size);
     void (*forget)(void *arg, uint64_t parent, const char *name); /* likewise, for a dentry */
@@ -16,23 +16,27 @@ struct pages_config {
     void *arg;
 };
 
-int pages_new(const struct pages_config *config, struct pages **ret_pages); /* -EAGAIN: no thread */
+int invalidate_new(const struct invalidate_config *config,
+                   struct invalidate_queue **ret_pages); /* -EAGAIN: no thread */
 /* Invalidates the pages, then posts `done` (may be NULL). The kernel first writes back dirty pages
  * and waits for readers, so their requests must be served meanwhile, and must not wait for
  * `done`. */
-void pages_drop(struct pages *pages, uint64_t node, uint64_t offset, uint64_t size,
-                void (*done)(void *done_arg), void *done_arg);
+void invalidate_pages(struct invalidate_queue *pages, uint64_t node, uint64_t offset, uint64_t size,
+                      void (*done)(void *done_arg), void *done_arg);
 /* Runs `call` on the worker thread, then posts `done`. A call that opens files of the mount needs a
- * `pages` of its own, because an OPEN may wait for pages_drop(). */
-void pages_call(struct pages *pages, void (*call)(void *arg), void (*done)(void *arg), void *arg);
+ * `pages` of its own, because an OPEN may wait for invalidate_pages(). */
+void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
+                     void (*done)(void *arg), void *arg);
 /* Invalidates a dentry. This needs the directory's kernel lock, which a lookup may hold while it
- * waits for pages_drop(). So use a separate `pages` for dentries. */
-void pages_forget(struct pages *pages, uint64_t parent, const char *name);
+ * waits for invalidate_pages(). So use a separate `pages` for dentries. */
+void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name);
 /* Posts `ended` when all earlier jobs are done. Later jobs complete without calling the kernel. */
-void pages_end(struct pages *pages, void (*ended)(void *ended_arg), void *ended_arg);
+void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg),
+                    void *ended_arg);
 /* Stops posting. Call it before the thread that receives the posts ends. */
-void pages_close(struct pages *pages);
-bool pages_idle(struct pages *pages); /* true if closed, with no job in progress */
-void pages_free(struct pages *pages); /* call after pages_close(); waits until idle */
+void invalidate_close(struct invalidate_queue *pages);
+bool invalidate_idle(struct invalidate_queue *pages); /* true if closed, with no job in progress */
+void invalidate_free(
+    struct invalidate_queue *pages); /* call after invalidate_close(); waits until idle */
 
 #endif

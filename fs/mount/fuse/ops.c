@@ -71,7 +71,7 @@ static void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 static void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 {
     struct ops *ops = fuse_req_userdata(req);
-    pasts_forget(ops->pasts, ino, count);
+    snapshot_fs_forget(ops->pasts, ino, count);
     fuse_reply_none(req);
 }
 
@@ -79,7 +79,7 @@ static void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_dat
 {
     struct ops *ops = fuse_req_userdata(req);
     for (size_t i = 0; i < count; i++)
-        pasts_forget(ops->pasts, forgets[i].ino, forgets[i].nlookup);
+        snapshot_fs_forget(ops->pasts, forgets[i].ino, forgets[i].nlookup);
     fuse_reply_none(req);
 }
 
@@ -152,7 +152,7 @@ static void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 /* The other end of a rename or a link; the one that the kernel names first is of the present. */
 static bool is_past(fuse_req_t req, fuse_ino_t other)
 {
-    if (!pasts_has(fs_of(req), other))
+    if (!snapshot_fs_has(fs_of(req), other))
         return false;
     fuse_reply_err(req, EXDEV);
     return true;

@@ -12,13 +12,13 @@
 #include "base/list.h"
 
 /* What the handlers find behind fuse_req_userdata. */
-struct pasts;
+struct snapshot_fs;
 struct past_view;
 struct notify;
 struct ops {
     struct fs *fs;
     struct past_view *view; /* the snapshot that `fs` shows; NULL: the present */
-    struct pasts *pasts;
+    struct snapshot_fs *pasts;
     struct notify *notify; /* NULL: with notify=off */
     struct store_face face;
     struct toystore *node;

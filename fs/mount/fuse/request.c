@@ -61,7 +61,7 @@ static void request_on_interrupt(fuse_req_t req, void *arg)
 {
     struct request *request = arg;
     if (request->waits) { /* cancel the wait; the caller may retry */
-        fs_lock_forget(request->fs, request);
+        fs_lock_cancel(request->fs, request);
         return;
     }
     if (request->req == req && request->timer == 0)
@@ -196,8 +196,8 @@ static void undo_answer(struct request *request, const struct fs_answer *answer)
     if (request->reply == REPLY_CREATE || request->reply == REPLY_ENTRY)
         fs_forget(fs, answer->node, 1);
     if (request->reply == REPLY_RENAMED) {
-        fs_rename_untold(fs, answer->node);
-        fs_rename_untold(fs, answer->exchanged);
+        fs_rename_unacknowledged(fs, answer->node);
+        fs_rename_unacknowledged(fs, answer->exchanged);
     }
     if (request->lock.type != FS_UNLOCK) { /* its process has ended */
         request->lock.type = FS_UNLOCK;
@@ -335,7 +335,7 @@ static void send_deferred_reply(void *arg)
 }
 
 /* With -o export, the kernel can make an NFS handle of any node that it gets, so the reply waits
- * for fs_note_node(). */
+ * for fs_export_node(). */
 void request_done(void *arg, const struct fs_answer *answer)
 {
     struct request *request = arg;
@@ -353,5 +353,5 @@ void request_done(void *arg, const struct fs_answer *answer)
     }
     request->kept = base_alloc(sizeof *answer);
     *request->kept = *answer;
-    fs_note_node(request->fs, answer->node, send_deferred_reply, request);
+    fs_export_node(request->fs, answer->node, send_deferred_reply, request);
 }

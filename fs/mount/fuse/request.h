@@ -1,6 +1,6 @@
 /* request: one FUSE request, from its arrival to its single reply. */
-#ifndef TOYSTORE_FS_MOUNT_REQUEST_H
-#define TOYSTORE_FS_MOUNT_REQUEST_H
+#ifndef TOYSTORE_FS_MOUNT_FUSE_REQUEST_H
+#define TOYSTORE_FS_MOUNT_FUSE_REQUEST_H
 
 #include "mount/fuse/ops.h"
 
@@ -44,7 +44,7 @@ struct request {
     size_t entries_used;
     uint64_t *nodes; /* readdirplus: the nodes whose lookups were counted */
     size_t node_count;
-    struct fs_answer *kept; /* waits for fs_note_node(), or for the snapshot's hold */
+    struct fs_answer *kept; /* waits for fs_export_node(), or for the snapshot's hold */
 };
 
 /* Starts a request. For an open, `file` is the initial content of the reply; otherwise NULL. */

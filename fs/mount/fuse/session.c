@@ -30,9 +30,9 @@ struct session {
     struct session_config config;
     struct ops ops;
     struct protocol protocol;
-    struct pages *pages;
-    struct pages *names;    /* that the kernel is to forget */
-    struct pages *mappings; /* that it is to write back */
+    struct invalidate_queue *pages;
+    struct invalidate_queue *names;    /* that the kernel is to forget */
+    struct invalidate_queue *mappings; /* that it is to write back */
     struct fuse_session *fuse;
     struct fuse_buf buffer;
     uint64_t sweep_timer;
@@ -80,13 +80,13 @@ static void device_ready(void *arg, int fd)
         session->ops.extra =
             protocol_request(&session->protocol, session->buffer.mem, (size_t)size);
         uint8_t answer[PROTOCOL_REFUSAL_SIZE];
-        size_t answered = pasts_enter(session->ops.pasts, &session->ops, session->buffer.mem,
-                                      (size_t)size, answer);
+        size_t answered = snapshot_fs_enter(session->ops.pasts, &session->ops, session->buffer.mem,
+                                            (size_t)size, answer);
         if (answered == 0)
             fuse_session_process_buf(session->fuse, &session->buffer);
         else if (write(fd, answer, answered) < 0)
             log_line(session, 3, "a request was abandoned before it was answered");
-        pasts_leave(session->ops.pasts, &session->ops);
+        snapshot_fs_leave(session->ops.pasts, &session->ops);
     }
 }
 
@@ -107,7 +107,7 @@ static void drop_pages(void *arg, uint64_t node, uint64_t offset, uint64_t size,
                        void (*done)(void *done_arg), void *done_arg)
 {
     struct session *session = arg;
-    pages_drop(session->pages, node, offset, size, done, done_arg);
+    invalidate_pages(session->pages, node, offset, size, done, done_arg);
 }
 
 /* On the thread of mount/fuse/invalidate.c. A node that the kernel has forgotten has no pages. */
@@ -151,13 +151,13 @@ static void write_back(void *arg, uint32_t process, uint64_t node, void (*done)(
     struct write_back *request = base_alloc(sizeof *request);
     (void)node; /* it is among the mappings of the process, or among all files */
     *request = (struct write_back){session, process, .done = done, .arg = done_arg};
-    pages_call(session->mappings, write_back_run, write_back_on_done, request);
+    invalidate_call(session->mappings, write_back_run, write_back_on_done, request);
 }
 
 static void forget(void *arg, uint64_t parent, const char *name)
 {
     struct session *session = arg;
-    pages_forget(session->names, parent, name);
+    invalidate_dentry(session->names, parent, name);
 }
 
 /* On a thread of mount/fuse/invalidate.c. The kernel may have forgotten it. */
@@ -197,7 +197,7 @@ static uint32_t generation_now(void)
 static void make_fs(struct session *session)
 {
     session->node = session->config.node;
-    struct store_face face = node_face(&session->node);
+    struct store_face face = backend_node(&session->node);
     struct fs_config config = {.face = face,
                                .root_uid = getuid(),
                                .root_gid = getgid(),
@@ -230,7 +230,7 @@ static void make_fs(struct session *session)
                                 .generation = generation_now()};
     ops_init(&session->ops);
     session->ops.fs = fs_new(&config);
-    session->ops.pasts = pasts_new(session->ops.fs, &config, session->config.is_part);
+    session->ops.pasts = snapshot_fs_new(session->ops.fs, &config, session->config.is_part);
 }
 
 /* ---- beginning ---- */
@@ -274,7 +274,7 @@ static void mount_now(void *arg)
                  errno == ENOSYS ? "; it needs Linux 5.12 or later" : "");
     } else {
         session->device = mounts_device(mountpoint);
-        guard_watch(session->device);
+        watchdog_set_device(session->device);
     }
 }
 
@@ -288,7 +288,7 @@ static int mount_fuse(struct session *session, char *error, size_t error_size)
 {
     struct mounting mounting = {.session = session, .error = error, .error_size = error_size};
     struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
-    const struct fuse_lowlevel_ops table = session->config.deaf ? ops_table : untrue_table();
+    const struct fuse_lowlevel_ops table = session->config.deaf ? ops_table : replay_ops_table();
     if (fuse_opt_add_arg(&args, "mount.toystore") == 0 && fuse_opt_add_arg(&args, "-o") == 0 &&
         fuse_opt_add_arg(&args, session->config.fuse_options) == 0 &&
         (!session->config.debug || fuse_opt_add_arg(&args, "-d") == 0))
@@ -320,13 +320,13 @@ int session_new(const struct session_config *config, struct session **ret_sessio
     struct session *session = base_alloc(sizeof *session);
     session->config = *config;
     make_fs(session);
-    const struct pages_config pages = {
+    const struct invalidate_config pages = {
         .drop = drop_now, .forget = forget_now, .post = post, .arg = session};
-    int result = pages_new(&pages, &session->pages);
+    int result = invalidate_new(&pages, &session->pages);
     if (result == 0)
-        result = pages_new(&pages, &session->names);
+        result = invalidate_new(&pages, &session->names);
     if (result == 0)
-        result = pages_new(&pages, &session->mappings);
+        result = invalidate_new(&pages, &session->mappings);
     if (result < 0)
         snprintf(error, error_size, "cannot start a thread: %s; check the limit on processes",
                  strerror(-result));
@@ -358,8 +358,8 @@ static void sweep(void *arg)
 {
     struct session *session = arg;
     ops_sweep(&session->ops);
-    pasts_sweep(session->ops.pasts, session->device);
-    fs_spare(session->ops.fs, spare_memory(""));
+    snapshot_fs_sweep(session->ops.pasts, session->device);
+    fs_set_free_memory(session->ops.fs, meminfo_available(""));
     if (session->init_answered && !session->read_ahead_set) {
         session->read_ahead_set = true;
         set_read_ahead(session);
@@ -412,7 +412,7 @@ static void tell_ended(void *arg)
 static void begin_to_end(struct session *session)
 {
     session->ending = true;
-    pasts_end(session->ops.pasts);
+    snapshot_fs_end(session->ops.pasts);
     if (session->ops.notify)
         notify_end(session->ops.notify);
 }
@@ -443,19 +443,19 @@ static void unmount(void *arg)
 static void names_ended(void *arg)
 {
     struct session *session = arg;
-    pages_end(session->mappings, unmount, session);
+    invalidate_end(session->mappings, unmount, session);
 }
 
 static void pages_ended(void *arg)
 {
     struct session *session = arg;
-    pages_end(session->names, names_ended, session);
+    invalidate_end(session->names, names_ended, session);
 }
 
 static void drained(void *arg)
 {
     struct session *session = arg;
-    pages_end(session->pages, pages_ended, session);
+    invalidate_end(session->pages, pages_ended, session);
 }
 
 void session_end(struct session *session)
@@ -471,11 +471,11 @@ void session_close(struct session *session)
     if (session->ops.notify)
         notify_close(session->ops.notify);
     if (session->pages)
-        pages_close(session->pages);
+        invalidate_close(session->pages);
     if (session->names)
-        pages_close(session->names);
+        invalidate_close(session->names);
     if (session->mappings)
-        pages_close(session->mappings);
+        invalidate_close(session->mappings);
 }
 
 /* The node has ended before the session, perhaps while the kernel was being told to drop pages. It
@@ -484,8 +484,8 @@ static void refuse_all(struct session *session)
 {
     struct pollfd device = {.fd = fuse_session_fd(session->fuse), .events = POLLIN};
     ops_refuse(&session->ops, EIO);
-    while (!pages_idle(session->pages) || !pages_idle(session->names) ||
-           !pages_idle(session->mappings)) {
+    while (!invalidate_idle(session->pages) || !invalidate_idle(session->names) ||
+           !invalidate_idle(session->mappings)) {
         uint8_t answer[PROTOCOL_REFUSAL_SIZE];
         poll(&device, 1, REFUSE_POLL_MS);
         int size = fuse_session_receive_buf(session->fuse, &session->buffer);
@@ -502,18 +502,18 @@ void session_free(struct session *session)
     if (session->fuse && !session->unmounted)
         refuse_all(session);
     if (session->pages)
-        pages_free(session->pages);
+        invalidate_free(session->pages);
     if (session->names)
-        pages_free(session->names);
+        invalidate_free(session->names);
     if (session->mappings)
-        pages_free(session->mappings);
+        invalidate_free(session->mappings);
     if (session->fuse) {
         mount_namespace_run(session->config.namespace, unmount_now, session);
         fuse_session_destroy(session->fuse);
     }
     if (session->ops.notify)
         notify_free(session->ops.notify);
-    pasts_free(session->ops.pasts);
+    snapshot_fs_free(session->ops.pasts);
     if (fs_idle(session->ops.fs)) /* else the node has ended before it, and the process does now */
         fs_free(session->ops.fs);
     mounts_free(&session->mounts);

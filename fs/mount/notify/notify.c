@@ -17,7 +17,7 @@ struct notify {
     struct notify_config config;
     struct news *news;
     struct replay *replay;
-    struct watchers *watchers;
+    struct watch_scan *watchers;
     bool busy, ending;     /* a step is being replayed; no more will be */
     pthread_mutex_t mutex; /* protects `closed` */
     bool closed;
@@ -53,7 +53,7 @@ static void replay_next_step(void *arg)
     if (notify->config.debug)
         log_step(notify->config.fs, &step);
     notify->busy = true;
-    replay_make(notify->replay, &step);
+    replay_start(notify->replay, &step);
 }
 
 static void notify_on_step_done(void *arg, int fd)
@@ -65,7 +65,7 @@ static void notify_on_step_done(void *arg, int fd)
         fs_log(notify->config.fs, 3, "cannot replay the remote change for local watchers: %s",
                strerror(replay_error(notify->replay)));
     notify->busy = false;
-    news_at_top(notify->news, replay_top(notify->replay));
+    news_set_top(notify->news, replay_top(notify->replay));
     replay_next_step(notify);
 }
 
@@ -73,7 +73,7 @@ static void notify_on_change(void *arg, const struct toystore_changed *changed)
 {
     struct notify *notify = arg;
     if (!notify->ending)
-        news_heard(notify->news, changed);
+        news_on_change(notify->news, changed);
 }
 
 /* ---- watches ---- */
@@ -90,7 +90,7 @@ static void apply_watches(void *arg)
     struct watch_report *report = arg;
     struct notify *notify = report->notify;
     if (!notify->ending)
-        news_watched(notify->news, report->watches, report->count, report->since_ns);
+        news_set_watches(notify->news, report->watches, report->count, report->since_ns);
     free(report);
 }
 
@@ -128,10 +128,10 @@ static void scan_on_denied(void *arg, uint32_t process)
         sched_yield();
 }
 
-void notify_asked(struct notify *notify, uint32_t thread)
+void notify_note_request(struct notify *notify, uint32_t thread)
 {
-    if (notify == NULL || notify->watchers == NULL || watchers_asked(notify->watchers, thread) ||
-        notify->warned_hidden)
+    if (notify == NULL || notify->watchers == NULL ||
+        watch_scan_note_request(notify->watchers, thread) || notify->warned_hidden)
         return;
     notify->warned_hidden = true;
     fs_log(notify->config.fs, 1,
@@ -156,18 +156,18 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
     const struct replay_config replay = {.mountpoint = config->mountpoint,
                                          .namespace = config->namespace,
                                          .is_part = config->is_part};
-    const struct watchers_config watchers = {.device = config->device,
-                                             .found = scan_on_watches,
-                                             .denied = scan_on_denied,
-                                             .arg = notify};
+    const struct watch_scan_config watchers = {.device = config->device,
+                                               .found = scan_on_watches,
+                                               .denied = scan_on_denied,
+                                               .arg = notify};
     notify->news = news_new(&news);
-    news_at_top(notify->news, config->is_part ? 0 : FS_ROOT);
+    news_set_top(notify->news, config->is_part ? 0 : FS_ROOT);
     int error = replay_new(&replay, &notify->replay);
     if (error == 0)
-        error =
-            toystore_watch(config->node, replay_over(notify->replay), notify_on_step_done, notify);
+        error = toystore_watch(config->node, replay_done_fd(notify->replay), notify_on_step_done,
+                               notify);
     if (error == 0)
-        error = watchers_new(&watchers, &notify->watchers);
+        error = watch_scan_new(&watchers, &notify->watchers);
     if (error < 0) {
         notify_end(notify);
         notify_close(notify);
@@ -183,7 +183,7 @@ void notify_end(struct notify *notify)
 {
     notify->ending = true;
     if (notify->replay)
-        toystore_watch(notify->config.node, replay_over(notify->replay), NULL, NULL);
+        toystore_watch(notify->config.node, replay_done_fd(notify->replay), NULL, NULL);
 }
 
 void notify_close(struct notify *notify)
@@ -192,7 +192,7 @@ void notify_close(struct notify *notify)
     notify->closed = true;
     pthread_mutex_unlock(&notify->mutex);
     if (notify->watchers)
-        watchers_free(notify->watchers);
+        watch_scan_free(notify->watchers);
     notify->watchers = NULL;
 }
 

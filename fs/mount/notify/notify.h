@@ -1,7 +1,7 @@
 /* notify: delivers changes from other machines to local inotify and fanotify watchers (-o
  * notify). */
-#ifndef TOYSTORE_FS_MOUNT_NOTIFY_H
-#define TOYSTORE_FS_MOUNT_NOTIFY_H
+#ifndef TOYSTORE_FS_MOUNT_NOTIFY_NOTIFY_H
+#define TOYSTORE_FS_MOUNT_NOTIFY_NOTIFY_H
 
 #include "store/fs_types.h"
 
@@ -21,7 +21,7 @@ struct notify_config {
 /* Call on the node's thread, or before it runs. Returns -errno if a thread cannot be started. */
 int notify_new(const struct notify_config *config, struct notify **ret_notify);
 /* Notes that `thread` has looked up a file, and so may be adding a watch. `notify` may be NULL. */
-void notify_asked(struct notify *notify, uint32_t thread);
+void notify_note_request(struct notify *notify, uint32_t thread);
 struct replay *notify_replay(const struct notify *notify);
 void notify_end(struct notify *notify);   /* on the node's thread: stops delivering events */
 void notify_close(struct notify *notify); /* call before the node is freed */

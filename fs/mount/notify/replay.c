@@ -38,7 +38,7 @@ struct replay {
     _Atomic(uint64_t) verified, from, to, top;
     _Atomic(const struct news_step *) step;
     _Atomic(int) error;
-    int done_fd;            /* see replay_over() */
+    int done_fd;            /* see replay_done_fd() */
     int root;               /* -1: not open */
     unsigned steps;         /* steps since `root` was opened */
     unsigned hidden_serial; /* counter for unique names in the hidden directory */
@@ -46,7 +46,7 @@ struct replay {
 
 /* ---- for the request handlers ---- */
 
-bool replay_is(const struct replay *replay, int64_t thread)
+bool replay_is_thread(const struct replay *replay, int64_t thread)
 {
     return thread != 0 && thread == replay->id;
 }
@@ -56,7 +56,7 @@ const char *replay_secret(const struct replay *replay)
     return replay->secret;
 }
 
-void replay_proved(struct replay *replay, uint64_t directory)
+void replay_confirm_directory(struct replay *replay, uint64_t directory)
 {
     replay->verified = directory;
 }
@@ -190,15 +190,15 @@ static int replay_call(const struct news_step *step, int from, const char *from_
                        const char *to_name)
 {
     switch (step->what) {
-    case NEWS_MOVED:
+    case NEWS_RENAMED:
         return replay_rename(from, from_name, to, to_name);
-    case NEWS_GONE:
+    case NEWS_REMOVED:
         return unlinkat(from, from_name, S_ISDIR(step->mode) ? AT_REMOVEDIR : 0);
-    case NEWS_MADE:
+    case NEWS_CREATED:
         return replay_create(to, step);
     case NEWS_WRITTEN:
         return replay_write(to, to_name, step);
-    case NEWS_CHANGED:
+    case NEWS_ATTRIBUTES:
         return replay_attrib(to, to_name);
     }
     return -1;
@@ -211,8 +211,8 @@ static int replay_call_in(struct replay *replay, const struct news_step *step,
     char hidden_from[20], hidden_to[20];
     snprintf(hidden_from, sizeof hidden_from, "%c%u", REPLAY_HIDDEN_FROM, ++replay->hidden_serial);
     snprintf(hidden_to, sizeof hidden_to, "%u", replay->hidden_serial);
-    bool leaves = step->what == NEWS_MOVED || step->what == NEWS_GONE,
-         arrives = step->what != NEWS_GONE;
+    bool leaves = step->what == NEWS_RENAMED || step->what == NEWS_REMOVED,
+         arrives = step->what != NEWS_REMOVED;
     int from = leaves ? open_end(replay, from_directory, &replay->from) : -1;
     int to = arrives ? open_end(replay, to_directory, &replay->to) : -1;
     int error = ENOENT;
@@ -359,7 +359,7 @@ int replay_new(const struct replay_config *config, struct replay **ret_replay)
     return -error;
 }
 
-void replay_make(struct replay *replay, struct news_step *step)
+void replay_start(struct replay *replay, struct news_step *step)
 {
     struct news_step *own = base_alloc(sizeof *own);
     *own = *step;
@@ -375,7 +375,7 @@ int replay_error(const struct replay *replay)
     return replay->error;
 }
 
-int replay_over(const struct replay *replay)
+int replay_done_fd(const struct replay *replay)
 {
     return replay->done_fd;
 }

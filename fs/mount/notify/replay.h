@@ -1,8 +1,8 @@
 /* replay: the kernel generates inotify and fanotify events only for local system calls. So a thread
  * repeats each remote change as a local call. Its lookups get the state before the change, and the
  * change itself is acknowledged without being executed (mount/notify/replay_ops.c). */
-#ifndef TOYSTORE_FS_MOUNT_REPLAY_H
-#define TOYSTORE_FS_MOUNT_REPLAY_H
+#ifndef TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_H
+#define TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_H
 
 #include "changes/news.h"
 
@@ -18,10 +18,10 @@ int replay_new(const struct replay_config *config, struct replay **ret_replay);
 /* Starts replaying `step`, and takes ownership of its contents. Only one step runs at a time. No
  * request may wait for it: its calls need locks that programs hold while their own requests are
  * served. */
-void replay_make(struct replay *replay, struct news_step *step);
+void replay_start(struct replay *replay, struct news_step *step);
 /* Returns an eventfd(2) that is signalled when a step has ended, or replay_top() has become
  * known. */
-int replay_over(const struct replay *replay);
+int replay_done_fd(const struct replay *replay);
 /* Returns the node at the mount point; 0 if it is not known yet. */
 uint64_t replay_top(const struct replay *replay);
 int replay_error(const struct replay *replay); /* errno of the last step; 0 on success */
@@ -30,16 +30,16 @@ void replay_free(struct replay *replay);       /* close the device first, so tha
 /* ---- for mount/notify/replay_ops.c, while a call is being replayed ---- */
 
 /* Returns true if `thread` is the replay thread. */
-bool replay_is(const struct replay *replay, int64_t thread);
+bool replay_is_thread(const struct replay *replay, int64_t thread);
 
 /* The thread looks up replay_secret() in a directory to verify that the directory is in this mount;
- * the handler confirms with replay_proved(). In the root, the secret with this suffix names the
- * hidden directory. */
+ * the handler confirms with replay_confirm_directory(). In the root, the secret with this suffix
+ * names the hidden directory. */
 #define REPLAY_HIDDEN_SUFFIX "-hidden"
 /* In the hidden directory, the name that a file leaves begins with this character. */
 #define REPLAY_HIDDEN_FROM '-'
 const char *replay_secret(const struct replay *replay);
-void replay_proved(struct replay *replay, uint64_t directory);
+void replay_confirm_directory(struct replay *replay, uint64_t directory);
 
 /* Returns the step being replayed; NULL if the thread's lookups must get the real state. */
 const struct news_step *replay_step(const struct replay *replay);

@@ -39,7 +39,7 @@ static struct replay *replay_of(fuse_req_t req)
 {
     const struct ops *ops = fuse_req_userdata(req);
     struct replay *replay = ops->notify ? notify_replay(ops->notify) : NULL;
-    return replay && replay_is(replay, fuse_req_ctx(req)->pid) ? replay : NULL;
+    return replay && replay_is_thread(replay, fuse_req_ctx(req)->pid) ? replay : NULL;
 }
 
 static struct fs *present_of(fuse_req_t req)
@@ -88,14 +88,14 @@ static void reply_surviving(void *arg, const struct fs_answer *answer)
  * own. */
 static bool lookup_watched(fuse_req_t req, const struct news_watched *watched)
 {
-    return news_node(present_of(req), watched->node, true,
-                     watched->survives ? reply_surviving : reply_last_link, req);
+    return news_answer_node(present_of(req), watched->node, true,
+                            watched->survives ? reply_surviving : reply_last_link, req);
 }
 
 static void lookup_old(fuse_req_t req, fuse_ino_t parent, struct slice key,
                        const struct toystore_op *file, uint32_t mode)
 {
-    if (!news_old(present_of(req), parent, key, file, reply_old, req))
+    if (!news_answer_old_entry(present_of(req), parent, key, file, reply_old, req))
         reply_fake(req, fake_node(mode));
 }
 
@@ -103,7 +103,7 @@ static void lookup_old(fuse_req_t req, fuse_ino_t parent, struct slice key,
 static void lookup_from(fuse_req_t req, const struct replay *replay, const struct news_step *step)
 {
     uint64_t to = replay_to(replay);
-    bool arrives = step->what == NEWS_MOVED && !is_fake(to);
+    bool arrives = step->what == NEWS_RENAMED && !is_fake(to);
     if (lookup_watched(req, &step->watched))
         return;
     if (arrives && (!S_ISDIR(step->mode) || !step->from.directory))
@@ -116,10 +116,11 @@ static void lookup_from(fuse_req_t req, const struct replay *replay, const struc
 static void lookup_to(fuse_req_t req, const struct news_step *step, fuse_ino_t parent,
                       const char *name)
 {
-    bool stays = step->what == NEWS_WRITTEN || step->what == NEWS_CHANGED;
+    bool stays = step->what == NEWS_WRITTEN || step->what == NEWS_ATTRIBUTES;
     if (stays && !is_fake(parent))
         ops_table.lookup(req, parent, name);
-    else if (stays && news_node(present_of(req), step->watched.node, true, reply_cached_entry, req))
+    else if (stays &&
+             news_answer_node(present_of(req), step->watched.node, true, reply_cached_entry, req))
         return;
     else if (!step->replaces)
         fuse_reply_err(req, ENOENT);
@@ -143,7 +144,7 @@ static void lookup_replayed(fuse_req_t req, struct replay *replay, fuse_ino_t pa
     size_t size = strlen(secret);
     const struct news_step *step = replay_step(replay);
     if (strncmp(name, secret, size) == 0) {
-        replay_proved(replay, parent);
+        replay_confirm_directory(replay, parent);
         if (replay_top(replay) == parent && strcmp(name + size, REPLAY_HIDDEN_SUFFIX) == 0)
             reply_fake(req, fake_node(S_IFDIR) | FAKE_HIDDEN);
         else
@@ -154,7 +155,8 @@ static void lookup_replayed(fuse_req_t req, struct replay *replay, fuse_ino_t pa
         lookup_to(req, step, parent, name);
     } else if (is_fake(parent)) {
         fuse_reply_err(req, ENOENT);
-    } else if (step || !news_way(present_of(req), parent, name, reply_cached_entry, req)) {
+    } else if (step ||
+               !news_answer_directory(present_of(req), parent, name, reply_cached_entry, req)) {
         ops_table.lookup(req, parent, name);
     }
 }
@@ -167,7 +169,7 @@ static void replay_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name
         lookup_replayed(req, replay, parent, name);
         return;
     }
-    notify_asked(ops->notify, (uint32_t)fuse_req_ctx(req)->pid);
+    notify_note_request(ops->notify, (uint32_t)fuse_req_ctx(req)->pid);
     ops_table.lookup(req, parent, name);
 }
 
@@ -225,7 +227,7 @@ static void replay_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     const struct replay *replay = replay_of(req);
     if (replay && replay_step(replay))
-        news_gone(present_of(req), parent, replay_step(replay)->from.key);
+        news_note_rmdir(present_of(req), parent, replay_step(replay)->from.key);
     if (!acknowledge_change(req))
         ops_table.rmdir(req, parent, name);
 }
@@ -236,7 +238,7 @@ static void replay_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name
     const struct replay *replay = replay_of(req);
     const struct news_step *step = replay ? replay_step(replay) : NULL;
     if (step && S_ISDIR(step->mode) && step->from.directory && step->to.directory)
-        news_moved(present_of(req), parent, step->from.key, new_parent, step->to.key);
+        news_note_rename(present_of(req), parent, step->from.key, new_parent, step->to.key);
     if (!acknowledge_change(req))
         ops_table.rename(req, parent, name, new_parent, new_name, flags);
 }
@@ -252,7 +254,7 @@ static void replay_getattr(fuse_req_t req, const struct replay *replay, fuse_ino
 {
     const struct news_step *step = replay_step(replay);
     if (!step || ino != step->watched.node ||
-        !news_node(present_of(req), ino, false, reply_cached_attr, req))
+        !news_answer_node(present_of(req), ino, false, reply_cached_attr, req))
         ops_table.getattr(req, ino, NULL);
 }
 
@@ -268,7 +270,7 @@ static void replay_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_i
         replay_getattr(req, replay_of(req), ino);
         return;
     }
-    notify_asked(ops->notify, (uint32_t)fuse_req_ctx(req)->pid);
+    notify_note_request(ops->notify, (uint32_t)fuse_req_ctx(req)->pid);
     ops_table.getattr(req, ino, file);
 }
 
@@ -301,7 +303,7 @@ static void replay_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
     fuse_reply_open(req, file);
 }
 
-struct fuse_lowlevel_ops untrue_table(void)
+struct fuse_lowlevel_ops replay_ops_table(void)
 {
     struct fuse_lowlevel_ops table = ops_table;
     table.lookup = replay_op_lookup;

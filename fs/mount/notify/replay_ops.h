@@ -1,11 +1,11 @@
 /* replay_ops: FUSE handlers for the calls of replay.c. They reply as if the call had made the
  * change that another mount has already made. All other threads get the normal handlers. */
-#ifndef TOYSTORE_FS_MOUNT_REPLAY_OPS_H
-#define TOYSTORE_FS_MOUNT_REPLAY_OPS_H
+#ifndef TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_OPS_H
+#define TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_OPS_H
 
 #include "mount/fuse/ops.h"
 
 /* Returns ops_table with these handlers in place of the normal ones. */
-struct fuse_lowlevel_ops untrue_table(void);
+struct fuse_lowlevel_ops replay_ops_table(void);
 
 #endif

@@ -1,6 +1,6 @@
 /* Reads from /proc the inotify and fanotify watches that one process has on this mount. */
-#ifndef TOYSTORE_FS_MOUNT_WATCH_LIST_H
-#define TOYSTORE_FS_MOUNT_WATCH_LIST_H
+#ifndef TOYSTORE_FS_MOUNT_NOTIFY_WATCH_LIST_H
+#define TOYSTORE_FS_MOUNT_NOTIFY_WATCH_LIST_H
 
 #include "changes/news.h"
 

@@ -52,9 +52,10 @@ struct thread_slot {
     uint64_t until_ns;
 };
 
-struct watchers {
-    struct watchers_config config;
-    struct thread_slot threads[THREAD_SLOTS]; /* a cache of process_of(), for watchers_asked() */
+struct watch_scan {
+    struct watch_scan_config config;
+    struct thread_slot
+        threads[THREAD_SLOTS]; /* a cache of process_of(), for watch_scan_note_request() */
     pthread_t thread;
     /* These belong to `thread`. */
     uint32_t *scanned; /* the pids of the last scan, ascending */
@@ -85,7 +86,7 @@ static int64_t wall_ns(void)
 /* ---- the table of processes; the mutex is held ---- */
 
 /* NULL if the table is full; the full scan then finds the watches later. */
-static struct process *process_get(struct watchers *watchers, uint32_t pid)
+static struct process *process_get(struct watch_scan *watchers, uint32_t pid)
 {
     struct slice key = slice_of(&pid, sizeof pid);
     struct process *process = map_get(&watchers->processes, key);
@@ -97,7 +98,7 @@ static struct process *process_get(struct watchers *watchers, uint32_t pid)
     return process;
 }
 
-static void process_free(struct watchers *watchers, struct process *process)
+static void process_free(struct watch_scan *watchers, struct process *process)
 {
     map_remove(&watchers->processes, slice_of(&process->pid, sizeof process->pid));
     free(process->list.watches);
@@ -105,7 +106,7 @@ static void process_free(struct watchers *watchers, struct process *process)
 }
 
 /* The processes that have ended, or else those that are due. The caller frees the array. */
-static struct process **processes_select(const struct watchers *watchers, bool ended,
+static struct process **processes_select(const struct watch_scan *watchers, bool ended,
                                          size_t *ret_count)
 {
     struct process **selected =
@@ -121,7 +122,7 @@ static struct process **processes_select(const struct watchers *watchers, bool e
     return selected;
 }
 
-static void wake_at(struct watchers *watchers, uint64_t *due_ns, uint64_t at_ns)
+static void wake_at(struct watch_scan *watchers, uint64_t *due_ns, uint64_t at_ns)
 {
     if (*due_ns != 0 && *due_ns <= at_ns)
         return;
@@ -129,7 +130,7 @@ static void wake_at(struct watchers *watchers, uint64_t *due_ns, uint64_t at_ns)
     pthread_cond_signal(&watchers->changed);
 }
 
-static void scan_plan(struct watchers *watchers, struct scan *scan, uint64_t at_ns,
+static void scan_plan(struct watch_scan *watchers, struct scan *scan, uint64_t at_ns,
                       int64_t since_ns)
 {
     if (scan->due_ns == 0 || since_ns < scan->since_ns)
@@ -137,7 +138,7 @@ static void scan_plan(struct watchers *watchers, struct scan *scan, uint64_t at_
     wake_at(watchers, &scan->due_ns, max_u64(at_ns, scan->not_before_ns));
 }
 
-bool watchers_asked(struct watchers *watchers, uint32_t thread)
+bool watch_scan_note_request(struct watch_scan *watchers, uint32_t thread)
 {
     uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
     struct thread_slot *slot = &watchers->threads[thread % THREAD_SLOTS];
@@ -163,14 +164,14 @@ bool watchers_asked(struct watchers *watchers, uint32_t thread)
 
 /* ---- inspecting; the mutex is held, but released while /proc is read ---- */
 
-static void note_difference(struct watchers *watchers, int64_t since_ns)
+static void note_difference(struct watch_scan *watchers, int64_t since_ns)
 {
     if (!watchers->differs || since_ns < watchers->differs_since_ns)
         watchers->differs_since_ns = since_ns;
     watchers->differs = true;
 }
 
-static void process_plan(struct watchers *watchers, struct process *process, bool differs,
+static void process_plan(struct watch_scan *watchers, struct process *process, bool differs,
                          uint64_t cost_ns)
 {
     uint64_t now_ns = process->inspected_ns,
@@ -188,7 +189,7 @@ static void process_plan(struct watchers *watchers, struct process *process, boo
 }
 
 /* May free the process. */
-static void process_inspect(struct watchers *watchers, struct process *process)
+static void process_inspect(struct watch_scan *watchers, struct process *process)
 {
     struct watch_list list = {0};
     uint64_t begun_cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
@@ -218,7 +219,7 @@ static void process_inspect(struct watchers *watchers, struct process *process)
     process_plan(watchers, process, differs, clock_ns(CLOCK_THREAD_CPUTIME_ID) - begun_cpu_ns);
 }
 
-static void inspect_due(struct watchers *watchers)
+static void inspect_due(struct watch_scan *watchers)
 {
     size_t count;
     struct process **due = processes_select(watchers, false, &count);
@@ -236,7 +237,7 @@ static int compare_pids(const void *a, const void *b)
 }
 
 /* The mutex is not held. */
-static void scan_process(struct watchers *watchers, uint32_t pid, int64_t since_ns)
+static void scan_process(struct watch_scan *watchers, uint32_t pid, int64_t since_ns)
 {
     struct watch_list list = {0};
     watch_list_read(&list, pid, watchers->config.device);
@@ -253,7 +254,7 @@ static void scan_process(struct watchers *watchers, uint32_t pid, int64_t since_
 }
 
 /* The mutex is not held. */
-static void scan_processes(struct watchers *watchers, bool full, int64_t since_ns)
+static void scan_processes(struct watch_scan *watchers, bool full, int64_t since_ns)
 {
     uint32_t *pids = NULL;
     size_t count = 0;
@@ -277,7 +278,7 @@ static void scan_processes(struct watchers *watchers, bool full, int64_t since_n
     watchers->scanned_count = count;
 }
 
-static void forget_ended(struct watchers *watchers)
+static void forget_ended(struct watch_scan *watchers)
 {
     size_t count;
     struct process **ended = processes_select(watchers, true, &count);
@@ -290,7 +291,7 @@ static void forget_ended(struct watchers *watchers)
 }
 
 /* Runs a scan. A full scan also finds inherited watches, so it replaces a planned scan for them. */
-static void scan_run(struct watchers *watchers, struct scan *scan)
+static void scan_run(struct watch_scan *watchers, struct scan *scan)
 {
     bool full = scan == &watchers->full;
     uint64_t begun_ns = clock_ns(CLOCK_MONOTONIC), begun_cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
@@ -314,7 +315,7 @@ static void scan_run(struct watchers *watchers, struct scan *scan)
 
 /* ---- the thread ---- */
 
-static void report(struct watchers *watchers)
+static void report(struct watch_scan *watchers)
 {
     size_t count = 0;
     MAP_EACH(entry, &watchers->processes)
@@ -340,7 +341,7 @@ static uint64_t or_never(uint64_t due_ns)
     return due_ns ? due_ns : UINT64_MAX;
 }
 
-static uint64_t next_inspection_ns(const struct watchers *watchers)
+static uint64_t next_inspection_ns(const struct watch_scan *watchers)
 {
     uint64_t due_ns = UINT64_MAX;
     MAP_EACH(entry, &watchers->processes)
@@ -348,7 +349,7 @@ static uint64_t next_inspection_ns(const struct watchers *watchers)
     return due_ns;
 }
 
-static void wait_until(struct watchers *watchers, uint64_t at_ns)
+static void wait_until(struct watch_scan *watchers, uint64_t at_ns)
 {
     struct timespec at = {.tv_sec = (time_t)(at_ns / 1000000000),
                           .tv_nsec = (long)(at_ns % 1000000000)};
@@ -360,7 +361,7 @@ static void wait_until(struct watchers *watchers, uint64_t at_ns)
 
 static void *thread_main(void *arg)
 {
-    struct watchers *watchers = arg;
+    struct watch_scan *watchers = arg;
     pthread_mutex_lock(&watchers->mutex);
     while (!watchers->ending) {
         uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), inspection_ns = next_inspection_ns(watchers);
@@ -380,9 +381,9 @@ static void *thread_main(void *arg)
     return NULL;
 }
 
-int watchers_new(const struct watchers_config *config, struct watchers **ret_watchers)
+int watch_scan_new(const struct watch_scan_config *config, struct watch_scan **ret_watchers)
 {
-    struct watchers *watchers = base_alloc(sizeof *watchers);
+    struct watch_scan *watchers = base_alloc(sizeof *watchers);
     pthread_condattr_t monotonic;
     watchers->config = *config;
     pthread_mutex_init(&watchers->mutex, NULL);
@@ -401,7 +402,7 @@ int watchers_new(const struct watchers_config *config, struct watchers **ret_wat
     return -error;
 }
 
-void watchers_free(struct watchers *watchers)
+void watch_scan_free(struct watch_scan *watchers)
 {
     pthread_mutex_lock(&watchers->mutex);
     watchers->ending = true;

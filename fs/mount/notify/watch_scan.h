@@ -1,14 +1,14 @@
 /* Finds the files and directories of the mount that local programs watch with inotify or fanotify.
  * FUSE does not report watches, so a thread reads them from /proc. */
-#ifndef TOYSTORE_FS_MOUNT_WATCH_SCAN_H
-#define TOYSTORE_FS_MOUNT_WATCH_SCAN_H
+#ifndef TOYSTORE_FS_MOUNT_NOTIFY_WATCH_SCAN_H
+#define TOYSTORE_FS_MOUNT_NOTIFY_WATCH_SCAN_H
 
 #include "mount/notify/watch_list.h"
 
-struct watchers;
+struct watch_scan;
 
 /* Both callbacks run on the thread of this module. */
-struct watchers_config {
+struct watch_scan_config {
     unsigned device; /* the minor device number of the mount */
     /* Reports all current watches after any change. New ones were added no earlier than `since_ns`
      * (wall clock). */
@@ -18,11 +18,11 @@ struct watchers_config {
     void *arg;
 };
 
-int watchers_new(const struct watchers_config *config, struct watchers **ret_watchers);
-void watchers_free(struct watchers *watchers); /* no callback runs after this */
+int watch_scan_new(const struct watch_scan_config *config, struct watch_scan **ret_watchers);
+void watch_scan_free(struct watch_scan *watchers); /* no callback runs after this */
 
 /* Notes that `thread` has looked up a file, as adding a watch does. Call it from one thread only,
  * before answering the request. Returns false if /proc does not show the caller. */
-bool watchers_asked(struct watchers *watchers, uint32_t thread);
+bool watch_scan_note_request(struct watch_scan *watchers, uint32_t thread);
 
 #endif

@@ -31,7 +31,7 @@ void raw_ask(struct core *core, const struct toystore_request *request,
              const struct session *session, ask_done_fn *done, uint64_t handle);
 
 /* GET_AT and LIST_AT of the logical time in op.sequence. The caller checks that it is kept. */
-void ask_past(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+void ask_snapshot(struct core *core, const struct toystore_request *request, ask_done_fn *done,
               uint64_t handle);
 
 /* Each file's pool, and what is under way when the core ends. */
@@ -39,8 +39,8 @@ void ask_puts_init(struct asks *asks);
 void ask_puts_free(struct asks *asks);
 void raw_init(struct asks *asks);
 void raw_free(struct asks *asks);
-void ask_past_init(struct asks *asks);
-void ask_past_free(struct asks *asks);
+void ask_snapshot_init(struct asks *asks);
+void ask_snapshot_free(struct asks *asks);
 void times_init(struct asks *asks);
 void times_free(struct asks *asks);
 

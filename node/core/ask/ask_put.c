@@ -125,7 +125,7 @@ static bool shows(const struct core *core, struct ask_put *put, struct record *r
                                .value = slice_public(request->value),
                                .extra = slice_public(request->extra)};
     if (request->change == TOYSTORE_SET_VALUE ||
-        (follows(request) && !memory_put_stood(core, &put->put, &put->arena, &base)))
+        (follows(request) && !key_cache_put_previous(core, &put->put, &put->arena, &base)))
         return false;
     if (put->knows)
         judged.attributes.flags |= TOYSTORE_FLAG_KNOWS;
@@ -147,8 +147,8 @@ static void tell_memory(struct core *core, struct ask_put *put)
         record_encode(&bytes, &record);
     bool still_absent = put->sure && put->absent && put->put.stood.size == 0;
     struct blob *encoded = bytes.size > 0 || still_absent ? buf_take(&bytes) : NULL;
-    memory_put_ends(core, &put->put, put->sure, encoded);
-    names_put_ends(core, put->put.listing, put->key, known && listing.plain ? &listing : NULL,
+    key_cache_put_end(core, &put->put, put->sure, encoded);
+    dir_cache_put_end(core, put->put.listing, put->key, known && listing.plain ? &listing : NULL,
                    put->request.condition == TOYSTORE_IF_ABSENT);
     blob_unref(&encoded);
 }
@@ -329,12 +329,12 @@ static struct toystore_attributes attributes_of(const struct core *core, struct 
 {
     struct toystore_attributes attributes = put->request.attributes;
     *ret_value = slice_public(put->request.value);
-    if (put->request.kind == TOYSTORE_DIRECTORY && !protocol_moves(core) &&
+    if (put->request.kind == TOYSTORE_DIRECTORY && !protocol_may_have_dir_renames(core) &&
         (attributes.flags & TOYSTORE_FLAG_PREFIX)) {
         attributes.flags &= ~(uint32_t)TOYSTORE_FLAG_PREFIX;
         *ret_value = slice_of(NULL, 0);
     }
-    put->knows = put->knows || (protocol_moves(core) && put->request.change == TOYSTORE_SET &&
+    put->knows = put->knows || (protocol_may_have_dir_renames(core) && put->request.change == TOYSTORE_SET &&
                                 put->request.kind == TOYSTORE_DIRECTORY);
     if (put->knows)
         attributes.flags |= TOYSTORE_FLAG_KNOWS;
@@ -414,7 +414,7 @@ static void ask_route(struct core *core, struct operation *operation)
 {
     struct ask_put *put = ask_of(operation);
     /* Asked for before directories moved: it could stay behind as a sibling at an old name. */
-    if (put->request.kind == TOYSTORE_DIRECTORY && protocol_moves(core))
+    if (put->request.kind == TOYSTORE_DIRECTORY && protocol_may_have_dir_renames(core))
         put->sloppy_may = false;
     if (!put->asks_only && (put->name.era.layout == 0 || is_outdated(core, put)))
         name_op(core, put);
@@ -630,7 +630,7 @@ void ask_put(struct core *core, const struct toystore_request *request,
     if (makes || key_has_prefix(put->key, KEY_LOCKS))
         session_stores(core, &put->name.id.session);
     put->put.touches = request->change == TOYSTORE_TOUCH;
-    memory_put_begins(core, &put->put, put->key,
+    key_cache_put_begin(core, &put->put, put->key,
                       put->foreign_op ? min_u64(core->sequence, put->name.id.sequence - 1)
                                       : core->sequence);
     ask_move(core, put, ASK_WAITING);

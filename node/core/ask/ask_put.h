@@ -28,7 +28,7 @@ struct ask_line {
 
 struct ask_put {
     struct operation op;
-    struct memory_put put; /* what this node answers from memory knows of it */
+    struct key_cache_put put; /* what this node answers from memory knows of it */
     bool sure;             /* it was done, once, or never will be: */
     bool absent;           /* nothing stood there whose times it could raise */
     struct list link;

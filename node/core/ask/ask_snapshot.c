@@ -10,7 +10,7 @@
 
 enum { PARALLEL_LOOKUPS_MAX = 64 }; /* entries of a page that are read concurrently */
 
-struct ask_past {
+struct ask_snapshot {
     pool_handle handle;
     ask_done_fn *done;
     uint64_t done_handle;
@@ -35,7 +35,7 @@ struct entry_lookup_op {
     struct toystore_request get; /* its key is in the arena of the page */
 };
 
-static void request_finish(struct core *core, struct ask_past *past,
+static void request_finish(struct core *core, struct ask_snapshot *past,
                            const struct toystore_result *result)
 {
     past->done(core, past->done_handle, result);
@@ -43,16 +43,16 @@ static void request_finish(struct core *core, struct ask_past *past,
     pool_delete(&core->asks->pasts, past->handle);
 }
 
-static unsigned left_ms(const struct core *core, const struct ask_past *past)
+static unsigned left_ms(const struct core *core, const struct ask_snapshot *past)
 {
     return until_ms(core, past->deadline_us, GET_DEADLINE_MS);
 }
 
-static struct ask_past *request_new(struct core *core, const struct toystore_request *request,
-                                    ask_done_fn *done, uint64_t handle)
+static struct ask_snapshot *request_new(struct core *core, const struct toystore_request *request,
+                                        ask_done_fn *done, uint64_t handle)
 {
     pool_handle own;
-    struct ask_past *past = pool_new(&core->asks->pasts, &own);
+    struct ask_snapshot *past = pool_new(&core->asks->pasts, &own);
     if (past == NULL) {
         ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
         return NULL;
@@ -77,7 +77,7 @@ static bool is_intent(const struct toystore_result *result)
            (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING);
 }
 
-static void fail_unreadable_intent(struct core *core, struct ask_past *past,
+static void fail_unreadable_intent(struct core *core, struct ask_snapshot *past,
                                    enum toystore_status status)
 {
     request_finish(core, past,
@@ -85,7 +85,7 @@ static void fail_unreadable_intent(struct core *core, struct ask_past *past,
                        .status = status, .message = "a rename that was under way cannot be read"});
 }
 
-static void finish_with_intent(struct core *core, struct ask_past *past, bool decided)
+static void finish_with_intent(struct core *core, struct ask_snapshot *past, bool decided)
 {
     struct standing standing;
     struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
@@ -109,7 +109,7 @@ static void finish_with_intent(struct core *core, struct ask_past *past, bool de
 static void intent_on_other_end(struct core *core, uint64_t handle,
                                 const struct toystore_result *result)
 {
-    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
     struct op_id claim = op_from_public(past->version.op);
     struct moving other;
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
@@ -121,7 +121,8 @@ static void intent_on_other_end(struct core *core, uint64_t handle,
                                other.state == MOVING_DONE && op_id_equal(&other.claim, &claim));
 }
 
-static void resolve_intent(struct core *core, struct ask_past *past, struct toystore_version mark)
+static void resolve_intent(struct core *core, struct ask_snapshot *past,
+                           struct toystore_version mark)
 {
     past->version = mark;
     if (!moving_decode(arena_copy(&past->arena, slice_public(mark.value)), &past->mark)) {
@@ -137,7 +138,7 @@ static void resolve_intent(struct core *core, struct ask_past *past, struct toys
                                    .op = past->request.op,
                                    .strict = 1,
                                    .deadline_ms = left_ms(core, past)};
-    struct ask_past *other = request_new(core, &get, intent_on_other_end, past->handle);
+    struct ask_snapshot *other = request_new(core, &get, intent_on_other_end, past->handle);
     if (other == NULL)
         return;
     other->returns_intent = true;
@@ -146,7 +147,7 @@ static void resolve_intent(struct core *core, struct ask_past *past, struct toys
 
 /* ---- one key ---- */
 
-static void key_finish(struct core *core, struct ask_past *past,
+static void key_finish(struct core *core, struct ask_snapshot *past,
                        const struct toystore_result *result)
 {
     if (is_intent(result) && !past->returns_intent)
@@ -158,7 +159,7 @@ static void key_finish(struct core *core, struct ask_past *past,
 static void key_on_copy_fetched(struct core *core, uint64_t handle,
                                 const struct toystore_result *result)
 {
-    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
     struct toystore_result found = *result;
     if (result->status == TOYSTORE_OK && result->version_count > 0) {
         past->version.value = result->versions[0].value;
@@ -174,7 +175,7 @@ static void key_on_copy_fetched(struct core *core, uint64_t handle,
 
 static void key_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
-    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
     if (result->status != TOYSTORE_OK || !result->more) {
         key_finish(core, past, result);
         return;
@@ -182,7 +183,7 @@ static void key_on_get(struct core *core, uint64_t handle, const struct toystore
     char text[PART_KEY_SIZE_MAX];
     past->version = result->versions[0];
     struct op_id op = op_from_public(past->version.op);
-    struct op_id name = past_copy_name(&op, slice_public(past->version.value));
+    struct op_id name = old_version_copy_name(&op, slice_public(past->version.value));
     struct toystore_request fetch = {.type = TOYSTORE_FETCH,
                                      .key = key_part(text, KEY_CHUNKS, &op, &name),
                                      .deadline_ms = left_ms(core, past)};
@@ -191,9 +192,9 @@ static void key_on_get(struct core *core, uint64_t handle, const struct toystore
 
 /* ---- a directory ---- */
 
-static void list_page(struct core *core, struct ask_past *past);
+static void list_page(struct core *core, struct ask_snapshot *past);
 
-static void page_finish(struct core *core, struct ask_past *past)
+static void page_finish(struct core *core, struct ask_snapshot *past)
 {
     size_t kept = 0;
     for (size_t i = 0; i < past->count; i++)
@@ -214,15 +215,15 @@ static void page_finish(struct core *core, struct ask_past *past)
                                              .more = past->more});
 }
 
-static void start_lookups(struct core *core, struct ask_past *past);
+static void start_lookups(struct core *core, struct ask_snapshot *past);
 
 static void entry_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     const struct entry_lookup_op *lookup = pool_get(&core->asks->past_looks, handle);
-    struct ask_past *past = pool_get(&core->asks->pasts, lookup->past);
+    struct ask_snapshot *past = pool_get(&core->asks->pasts, lookup->past);
     struct toystore_entry *entry = &past->entries[lookup->index];
     if (is_intent(result)) {
-        ask_past(core, &lookup->get, entry_on_get, handle);
+        ask_snapshot(core, &lookup->get, entry_on_get, handle);
         return;
     }
     pool_delete(&core->asks->past_looks, handle);
@@ -239,7 +240,7 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
 }
 
 /* False: there are too many under way. */
-static bool entry_lookup(struct core *core, struct ask_past *past, size_t index)
+static bool entry_lookup(struct core *core, struct ask_snapshot *past, size_t index)
 {
     pool_handle own;
     struct entry_lookup_op *lookup = pool_new(&core->asks->past_looks, &own);
@@ -265,7 +266,7 @@ static bool entry_lookup(struct core *core, struct ask_past *past, size_t index)
     return true;
 }
 
-static void start_lookups(struct core *core, struct ask_past *past)
+static void start_lookups(struct core *core, struct ask_snapshot *past)
 {
     while (past->at < past->count && past->pending < PARALLEL_LOOKUPS_MAX &&
            past->status == TOYSTORE_OK)
@@ -277,7 +278,7 @@ static void start_lookups(struct core *core, struct ask_past *past)
 
 static void page_on_listed(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
-    struct ask_past *past = pool_get(&core->asks->pasts, handle);
+    struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
     past->status = result->status;
     past->more = result->more;
     past->count = result->entry_count;
@@ -291,7 +292,7 @@ static void page_on_listed(struct core *core, uint64_t handle, const struct toys
     start_lookups(core, past);
 }
 
-static void list_page(struct core *core, struct ask_past *past)
+static void list_page(struct core *core, struct ask_snapshot *past)
 {
     past->request.deadline_ms = left_ms(core, past);
     coord_list(core, &past->request, page_on_listed, past->handle);
@@ -299,10 +300,10 @@ static void list_page(struct core *core, struct ask_past *past)
 
 /* ---- entry point ---- */
 
-void ask_past(struct core *core, const struct toystore_request *request, ask_done_fn *done,
-              uint64_t handle)
+void ask_snapshot(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+                  uint64_t handle)
 {
-    struct ask_past *past = request_new(core, request, done, handle);
+    struct ask_snapshot *past = request_new(core, request, done, handle);
     if (past == NULL)
         return;
     if (request->type == TOYSTORE_LIST_AT)
@@ -311,15 +312,15 @@ void ask_past(struct core *core, const struct toystore_request *request, ask_don
         coord_get(core, &past->request, key_on_get, past->handle);
 }
 
-void ask_past_init(struct asks *asks)
+void ask_snapshot_init(struct asks *asks)
 {
-    pool_init(&asks->pasts, sizeof(struct ask_past), COORD_OPS_MAX);
+    pool_init(&asks->pasts, sizeof(struct ask_snapshot), COORD_OPS_MAX);
     pool_init(&asks->past_looks, sizeof(struct entry_lookup_op), COORD_OPS_MAX);
 }
 
-void ask_past_free(struct asks *asks)
+void ask_snapshot_free(struct asks *asks)
 {
-    struct ask_past *past;
+    struct ask_snapshot *past;
     POOL_EACH(past, &asks->pasts)
     arena_free(&past->arena);
     pool_free(&asks->pasts);

@@ -211,7 +211,7 @@ static bool is_allowed(const struct rpc_request *request, struct slice key)
 {
     bool writes =
         request->method != METHOD_COORDINATE_GET && request->method != METHOD_COORDINATE_LIST;
-    return request->right == NULL || right_allows(request->right, writes, key);
+    return request->right == NULL || access_scope_allows(request->right, writes, key);
 }
 
 void client_handle(struct core *core, const struct rpc_request *request)
@@ -256,7 +256,7 @@ struct asks *asks_new(void)
     struct asks *asks = base_alloc(sizeof *asks);
     ask_puts_init(asks);
     raw_init(asks);
-    ask_past_init(asks);
+    ask_snapshot_init(asks);
     times_init(asks);
     pool_init(&asks->clients, sizeof(struct client), CALLS_MAX);
     return asks;
@@ -268,7 +268,7 @@ void asks_free(struct asks *asks)
         return;
     ask_puts_free(asks);
     raw_free(asks);
-    ask_past_free(asks);
+    ask_snapshot_free(asks);
     times_free(asks);
     pool_free(&asks->clients);
     free(asks);

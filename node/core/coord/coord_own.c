@@ -88,7 +88,7 @@ static void look_for_some(struct core *core, struct timer *timer)
         struct own_key *key = container_of(coord->own_order.next, struct own_key, link);
         list_remove(&key->link);
         list_push_back(&coord->own_order, &key->link);
-        if (!quorum_in_reach(core, own_name(key)))
+        if (!quorum_is_reachable(core, own_name(key)))
             continue; /* it cannot be settled: a get that must fail would only cost */
         coord_get_repair(core, own_name(key));
         gets++;
@@ -240,7 +240,7 @@ static void given_check(struct core *core, struct coord_get *get)
     const struct electorate *electorate = &get->call.tally.electorate;
     if (electorate_has(electorate, get->call.good, QUORUM_SHOW))
         get_move(core, get, GET_ASK);
-    else if (!electorate_can(electorate, get->call.good, quorum_open(&get->call), QUORUM_SHOW))
+    else if (!electorate_can(electorate, get->call.good, quorum_pending(&get->call), QUORUM_SHOW))
         get_no_quorum(core, get);
 }
 
@@ -248,7 +248,7 @@ static void on_given(struct core *core, uint64_t handle, uint64_t index,
                      const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_get *get = quorum_heard(core, &core->coord->gets, handle, index, answer, &reply);
+    struct coord_get *get = quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
     if (!get)
         return;
     if (reply.status == TOYSTORE_TOO_LATE) { /* it had been delivered before it was collected */
@@ -266,14 +266,14 @@ void get_own(struct core *core, struct operation *operation)
     const struct own_put *put = unshown(core, get);
     timer_cancel(core, &call->timer);
     get->own = put->op.id;
-    quorum_question(call, METHOD_HINT_PUT,
+    quorum_begin_request(call, METHOD_HINT_PUT,
                     RPC_PARAMS(hint_put_request, {.view = call->view,
                                                   .key = call->key,
                                                   .record = blob_slice(put->record),
                                                   .op = put->op}),
                     on_given);
     call->asked = call->good = showing(get, &put->op.id);
-    quorum_ask(core, call, electorate_all(&call->tally.electorate));
+    quorum_send(core, call, electorate_all(&call->tally.electorate));
     given_check(core, get);
 }
 

@@ -46,7 +46,7 @@ struct coord {
 void result_versions(struct arena *arena, const struct record *record,
                      struct toystore_result *result);
 /* What was to be seen at that time; `more`: its value and extra are in a copy. */
-void result_at(struct arena *arena, const struct past_rules *rules, const struct record *record,
+void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result);
 /* A tombstone that carries words of its own (where its file went): shown beside NOT_FOUND. */
 void result_tombstone(struct arena *arena, const struct record *record,
@@ -115,7 +115,7 @@ void coord_sloppy(struct core *core, const struct toystore_request *request,
 /* ---- coord_old_versions.c ---- */
 
 /* What is kept now, as far as this node knows; without copies. */
-void past_rules_of(const struct core *core, struct past_rules *ret);
+void past_rules_of(const struct core *core, struct old_version_rules *ret);
 
 /* At an owner: reads all owners and stores the merge where it is missing; nobody waits. */
 void coord_get_repair(struct core *core, struct slice key);

@@ -29,14 +29,14 @@ void result_versions(struct arena *arena, const struct record *record,
     result->version_count = visible.count;
 }
 
-void result_at(struct arena *arena, const struct past_rules *rules, const struct record *record,
+void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result)
 {
     const struct version *version = NULL;
-    enum past_sight sight = past_at(arena, rules, record, at_us, &version);
-    if (sight == PAST_NOTHING || sight == PAST_UNKNOWN) {
-        result->status = sight == PAST_NOTHING ? TOYSTORE_NOT_FOUND : TOYSTORE_IO;
-        result->message = sight == PAST_NOTHING ? "" : "the snapshot has lost this version";
+    enum old_version_result sight = old_version_at(arena, rules, record, at_us, &version);
+    if (sight == OLD_VERSION_ABSENT || sight == OLD_VERSION_LOST) {
+        result->status = sight == OLD_VERSION_ABSENT ? TOYSTORE_NOT_FOUND : TOYSTORE_IO;
+        result->message = sight == OLD_VERSION_ABSENT ? "" : "the snapshot has lost this version";
         return;
     }
     struct toystore_version *shown = arena_alloc(arena, sizeof *shown);
@@ -45,7 +45,7 @@ void result_at(struct arena *arena, const struct past_rules *rules, const struct
     result->op = shown->op;
     result->versions = shown;
     result->version_count = 1;
-    result->more = sight == PAST_COPIED;
+    result->more = sight == OLD_VERSION_COPIED;
 }
 
 void result_tombstone(struct arena *arena, const struct record *record,

@@ -34,8 +34,9 @@ void *quorum_new(struct core *core, struct pool *pool, const struct quorum_kind 
     return call;
 }
 
-void *quorum_asked(struct core *core, struct pool *pool, const struct quorum_kind *kind,
-                   const struct toystore_request *request, ask_done_fn *done, uint64_t handle)
+void *quorum_new_for_request(struct core *core, struct pool *pool, const struct quorum_kind *kind,
+                             const struct toystore_request *request, ask_done_fn *done,
+                             uint64_t handle)
 {
     struct quorum_call *call =
         quorum_new(core, pool, kind, slice_public(request->key), request->deadline_ms);
@@ -99,8 +100,8 @@ void quorum_begin(struct core *core, struct quorum_call *call)
     view_electorate_key(core, call->key, 0, call->r, &call->tally.electorate);
 }
 
-void quorum_question(struct quorum_call *call, enum wire_method method, struct blob *params,
-                     rpc_done_fn *answered)
+void quorum_begin_request(struct quorum_call *call, enum wire_method method, struct blob *params,
+                          rpc_done_fn *answered)
 {
     blob_unref(&call->params);
     call->question++;
@@ -110,8 +111,8 @@ void quorum_question(struct quorum_call *call, enum wire_method method, struct b
     call->asked = call->good = call->failed = 0;
 }
 
-void quorum_ask_one(struct core *core, struct quorum_call *call, unsigned member,
-                    struct blob *params)
+void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
+                     struct blob *params)
 {
     unsigned timeout_ms =
         call->durable ? until_ms(core, call->deadline_us, SYNC_TIMEOUT_MS) : REPLICA_TIMEOUT_MS;
@@ -120,16 +121,16 @@ void quorum_ask_one(struct core *core, struct quorum_call *call, unsigned member
              call->answered, call->op.handle, (uint64_t)call->question << 8 | member);
 }
 
-void quorum_ask(struct core *core, struct quorum_call *call, uint32_t members)
+void quorum_send(struct core *core, struct quorum_call *call, uint32_t members)
 {
     for (members &= ~call->asked; members; members &= members - 1)
-        quorum_ask_one(core, call, (unsigned)__builtin_ctz(members), blob_ref(call->params));
+        quorum_send_one(core, call, (unsigned)__builtin_ctz(members), blob_ref(call->params));
 }
 
-unsigned quorum_patience_ms(const struct core *core, const struct quorum_call *call)
+unsigned quorum_expected_latency_ms(const struct core *core, const struct quorum_call *call)
 {
     uint64_t most = 0;
-    for (uint32_t left = quorum_open(call); left != 0; left &= left - 1) {
+    for (uint32_t left = quorum_pending(call); left != 0; left &= left - 1) {
         node_id id = call->tally.electorate.members[__builtin_ctz(left)];
         most = max_u64(most, max_u64(rpc_p95_ms(core, id), members_distance_us(core, id) / 1000));
     }
@@ -154,7 +155,7 @@ static void wait_on_timer(struct core *core, struct timer *timer)
                      electorate_reachable(core, call->partition, &call->tally.electorate);
     call->asked &= ~again;
     call->failed &= ~again;
-    quorum_ask(core, call, again);
+    quorum_send(core, call, again);
     quorum_wait(core, call);
 }
 
@@ -166,8 +167,8 @@ void quorum_wait(struct core *core, struct quorum_call *call)
     timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, wait_on_timer);
 }
 
-void quorum_tell(struct core *core, const struct quorum_call *call, uint32_t members,
-                 enum wire_method method, struct blob *params)
+void quorum_notify(struct core *core, const struct quorum_call *call, uint32_t members,
+                   enum wire_method method, struct blob *params)
 {
     for (; members; members &= members - 1)
         rpc_call(core, call->tally.electorate.members[__builtin_ctz(members)], method,
@@ -219,7 +220,7 @@ uint32_t electorate_nearest(const struct core *core, const struct electorate *el
     return nearest;
 }
 
-bool quorum_in_reach(const struct core *core, struct slice key)
+bool quorum_is_reachable(const struct core *core, struct slice key)
 {
     struct electorate electorate;
     view_electorate_key(core, key, 0, 0, &electorate);
@@ -256,8 +257,8 @@ static bool may_adopt_view(const struct operation *operation)
     return operation->table->states[operation->state].next & 1u << QUORUM_STALE;
 }
 
-void *quorum_heard(struct core *core, struct pool *pool, uint64_t handle, uint64_t index,
-                   const struct rpc_answer *answer, struct replica_reply *ret_reply)
+void *quorum_on_reply(struct core *core, struct pool *pool, uint64_t handle, uint64_t index,
+                      const struct rpc_answer *answer, struct replica_reply *ret_reply)
 {
     struct quorum_call *call = pool_get(pool, handle);
     if (!call || index >> 8 != call->question)
@@ -295,21 +296,21 @@ static void again(struct core *core, struct timer *timer)
 void quorum_pause(struct core *core, struct operation *operation)
 {
     struct quorum_call *call = call_of(operation);
-    quorum_close(call);
+    quorum_end_request(call);
     timer_set_after_ms(core, &call->timer, COORD_PAUSE_MS, again);
 }
 
 void quorum_stale(struct core *core, struct operation *operation)
 {
     struct quorum_call *call = call_of(operation);
-    quorum_close(call);
+    quorum_end_request(call);
     timer_cancel(core, &call->timer);
     view_adopt(core, call->partition, &call->newer, call->newer_from,
                until_ms(core, call->deadline_us, REPLICA_TIMEOUT_MS), call->kind->view_taken,
                call->op.handle);
 }
 
-void quorum_view_taken(struct core *core, struct quorum_call *call)
+void quorum_on_view_adopted(struct core *core, struct quorum_call *call)
 {
     if (call && call->op.state == QUORUM_STALE)
         operation_move(core, &call->op, QUORUM_ASK);

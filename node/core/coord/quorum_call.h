@@ -28,7 +28,7 @@ struct quorum_kind {
     const struct operation_table *table;
     unsigned deadline_ms; /* default deadline */
     void (*late)(struct core *core, struct timer *deadline);
-    view_done_fn *view_taken; /* finds the operation and calls quorum_view_taken() */
+    view_done_fn *view_taken; /* finds the operation and calls quorum_on_view_adopted() */
 };
 
 /* The first member of each operation's struct. */
@@ -36,7 +36,7 @@ struct quorum_call {
     struct operation op;
     const struct quorum_kind *kind;
     struct pool *pool; /* contains this operation */
-    ask_done_fn *done; /* set by quorum_asked(); NULL if no caller waits */
+    ask_done_fn *done; /* set by quorum_new_for_request(); NULL if no caller waits */
     uint64_t done_handle;
     struct blob *key_bytes;
     struct slice key;
@@ -67,8 +67,9 @@ void *quorum_new(struct core *core, struct pool *pool, const struct quorum_kind 
                  struct slice key, unsigned deadline_ms);
 /* Like quorum_new(), for a local request whose `done` is called exactly once. If the pool is full,
  * returns NULL and `done` gets BUSY. */
-void *quorum_asked(struct core *core, struct pool *pool, const struct quorum_kind *kind,
-                   const struct toystore_request *request, ask_done_fn *done, uint64_t handle);
+void *quorum_new_for_request(struct core *core, struct pool *pool, const struct quorum_kind *kind,
+                             const struct toystore_request *request, ask_done_fn *done,
+                             uint64_t handle);
 void quorum_answer(struct core *core, struct quorum_call *call, struct toystore_result *result);
 /* Frees an operation without answering, such as one that was never started. */
 void quorum_free(struct core *core, struct quorum_call *call);
@@ -78,33 +79,33 @@ void quorum_free_all(struct pool *pool);
 /* Begins an attempt under the current view, with an empty tally. */
 void quorum_begin(struct core *core, struct quorum_call *call);
 /* Begins a request, without sending it yet. Takes the reference of `params`. */
-void quorum_question(struct quorum_call *call, enum wire_method method, struct blob *params,
-                     rpc_done_fn *answered);
+void quorum_begin_request(struct quorum_call *call, enum wire_method method, struct blob *params,
+                          rpc_done_fn *answered);
 /* Ends the current request, so that further replies to it are dropped. */
-static inline void quorum_close(struct quorum_call *call)
+static inline void quorum_end_request(struct quorum_call *call)
 {
     call->question++;
 }
 /* Sends the current request to those of `members` that have not been sent it. */
-void quorum_ask(struct core *core, struct quorum_call *call, uint32_t members);
+void quorum_send(struct core *core, struct quorum_call *call, uint32_t members);
 /* Sends the current request to one member, with its own `params`. Takes their reference. */
-void quorum_ask_one(struct core *core, struct quorum_call *call, unsigned member,
-                    struct blob *params);
+void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
+                     struct blob *params);
 /* Returns how long to wait for the pending members: the largest of their 95th-percentile latencies
  * and round-trip times. */
-unsigned quorum_patience_ms(const struct core *core, const struct quorum_call *call);
+unsigned quorum_expected_latency_ms(const struct core *core, const struct quorum_call *call);
 /* Call this when some replicas have failed or were unreachable, but the pending ones suffice. Those
  * may take long to sync, so a durable request is also resent to the others once they are
  * reachable. */
 void quorum_wait(struct core *core, struct quorum_call *call);
 /* Sends a message to `members` and ignores their replies. Takes the reference of `params`. */
-void quorum_tell(struct core *core, const struct quorum_call *call, uint32_t members,
-                 enum wire_method method, struct blob *params);
+void quorum_notify(struct core *core, const struct quorum_call *call, uint32_t members,
+                   enum wire_method method, struct blob *params);
 /* Decodes a reply in an rpc_done_fn, counts it as good or failed, and returns the operation. The
  * reply to a Transfer of one record is decoded as that record's result. Returns NULL if the reply
  * is late, or was STALE and has ended the attempt. */
-void *quorum_heard(struct core *core, struct pool *pool, uint64_t handle, uint64_t index,
-                   const struct rpc_answer *answer, struct replica_reply *ret_reply);
+void *quorum_on_reply(struct core *core, struct pool *pool, uint64_t handle, uint64_t index,
+                      const struct rpc_answer *answer, struct replica_reply *ret_reply);
 static inline unsigned quorum_member(uint64_t index)
 {
     return index & 0xff;
@@ -112,7 +113,7 @@ static inline unsigned quorum_member(uint64_t index)
 /* Counts a reply as failed whose status was OK but whose content cannot be decoded. */
 void quorum_unreadable(struct quorum_call *call, uint64_t index);
 /* Returns the members whose replies are pending. */
-static inline uint32_t quorum_open(const struct quorum_call *call)
+static inline uint32_t quorum_pending(const struct quorum_call *call)
 {
     return call->asked & ~call->good & ~call->failed;
 }
@@ -130,12 +131,12 @@ uint32_t electorate_reachable(const struct core *core, uint32_t partition,
 uint32_t electorate_nearest(const struct core *core, const struct electorate *electorate,
                             uint32_t mask);
 /* Whether a majority of the key's replicas is reachable now. */
-bool quorum_in_reach(const struct core *core, struct slice key);
+bool quorum_is_reachable(const struct core *core, struct slice key);
 
 /* Entry functions of PAUSE, STALE and DONE. */
 void quorum_pause(struct core *core, struct operation *operation);
 void quorum_stale(struct core *core, struct operation *operation);
 void quorum_end(struct core *core, struct operation *operation);
-void quorum_view_taken(struct core *core, struct quorum_call *call); /* NULL if it has ended */
+void quorum_on_view_adopted(struct core *core, struct quorum_call *call); /* NULL if it has ended */
 
 #endif

@@ -41,7 +41,7 @@ struct entry {
 struct directory {
     struct list link; /* in names->order, the oldest first */
     struct slice key; /* owned */
-    struct memory_ask ask;
+    struct key_cache_request ask;
     struct op_id asker;
     uint64_t listing;
     uint64_t from, upto; /* all entries with cookies in [from, upto) are cached */
@@ -62,7 +62,7 @@ struct counter {
     bool is_large; /* it has more than one page of entries */
 };
 
-struct names {
+struct dir_cache {
     struct map directories; /* key -> struct directory */
     struct list order;
     size_t entries;    /* over all directories */
@@ -71,14 +71,14 @@ struct names {
     struct timer expire;
 };
 
-struct names *names_new(void)
+struct dir_cache *dir_cache_new(void)
 {
-    struct names *names = base_alloc(sizeof *names);
+    struct dir_cache *names = base_alloc(sizeof *names);
     list_init(&names->order);
     return names;
 }
 
-static void directory_free(struct names *names, struct directory *directory)
+static void directory_free(struct dir_cache *names, struct directory *directory)
 {
     names->entries -= directory->entries.count;
     list_remove(&directory->link);
@@ -89,7 +89,7 @@ static void directory_free(struct names *names, struct directory *directory)
     free(directory);
 }
 
-void names_free(struct names *names)
+void dir_cache_free(struct dir_cache *names)
 {
     LIST_EACH(link, &names->order)
     directory_free(names, container_of(link, struct directory, link));
@@ -100,12 +100,12 @@ void names_free(struct names *names)
 /* Evicts expired directories, and the oldest ones while the cache exceeds its limits. */
 static void evict_old(const struct core *core)
 {
-    struct names *names = core->names;
+    struct dir_cache *names = core->names;
     LIST_EACH(link, &names->order)
     {
         struct directory *oldest = container_of(link, struct directory, link);
         if (names->directories.count <= DIRECTORIES_MAX && names->entries <= TOTAL_ENTRIES_MAX &&
-            memory_holds(core, &oldest->ask))
+            key_cache_lease_valid(core, &oldest->ask))
             return;
         directory_free(names, oldest);
     }
@@ -125,11 +125,12 @@ static const struct directory *leased_directory(const struct core *core, struct 
 {
     const struct directory *directory =
         key.size > 0 ? map_get(&core->names->directories, key_parent(key)) : NULL;
-    bool holds = directory != NULL && directory->granted && memory_holds(core, &directory->ask);
+    bool holds =
+        directory != NULL && directory->granted && key_cache_lease_valid(core, &directory->ask);
     return holds ? directory : NULL;
 }
 
-bool names_holds(const struct core *core, struct slice key)
+bool dir_cache_has_lease(const struct core *core, struct slice key)
 {
     return leased_directory(core, key) != NULL;
 }
@@ -140,14 +141,14 @@ static bool covers(const struct directory *directory, struct slice key)
     return cookie >= directory->from && cookie < directory->upto;
 }
 
-bool names_lack(const struct core *core, struct slice key)
+bool dir_cache_is_absent(const struct core *core, struct slice key)
 {
     const struct directory *directory = leased_directory(core, key);
     return directory != NULL && covers(directory, key) &&
            map_get(&directory->entries, key_name(key)) == NULL;
 }
 
-bool names_show(const struct core *core, struct slice key, struct listing *ret)
+bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret)
 {
     const struct directory *directory = leased_directory(core, key);
     const struct entry *entry =
@@ -166,12 +167,12 @@ static int compare_listed(const void *left, const void *right)
     return slice_compare(a->name, b->name);
 }
 
-struct listing *names_list(const struct core *core, struct slice directory, uint64_t after,
-                           size_t max, size_t *ret_count)
+struct listing *dir_cache_list(const struct core *core, struct slice directory, uint64_t after,
+                               size_t max, size_t *ret_count)
 {
     const struct directory *known = map_get(&core->names->directories, directory);
     size_t count = 0;
-    if (known == NULL || !known->granted || !memory_holds(core, &known->ask) ||
+    if (known == NULL || !known->granted || !key_cache_lease_valid(core, &known->ask) ||
         known->from > after + 1 || known->upto < UINT64_MAX)
         return NULL;
     struct listing *entries =
@@ -205,7 +206,7 @@ static struct counter *counter_of(const struct core *core, struct slice director
     return &core->names->counters[hash64(directory) % COUNTERS];
 }
 
-void names_asked(struct core *core, struct slice key, bool known)
+void dir_cache_count_lookup(struct core *core, struct slice key, bool known)
 {
     struct counter *counter = counter_of(core, key_parent(key));
     uint64_t terms = (core->now_us - counter->since_us) / (LEASE_TERM_MS * 1000);
@@ -228,7 +229,7 @@ static size_t prefetch_budget(const struct counter *counter)
     return entries >= read + max_size(ENTRIES_MIN, read / 2) ? entries - read : 0;
 }
 
-size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_after)
+size_t dir_cache_prefetch_size(const struct core *core, struct slice key, uint64_t *ret_after)
 {
     const struct counter *counter = counter_of(core, key_parent(key));
     const struct directory *known = map_get(&core->names->directories, key_parent(key));
@@ -238,7 +239,7 @@ size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_aft
      */
     if (core->config.read_quorum_given)
         return 0;
-    if (known != NULL && memory_holds(core, &known->ask)) {
+    if (known != NULL && key_cache_lease_valid(core, &known->ask)) {
         if (known->reading || covers(known, key))
             return 0;
         *ret_after = cookie >= known->upto ? known->upto - 1 : 0;
@@ -264,8 +265,8 @@ static struct entry *entry_get(const struct core *core, struct directory *direct
 
 static uint64_t listing_begin(struct core *core, struct slice key, uint64_t after)
 {
-    struct names *names = core->names;
-    struct names_key all;
+    struct dir_cache *names = core->names;
+    struct dir_lease_key all;
     struct directory *old = map_get(&names->directories, key);
     if (old != NULL)
         directory_free(names, old);
@@ -276,28 +277,28 @@ static uint64_t listing_begin(struct core *core, struct slice key, uint64_t afte
     directory->key = slice_of(bytes, key.size);
     directory->reading = true;
     directory->from = directory->upto = after > 0 ? after + 1 : 0;
-    directory->asker = (struct op_id){core->session, memory_sure_after(core)};
-    memory_ask(core, names_key(&all, key), &directory->ask);
+    directory->asker = (struct op_id){core->session, key_cache_resolved_after(core)};
+    key_cache_request(core, dir_lease_key(&all, key), &directory->ask);
     if (names->directories.count == 0)
         timer_set_after_ms(core, &names->expire, EXPIRE_INTERVAL_MS, expire);
     map_put(&names->directories, key, directory);
     list_push_back(&names->order, &directory->link);
-    LIST_EACH(link, memory_puts(core))
+    LIST_EACH(link, key_cache_puts(core))
     {
-        struct slice put = container_of(link, struct memory_put, link)->key;
+        struct slice put = container_of(link, struct key_cache_put, link)->key;
         if (put.size > 0 && slice_equal(key_parent(put), key))
             entry_get(core, directory, key_name(put))->put = true;
     }
     return directory->listing = ++names->listings;
 }
 
-uint64_t names_page(struct core *core, struct slice directory, uint64_t after)
+uint64_t dir_cache_page_begin(struct core *core, struct slice directory, uint64_t after)
 {
-    if (key_is_internal(directory) || !memory_asks(core, directory) ||
+    if (key_is_internal(directory) || !key_cache_may_lease(core, directory) ||
         core->now_us < counter_of(core, directory)->backoff_until_us)
         return 0;
     struct directory *known = map_get(&core->names->directories, directory);
-    bool holds = known != NULL && memory_holds(core, &known->ask);
+    bool holds = known != NULL && key_cache_lease_valid(core, &known->ask);
     if (after == 0 || !holds || after + 1 < known->from || after + 1 > known->upto)
         return listing_begin(core, directory, after);
     if (known->reading)
@@ -313,7 +314,7 @@ static struct directory *listing_find(const struct core *core, uint64_t listing,
     return directory != NULL && directory->listing == listing ? directory : NULL;
 }
 
-struct op_id names_asker(const struct core *core, uint64_t listing, struct slice directory)
+struct op_id dir_cache_requester(const struct core *core, uint64_t listing, struct slice directory)
 {
     const struct directory *known = listing_find(core, listing, directory);
     return known != NULL ? known->asker : (struct op_id){core->session, core->sequence};
@@ -327,14 +328,14 @@ static void back_off(struct core *core, struct slice directory, unsigned ms)
         directory_free(core->names, known);
 }
 
-void names_refused(struct core *core, uint64_t listing, struct slice directory)
+void dir_cache_lease_refused(struct core *core, uint64_t listing, struct slice directory)
 {
     if (listing_find(core, listing, directory) != NULL)
         back_off(core, directory, REFUSAL_BACKOFF_MS);
 }
 
-void names_seen(struct core *core, uint64_t listing, struct slice directory,
-                const struct listing *entry, bool certain)
+void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice directory,
+                         const struct listing *entry, bool certain)
 {
     struct directory *known = listing_find(core, listing, directory);
     if (known == NULL)
@@ -348,7 +349,7 @@ void names_seen(struct core *core, uint64_t listing, struct slice directory,
                              .attributes = entry->attributes};
 }
 
-void names_read(struct core *core, uint64_t listing, struct slice directory, uint64_t upto)
+void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto)
 {
     struct directory *known = listing_find(core, listing, directory);
     if (known == NULL)
@@ -363,7 +364,7 @@ void names_read(struct core *core, uint64_t listing, struct slice directory, uin
 
 /* ---- invalidation ---- */
 
-uint64_t names_put_begins(struct core *core, struct slice key)
+uint64_t dir_cache_put_begin(struct core *core, struct slice key)
 {
     struct directory *directory =
         key.size > 0 ? map_get(&core->names->directories, key_parent(key)) : NULL;
@@ -380,8 +381,8 @@ uint64_t names_put_begins(struct core *core, struct slice key)
     return directory->listing;
 }
 
-bool names_put_stood(const struct core *core, uint64_t listing, struct slice key,
-                     struct listing *ret)
+bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct slice key,
+                            struct listing *ret)
 {
     const struct directory *directory =
         listing != 0 ? listing_find(core, listing, key_parent(key)) : NULL;
@@ -394,8 +395,8 @@ bool names_put_stood(const struct core *core, uint64_t listing, struct slice key
 }
 
 /* A change by another session would have recalled the lease, so `listing` would no longer match. */
-void names_put_ends(struct core *core, uint64_t listing, struct slice key,
-                    const struct listing *entry, bool all)
+void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
+                       const struct listing *entry, bool all)
 {
     const struct directory *directory = listing_find(core, listing, key_parent(key));
     struct entry *to = directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
@@ -410,7 +411,7 @@ void names_put_ends(struct core *core, uint64_t listing, struct slice key,
     to->concurrent = to->was_certain = false;
 }
 
-void names_forget(struct core *core, struct slice directory)
+void dir_cache_invalidate(struct core *core, struct slice directory)
 {
     back_off(core, directory, RECALL_BACKOFF_MS);
 }

@@ -7,57 +7,57 @@
 #include "core/rpc/rpc.h"
 #include "rules/listing.h"
 
-struct names;
-struct names *names_new(void);
-void names_free(struct names *names);
+struct dir_cache;
+struct dir_cache *dir_cache_new(void);
+void dir_cache_free(struct dir_cache *names);
 
 /* Whether the cache proves that the key is absent and has no recent tombstone. */
-bool names_lack(const struct core *core, struct slice key);
+bool dir_cache_is_absent(const struct core *core, struct slice key);
 /* Returns true if the key's entry is cached, with its kind, op and attributes in *ret. The kind is
  * TOYSTORE_TOMBSTONE for a deleted entry. */
-bool names_show(const struct core *core, struct slice key, struct listing *ret);
+bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret);
 
 /* Whether this node has a valid lease on the key's directory. */
-bool names_holds(const struct core *core, struct slice key);
+bool dir_cache_has_lease(const struct core *core, struct slice key);
 
 /* Returns the directory's entries after cookie `after`, in listing order. The caller frees the
  * array; the names are borrowed until the next event. Returns NULL if not all of those entries are
  * cached, or if there are more than `max`. */
-struct listing *names_list(const struct core *core, struct slice directory, uint64_t after,
-                           size_t max, size_t *ret_count);
+struct listing *dir_cache_list(const struct core *core, struct slice directory, uint64_t after,
+                               size_t max, size_t *ret_count);
 
 /* Counts a lookup of the key. `known` is true for a cache hit. */
-void names_asked(struct core *core, struct slice key, bool known);
+void dir_cache_count_lookup(struct core *core, struct slice key, bool known);
 /* Returns how many entries to prefetch from the key's directory, starting after cookie *ret_after,
  * or 0 if the directory has too few lookups to justify a listing. */
-size_t names_wanted(const struct core *core, struct slice key, uint64_t *ret_after);
+size_t dir_cache_prefetch_size(const struct core *core, struct slice key, uint64_t *ret_after);
 
 /* Registers a request for the listing page after cookie `after`. Returns the listing id for the
  * calls below, or 0 if the page is not to be cached. */
-uint64_t names_page(struct core *core, struct slice directory, uint64_t after);
+uint64_t dir_cache_page_begin(struct core *core, struct slice directory, uint64_t after);
 /* Returns the op id to send with the lease request. The replicas need not recall the lease for
  * later ops of this session. */
-struct op_id names_asker(const struct core *core, uint64_t listing, struct slice directory);
+struct op_id dir_cache_requester(const struct core *core, uint64_t listing, struct slice directory);
 /* Drops the listing because a replica refused the lease. */
-void names_refused(struct core *core, uint64_t listing, struct slice directory);
+void dir_cache_lease_refused(struct core *core, uint64_t listing, struct slice directory);
 /* Caches an entry that a replica returned. `certain` is true if a quorum of the key's replicas
  * did. */
-void names_seen(struct core *core, uint64_t listing, struct slice directory,
-                const struct listing *entry, bool certain);
+void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice directory,
+                         const struct listing *entry, bool certain);
 /* Records that all entries from the start of the page to cookie `upto` have been cached. */
-void names_read(struct core *core, uint64_t listing, struct slice directory, uint64_t upto);
+void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto);
 
 /* Marks the key's entry as uncertain when a put from this node begins, because the replicas send no
- * recall for it. Returns the listing id for names_put_ends(). */
-uint64_t names_put_begins(struct core *core, struct slice key);
+ * recall for it. Returns the listing id for dir_cache_put_end(). */
+uint64_t dir_cache_put_begin(struct core *core, struct slice key);
 /* Returns the entry as it was cached when the put began, or false if it was absent or uncertain. */
-bool names_put_stood(const struct core *core, uint64_t listing, struct slice key,
-                     struct listing *ret);
+bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct slice key,
+                            struct listing *ret);
 /* Ends the put. `entry` is the entry that it wrote, or NULL if the outcome is unknown. `all` means
  * that the key was absent before, so the entry has no siblings. */
-void names_put_ends(struct core *core, uint64_t listing, struct slice key,
-                    const struct listing *entry, bool all);
+void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
+                       const struct listing *entry, bool all);
 /* Drops the cached directory because another session is about to change it. */
-void names_forget(struct core *core, struct slice directory);
+void dir_cache_invalidate(struct core *core, struct slice directory);
 
 #endif

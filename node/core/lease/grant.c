@@ -144,7 +144,7 @@ bool grants_barred(const struct core *core)
     return core->grants->barred_until_us > core->now_us;
 }
 
-void grants_on_gone(struct core *core)
+void grants_on_member_removed(struct core *core)
 {
     core->grants->barred_until_us = max_u64(core->grants->barred_until_us, core->grants->until_us);
 }
@@ -167,7 +167,7 @@ bool grants_linger(const struct core *core)
 
 /* ---- granting ---- */
 
-struct slice names_key(struct names_key *to, struct slice directory)
+struct slice dir_lease_key(struct dir_lease_key *to, struct slice directory)
 {
     if (directory.size > 0)
         memcpy(to->bytes, directory.data, directory.size);
@@ -192,17 +192,17 @@ static struct leased *leased_get(struct grants *grants, struct slice key)
 
 void grants_changing(struct core *core, struct slice key)
 {
-    struct names_key all;
+    struct dir_lease_key all;
     if (key.size > 0)
-        leased_get(core->grants, names_key(&all, key_parent(key)))->changing++;
+        leased_get(core->grants, dir_lease_key(&all, key_parent(key)))->changing++;
 }
 
 void grants_changed(struct core *core, struct slice key)
 {
-    struct names_key all;
+    struct dir_lease_key all;
     if (key.size == 0)
         return;
-    struct leased *leased = map_get(&core->grants->leased, names_key(&all, key_parent(key)));
+    struct leased *leased = map_get(&core->grants->leased, dir_lease_key(&all, key_parent(key)));
     leased->changing--;
     free_if_unused(core->grants, leased);
 }
@@ -338,10 +338,11 @@ static void recall(struct recall *recall, struct slice key)
     blob_unref(&params);
 }
 
-void grant_told(struct core *core, struct slice key, node_id holder)
+void grant_recall_confirmed(struct core *core, struct slice key, node_id holder)
 {
-    struct names_key all;
-    const struct leased *leased = map_get(&core->grants->leased, names_key(&all, key_parent(key)));
+    struct dir_lease_key all;
+    const struct leased *leased =
+        map_get(&core->grants->leased, dir_lease_key(&all, key_parent(key)));
     struct grant *grant = leased != NULL ? grant_find(leased, holder) : NULL;
     if (grant != NULL)
         grant_free(core->grants, grant);
@@ -351,10 +352,10 @@ size_t grant_recall(struct core *core, struct slice key, const struct op_id *wri
                     rpc_done_fn *on_reply, uint64_t handle, uint64_t *ret_until_us)
 {
     struct recall calls = {core, writer, on_reply, handle, 0, 0};
-    struct names_key all;
+    struct dir_lease_key all;
     recall(&calls, key);
     if (key.size > 0)
-        recall(&calls, names_key(&all, key_parent(key)));
+        recall(&calls, dir_lease_key(&all, key_parent(key)));
     *ret_until_us = calls.until_us;
     return calls.sent;
 }

@@ -12,10 +12,10 @@ enum { LEASE_TERM_MS = 2000 };
 
 /* Buffer for the key of a directory lease, which covers all names in the directory, absent ones
  * included. It is the directory's key plus a slash; no valid key ends in a slash. */
-struct names_key {
+struct dir_lease_key {
     uint8_t bytes[TOYSTORE_KEY_SIZE_MAX + 1];
 };
-struct slice names_key(struct names_key *to, struct slice directory);
+struct slice dir_lease_key(struct dir_lease_key *to, struct slice directory);
 
 struct grants;
 struct grants *grants_new(void);
@@ -43,7 +43,7 @@ size_t grant_recall(struct core *core, struct slice key, const struct op_id *wri
                     rpc_done_fn *answered, uint64_t handle, uint64_t *ret_until_us);
 /* Frees the lease of `holder` on the key's directory, after it has confirmed the recall. Call this
  * from `answered` if the index is not 0, before grants_changed(). */
-void grant_told(struct core *core, struct slice key, node_id holder);
+void grant_recall_confirmed(struct core *core, struct slice key, node_id holder);
 
 /* Returns the time before which this replica must change no key, because leases may exist that it
  * cannot recall. */
@@ -52,7 +52,7 @@ bool grants_barred(const struct core *core);
 
 /* Bars changes until all granted leases have expired. Called when a member is permanently removed,
  * because quorums are then smaller than those that granted the leases. */
-void grants_on_gone(struct core *core);
+void grants_on_member_removed(struct core *core);
 /* grants_linger() returns whether a lease may still be valid that was granted before this node
  * learned the newest layout, or before it restarted. The older layout must stay live until then. */
 void grants_view_changed(struct core *core);

@@ -33,7 +33,7 @@ enum {
 
 struct cached {
     struct list link; /* in memory->by_age */
-    struct memory_ask ask;
+    struct key_cache_request ask;
     struct slice key; /* owned */
     struct slice record;
     struct blob *frame;
@@ -45,21 +45,21 @@ struct slot {
     uint32_t puts; /* pending puts from this node */
 };
 
-struct memory {
+struct key_cache {
     struct map cached; /* key -> struct cached */
     struct list by_age;
     size_t bytes;
-    struct list puts;    /* struct memory_put */
+    struct list puts;    /* struct key_cache_put */
     uint64_t unsure;     /* no op after this sequence has an unknown outcome */
-    struct list watches; /* struct memory_watch */
+    struct list watches; /* struct key_cache_watch */
     uint64_t hits, recalls;
     struct slot slots[SLOTS];
     struct timer expire;
 };
 
-struct memory *memory_new(void)
+struct key_cache *key_cache_new(void)
 {
-    struct memory *memory = base_alloc(sizeof *memory);
+    struct key_cache *memory = base_alloc(sizeof *memory);
     list_init(&memory->by_age);
     list_init(&memory->puts);
     list_init(&memory->watches);
@@ -71,7 +71,7 @@ static size_t size_of(const struct cached *cached)
     return sizeof *cached + cached->key.size + cached->frame->size;
 }
 
-static void evict(struct memory *memory, struct cached *cached)
+static void evict(struct key_cache *memory, struct cached *cached)
 {
     if (cached == NULL)
         return;
@@ -82,7 +82,7 @@ static void evict(struct memory *memory, struct cached *cached)
     free(cached);
 }
 
-void memory_free(struct memory *memory)
+void key_cache_free(struct key_cache *memory)
 {
     LIST_EACH(link, &memory->by_age)
     evict(memory, container_of(link, struct cached, link));
@@ -91,12 +91,12 @@ void memory_free(struct memory *memory)
 }
 
 /* Evicts expired records, and the oldest ones while the cache exceeds BYTES_MAX. */
-static void evict_old(const struct core *core, struct memory *memory)
+static void evict_old(const struct core *core, struct key_cache *memory)
 {
     LIST_EACH(link, &memory->by_age)
     {
         struct cached *cached = container_of(link, struct cached, link);
-        if (memory_holds(core, &cached->ask) && memory->bytes <= BYTES_MAX)
+        if (key_cache_lease_valid(core, &cached->ask) && memory->bytes <= BYTES_MAX)
             return;
         evict(memory, cached);
     }
@@ -125,44 +125,45 @@ static bool read_quorums_overlap(const struct core *core)
     return electorate_reads_meet(&electorate);
 }
 
-bool memory_watches(const struct core *core)
+bool key_cache_may_watch(const struct core *core)
 {
     return protocol_allows(core, PROTOCOL_WATCHES) && !core->config.asks_always &&
            read_quorums_overlap(core);
 }
 
 /* All members must support leases. Immutable keys need none. */
-bool memory_asks(const struct core *core, struct slice key)
+bool key_cache_may_lease(const struct core *core, struct slice key)
 {
     return protocol_allows(core, PROTOCOL_LEASES) && !core->config.asks_always &&
            !key_is_immutable(key) && !key_is_durable(key) && read_quorums_overlap(core) &&
            !(key_has_prefix(key, KEY_LOCKS) && protocol_allows(core, PROTOCOL_WATCHES));
 }
 
-void memory_ask(struct core *core, struct slice key, struct memory_ask *ret_ask)
+void key_cache_request(struct core *core, struct slice key, struct key_cache_request *ret_ask)
 {
-    *ret_ask = (struct memory_ask){core->now_us, slot_of(core, key)->changes, false};
+    *ret_ask = (struct key_cache_request){core->now_us, slot_of(core, key)->changes, false};
 }
 
-bool memory_unchanged(const struct core *core, struct slice key, const struct memory_ask *ask)
+bool key_cache_unchanged(const struct core *core, struct slice key,
+                         const struct key_cache_request *ask)
 {
     return slot_of(core, key)->changes == ask->changes;
 }
 
 /* A node that has announced that it leaves gets no more recalls (grant.c). */
-bool memory_holds(const struct core *core, const struct memory_ask *ask)
+bool key_cache_lease_valid(const struct core *core, const struct key_cache_request *ask)
 {
     return ask->asked_us + CACHE_TERM_MS * 1000 > core->now_us && !core->config.asks_always &&
            !core->clean_marked;
 }
 
-void memory_keep(struct core *core, struct slice key, const struct memory_ask *ask,
-                 struct slice record, struct blob *frame)
+void key_cache_insert(struct core *core, struct slice key, const struct key_cache_request *ask,
+                      struct slice record, struct blob *frame)
 {
-    struct memory *memory = core->memory;
-    struct memory_ask from = *ask;
-    if (!memory_unchanged(core, key, ask) || slot_of(core, key)->puts > 0 ||
-        !memory_holds(core, &from))
+    struct key_cache *memory = core->memory;
+    struct key_cache_request from = *ask;
+    if (!key_cache_unchanged(core, key, ask) || slot_of(core, key)->puts > 0 ||
+        !key_cache_lease_valid(core, &from))
         return;
     evict(memory, map_get(&memory->cached, key));
     struct cached *cached = base_alloc(sizeof *cached + key.size);
@@ -183,16 +184,17 @@ void memory_keep(struct core *core, struct slice key, const struct memory_ask *a
 static const struct cached *find_valid(const struct core *core, struct slice key)
 {
     const struct cached *cached = map_get(&core->memory->cached, key);
-    return cached != NULL && !cached->ask.watches && memory_holds(core, &cached->ask) ? cached
-                                                                                      : NULL;
+    return cached != NULL && !cached->ask.watches && key_cache_lease_valid(core, &cached->ask)
+               ? cached
+               : NULL;
 }
 
-bool memory_knows(const struct core *core, struct slice key)
+bool key_cache_contains(const struct core *core, struct slice key)
 {
     return find_valid(core, key) != NULL;
 }
 
-bool memory_shows(const struct core *core, struct slice key, struct slice *ret_record)
+bool key_cache_get(const struct core *core, struct slice key, struct slice *ret_record)
 {
     const struct cached *cached = find_valid(core, key);
     if (cached != NULL)
@@ -200,7 +202,7 @@ bool memory_shows(const struct core *core, struct slice key, struct slice *ret_r
     return cached != NULL;
 }
 
-bool memory_answers(struct core *core, struct slice key)
+bool key_cache_count_hit(struct core *core, struct slice key)
 {
     struct cached *cached = map_get(&core->memory->cached, key);
     core->memory->hits++;
@@ -222,32 +224,34 @@ static void invalidate(struct core *core, struct slice key)
     evict(core->memory, map_get(&core->memory->cached, key));
     LIST_EACH(link, &core->memory->watches)
     {
-        struct memory_watch *watch = container_of(link, struct memory_watch, link);
+        struct key_cache_watch *watch = container_of(link, struct key_cache_watch, link);
         if (watch->slot == slot)
             timer_set(core, watch->timer, core->now_us, watch->fire);
     }
 }
 
-uint64_t memory_until(const struct core *core, struct slice key)
+uint64_t key_cache_valid_until(const struct core *core, struct slice key)
 {
     const struct cached *cached = map_get(&core->memory->cached, key);
-    return cached && memory_holds(core, &cached->ask) ? cached->ask.asked_us + CACHE_TERM_MS * 1000
-                                                      : 0;
+    return cached && key_cache_lease_valid(core, &cached->ask)
+               ? cached->ask.asked_us + CACHE_TERM_MS * 1000
+               : 0;
 }
 
-void memory_watch(struct core *core, struct slice key, struct memory_watch *watch)
+void key_cache_watch(struct core *core, struct slice key, struct key_cache_watch *watch)
 {
     watch->slot = slot_of(core, key);
     list_push_back(&core->memory->watches, &watch->link);
 }
 
-void memory_unwatch(struct memory_watch *watch)
+void key_cache_unwatch(struct key_cache_watch *watch)
 {
     if (list_linked(&watch->link))
         list_remove(&watch->link);
 }
 
-void memory_put_begins(struct core *core, struct memory_put *put, struct slice key, uint64_t after)
+void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct slice key,
+                         uint64_t after)
 {
     put->key = key;
     put->after = after;
@@ -262,37 +266,37 @@ void memory_put_begins(struct core *core, struct memory_put *put, struct slice k
     invalidate(core, key);
     slot_of(core, key)->puts++;
     put->ask.changes = slot_of(core, key)->changes;
-    put->listing = names_put_begins(core, key);
+    put->listing = dir_cache_put_begin(core, key);
 }
 
-const struct memory_put *memory_touched(const struct core *core, struct slice key)
+const struct key_cache_put *key_cache_pending_touch(const struct core *core, struct slice key)
 {
-    const struct memory_put *found = NULL;
+    const struct key_cache_put *found = NULL;
     if (slot_of(core, key)->puts != 1)
         return NULL;
     LIST_EACH(link, &core->memory->puts)
     {
-        const struct memory_put *put = container_of(link, struct memory_put, link);
+        const struct key_cache_put *put = container_of(link, struct key_cache_put, link);
         if (slice_equal(put->key, key))
             found = put;
     }
     if (found == NULL || !found->touches)
         return NULL;
     struct listing listing;
-    bool certain =
-        found->held
-            ? memory_unchanged(core, key, &found->ask) && memory_holds(core, &found->ask)
-            : names_holds(core, key) && names_put_stood(core, found->listing, key, &listing);
+    bool certain = found->held ? key_cache_unchanged(core, key, &found->ask) &&
+                                     key_cache_lease_valid(core, &found->ask)
+                               : dir_cache_has_lease(core, key) &&
+                                     dir_cache_put_previous(core, found->listing, key, &listing);
     return certain ? found : NULL;
 }
 
-bool memory_put_stood(const struct core *core, const struct memory_put *put, struct arena *arena,
-                      struct record *ret)
+bool key_cache_put_previous(const struct core *core, const struct key_cache_put *put,
+                            struct arena *arena, struct record *ret)
 {
     struct listing listing;
     if (put->held)
         return put->stood.size > 0 && record_decode(arena, put->stood, ret) == 0;
-    if (!names_put_stood(core, put->listing, put->key, &listing))
+    if (!dir_cache_put_previous(core, put->listing, put->key, &listing))
         return false;
     *ret = (struct record){
         .has_register = true,
@@ -301,35 +305,35 @@ bool memory_put_stood(const struct core *core, const struct memory_put *put, str
 }
 
 /* Another replica may still be applying the put, so gets sent before now must not be cached. */
-void memory_put_ends(struct core *core, struct memory_put *put, bool sure, struct blob *record)
+void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure, struct blob *record)
 {
     list_remove(&put->link);
     if (!sure)
         core->memory->unsure = core->sequence;
     /* The lease stays valid if no other session has changed the key. */
-    bool keeps = put->held && record != NULL && memory_unchanged(core, put->key, &put->ask);
+    bool keeps = put->held && record != NULL && key_cache_unchanged(core, put->key, &put->ask);
     invalidate(core, put->key);
     slot_of(core, put->key)->puts--;
     put->ask.changes = slot_of(core, put->key)->changes;
     if (keeps)
-        memory_keep(core, put->key, &put->ask, blob_slice(record), record);
+        key_cache_insert(core, put->key, &put->ask, blob_slice(record), record);
     blob_unref(&put->frame);
 }
 
-struct list *memory_puts(const struct core *core)
+struct list *key_cache_puts(const struct core *core)
 {
     return &core->memory->puts;
 }
 
-uint64_t memory_sure_after(const struct core *core)
+uint64_t key_cache_resolved_after(const struct core *core)
 {
     uint64_t after = core->sequence;
     LIST_EACH(link, &core->memory->puts)
-    after = min_u64(after, container_of(link, struct memory_put, link)->after);
+    after = min_u64(after, container_of(link, struct key_cache_put, link)->after);
     return max_u64(after, core->memory->unsure);
 }
 
-void memory_handle_recall(struct core *core, const struct rpc_request *request)
+void key_cache_handle_recall(struct core *core, const struct rpc_request *request)
 {
     struct recall_request recall;
     if (!recall_request_decode(request->params, &recall)) {
@@ -339,15 +343,15 @@ void memory_handle_recall(struct core *core, const struct rpc_request *request)
     core->memory->recalls++;
     invalidate(core, recall.key);
     if (recall.key.size > 0 && recall.key.data[recall.key.size - 1] == '/')
-        names_forget(core, slice_of(recall.key.data, recall.key.size - 1));
+        dir_cache_invalidate(core, slice_of(recall.key.data, recall.key.size - 1));
     RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});
 }
 
 /* ---- metrics ---- */
 
-void memory_report(const struct core *core, struct json *json)
+void key_cache_report(const struct core *core, struct json *json)
 {
-    const struct memory *memory = core->memory;
+    const struct key_cache *memory = core->memory;
     json_u64(json, "leases_held", memory->cached.count);
     json_u64(json, "lease_answers", memory->hits);
     json_u64(json, "lease_recalls", memory->recalls);

@@ -5,54 +5,56 @@
 
 #include "core/rpc/rpc.h"
 
-struct memory;
-struct memory *memory_new(void);
-void memory_free(struct memory *memory);
+struct key_cache;
+struct key_cache *key_cache_new(void);
+void key_cache_free(struct key_cache *memory);
 
 /* The state of a lease request, captured when its get is sent. */
-struct memory_ask {
+struct key_cache_request {
     uint64_t asked_us;
     uint32_t changes; /* the counter of the key's slot at that time */
     bool watches;     /* only wants notifications; the record answers no gets */
 };
 
 /* Whether a get may watch a key now. All members must support watches. */
-bool memory_watches(const struct core *core);
+bool key_cache_may_watch(const struct core *core);
 /* Whether a get of the key may request leases now. Lock records are not leased, because each of
  * their puts would wait for the recalls. */
-bool memory_asks(const struct core *core, struct slice key);
-void memory_ask(struct core *core, struct slice key, struct memory_ask *ret_ask);
+bool key_cache_may_lease(const struct core *core, struct slice key);
+void key_cache_request(struct core *core, struct slice key, struct key_cache_request *ret_ask);
 /* Whether nothing that would invalidate the key has happened since the request. */
-bool memory_unchanged(const struct core *core, struct slice key, const struct memory_ask *ask);
+bool key_cache_unchanged(const struct core *core, struct slice key,
+                         const struct key_cache_request *ask);
 /* Whether the lease has not expired and this node may use its cache. Does not check for recalls. */
-bool memory_holds(const struct core *core, const struct memory_ask *ask);
+bool key_cache_lease_valid(const struct core *core, const struct key_cache_request *ask);
 /* Caches a record that a quorum of replicas returned with a lease. `record` is encoded, lies in
  * `frame`, and is empty for an absent key. Does nothing if the key was recalled, or written by this
  * node, since the request. */
-void memory_keep(struct core *core, struct slice key, const struct memory_ask *ask,
-                 struct slice record, struct blob *frame);
+void key_cache_insert(struct core *core, struct slice key, const struct key_cache_request *ask,
+                      struct slice record, struct blob *frame);
 /* Whether the key's record is cached under a valid lease. */
-bool memory_knows(const struct core *core, struct slice key);
-/* Like memory_knows(), and also returns the record, which is borrowed until the next event. */
-bool memory_shows(const struct core *core, struct slice key, struct slice *ret_record);
+bool key_cache_contains(const struct core *core, struct slice key);
+/* Like key_cache_contains(), and also returns the record, which is borrowed until the next event.
+ */
+bool key_cache_get(const struct core *core, struct slice key, struct slice *ret_record);
 /* Returns the time until which this node is notified of a change of the key, or 0 if it is not. */
-uint64_t memory_until(const struct core *core, struct slice key);
+uint64_t key_cache_valid_until(const struct core *core, struct slice key);
 /* A waiter for a change of a key. `timer` fires at once when the key is recalled or written by this
  * node, and may also fire for other keys. */
-struct memory_watch {
+struct key_cache_watch {
     struct list link;
     struct timer *timer;
     void (*fire)(struct core *core, struct timer *timer);
     const void *slot;
 };
-void memory_watch(struct core *core, struct slice key, struct memory_watch *watch);
-void memory_unwatch(struct memory_watch *watch); /* harmless if not watching */
+void key_cache_watch(struct core *core, struct slice key, struct key_cache_watch *watch);
+void key_cache_unwatch(struct key_cache_watch *watch); /* harmless if not watching */
 /* Counts a cache hit. Returns true if the key is in frequent use and its lease expires soon. The
  * caller should then renew the lease, so that no later get has to wait. */
-bool memory_answers(struct core *core, struct slice key);
+bool key_cache_count_hit(struct core *core, struct slice key);
 
 /* A pending put from this node. The key is not cached while it runs. */
-struct memory_put {
+struct key_cache_put {
     struct list link;
     struct slice key;
     uint64_t after;   /* every op id that the put gets has a higher sequence */
@@ -61,26 +63,28 @@ struct memory_put {
     bool held;        /* the previous record was cached, and is in `stood` */
     struct slice stood;
     struct blob *frame; /* contains `stood` */
-    struct memory_ask ask;
+    struct key_cache_request ask;
 };
-void memory_put_begins(struct core *core, struct memory_put *put, struct slice key, uint64_t after);
+void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct slice key,
+                         uint64_t after);
 /* Returns the key's record from before the put, or false if it is unknown. Unless put->held is set,
  * the record comes from the directory cache and has no value. */
-bool memory_put_stood(const struct core *core, const struct memory_put *put, struct arena *arena,
-                      struct record *ret);
+bool key_cache_put_previous(const struct core *core, const struct key_cache_put *put,
+                            struct arena *arena, struct record *ret);
 /* Returns the key's only pending put if that put only advances timestamps and the previous record
  * is still under a valid lease. Otherwise returns NULL. */
-const struct memory_put *memory_touched(const struct core *core, struct slice key);
+const struct key_cache_put *key_cache_pending_touch(const struct core *core, struct slice key);
 /* Ends a put. `sure` is false if the put may still be applied, in which case only other members get
  * a recall. `record` is the encoded result of applying it to the cached record, or NULL. */
-void memory_put_ends(struct core *core, struct memory_put *put, bool sure, struct blob *record);
+void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure,
+                       struct blob *record);
 /* Returns the list of pending puts. */
-struct list *memory_puts(const struct core *core);
+struct list *key_cache_puts(const struct core *core);
 /* Returns a sequence such that each later op of this session is pending or has a known outcome. */
-uint64_t memory_sure_after(const struct core *core);
+uint64_t key_cache_resolved_after(const struct core *core);
 
 struct json;
-void memory_report(const struct core *core, struct json *json); /* for "metrics" */
-void memory_handle_recall(struct core *core, const struct rpc_request *request);
+void key_cache_report(const struct core *core, struct json *json); /* for "metrics" */
+void key_cache_handle_recall(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -44,7 +44,7 @@ struct subscriber {
     struct buf items;
 };
 
-struct follows {
+struct subscriptions {
     struct map directories; /* key -> struct directory */
     struct map subscribers; /* node -> struct subscriber */
     struct list by_age, to_notify;
@@ -52,15 +52,15 @@ struct follows {
     struct timer expire, notify;
 };
 
-struct follows *follows_new(void)
+struct subscriptions *subscriptions_new(void)
 {
-    struct follows *follows = base_alloc(sizeof *follows);
+    struct subscriptions *follows = base_alloc(sizeof *follows);
     list_init(&follows->by_age);
     list_init(&follows->to_notify);
     return follows;
 }
 
-static void subscriber_free(struct follows *follows, struct subscriber *subscriber)
+static void subscriber_free(struct subscriptions *follows, struct subscriber *subscriber)
 {
     if (list_linked(&subscriber->link))
         list_remove(&subscriber->link);
@@ -69,7 +69,7 @@ static void subscriber_free(struct follows *follows, struct subscriber *subscrib
     free(subscriber);
 }
 
-static void subscription_free(struct follows *follows, struct subscription *subscription)
+static void subscription_free(struct subscriptions *follows, struct subscription *subscription)
 {
     struct directory *directory = subscription->directory;
     list_remove(&subscription->link);
@@ -84,7 +84,7 @@ static void subscription_free(struct follows *follows, struct subscription *subs
     free(subscription);
 }
 
-void follows_free(struct follows *follows)
+void subscriptions_free(struct subscriptions *follows)
 {
     LIST_EACH(link, &follows->by_age)
     subscription_free(follows, container_of(link, struct subscription, link));
@@ -97,7 +97,7 @@ void follows_free(struct follows *follows)
 
 static void expire(struct core *core, struct timer *timer)
 {
-    struct follows *follows = core->follows;
+    struct subscriptions *follows = core->follows;
     LIST_EACH(link, &follows->by_age)
     {
         struct subscription *subscription = container_of(link, struct subscription, link);
@@ -109,7 +109,7 @@ static void expire(struct core *core, struct timer *timer)
         timer_set_after_ms(core, timer, EXPIRE_INTERVAL_MS, expire);
 }
 
-static struct directory *directory_get(struct follows *follows, struct slice key)
+static struct directory *directory_get(struct subscriptions *follows, struct slice key)
 {
     struct directory *directory = map_get(&follows->directories, key);
     if (directory != NULL)
@@ -124,7 +124,7 @@ static struct directory *directory_get(struct follows *follows, struct slice key
     return directory;
 }
 
-static struct subscriber *subscriber_get(struct follows *follows, node_id node)
+static struct subscriber *subscriber_get(struct subscriptions *follows, node_id node)
 {
     struct slice key = slice_of(&node, sizeof node);
     struct subscriber *subscriber = map_get(&follows->subscribers, key);
@@ -152,7 +152,7 @@ static struct subscription *subscription_find(const struct directory *directory,
 static void subscribe(struct core *core, struct slice key, node_id node,
                       const struct session *session)
 {
-    struct follows *follows = core->follows;
+    struct subscriptions *follows = core->follows;
     struct directory *directory = directory_get(follows, key);
     struct subscriber *subscriber = subscriber_get(follows, node);
     struct subscription *subscription = subscription_find(directory, subscriber);
@@ -172,7 +172,7 @@ static void subscribe(struct core *core, struct slice key, node_id node,
     list_push_back(&follows->by_age, &subscription->link);
 }
 
-void follow_handle(struct core *core, const struct rpc_request *request)
+void subscriptions_handle_follow(struct core *core, const struct rpc_request *request)
 {
     struct follow_request subscription;
     if (!follow_request_decode(request->params, &subscription)) {
@@ -230,7 +230,7 @@ static void notify(struct core *core, struct timer *timer)
 /* Queues a change for the subscribers of its directory, except the session that made it. */
 static void queue_change(struct core *core, const struct changed_item *item)
 {
-    struct follows *follows = core->follows;
+    struct subscriptions *follows = core->follows;
     const struct directory *directory = map_get(&follows->directories, key_parent(item->key));
     if (directory == NULL)
         return;
@@ -283,8 +283,8 @@ static void queue_file_change(struct core *core, struct changed_item *item, stru
             queue_change(core, item);
 }
 
-void follow_changed(struct core *core, struct slice key, struct slice before,
-                    const struct record *now)
+void subscriptions_notify(struct core *core, struct slice key, struct slice before,
+                          const struct record *now)
 {
     static const struct version none = {.kind = TOYSTORE_TOMBSTONE};
     bool file = key_has_prefix(key, KEY_FILES);
@@ -316,7 +316,7 @@ void follow_changed(struct core *core, struct slice key, struct slice before,
 
 /* ---- at a subscriber ---- */
 
-void follow_handle_changed(struct core *core, const struct rpc_request *request)
+void subscriptions_handle_changed(struct core *core, const struct rpc_request *request)
 {
     struct changed_request changed;
     if (!changed_request_decode(request->params, &changed)) {

@@ -6,16 +6,16 @@
 
 #include "core/rpc/rpc.h"
 
-struct follows;
-struct follows *follows_new(void);
-void follows_free(struct follows *follows);
+struct subscriptions;
+struct subscriptions *subscriptions_new(void);
+void subscriptions_free(struct subscriptions *follows);
 
 /* Notifies the subscribers after an operation has changed the key's record at this replica.
  * `before` is the previous record as it was stored. */
-void follow_changed(struct core *core, struct slice key, struct slice before,
-                    const struct record *now);
+void subscriptions_notify(struct core *core, struct slice key, struct slice before,
+                          const struct record *now);
 
-void follow_handle(struct core *core, const struct rpc_request *request);
-void follow_handle_changed(struct core *core, const struct rpc_request *request);
+void subscriptions_handle_follow(struct core *core, const struct rpc_request *request);
+void subscriptions_handle_changed(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -52,7 +52,7 @@ static void store_versions(struct core *core)
                 resume_to(store_on_commit, protocol->lets_in, protocol->agreed_coming));
 }
 
-bool protocol_let_in(struct core *core, uint32_t version)
+bool protocol_raise_minimum(struct core *core, uint32_t version)
 {
     struct protocol *protocol = &core->protocol;
     if (version <= protocol->lets_in || version > protocol->speaks)
@@ -63,13 +63,13 @@ bool protocol_let_in(struct core *core, uint32_t version)
     return true;
 }
 
-bool protocol_agreed(struct core *core, uint32_t version)
+bool protocol_activate(struct core *core, uint32_t version)
 {
     struct protocol *protocol = &core->protocol;
     if (version <= protocol->agreed_coming || version > protocol->speaks)
         return false;
     protocol->agreed_coming = version;
-    if (!protocol_let_in(core, version) && !protocol->noting)
+    if (!protocol_raise_minimum(core, version) && !protocol->noting)
         store_versions(core);
     return true;
 }

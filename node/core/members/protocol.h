@@ -17,14 +17,14 @@ static inline bool protocol_allows(const struct core *core, enum protocol_allows
 }
 /* Whether directories may have been renamed, as far as this node knows. From then on its requests
  * allow for that; no directory is renamed before this is true on all members. */
-static inline bool protocol_moves(const struct core *core)
+static inline bool protocol_may_have_dir_renames(const struct core *core)
 {
     return core->protocol.lets_in >= PROTOCOL_MOVES;
 }
 /* Rejects peers below `version` from now on. Returns false if nothing changed. */
-bool protocol_let_in(struct core *core, uint32_t version);
+bool protocol_raise_minimum(struct core *core, uint32_t version);
 /* Makes `version` the active version. Older peers are rejected at once, but the version is
  * announced only once it is on disk. Returns false if nothing changed. */
-bool protocol_agreed(struct core *core, uint32_t version);
+bool protocol_activate(struct core *core, uint32_t version);
 
 #endif

@@ -46,7 +46,7 @@ static void found_cluster(struct core *core)
     struct layout *layout = layout_new(1, cluster, config->partitions, config->replicas,
                                        config->write_quorum, config->read_quorum, &self, 1);
     core->move->founding = true;
-    protocol_agreed(core, core->protocol.speaks); /* on the disk before the layout is */
+    protocol_activate(core, core->protocol.speaks); /* on the disk before the layout is */
     core_log(core, LOG_INFO, "creating a new cluster");
     history_found(core);
     view_found(core, layout);

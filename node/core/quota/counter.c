@@ -172,7 +172,7 @@ void counter_handle(struct core *core, const struct rpc_request *request)
     counter->last_report_us = core->now_us;
     counter->limits[QUOTA_BYTES] = report.limit_bytes;
     counter->limits[QUOTA_FILES] = report.limit_files;
-    quota_told(&counter->use, &report.teller, &change);
+    quota_add_report(&counter->use, &report.teller, &change);
     if (report.moved)
         quota_moved(&counter->use);
     if (!counter->use.counting && is_near_limit(counter) && counter->not_before_us <= core->now_us)

@@ -30,7 +30,7 @@ struct sum_serve {
     uint32_t item_count;
 };
 
-bool sum_counts(struct core *core, uint32_t partition)
+bool sum_can_count(struct core *core, uint32_t partition)
 {
     const struct partition *state = view_partition(core, partition);
     return view_owner(core, partition, core->id) && !state->mute &&
@@ -215,7 +215,7 @@ static void reply_partitions(struct core *core, const struct rpc_request *reques
     struct blob *bitmap = blob_new((count + 7) / 8);
     memset(bitmap->data, 0, bitmap->size);
     for (uint32_t p = 0; p < count; p++)
-        if (sum_counts(core, p))
+        if (sum_can_count(core, p))
             bitmap->data[p / 8] |= (uint8_t)(1u << (p % 8));
     reply_plain(core, request, TOYSTORE_OK, blob_slice(bitmap));
     blob_unref(&bitmap);
@@ -249,7 +249,7 @@ void sum_handle(struct core *core, const struct rpc_request *request)
     }
     bool all_partitions = true;
     for (uint32_t p = 0; p < view_partition_count(core); p++) {
-        if (is_requested(&ask, p) && !sum_counts(core, p)) {
+        if (is_requested(&ask, p) && !sum_can_count(core, p)) {
             reply_plain(core, request, TOYSTORE_MUTE, slice_of(NULL, 0));
             return;
         }

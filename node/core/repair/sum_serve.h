@@ -16,7 +16,7 @@ void stored_serves_init(struct pool *pool);
 void stored_serves_free(struct pool *pool);
 
 /* Whether this node is a replica of the partition and, as far as it knows, has all of its data. */
-bool sum_counts(struct core *core, uint32_t partition);
+bool sum_can_count(struct core *core, uint32_t partition);
 
 void sum_handle(struct core *core, const struct rpc_request *request);
 void stored_handle(struct core *core, const struct rpc_request *request); /* file_sizes_serve.c */

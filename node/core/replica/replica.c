@@ -279,7 +279,7 @@ static void replica_committed(struct core *core, const struct core_event *event,
     } else if (op->work.write) {
         core->replica->conflicts += !op->conflicted && replica_conflicted(op);
         if (op->changes && op->writer.sequence != 0) /* nobody's: an older change, told by others */
-            follow_changed(core, op->work.key, op->before, &op->work.record);
+            subscriptions_notify(core, op->work.key, op->before, &op->work.record);
     }
     if (event->status == 0 || event->written)
         retained_on_commit(core, op);

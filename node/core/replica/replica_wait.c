@@ -31,7 +31,7 @@ static void recall_on_reply(struct core *core, uint64_t handle, uint64_t index,
     struct replica_op *op = pool_get(&core->replica->ops, handle);
     op->unheard = op->unheard || answer->status != TOYSTORE_OK;
     if (answer->status == TOYSTORE_OK && index != 0)
-        grant_told(core, op->work.key, answer->from);
+        grant_recall_confirmed(core, op->work.key, answer->from);
     if (--op->untold == 0)
         wait_for_expiry(core, op);
 }

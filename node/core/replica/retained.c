@@ -173,11 +173,11 @@ struct retained_note retained_version_note(const struct core *core, const struct
                                            size_t index)
 {
     const struct past *past = &work->record.reg.past[index];
-    struct past_rules rules = snapshot_rules(core, work->key);
+    struct old_version_rules rules = snapshot_rules(core, work->key);
     struct retained_note note = {.since_us = past->since_us,
                                  .bytes = VERSION_OVERHEAD_BYTES + past->version.value.size +
                                           past->version.extra.size};
-    if (!past_is_needed(&rules, &work->record.reg, index, &note.span))
+    if (!old_version_is_needed(&rules, &work->record.reg, index, &note.span))
         note.span = (struct snapshot_span){0};
     return note;
 }

@@ -16,33 +16,33 @@
 
 enum { TOKENS_MAX = 64 /* copies resolved in one round */ };
 
-struct damage {
+struct corrupt_files {
     struct hash128 tokens[TOKENS_MAX]; /* of the current or last round */
     size_t count, at;
     bool busy;
-    struct damaged_files found, published;
+    struct corrupt_file_list found, published;
 };
 
-struct damage *damage_new(void)
+struct corrupt_files *corrupt_files_new(void)
 {
-    return base_alloc(sizeof(struct damage));
+    return base_alloc(sizeof(struct corrupt_files));
 }
 
-static void files_free(struct damaged_files *files)
+static void files_free(struct corrupt_file_list *files)
 {
     for (size_t i = 0; i < files->count; i++)
         free(files->names[i]);
     files->count = 0;
 }
 
-void damage_free(struct damage *damage)
+void corrupt_files_free(struct corrupt_files *damage)
 {
     files_free(&damage->found);
     files_free(&damage->published);
     free(damage);
 }
 
-const struct damaged_files *damage_files(const struct core *core)
+const struct corrupt_file_list *corrupt_files_get(const struct core *core)
 {
     return &core->reports->damage->published;
 }
@@ -53,10 +53,10 @@ static void resolve_next(struct core *core);
 
 static void add_name(struct core *core, struct slice name)
 {
-    struct damaged_files *files = &core->reports->damage->found;
+    struct corrupt_file_list *files = &core->reports->damage->found;
     char *text = base_string(name);
     for (size_t i = 0; i < files->count; i++)
-        if (strcmp(files->names[i], text) == 0 || files->count == DAMAGED_FILES_MAX) {
+        if (strcmp(files->names[i], text) == 0 || files->count == CORRUPT_FILES_MAX) {
             free(text); /* another part of the same file, or the list is full */
             return;
         }
@@ -93,7 +93,7 @@ static void record_on_get(struct core *core, uint64_t handle, const struct toyst
     if (at < names.count)
         add_name(core, names.items[at].key);
     else if (result->status != TOYSTORE_NOT_FOUND) /* NOT_FOUND: an orphaned part */
-        add_name(core, slice_str(DAMAGED_UNNAMED));
+        add_name(core, slice_str(CORRUPT_FILE_UNNAMED));
     arena_free(&arena);
     resolve_next(core);
 }
@@ -120,7 +120,7 @@ static void token_on_loaded(struct core *core, const struct core_event *event, s
 
 static void publish_on_paths(struct core *core)
 {
-    struct damage *damage = core->reports->damage;
+    struct corrupt_files *damage = core->reports->damage;
     files_free(&damage->published);
     damage->published = damage->found;
     damage->found.count = 0;
@@ -129,7 +129,7 @@ static void publish_on_paths(struct core *core)
 
 static void resolve_next(struct core *core)
 {
-    struct damage *damage = core->reports->damage;
+    struct corrupt_files *damage = core->reports->damage;
     if (damage->at == damage->count) {
         paths_find(core, damage->found.names, damage->found.count, publish_on_paths);
         return;
@@ -139,9 +139,9 @@ static void resolve_next(struct core *core)
               resume_to(token_on_loaded, 0, 0));
 }
 
-void damage_look(struct core *core)
+void corrupt_files_update(struct core *core)
 {
-    struct damage *damage = core->reports->damage;
+    struct corrupt_files *damage = core->reports->damage;
     struct hash128 tokens[TOKENS_MAX];
     size_t count = tree_marks(core, tokens, TOKENS_MAX);
     bool same =

@@ -4,21 +4,21 @@
 
 #include "core/report/report.h"
 
-enum { DAMAGED_FILES_MAX = 16 };
+enum { CORRUPT_FILES_MAX = 16 };
 
 /* Listed in place of a name that cannot be determined. */
-#define DAMAGED_UNNAMED "a file whose record cannot be read"
+#define CORRUPT_FILE_UNNAMED "a file whose record cannot be read"
 
-struct damaged_files {
-    char *names[DAMAGED_FILES_MAX];
+struct corrupt_file_list {
+    char *names[CORRUPT_FILES_MAX];
     size_t count;
 };
 
-struct damage *damage_new(void);
-void damage_free(struct damage *damage);
+struct corrupt_files *corrupt_files_new(void);
+void corrupt_files_free(struct corrupt_files *damage);
 /* Starts to update the list in the background, if the set of corrupt copies has changed. */
-void damage_look(struct core *core);
-/* Returns the result of the last update, which has at most DAMAGED_FILES_MAX names. */
-const struct damaged_files *damage_files(const struct core *core);
+void corrupt_files_update(struct core *core);
+/* Returns the result of the last update, which has at most CORRUPT_FILES_MAX names. */
+const struct corrupt_file_list *corrupt_files_get(const struct core *core);
 
 #endif

@@ -28,7 +28,7 @@ struct logged {
     bool active;
 };
 
-struct troubles {
+struct health_checks {
     struct timer check;
     struct logged *logged; /* warnings that were logged and are still active */
     size_t logged_count;
@@ -38,12 +38,12 @@ struct troubles {
     unsigned late;      /* late checks minus punctual ones */
 };
 
-struct troubles *troubles_new(void)
+struct health_checks *health_checks_new(void)
 {
-    return base_alloc(sizeof(struct troubles));
+    return base_alloc(sizeof(struct health_checks));
 }
 
-void troubles_free(struct troubles *troubles)
+void health_checks_free(struct health_checks *troubles)
 {
     free(troubles->logged);
     free(troubles->aside);
@@ -53,7 +53,7 @@ void troubles_free(struct troubles *troubles)
 /* ---- the checks ---- */
 
 struct sink {
-    trouble_fn *callback;
+    health_warning_fn *callback;
     void *arg;
 };
 
@@ -61,7 +61,7 @@ __attribute__((format(printf, 4, 5))) static void emit(const struct sink *sink, 
                                                        const struct member *member,
                                                        const char *format, ...)
 {
-    struct trouble trouble = {.what = what, .member = member->id};
+    struct health_warning trouble = {.what = what, .member = member->id};
     va_list args;
     va_start(args, format);
     vsnprintf(trouble.text, sizeof trouble.text, format, args);
@@ -102,7 +102,7 @@ static void find_expired_snapshots(const struct core *core, const struct sink *s
 enum { FILES_NAMED = 3 };
 
 /* Formats the names as "a, b, c and others". */
-static void format_file_names(const struct damaged_files *files, char *ret, size_t size)
+static void format_file_names(const struct corrupt_file_list *files, char *ret, size_t size)
 {
     size_t used = 0;
     for (size_t i = 0; i < files->count && i < FILES_NAMED; i++)
@@ -114,7 +114,7 @@ static void format_file_names(const struct damaged_files *files, char *ret, size
 
 static void find_damage(const struct core *core, const struct sink *sink)
 {
-    const struct damaged_files *files = damage_files(core);
+    const struct corrupt_file_list *files = corrupt_files_get(core);
     const struct layout *newest = view_newest(core);
     char names[FILES_NAMED * 104 + 20];
     if (files->count == 0 || tree_marked_count(core) == 0 || newest == NULL)
@@ -126,7 +126,7 @@ static void find_damage(const struct core *core, const struct sink *sink)
             "%s has corrupt copies of %s; it repairs them from the other replicas as soon as those "
             "answer (toystore repair waits for that)",
             core->self.name, names);
-    else if (strcmp(files->names[0], DAMAGED_UNNAMED) == 0)
+    else if (strcmp(files->names[0], CORRUPT_FILE_UNNAMED) == 0)
         emit(sink, "copies_damaged", &core->self,
              "%s has the only copy of %s, and it is corrupt: reading it in a mount fails with "
              "Input/output error; restore it from a backup (toystore restore FILE), or delete it "
@@ -238,7 +238,7 @@ static void find_too_few_members(const struct core *core, const struct sink *sin
          newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
 }
 
-void troubles_tell(struct core *core, trouble_fn *callback, void *arg)
+void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct sink sink = {callback, arg};
     find_full_disks(core, &sink);
@@ -254,7 +254,7 @@ void troubles_tell(struct core *core, trouble_fn *callback, void *arg)
 
 /* ---- reports ---- */
 
-static void report_warning(void *arg, const struct trouble *trouble)
+static void report_warning(void *arg, const struct health_warning *trouble)
 {
     struct json *json = arg;
     json_open(json, NULL, '{');
@@ -266,19 +266,19 @@ static void report_warning(void *arg, const struct trouble *trouble)
     json_close(json, '}');
 }
 
-void troubles_report(struct core *core, struct json *json)
+void health_report(struct core *core, struct json *json)
 {
     json_open(json, "troubles", '[');
-    troubles_tell(core, report_warning, json);
+    health_for_each_warning(core, report_warning, json);
     json_close(json, ']');
 }
 
 /* ---- logging ---- */
 
-static void log_new(void *arg, const struct trouble *trouble)
+static void log_new(void *arg, const struct health_warning *trouble)
 {
     struct core *core = arg;
-    struct troubles *troubles = core->reports->troubles;
+    struct health_checks *troubles = core->reports->troubles;
     for (size_t i = 0; i < troubles->logged_count; i++) {
         struct logged *logged = &troubles->logged[i];
         if (strcmp(logged->what, trouble->what) == 0 && logged->member == trouble->member) {
@@ -295,18 +295,18 @@ static void log_new(void *arg, const struct trouble *trouble)
 
 static void log_all(struct core *core)
 {
-    struct troubles *troubles = core->reports->troubles;
+    struct health_checks *troubles = core->reports->troubles;
     size_t kept = 0;
     for (size_t i = 0; i < troubles->logged_count; i++)
         troubles->logged[i].active = false;
-    troubles_tell(core, log_new, core);
+    health_for_each_warning(core, log_new, core);
     for (size_t i = 0; i < troubles->logged_count; i++)
         if (troubles->logged[i].active)
             troubles->logged[kept++] = troubles->logged[i];
     troubles->logged_count = kept;
 }
 
-void troubles_measured(struct core *core, const struct core_event *event)
+void health_on_disk_measured(struct core *core, const struct core_event *event)
 {
     if (event->status == 0)
         condition_heard(&core->condition, &(struct condition){.disk_size = event->room_size,
@@ -323,11 +323,11 @@ static void check_on_disk_result(struct core *core, const struct core_event *eve
                                  struct resume resume)
 {
     (void)resume;
-    troubles_measured(core, event);
+    health_on_disk_measured(core, event);
 }
 
 /* Counts late checks, so that a single pause of the process causes no warning. */
-static void note_late(struct troubles *troubles, uint64_t late_us)
+static void note_late(struct health_checks *troubles, uint64_t late_us)
 {
     if (late_us >= SILENT_MS * 1000) /* long enough for peers to consider it silent */
         troubles->late += troubles->late < LATE_CHECKS_MAX;
@@ -340,14 +340,14 @@ static void check(struct core *core, struct timer *timer)
     if (timer->fire != NULL) /* not the first check */
         note_late(core->reports->troubles, core->now_us - timer->node.at);
     timer_set(core, timer, core->now_us + CHECK_INTERVAL_PROBES * swim_interval_us(core), check);
-    damage_look(core);
+    corrupt_files_update(core);
     if (core->config.on_disk)
         disk_room(core, resume_to(check_on_disk_result, 0, 0));
     else
         log_all(core);
 }
 
-void troubles_soon(struct core *core)
+void health_check_soon(struct core *core)
 {
     struct timer *timer = &core->reports->troubles->check;
     uint64_t soon_us = core->now_us + CHECK_SOON_MS * 1000;
@@ -355,7 +355,7 @@ void troubles_soon(struct core *core)
         timer_set(core, timer, soon_us, check);
 }
 
-void troubles_start(struct core *core)
+void health_start(struct core *core)
 {
     if (core->config.storing)
         check(core, &core->reports->troubles->check);

@@ -5,7 +5,7 @@
 
 #include "core/state/state.h"
 
-struct trouble {
+struct health_warning {
     const char *what; /* machine-readable identifier */
     node_id member;   /* the affected member, or 0 */
     bool holds;       /* blocks other pending work until it is fixed */
@@ -13,20 +13,20 @@ struct trouble {
     char text[600];   /* one line for people: the problem and the command that fixes it */
 };
 
-typedef void trouble_fn(void *arg, const struct trouble *trouble);
-void troubles_tell(struct core *core, trouble_fn *tell, void *arg);
+typedef void health_warning_fn(void *arg, const struct health_warning *trouble);
+void health_for_each_warning(struct core *core, health_warning_fn *tell, void *arg);
 
 /* Starts the periodic check, which logs new warnings. Does nothing on a client. */
-void troubles_start(struct core *core);
-void troubles_soon(struct core *core); /* checks early, after a corrupt copy was found */
+void health_start(struct core *core);
+void health_check_soon(struct core *core); /* checks early, after a corrupt copy was found */
 /* Records the state of this node's disk from an EVENT_ROOM, and logs new warnings. */
-void troubles_measured(struct core *core, const struct core_event *event);
+void health_on_disk_measured(struct core *core, const struct core_event *event);
 
 struct json;
-void troubles_report(struct core *core, struct json *json);
+void health_report(struct core *core, struct json *json);
 
-struct troubles;
-struct troubles *troubles_new(void);
-void troubles_free(struct troubles *troubles);
+struct health_checks;
+struct health_checks *health_checks_new(void);
+void health_checks_free(struct health_checks *troubles);
 
 #endif

@@ -32,9 +32,9 @@ enum { REPORTS_MAX = 64 }; /* of each kind that asks others */
 struct reports *reports_new(void)
 {
     struct reports *reports = base_alloc(sizeof *reports);
-    reports->damage = damage_new();
+    reports->damage = corrupt_files_new();
     reports->paths = paths_new();
-    reports->troubles = troubles_new();
+    reports->troubles = health_checks_new();
     pool_init(&reports->stats, report_stat_size, REPORTS_MAX);
     pool_init(&reports->plans, report_plan_size, REPORTS_MAX);
     pool_init(&reports->samples, report_sample_size, REPORTS_MAX);
@@ -52,8 +52,8 @@ static void clear(struct pool *pool, void (*clear_one)(void *object))
 void reports_free(struct reports *reports)
 {
     paths_free(reports->paths);
-    damage_free(reports->damage);
-    troubles_free(reports->troubles);
+    corrupt_files_free(reports->damage);
+    health_checks_free(reports->troubles);
     clear(&reports->stats, report_stat_clear);
     clear(&reports->plans, report_plan_clear);
     clear(&reports->samples, report_sample_clear);
@@ -173,7 +173,7 @@ static void report_status(struct core *core, struct json *json)
     json_text(json, "version", TOYSTORE_VERSION);
     json_text(json, "cluster_name", core->config.cluster_name);
     report_cluster(json, "cluster", core->self.cluster);
-    level_report(core, json);
+    negotiate_report(core, json);
     history_report(core, json);
     json_bool(json, "ready", core->ready);
     json_bool(json, "storing", core->config.storing);
@@ -211,7 +211,7 @@ static void report_status(struct core *core, struct json *json)
     report_movements(core, json);
     collect_report(core, json);
     retire_report(core, json);
-    troubles_report(core, json);
+    health_report(core, json);
     json_close(json, '}');
 }
 
@@ -252,7 +252,7 @@ static void report_metrics(struct core *core, struct json *json)
     json_u64(json, "copies_damaged", core->replica->damaged);
     json_u64(json, "copies_mended", core->replica->mended);
     retire_report(core, json);
-    memory_report(core, json);
+    key_cache_report(core, json);
     times_report(core, json);
     json_close(json, '}');
 }
@@ -335,7 +335,7 @@ static void reply(struct core *core, const struct rpc_origin *origin, struct sli
 static void status_measured(struct core *core, const struct core_event *event, struct resume resume)
 {
     const struct rpc_origin *origin = pool_get(&core->reports->measured, resume.handle);
-    troubles_measured(core, event);
+    health_on_disk_measured(core, event);
     reply(core, origin, slice_str("status"), slice_of(NULL, 0));
     pool_delete(&core->reports->measured, resume.handle);
 }

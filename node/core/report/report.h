@@ -6,13 +6,13 @@
 #include "core/rpc/rpc.h"
 
 struct reports;
-struct damage;
+struct corrupt_files;
 struct paths;
-struct troubles;
+struct health_checks;
 struct reports {
-    struct damage *damage;
+    struct corrupt_files *damage;
     struct paths *paths;
-    struct troubles *troubles;
+    struct health_checks *troubles;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool measured;              /* whose status waits for a look at the disk */
 };

@@ -74,7 +74,7 @@ struct rpc_request {
     struct rpc_origin origin;
     node_id from;              /* 0: a client without a member's Hello */
     struct session session;    /* of the Hello, else of this node */
-    const struct right *right; /* of a client's certificate, until the call returns; NULL: all */
+    const struct access_scope *right; /* of a client's certificate, until the call returns; NULL: all */
     enum wire_method method;
     struct slice params;
     struct blob *frame; /* what `params` lies in */

@@ -86,7 +86,7 @@ struct inbound {
     uint64_t conn;
     struct address from;
     bool greeted, client_only;
-    struct right *right;    /* owned; NULL: all that a client may do */
+    struct access_scope *right;    /* owned; NULL: all that a client may do */
     node_id node;           /* 0: a client without gossip */
     uint32_t member;        /* hello_request */
     struct session session; /* of its Hello, else of this node */

@@ -31,11 +31,11 @@ static enum gate gate_of(enum wire_method method)
 }
 
 /* One that this node does not understand allows nothing. */
-static struct right *right_of(const char *name)
+static struct access_scope *right_of(const char *name)
 {
-    struct right *right = name ? base_alloc(sizeof *right) : NULL;
-    if (right && !right_read(slice_str(name), right))
-        *right = (struct right){.size = RIGHT_BELOW_MAX};
+    struct access_scope *right = name ? base_alloc(sizeof *right) : NULL;
+    if (right && !access_scope_parse(slice_str(name), right))
+        *right = (struct access_scope){.size = ACCESS_SCOPE_KEY_MAX};
     return right;
 }
 
@@ -163,14 +163,14 @@ void inbound_frame(struct core *core, struct inbound *inbound, struct blob *byte
 
 void rpc_let_in(struct core *core, uint32_t version)
 {
-    if (protocol_let_in(core, version))
+    if (protocol_raise_minimum(core, version))
         peers_greet_again(core);
 }
 
 bool rpc_agreed(struct core *core, uint32_t version)
 {
     uint32_t before = core->protocol.lets_in;
-    bool news = protocol_agreed(core, version);
+    bool news = protocol_activate(core, version);
     if (core->protocol.lets_in != before)
         peers_greet_again(core);
     return news;

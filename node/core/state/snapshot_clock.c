@@ -83,11 +83,11 @@ bool snapshot_covers_key(struct slice key)
     return !key_is_internal(key) || key_has_prefix(key, KEY_FILES);
 }
 
-struct past_rules snapshot_rules(const struct core *core, struct slice key)
+struct old_version_rules snapshot_rules(const struct core *core, struct slice key)
 {
-    struct past_rules rules = {.plan = &core->retention,
-                               .monotonic = core->protocol.agreed >= PROTOCOL_SEALS,
-                               .file = key_file(key)};
+    struct old_version_rules rules = {.plan = &core->retention,
+                                      .monotonic = core->protocol.agreed >= PROTOCOL_SEALS,
+                                      .file = key_file(key)};
     if (core->protocol.agreed < PROTOCOL_PAST || retention_is_off(&core->retention) ||
         !snapshot_covers_key(key))
         return rules;

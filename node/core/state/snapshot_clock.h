@@ -10,7 +10,7 @@
 #include "core/state/event.h"
 #include "rules/retention.h"
 
-struct past_rules;
+struct old_version_rules;
 
 #define META_SNAPSHOT_CLOCK "snapshot_clock"
 
@@ -33,6 +33,6 @@ void snapshot_clock_restore(struct core *core, struct slice value);
 /* Returns true if snapshots show the key: names, directories and file records. */
 bool snapshot_covers_key(struct slice key);
 /* The rules by which this node stamps, keeps and reads versions of the key now. */
-struct past_rules snapshot_rules(const struct core *core, struct slice key);
+struct old_version_rules snapshot_rules(const struct core *core, struct slice key);
 
 #endif

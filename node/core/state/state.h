@@ -97,12 +97,12 @@ struct core {
     struct rpc *rpc;
     struct swim *swim;
     struct views *views;
-    struct levels *levels;
+    struct negotiation *levels;
     struct holders *holders;
     struct grants *grants;
-    struct memory *memory;
-    struct names *names;
-    struct follows *follows;
+    struct key_cache *memory;
+    struct dir_cache *names;
+    struct subscriptions *follows;
     struct replica *replica;
     struct trees *trees;
     struct syncs *syncs;

@@ -14,19 +14,19 @@ enum {
     ANNOUNCE_MS = 10
 };
 
-struct levels {
+struct negotiation {
     struct timer round_on_timer;
     uint64_t settled_us;
     size_t pending; /* unanswered requests of the current round */
     bool announces; /* this node activated a version, and announces it in one more round */
 };
 
-struct levels *levels_new(void)
+struct negotiation *negotiate_new(void)
 {
-    return base_alloc(sizeof(struct levels));
+    return base_alloc(sizeof(struct negotiation));
 }
 
-void levels_free(struct levels *levels)
+void negotiate_free(struct negotiation *levels)
 {
     free(levels);
 }
@@ -91,7 +91,7 @@ static void round_on_timer(struct core *core, struct timer *timer);
 
 static void round_finish(struct core *core)
 {
-    struct levels *levels = core->levels;
+    struct negotiation *levels = core->levels;
     uint32_t speak, let_in;
     if (!core->ready || core->now_us < levels->settled_us ||
         !lowest_versions(core, &speak, &let_in))
@@ -138,7 +138,7 @@ static void request_version_3(struct core *core, node_id id, const struct spoken
 static void round_on_reply(struct core *core, uint64_t id, uint64_t index,
                            const struct rpc_answer *answer)
 {
-    struct levels *levels = core->levels;
+    struct negotiation *levels = core->levels;
     struct member_entry *m = members_get(core, id);
     struct protocol_reply reply;
     (void)index;
@@ -154,7 +154,7 @@ static void round_on_reply(struct core *core, uint64_t id, uint64_t index,
 
 static void round_start(struct core *core)
 {
-    struct levels *levels = core->levels;
+    struct negotiation *levels = core->levels;
     struct blob *params = RPC_PARAMS(
         protocol_request, {.lets_in = rpc_lets_in(core), .agreed = core->protocol.agreed});
     levels->pending = 1;
@@ -180,7 +180,7 @@ static bool is_newest_active(const struct core *core)
 
 static void round_on_timer(struct core *core, struct timer *timer)
 {
-    struct levels *levels = core->levels;
+    struct negotiation *levels = core->levels;
     const struct protocol *protocol = &core->protocol;
     if (is_newest_active(core) && !levels->announces)
         return;
@@ -192,7 +192,7 @@ static void round_on_timer(struct core *core, struct timer *timer)
     round_start(core);
 }
 
-void level_start(struct core *core)
+void negotiate_start(struct core *core)
 {
     uint64_t settle_ms = max_u64(SETTLE_PROBES * interval_ms(core), SETTLE_MS);
     core->levels->settled_us = core->now_us + settle_ms * 1000;
@@ -202,7 +202,7 @@ void level_start(struct core *core)
 
 /* ---- serving ---- */
 
-void level_handle_want(struct core *core, const struct rpc_request *request)
+void negotiate_handle_want(struct core *core, const struct rpc_request *request)
 {
     struct want_request in;
     if (!want_request_decode(request->params, &in)) {
@@ -212,7 +212,7 @@ void level_handle_want(struct core *core, const struct rpc_request *request)
     RPC_REPLY(core, &request->origin, want_reply, {.status = TOYSTORE_OK});
 }
 
-void level_handle(struct core *core, const struct rpc_request *request)
+void negotiate_handle(struct core *core, const struct rpc_request *request)
 {
     struct protocol_request in;
     char guest[GUEST_SIZE];
@@ -289,7 +289,7 @@ static void report_guest(struct json *json, const char *guest, uint32_t speaks)
     report_blocker(json, guest, why);
 }
 
-void level_report(const struct core *core, struct json *json)
+void negotiate_report(const struct core *core, struct json *json)
 {
     const struct protocol *protocol = &core->protocol;
     char guest[GUEST_SIZE];

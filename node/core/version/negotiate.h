@@ -15,21 +15,21 @@
  *
  * The version is not part of the layout, because a new layout makes every replica catch up on all
  * of its partitions. */
-#ifndef TOYSTORE_CORE_LEVEL_NEGOTIATE_H
-#define TOYSTORE_CORE_LEVEL_NEGOTIATE_H
+#ifndef TOYSTORE_CORE_VERSION_NEGOTIATE_H
+#define TOYSTORE_CORE_VERSION_NEGOTIATE_H
 
 #include "base/json.h"
 #include "core/rpc/rpc.h"
 
-struct levels;
-struct levels *levels_new(void);
-void levels_free(struct levels *levels);
-void level_start(struct core *core);
+struct negotiation;
+struct negotiation *negotiate_new(void);
+void negotiate_free(struct negotiation *levels);
+void negotiate_start(struct core *core);
 /* Serves METHOD_PROTOCOL. */
-void level_handle(struct core *core, const struct rpc_request *request);
+void negotiate_handle(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_WANT. It only replies, because this node activates all versions automatically. */
-void level_handle_want(struct core *core, const struct rpc_request *request);
+void negotiate_handle_want(struct core *core, const struct rpc_request *request);
 /* Adds the active version, and the processes that block the next one, to "status". */
-void level_report(const struct core *core, struct json *json);
+void negotiate_report(const struct core *core, struct json *json);
 
 #endif

@@ -123,7 +123,7 @@ static void on_look(uv_timer_t *timer)
         struct tcp_conn *conn = container_of(link, struct tcp_conn, sending);
         uv_os_fd_t fd;
         enum tcp_window window =
-            uv_fileno((uv_handle_t *)&conn->handle, &fd) == 0 ? tcp_window_look(fd) : WINDOW_IDLE;
+            uv_fileno((uv_handle_t *)&conn->handle, &fd) == 0 ? tcp_window_state(fd) : WINDOW_IDLE;
         if (conn->unread != (window == WINDOW_CLOSED)) {
             conn->unread = !conn->unread;
             set_patience(conn, conn->unread ? UNREAD_TIMEOUT_MS : UNACKED_TIMEOUT_MS);
@@ -172,7 +172,7 @@ static void opening(struct tcp_conn *conn)
 
 void tcp_conn_opened(struct tcp_conn *conn)
 {
-    char *right = conn->tls ? tls_right(conn->tls) : NULL;
+    char *right = conn->tls ? tls_peer_scope(conn->tls) : NULL;
     struct core_event event = {.type = EVENT_OPENED,
                                .conn = conn->id,
                                .from = conn->peer,

@@ -113,7 +113,7 @@ static void after_frames(struct tcp_conn *conn, struct slice bytes, ssize_t rest
     if (rest < 0) {
         driver_log(conn->tcp->driver, 2, "a connection of %s is closed: %s", conn->peer.host,
                    rest == -EMSGSIZE    ? "a frame is too large"
-                   : tls_begins(bytes) ? "it begins with TLS, so the peer uses a secret, but "
+                   : tls_is_handshake(bytes) ? "it begins with TLS, so the peer uses a secret, but "
                                          "this node has none (--secret-file)"
                                        : "not MessagePack-RPC");
         tcp_conn_close(conn, true);

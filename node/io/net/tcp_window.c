@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-enum tcp_window tcp_window_look(int fd)
+enum tcp_window tcp_window_state(int fd)
 {
     struct tcp_info info = {.tcpi_snd_wnd = 1};
     socklen_t size = sizeof info;

@@ -1,6 +1,6 @@
 /* tcp_window: reports whether the peer of a TCP connection is accepting data. */
-#ifndef TOYSTORE_IO_TCP_WINDOW_H
-#define TOYSTORE_IO_TCP_WINDOW_H
+#ifndef TOYSTORE_IO_NET_TCP_WINDOW_H
+#define TOYSTORE_IO_NET_TCP_WINDOW_H
 
 enum tcp_window {
     WINDOW_IDLE,  /* the peer has acknowledged all data */
@@ -8,6 +8,6 @@ enum tcp_window {
     WINDOW_CLOSED /* zero window: the peer's kernel answers, but its program does not read */
 };
 
-enum tcp_window tcp_window_look(int fd);
+enum tcp_window tcp_window_state(int fd);
 
 #endif

@@ -82,7 +82,7 @@ static void refuse(struct tcp_conn *conn, struct slice first)
 bool tcp_greeted(struct tcp_conn *conn, struct slice first)
 {
     const struct guard *guard = conn->tcp->driver->guard;
-    if (tls_begins(first)) {
+    if (tls_is_handshake(first)) {
         conn->tls = tls_new(guard, true);
         if (conn->tls == NULL)
             tcp_conn_close(conn, false);
@@ -154,7 +154,7 @@ void tcp_secured(struct tcp_conn *conn, struct slice bytes)
         }
         if (got > 0 && !conn->closing)
             tcp_conn_arrived(conn, slice_of(plain, (size_t)got));
-    } while (got > 0 && !conn->closing && tls_holds(conn->tls));
+    } while (got > 0 && !conn->closing && tls_has_pending(conn->tls));
     if (got < 0 && !conn->closing) {
         conn->refusal = -EACCES;
         tcp_conn_close(conn, true);

@@ -153,7 +153,7 @@ static uint64_t manifest_number(const char *name)
     return is_manifest(name) ? strtoull(name + strlen("MANIFEST-"), NULL, 10) : 0;
 }
 
-int database_mend_current(const char *path)
+int database_repair_current(const char *path)
 {
     char newest[32] = "", name[PATH_MAX + 16];
     if (current_is_good(path))

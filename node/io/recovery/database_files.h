@@ -1,6 +1,6 @@
 /* database_files: copies and repairs the files of a RocksDB database that is not open. */
-#ifndef TOYSTORE_IO_DATABASE_FILES_H
-#define TOYSTORE_IO_DATABASE_FILES_H
+#ifndef TOYSTORE_IO_RECOVERY_DATABASE_FILES_H
+#define TOYSTORE_IO_RECOVERY_DATABASE_FILES_H
 
 #include "base/base.h"
 
@@ -16,7 +16,7 @@ int database_add_tables(const char *from, const char *to);
 
 /* Points CURRENT at the newest MANIFEST, unless it names an existing one. -EUCLEAN: there is
  * none. */
-int database_mend_current(const char *path);
+int database_repair_current(const char *path);
 
 /* Returns true if `path` has files that only a once complete database can have. */
 bool database_has_data(const char *path);

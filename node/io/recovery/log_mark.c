@@ -77,7 +77,7 @@ static bool read_mark(const char *database, struct log_mark *ret)
 bool log_mark_torn(const char *database)
 {
     struct log_mark mark;
-    return read_mark(database, &mark) && log_is_torn(database, mark.number, mark.size);
+    return read_mark(database, &mark) && wal_is_torn(database, mark.number, mark.size);
 }
 
 /* A log is removed once its content is in tables, but then a newer log always exists. */

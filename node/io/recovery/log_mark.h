@@ -1,8 +1,8 @@
 /* log_mark: records, beside the database, how much of its write-ahead log was durable at the last
  * sync. RocksDB itself accepts a missing, empty or truncated log. The mark needs no sync of its
  * own: a log only grows, so an older mark is still a valid lower bound. */
-#ifndef TOYSTORE_IO_LOG_MARK_H
-#define TOYSTORE_IO_LOG_MARK_H
+#ifndef TOYSTORE_IO_RECOVERY_LOG_MARK_H
+#define TOYSTORE_IO_RECOVERY_LOG_MARK_H
 
 #include "base/base.h"
 
@@ -14,7 +14,7 @@ struct log_mark {
 
 void log_mark_put(const char *database, const struct log_mark *mark); /* best effort */
 void log_mark_remove(const char *database);
-bool log_mark_torn(const char *database); /* log_is_torn() at the stored mark */
+bool log_mark_torn(const char *database); /* wal_is_torn() at the stored mark */
 /* Returns -EUCLEAN, with the log's name in `error`, if it is missing or shorter than the mark. */
 int log_mark_check(const char *database, char *error, size_t error_size);
 

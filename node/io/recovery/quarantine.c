@@ -23,7 +23,7 @@ static void write_reason(const char *path, const char *why)
     fclose(file);
 }
 
-int aside_make(const char *directory, const char *why, char *ret_path)
+int quarantine_create(const char *directory, const char *why, char *ret_path)
 {
     char date[32];
     struct tm parts;
@@ -45,7 +45,7 @@ int aside_make(const char *directory, const char *why, char *ret_path)
     return -EEXIST;
 }
 
-void aside_drop(const char *path)
+void quarantine_discard(const char *path)
 {
     char name[PATH_MAX + 8];
     struct stat st;
@@ -57,7 +57,7 @@ void aside_drop(const char *path)
     rmdir(path);
 }
 
-bool aside_find(const char *directory, char *ret_path, size_t size)
+bool quarantine_find(const char *directory, char *ret_path, size_t size)
 {
     unsigned count = 0;
     DIR *all = opendir(directory);

@@ -1,19 +1,19 @@
 /* quarantine: quarantine. A starting node never deletes data that corruption or a repair has
  * orphaned. It moves the data to aside-DATE in the data directory, where it stays until the
  * administrator removes it. */
-#ifndef TOYSTORE_IO_QUARANTINE_H
-#define TOYSTORE_IO_QUARANTINE_H
+#ifndef TOYSTORE_IO_RECOVERY_QUARANTINE_H
+#define TOYSTORE_IO_RECOVERY_QUARANTINE_H
 
 #include "base/base.h"
 
 /* Creates DIRECTORY/aside-DATE, with `why` in the file WHY. `ret_path` must have PATH_MAX bytes. */
-int aside_make(const char *directory, const char *why, char *ret_path);
+int quarantine_create(const char *directory, const char *why, char *ret_path);
 
 /* Removes the quarantine directory of a failed repair, unless data has been moved into it. */
-void aside_drop(const char *path);
+void quarantine_discard(const char *path);
 
 /* Writes the path of the quarantine directory to `ret_path`, or a shell pattern if there are
  * several. Returns false if there is none. */
-bool aside_find(const char *directory, char *ret_path, size_t size);
+bool quarantine_find(const char *directory, char *ret_path, size_t size);
 
 #endif

@@ -1,8 +1,8 @@
 /* reindex: makes the indexes agree with the records after a repair of the store. A record's lost
  * token or listing entry is recreated. A token without a record becomes a corrupt copy, not an
  * absent key, so the record is fetched from other replicas, or reads as unknown. */
-#ifndef TOYSTORE_REINDEX_H
-#define TOYSTORE_REINDEX_H
+#ifndef TOYSTORE_IO_RECOVERY_REINDEX_H
+#define TOYSTORE_IO_RECOVERY_REINDEX_H
 
 #include <toystore/store.h>
 

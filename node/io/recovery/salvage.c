@@ -232,8 +232,8 @@ static int begin_anew(struct repair *repair)
     if (status == 0)
         status = database_copy(repair->path, repair->work);
     if (status == 0)
-        status = table_mend(repair->work);
-    return status == 0 ? log_mend(repair->work) : status;
+        status = sst_repair(repair->work);
+    return status == 0 ? wal_repair(repair->work) : status;
 }
 
 /* The copy with another MANIFEST; then what can be read of it. */
@@ -260,7 +260,7 @@ static int mend(struct repair *repair, bool used, char *error, size_t error_size
 {
     int status = begin_anew(repair);
     if (status == 0)
-        status = database_mend_current(repair->work);
+        status = database_repair_current(repair->work);
     if (status == 0 && !used) {
         status = opens(repair->work, ROCKS_SKIP_DAMAGE, error, error_size);
         if (status == 0)

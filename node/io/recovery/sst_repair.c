@@ -95,7 +95,7 @@ static struct footer read_footer(int folder, const char *name)
     return read ? parse_footer(bytes, st.st_size) : (struct footer){.kind = FOOTER_OTHER};
 }
 
-int table_check_formats(const char *database, char *error, size_t error_size)
+int sst_check_formats(const char *database, char *error, size_t error_size)
 {
     uint32_t readable = TABLE_FORMAT;
     int status = 0;
@@ -132,7 +132,7 @@ static int repair_footer(int folder, const char *name, off_t at)
     return status;
 }
 
-int table_mend(const char *database)
+int sst_repair(const char *database)
 {
     int status = 0;
     DIR *folder = opendir(database);

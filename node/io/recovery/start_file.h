@@ -1,8 +1,8 @@
 /* start_file: the state that a node needs even if its database has lost it: its identity, its last
  * start, and the layouts. These pairs of TOYSTORE_META are copied beside the database, alternately
  * to START.0 and START.1. */
-#ifndef TOYSTORE_IO_START_FILE_H
-#define TOYSTORE_IO_START_FILE_H
+#ifndef TOYSTORE_IO_RECOVERY_START_FILE_H
+#define TOYSTORE_IO_RECOVERY_START_FILE_H
 
 #include <toystore/store.h>
 

@@ -111,16 +111,17 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
     error[0] = '\0';
     int status = create_marker(mark, &resumed);
     if (status == 0)
-        status = aside_make(directory,
-                            "The database as it was before a repair, and value files that no "
-                            "record refers to. Remove this directory once you have checked that"
-                            " no data is missing.",
-                            aside);
+        status =
+            quarantine_create(directory,
+                              "The database as it was before a repair, and value files that no "
+                              "record refers to. Remove this directory once you have checked that"
+                              " no data is missing.",
+                              aside);
     if (status == 0) {
         snprintf(old, sizeof old, "%s/db", aside);
         status = salvage(path, old, resumed, error, error_size);
         if (status < 0)
-            aside_drop(aside);
+            quarantine_discard(aside);
     }
     if (status == 0)
         log_mark_remove(path); /* it describes the old log */

@@ -165,7 +165,7 @@ static unsigned first_foreign_type(int fd)
     return type;
 }
 
-int log_check_formats(const char *database, char *error, size_t error_size)
+int wal_check_formats(const char *database, char *error, size_t error_size)
 {
     unsigned type = 0;
     DIR *folder = opendir(database);
@@ -187,7 +187,7 @@ int log_check_formats(const char *database, char *error, size_t error_size)
     return type == 0 ? 0 : -EPROTO;
 }
 
-bool log_is_torn(const char *database, uint64_t number, uint64_t size)
+bool wal_is_torn(const char *database, uint64_t number, uint64_t size)
 {
     bool torn = false, synced_is_corrupt = false;
     DIR *folder = opendir(database);
@@ -209,7 +209,7 @@ bool log_is_torn(const char *database, uint64_t number, uint64_t size)
     return torn && !synced_is_corrupt;
 }
 
-int log_mend(const char *database)
+int wal_repair(const char *database)
 {
     int status = 0;
     DIR *folder = opendir(database);

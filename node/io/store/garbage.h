@@ -2,8 +2,8 @@
  *
  * RocksDB compacts only when new writes push it. After a mass deletion nothing does, and on a full
  * disk nothing can, so the node uses this estimate to compact by itself. It is kept in memory. */
-#ifndef TOYSTORE_IO_GARBAGE_H
-#define TOYSTORE_IO_GARBAGE_H
+#ifndef TOYSTORE_IO_STORE_GARBAGE_H
+#define TOYSTORE_IO_STORE_GARBAGE_H
 
 #include "base/blob.h"
 

@@ -413,7 +413,7 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
     struct statvfs disk_now;
     struct sysinfo memory;
     ledger_reclaim_if_due(ledger);
-    if (ledger->data != NULL && aside_find(ledger->data, aside, sizeof aside))
+    if (ledger->data != NULL && quarantine_find(ledger->data, aside, sizeof aside))
         event.aside = aside;
     event.names_missing = ledger->names.state == NAMES_MADE;
     event.damaged = ledger->data != NULL && rocks_is_marked(ledger->data) && !event.names_missing &&

@@ -37,7 +37,7 @@ static void answer(struct ledger *ledger, struct resume resume, int status)
 {
     char aside[PATH_MAX];
     struct core_event event = {.type = EVENT_PURGED, .resume = resume, .status = status};
-    if (ledger->data != NULL && aside_find(ledger->data, aside, sizeof aside))
+    if (ledger->data != NULL && quarantine_find(ledger->data, aside, sizeof aside))
         event.aside = aside;
     driver_event(ledger->driver, &event);
 }

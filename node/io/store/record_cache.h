@@ -1,7 +1,7 @@
 /* record_cache: an LRU cache of records as they are stored in the database. A put reads the record
  * that it replaces, and a get is often followed by a put or another get. */
-#ifndef TOYSTORE_IO_RECORD_CACHE_H
-#define TOYSTORE_IO_RECORD_CACHE_H
+#ifndef TOYSTORE_IO_STORE_RECORD_CACHE_H
+#define TOYSTORE_IO_STORE_RECORD_CACHE_H
 
 #include "base/list.h"
 #include "base/map.h"

@@ -1,6 +1,6 @@
 /* rocks_purge: removes overwritten and deleted values of chosen keys from a database's files. */
-#ifndef TOYSTORE_IO_ROCKS_PURGE_H
-#define TOYSTORE_IO_ROCKS_PURGE_H
+#ifndef TOYSTORE_IO_STORE_ROCKS_PURGE_H
+#define TOYSTORE_IO_STORE_ROCKS_PURGE_H
 
 #include "io/store/rocks.h"
 

@@ -145,8 +145,8 @@ int rocksdb_check_formats(const char *directory, char *error, size_t error_size)
     snprintf(path, sizeof path, "%s/db", directory);
     int status = check_format(directory, &has_format, error, error_size);
     if (status == 0)
-        status = table_check_formats(path, error, error_size);
-    return status == 0 ? log_check_formats(path, error, error_size) : status;
+        status = sst_check_formats(path, error, error_size);
+    return status == 0 ? wal_check_formats(path, error, error_size) : status;
 }
 
 int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
@@ -159,7 +159,7 @@ int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *
     snprintf(path, sizeof path, "%s/db", directory);
     /* RocksDB opens most tables only when it needs them, so it would notice too late. */
     if (status == 0 && known)
-        status = table_check_formats(path, error, error_size);
+        status = sst_check_formats(path, error, error_size);
     if (status == 0 && known)
         status = check_database(path, error, error_size);
     if (status == 0 && known)
@@ -174,7 +174,7 @@ int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *
     }
     snprintf(path, sizeof path, "%s/db", directory);
     status = rocks_open(&self->rocks, path, known ? ROCKS_OLD : ROCKS_NEW, error, error_size);
-    if (status == -EUCLEAN && log_check_formats(path, error, error_size) < 0)
+    if (status == -EUCLEAN && wal_check_formats(path, error, error_size) < 0)
         status = -EPROTO;
     if (status == -EUCLEAN && log_mark_torn(path))
         status = rocks_open(&self->rocks, path, ROCKS_TORN, error, error_size);

@@ -56,13 +56,13 @@ static void the_limits_of_a_unit_and_its_slice_count(void **state)
     (void)state;
     put("proc/self/cgroup", "0::/system.slice/toy.mount\n");
     put("sys/fs/cgroup/system.slice/toy.mount/memory.max", "max\n");
-    assert_int_equal(spare_memory(root), 1024000);
+    assert_int_equal(meminfo_available(root), 1024000);
     put("sys/fs/cgroup/system.slice/toy.mount/memory.max", "5000\n");
     put("sys/fs/cgroup/system.slice/toy.mount/memory.current", "1000\n");
-    assert_int_equal(spare_memory(root), 4000);
+    assert_int_equal(meminfo_available(root), 4000);
     put("sys/fs/cgroup/system.slice/memory.high", "8000\n");
     put("sys/fs/cgroup/system.slice/memory.current", "9000\n");
-    assert_int_equal(spare_memory(root), 0);
+    assert_int_equal(meminfo_available(root), 0);
 }
 
 static void a_container_has_its_cgroup_at_the_top(void **state)
@@ -70,11 +70,11 @@ static void a_container_has_its_cgroup_at_the_top(void **state)
     (void)state;
     put("proc/self/cgroup", "0::/\n");
     put("sys/fs/cgroup/memory.max", "7000\n");
-    assert_int_equal(spare_memory(root), 7000);
+    assert_int_equal(meminfo_available(root), 7000);
     put("proc/self/cgroup", "5:cpu:/docker/1\n4:memory:/docker/1\n");
     put("sys/fs/cgroup/memory/memory.limit_in_bytes", "3000\n");
     put("sys/fs/cgroup/memory/memory.usage_in_bytes", "500\n");
-    assert_int_equal(spare_memory(root), 2500);
+    assert_int_equal(meminfo_available(root), 2500);
 }
 
 int main(void)

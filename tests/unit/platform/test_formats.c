@@ -150,7 +150,7 @@ static void a_plausible_version_is_never_rewritten(void **state)
     snprintf(database, sizeof database, "%s/db", directory);
     for (int version = 2; version <= FORMAT_UNKNOWN; version++) {
         set_table_byte(VERSION_FROM_END, version);
-        assert_int_equal(table_mend(database), 0);
+        assert_int_equal(sst_repair(database), 0);
         assert_int_equal(set_table_byte(VERSION_FROM_END, -1), version);
     }
 }

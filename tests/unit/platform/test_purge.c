@@ -251,7 +251,7 @@ static void directories_left_by_a_repair_are_reported(void **state)
     (void)state;
     char path[PATH_MAX];
     open_store(&store_rocksdb);
-    assert_int_equal(aside_make(directory, "a test", path), 0);
+    assert_int_equal(quarantine_create(directory, "a test", path), 0);
     run_node(0);
     assert_int_equal(run.status, 0);
     assert_true(run.aside);

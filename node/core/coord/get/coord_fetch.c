@@ -105,7 +105,7 @@ static bool take(struct core *core, struct quorum_call *fetch, const struct repl
 /* Nobody is left to be asked: the key is not there, or it could not be learnt. */
 static void check(struct core *core, struct quorum_call *fetch)
 {
-    if (quorum_open(fetch))
+    if (quorum_pending(fetch))
         return;
     if (fetch->op.state == FETCH_ASK)
         operation_move(core, &fetch->op, FETCH_ALL);
@@ -120,7 +120,7 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
 {
     struct replica_reply reply;
     struct quorum_call *fetch =
-        quorum_heard(core, &core->coord->fetches, handle, index, answer, &reply);
+        quorum_on_reply(core, &core->coord->fetches, handle, index, answer, &reply);
     if (!fetch)
         return;
     if (reply.status == TOYSTORE_OK && reply.record.size > 0 &&
@@ -146,14 +146,14 @@ static void fetch_ask(struct core *core, struct operation *operation)
     quorum_begin(core, fetch);
     const struct coord_fetch *own = container_of(fetch, struct coord_fetch, call);
     if (own->size > 0 && protocol_allows(core, PROTOCOL_PARTS))
-        quorum_question(
+        quorum_begin_request(
             fetch, METHOD_PART,
             RPC_PARAMS(
                 part_request,
                 {.view = fetch->view, .key = fetch->key, .offset = own->offset, .size = own->size}),
             on_shown);
     else
-        quorum_question(fetch, METHOD_GET,
+        quorum_begin_request(fetch, METHOD_GET,
                         RPC_PARAMS(get_request, {.view = fetch->view, .key = fetch->key}),
                         on_shown);
     int self = electorate_index(electorate, core->id);
@@ -162,10 +162,10 @@ static void fetch_ask(struct core *core, struct operation *operation)
         operation_move(core, &fetch->op, FETCH_ALL);
         return;
     }
-    quorum_ask(core, fetch,
+    quorum_send(core, fetch,
                self >= 0 ? 1u << self : electorate_nearest(core, electorate, reachable));
     timer_set_after_ms(core, &fetch->timer,
-                       max_size(4 * quorum_patience_ms(core, fetch), 4 * HEDGE_MS_MIN), hedge);
+                       max_size(4 * quorum_expected_latency_ms(core, fetch), 4 * HEDGE_MS_MIN), hedge);
 }
 
 static void fetch_all(struct core *core, struct operation *operation)
@@ -173,13 +173,13 @@ static void fetch_all(struct core *core, struct operation *operation)
     struct quorum_call *fetch = fetch_of(operation);
     timer_cancel(core, &fetch->timer);
     quorum_fallbacks(core, fetch);
-    quorum_ask(core, fetch, electorate_all(&fetch->tally.electorate));
+    quorum_send(core, fetch, electorate_all(&fetch->tally.electorate));
     check(core, fetch); /* of a single owner there is nobody else */
 }
 
 static void view_taken(struct core *core, uint64_t handle)
 {
-    quorum_view_taken(core, pool_get(&core->coord->fetches, handle));
+    quorum_on_view_adopted(core, pool_get(&core->coord->fetches, handle));
 }
 
 static const struct quorum_kind fetch_kind = {&fetch_table, GET_DEADLINE_MS, on_deadline,
@@ -189,7 +189,7 @@ void coord_fetch(struct core *core, const struct toystore_request *request, ask_
                  uint64_t handle)
 {
     struct coord_fetch *fetch =
-        quorum_asked(core, &core->coord->fetches, &fetch_kind, request, done, handle);
+        quorum_new_for_request(core, &core->coord->fetches, &fetch_kind, request, done, handle);
     if (!fetch)
         return;
     fetch->offset = request->after;

@@ -55,13 +55,13 @@ static void looked_around(struct core *core, uint64_t handle, const struct toyst
  * price. */
 static void look_around(struct core *core, struct slice key, bool known)
 {
-    if (key.size == 0 || key_is_internal(key) || !memory_asks(core, key))
+    if (key.size == 0 || key_is_internal(key) || !key_cache_may_lease(core, key))
         return;
     struct toystore_request request = {.type = TOYSTORE_LIST,
                                        .key = slice_to_public(key_parent(key)),
                                        .deadline_ms = REPLICA_TIMEOUT_MS};
-    names_asked(core, key, known);
-    request.limit = (unsigned)names_wanted(core, key, &request.after);
+    dir_cache_count_lookup(core, key, known);
+    request.limit = (unsigned)dir_cache_prefetch_size(core, key, &request.after);
     if (request.limit > 0)
         coord_list(core, &request, looked_around, 0);
 }
@@ -76,7 +76,7 @@ static void remember(struct core *core, const struct coord_get *get)
         !electorate_has(&tally->electorate, same, QUORUM_READ))
         return;
     unsigned first = (unsigned)__builtin_ctz(same);
-    memory_keep(core, get->call.key, &get->lease, tally->votes[first].bytes,
+    key_cache_insert(core, get->call.key, &get->lease, tally->votes[first].bytes,
                 tally->votes[first].frame);
 }
 
@@ -85,7 +85,7 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     struct tally *tally = &get->call.tally;
     struct toystore_result result = {.sloppy = sloppy};
     if (get->at_us != 0) {
-        struct past_rules rules = snapshot_rules(core, get->call.key);
+        struct old_version_rules rules = snapshot_rules(core, get->call.key);
         result_at(&tally->arena, &rules, &tally->base, get->at_us, &result);
         quorum_answer(core, &get->call, &result);
         get_move(core, get, GET_DONE);
@@ -121,7 +121,7 @@ static void fail(struct core *core, struct coord_get *get, enum toystore_status 
 static void on_deadline(struct core *core, struct timer *deadline)
 {
     struct coord_get *get = container_of(deadline, struct coord_get, call.deadline);
-    memory_unwatch(&get->watch);
+    key_cache_unwatch(&get->watch);
     fail(core, get, TOYSTORE_UNAVAILABLE);
 }
 
@@ -174,7 +174,7 @@ static void check(struct core *core, struct coord_get *get)
 {
     struct tally *tally = &get->call.tally;
     const struct electorate *electorate = &tally->electorate;
-    uint32_t open = quorum_open(&get->call);
+    uint32_t open = quorum_pending(&get->call);
     bool asking = get->call.op.state == GET_ASK;
     if (get->call.done == NULL && open != 0)
         return; /* a repair wants to see them all */
@@ -206,7 +206,7 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
                      const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_get *get = quorum_heard(core, &core->coord->gets, handle, index, answer, &reply);
+    struct coord_get *get = quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
     if (!get)
         return;
     struct tally *tally = &get->call.tally;
@@ -227,7 +227,7 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
 
 void get_question(struct coord_get *get, rpc_done_fn *answered)
 {
-    quorum_question(&get->call, METHOD_GET,
+    quorum_begin_request(&get->call, METHOD_GET,
                     RPC_PARAMS(get_request, {.view = get->call.view, .key = get->call.key}),
                     answered);
 }
@@ -238,9 +238,9 @@ static void lease_question(struct core *core, struct coord_get *get, rpc_done_fn
     struct quorum_call *call = &get->call;
     struct op_id asker = {.session = core->session, .sequence = core->sequence};
     get->granted = 0;
-    memory_ask(core, call->key, &get->lease);
+    key_cache_request(core, call->key, &get->lease);
     get->lease.watches = get->watches;
-    quorum_question(
+    quorum_begin_request(
         call, get->watches ? METHOD_WATCH : METHOD_LEASE,
         RPC_PARAMS(lease_request, {.view = call->view, .key = call->key, .asker = asker}),
         answered);
@@ -280,7 +280,7 @@ static void hedge(struct core *core, struct timer *timer)
 static void set_hedge(struct core *core, struct coord_get *get)
 {
     timer_set_after_ms(core, &get->call.timer,
-                       max_size(2 * quorum_patience_ms(core, &get->call), HEDGE_MS_MIN), hedge);
+                       max_size(2 * quorum_expected_latency_ms(core, &get->call), HEDGE_MS_MIN), hedge);
 }
 
 static void get_ask(struct core *core, struct operation *operation)
@@ -290,17 +290,17 @@ static void get_ask(struct core *core, struct operation *operation)
     get->hedged = get->settled = false;
     quorum_begin(core, &get->call);
     get->leasing = get->call.done && get->call.r == 0 && get->at_us == 0 &&
-                   (get->watches || memory_asks(core, get->call.key));
+                   (get->watches || key_cache_may_lease(core, get->call.key));
     if (get->leasing)
         lease_question(core, get, on_shown);
     else
         get_question(get, on_shown);
     if (get->call.done == NULL) {
-        quorum_ask(core, &get->call, electorate_all(electorate));
+        quorum_send(core, &get->call, electorate_all(electorate));
         return;
     }
     uint32_t mask = choose(core, get);
-    quorum_ask(core, &get->call, mask);
+    quorum_send(core, &get->call, mask);
     if (electorate_has(electorate, mask, QUORUM_READ))
         set_hedge(core, get);
     else
@@ -313,9 +313,9 @@ static void get_rest(struct core *core, struct operation *operation)
     struct coord_get *get = get_of(operation);
     const struct electorate *electorate = &get->call.tally.electorate;
     uint32_t mask = get->call.tally.shown | owners_reachable(core, get);
-    quorum_ask(core, &get->call, mask);
+    quorum_send(core, &get->call, mask);
     if (!electorate_has(electorate, mask & ~get->call.failed, QUORUM_READ))
-        quorum_ask(core, &get->call, electorate_all(electorate));
+        quorum_send(core, &get->call, electorate_all(electorate));
     set_hedge(core, get);
     check(core, get);
 }
@@ -337,21 +337,21 @@ void get_no_quorum(struct core *core, struct coord_get *get)
 
 static void view_taken(struct core *core, uint64_t handle)
 {
-    quorum_view_taken(core, pool_get(&core->coord->gets, handle));
+    quorum_on_view_adopted(core, pool_get(&core->coord->gets, handle));
 }
 
 static const struct quorum_kind get_kind = {&get_table, GET_DEADLINE_MS, on_deadline, view_taken};
 
 static bool listed(const struct core *core, const struct coord_get *get, struct listing *ret)
 {
-    return get->brief && names_show(core, get->call.key, ret) && !own_has(core, get->call.key);
+    return get->brief && dir_cache_get(core, get->call.key, ret) && !own_has(core, get->call.key);
 }
 
 /* This node is raising a directory's times, and nobody else changes it: who asks briefly need not
  * wait for that. */
-static const struct memory_put *touched(const struct core *core, const struct coord_get *get)
+static const struct key_cache_put *touched(const struct core *core, const struct coord_get *get)
 {
-    return get->brief && !own_has(core, get->call.key) ? memory_touched(core, get->call.key) : NULL;
+    return get->brief && !own_has(core, get->call.key) ? key_cache_pending_touch(core, get->call.key) : NULL;
 }
 
 static bool certain(const struct core *core, const struct coord_get *get)
@@ -359,7 +359,7 @@ static bool certain(const struct core *core, const struct coord_get *get)
     struct slice key = get->call.key;
     struct listing listing;
     return get->call.r == 0 &&
-           (memory_knows(core, key) || (names_lack(core, key) && !own_has(core, key)) ||
+           (key_cache_contains(core, key) || (dir_cache_is_absent(core, key) && !own_has(core, key)) ||
             listed(core, get, &listing) || touched(core, get));
 }
 
@@ -373,10 +373,10 @@ static void note_answer(struct core *core, const struct coord_get *get)
     struct toystore_request request = {.type = TOYSTORE_GET,
                                        .key = slice_to_public(get->call.key),
                                        .deadline_ms = REPLICA_TIMEOUT_MS};
-    if (!memory_answers(core, get->call.key))
+    if (!key_cache_count_hit(core, get->call.key))
         return;
     struct coord_get *renewal =
-        quorum_asked(core, &core->coord->gets, &get_kind, &request, renewed, 0);
+        quorum_new_for_request(core, &core->coord->gets, &get_kind, &request, renewed, 0);
     if (renewal)
         get_move(core, renewal, GET_ASK);
 }
@@ -403,14 +403,14 @@ static void answer_known(struct core *core, struct timer *timer)
 {
     struct coord_get *get = container_of(timer, struct coord_get, call.timer);
     struct tally *tally = &get->call.tally;
-    const struct memory_put *touch = touched(core, get);
+    const struct key_cache_put *touch = touched(core, get);
     struct slice record = touch && touch->held ? touch->stood : slice_of(NULL, 0);
     struct listing listing;
     if (!certain(core, get)) {
         get_move(core, get, GET_ASK);
     } else if (touch
-                   ? !touch->held && names_put_stood(core, touch->listing, get->call.key, &listing)
-                   : !memory_shows(core, get->call.key, &record) && listed(core, get, &listing)) {
+                   ? !touch->held && dir_cache_put_previous(core, touch->listing, get->call.key, &listing)
+                   : !key_cache_get(core, get->call.key, &record) && listed(core, get, &listing)) {
         answer_listed(core, get, &listing);
     } else if (record.size == 0 || record_decode(&tally->arena, record, &tally->base) == 0) {
         note_answer(core, get);
@@ -430,7 +430,7 @@ static void get_known(struct core *core, struct operation *operation)
 static void watch_over(struct core *core, struct timer *timer)
 {
     struct coord_get *get = container_of(timer, struct coord_get, call.timer);
-    memory_unwatch(&get->watch);
+    key_cache_unwatch(&get->watch);
     get->changes = true;
     get_move(core, get, GET_ASK);
 }
@@ -440,8 +440,8 @@ static void get_watch(struct core *core, struct operation *operation)
     struct coord_get *get = get_of(operation);
     get->watch.timer = &get->call.timer;
     get->watch.fire = watch_over;
-    memory_watch(core, get->call.key, &get->watch);
-    timer_set(core, &get->call.timer, memory_until(core, get->call.key), watch_over);
+    key_cache_watch(core, get->call.key, &get->watch);
+    timer_set(core, &get->call.timer, key_cache_valid_until(core, get->call.key), watch_over);
 }
 
 /* ---- the doors ---- */
@@ -450,7 +450,7 @@ void coord_get(struct core *core, const struct toystore_request *request, ask_do
                uint64_t handle)
 {
     struct coord_get *get =
-        quorum_asked(core, &core->coord->gets, &get_kind, request, done, handle);
+        quorum_new_for_request(core, &core->coord->gets, &get_kind, request, done, handle);
     if (!get)
         return;
     if (get->call.r == 0 && core->config.read_quorum_given)
@@ -462,9 +462,9 @@ void coord_get(struct core *core, const struct toystore_request *request, ask_do
         get_move(core, get, GET_ASK);
         return;
     }
-    get->watches = request->type == TOYSTORE_WATCH && memory_watches(core);
+    get->watches = request->type == TOYSTORE_WATCH && key_cache_may_watch(core);
     if (request->type == TOYSTORE_WATCH)
-        get_move(core, get, memory_until(core, get->call.key) ? GET_WATCH : GET_ASK);
+        get_move(core, get, key_cache_valid_until(core, get->call.key) ? GET_WATCH : GET_ASK);
     else
         get_move(core, get, certain(core, get) ? GET_KNOWN : GET_ASK);
 }

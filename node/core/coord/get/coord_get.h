@@ -16,9 +16,9 @@ struct coord_get {
     bool settled; /* the base's register is known to be chosen */
     bool leasing; /* it asks for leases, and these owners have granted them */
     uint32_t granted;
-    struct memory_ask lease;
+    struct key_cache_request lease;
     bool watches;              /* TOYSTORE_WATCH, where everybody knows what that is */
-    struct memory_watch watch;
+    struct key_cache_watch watch;
     struct op_id own; /* the sloppy put of this node's own that is given to the owners */
 };
 

@@ -33,7 +33,7 @@ static void settle_next(struct core *core, struct coord_get *get)
     uint32_t left =
         electorate_reachable(core, call->partition, &call->tally.electorate) & ~call->asked;
     if (left)
-        quorum_ask(core, call, view_first(core, &call->tally.electorate, left));
+        quorum_send(core, call, view_first(core, &call->tally.electorate, left));
     else
         get_no_quorum(core, get);
 }
@@ -42,7 +42,7 @@ static void on_settled(struct core *core, uint64_t handle, uint64_t index,
                        const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_get *get = quorum_heard(core, &core->coord->gets, handle, index, answer, &reply);
+    struct coord_get *get = quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
     if (!get)
         return;
     if (reply.status == TOYSTORE_OK && take_settled(core, get, &reply))
@@ -56,7 +56,7 @@ void get_settle(struct core *core, struct operation *operation)
     struct coord_get *get = get_of(operation);
     struct quorum_call *call = &get->call;
     timer_cancel(core, &call->timer);
-    quorum_question(
+    quorum_begin_request(
         call, METHOD_REPAIR,
         RPC_PARAMS(repair_request,
                    {.view = call->view, .key = call->key, .seen = call->tally.base.reg.ballot}),
@@ -85,7 +85,7 @@ static void spread_check(struct core *core, struct coord_get *get)
     const struct electorate *electorate = &get->call.tally.electorate;
     if (electorate_has(electorate, get->call.good, QUORUM_SHOW))
         get_answer(core, get, false);
-    else if (!electorate_can(electorate, get->call.good, quorum_open(&get->call), QUORUM_SHOW))
+    else if (!electorate_can(electorate, get->call.good, quorum_pending(&get->call), QUORUM_SHOW))
         get_no_quorum(core, get);
 }
 
@@ -93,7 +93,7 @@ static void on_spread(struct core *core, uint64_t handle, uint64_t index,
                       const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_get *get = quorum_heard(core, &core->coord->gets, handle, index, answer, &reply);
+    struct coord_get *get = quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
     if (get)
         spread_check(core, get);
 }
@@ -107,9 +107,9 @@ void get_spread(struct core *core, struct operation *operation)
     siblings.has_register = false;
     siblings.reg = (struct reg){0};
     timer_cancel(core, &call->timer);
-    quorum_question(call, METHOD_TRANSFER, pack_repair(get, &siblings, false), on_spread);
+    quorum_begin_request(call, METHOD_TRANSFER, pack_repair(get, &siblings, false), on_spread);
     call->asked = call->good = tally_sloppy_held(&call->tally);
-    quorum_ask(core, call, electorate_all(&call->tally.electorate));
+    quorum_send(core, call, electorate_all(&call->tally.electorate));
     spread_check(core, get);
 }
 
@@ -138,11 +138,11 @@ void get_repair(struct core *core, struct coord_get *get)
     if (!stale)
         return;
     if (electorate_index(electorate, core->id) >= 0) {
-        quorum_tell(core, call, stale, METHOD_TRANSFER,
+        quorum_notify(core, call, stale, METHOD_TRANSFER,
                     pack_repair(get, &call->tally.base, get->settled));
         return;
     }
     uint32_t owners = electorate_reachable(core, call->partition, electorate);
-    quorum_tell(core, call, view_first(core, electorate, owners), METHOD_REPAIR,
+    quorum_notify(core, call, view_first(core, electorate, owners), METHOD_REPAIR,
                 RPC_PARAMS(repair_request, {.view = call->view, .key = call->key, .behind = true}));
 }

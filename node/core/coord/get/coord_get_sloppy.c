@@ -13,7 +13,7 @@ static void conclude(struct core *core, struct coord_get *get)
     unsigned shown = (unsigned)__builtin_popcount(tally->shown | get->call.good);
     if (shown >= wanted && (tally->shown != 0 || !record_absent(&tally->base)))
         get_answer(core, get, true);
-    else if (quorum_open(&get->call) == 0)
+    else if (quorum_pending(&get->call) == 0)
         get_move(core, get, GET_PAUSE);
 }
 
@@ -21,7 +21,7 @@ static void on_fallback(struct core *core, uint64_t handle, uint64_t index,
                         const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_get *get = quorum_heard(core, &core->coord->gets, handle, index, answer, &reply);
+    struct coord_get *get = quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
     if (!get)
         return;
     struct tally *tally = &get->call.tally;
@@ -51,6 +51,6 @@ void get_sloppy(struct core *core, struct operation *operation)
     tally_merge(tally);
     own_merge(core, get->call.key, &tally->arena, &tally->base);
     get_question(get, on_fallback);
-    quorum_ask(core, &get->call, quorum_fallbacks(core, &get->call));
+    quorum_send(core, &get->call, quorum_fallbacks(core, &get->call));
     conclude(core, get);
 }

@@ -276,7 +276,7 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
         struct lease_list_reply lease;
         if (list->names != 0 &&
             (!lease_list_reply_decode(answer->result, &lease) || !lease.granted))
-            names_refused(core, list->names, list->directory);
+            dir_cache_lease_refused(core, list->names, list->directory);
     }
     if (member->failed || leaves_out(list, member))
         list_move(core, list, LIST_COVER);
@@ -292,7 +292,7 @@ static struct blob *pack_question(const struct core *core, const struct coord_li
                                           .after = list->after,
                                           .after_name = list->after_name,
                                           .limit = list->page_limit,
-                                          .asker = names_asker(core, list->names, list->directory)};
+                                          .asker = dir_cache_requester(core, list->names, list->directory)};
     return rpc_pack_lease_list_request(&question); /* a List leaves out the end */
 }
 
@@ -354,7 +354,7 @@ static bool list_known(struct core *core, const struct toystore_request *request
         return false;
     size_t count;
     struct listing *known =
-        names_list(core, slice_public(request->key), request->after, limit_of(request), &count);
+        dir_cache_list(core, slice_public(request->key), request->after, limit_of(request), &count);
     if (known == NULL)
         return false;
     struct toystore_entry *entries = base_alloc((count + 1) * sizeof *entries);
@@ -395,7 +395,7 @@ void coord_list(struct core *core, const struct toystore_request *request, ask_d
         list->r = core->config.read_quorum;
     list->limit = limit_of(request);
     if (list->r == 0 && list->limit >= LIST_NAMES_MIN && !all)
-        list->names = names_page(core, list->directory, request->after);
+        list->names = dir_cache_page_begin(core, list->directory, request->after);
     /* One more tells whether the page may end there. */
     list->page_limit = (unsigned)min_size(list->limit + 1, LIST_ENTRIES_MAX);
     list->after = request->after ? request->after + 1 : 0;

@@ -129,7 +129,7 @@ static void tell_name(struct core *core, const struct coord_list *list,
 {
     struct listing entry = {.name = item->name, .kind = (uint8_t)item->kind, .op = item->op};
     entry.attributes = item->attributes;
-    names_seen(core, list->names, list->directory, &entry, certain);
+    dir_cache_add_entry(core, list->names, list->directory, &entry, certain);
 }
 
 static bool items_equal(const struct lease_item *a, const struct lease_item *b)
@@ -250,7 +250,7 @@ void list_merge(struct core *core, struct operation *operation)
 {
     struct coord_list *list = list_of(operation);
     read_page(core, list);
-    names_read(core, list->names, list->directory, list->more ? list->after : UINT64_MAX);
+    dir_cache_page_end(core, list->names, list->directory, list->more ? list->after : UINT64_MAX);
     list_forget_answers(list);
     list_move(core, list, LIST_RESOLVE);
 }

@@ -85,11 +85,11 @@ static bool grant_names(struct core *core, const struct rpc_request *request,
                         struct slice directory)
 {
     struct lease_list_request lease;
-    struct names_key all;
+    struct dir_lease_key all;
     node_id from = request->origin.conn == 0 ? core->id : request->from;
     return request->method == METHOD_LEASE_LIST &&
            lease_list_request_decode(request->params, &lease) &&
-           grant_lease(core, names_key(&all, directory), from, &lease.asker);
+           grant_lease(core, dir_lease_key(&all, directory), from, &lease.asker);
 }
 
 void list_handle(struct core *core, const struct rpc_request *request)

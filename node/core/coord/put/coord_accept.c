@@ -148,7 +148,7 @@ static bool settled_needed(const struct core *core, const struct coord_put *put)
 
 static void tell_settled(struct core *core, struct coord_put *put, uint32_t members)
 {
-    quorum_tell(core, &put->call, members, METHOD_SETTLED,
+    quorum_notify(core, &put->call, members, METHOD_SETTLED,
                 RPC_PARAMS(settled_request,
                            {.view = put->call.view, .key = put->call.key, .ballot = put->ballot}));
 }
@@ -204,7 +204,7 @@ static void own_unsynced(struct core *core, struct coord_put *put)
 static void check_accepts(struct core *core, struct coord_put *put)
 {
     struct quorum_call *call = &put->call;
-    uint32_t open = quorum_open(call);
+    uint32_t open = quorum_pending(call);
     if (enough(put))
         reached(core, put);
     else if (open != 0 && electorate_can(&call->tally.electorate, call->good, open, QUORUM_ACCEPT))
@@ -218,7 +218,7 @@ static void check_accepts(struct core *core, struct coord_put *put)
 /* Hints for those that missed it: also for those that were full, mute or busy. */
 static void check_stragglers(struct core *core, struct coord_put *put)
 {
-    if (quorum_open(&put->call))
+    if (quorum_pending(&put->call))
         return;
     quorum_hint(core, &put->call, put->call.failed & ~put_self(core, put));
     note_chosen_for_snapshots(core, put);
@@ -229,7 +229,7 @@ static void accept_answer(struct core *core, uint64_t handle, uint64_t index,
                           const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_put *put = quorum_heard(core, &core->coord->puts, handle, index, answer, &reply);
+    struct coord_put *put = quorum_on_reply(core, &core->coord->puts, handle, index, answer, &reply);
     if (!put)
         return;
     if (put->call.op.state == PUT_BEHIND) {
@@ -246,13 +246,13 @@ static void accept_answer(struct core *core, uint64_t handle, uint64_t index,
 void put_accept(struct core *core, struct operation *operation)
 {
     struct coord_put *put = put_of(operation);
-    quorum_question(&put->call, put->tells ? METHOD_PUT_TELL : METHOD_PUT, put->accept, accept_answer);
+    quorum_begin_request(&put->call, put->tells ? METHOD_PUT_TELL : METHOD_PUT, put->accept, accept_answer);
     put->accept = NULL;
     if (put->durable && !key_is_durable(put->call.key)) /* this node has its copy, not synced yet */
         put->others |= put_self(core, put);
     else
         put->call.asked = put->call.good = put_self(core, put);
-    quorum_ask(core, &put->call, put->others);
+    quorum_send(core, &put->call, put->others);
     check_accepts(core, put);
 }
 

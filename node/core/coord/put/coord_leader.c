@@ -122,7 +122,7 @@ static bool judge_put(struct core *core, struct coord_put *put, struct replica_w
 static bool judge_base(struct coord_put *put, struct replica_work *work, struct record *record)
 {
     *record = work->record;
-    past_let_go(&work->arena, &put->past, &record->reg);
+    old_versions_expire(&work->arena, &put->past, &record->reg);
     /* After a put that was not chosen, this node would not lead the key. */
     record->reg.vouched = put->past.monotonic && record->reg.since_us != 0;
     put->answer = TOYSTORE_OK;

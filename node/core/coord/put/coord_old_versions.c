@@ -19,7 +19,7 @@ static void keep_copy(struct core *core, struct coord_put *put)
 {
     struct arena *arena = &put->request_arena;
     size_t count = put->past.copy_count;
-    struct past_copy *copies = arena_alloc(arena, (count + 1) * sizeof *copies);
+    struct old_version_copy *copies = arena_alloc(arena, (count + 1) * sizeof *copies);
     if (count > 0)
         memcpy(copies, put->copies, count * sizeof *copies);
     struct version *version = arena_alloc(arena, sizeof *version);
@@ -44,7 +44,7 @@ void put_judged(struct core *core, struct coord_put *put)
         snapshot_clock_observe_record(core, &put->judgement.record);
 }
 
-static struct toystore_request copy_request(const struct past_copy *copy, uint64_t time_us,
+static struct toystore_request copy_request(const struct old_version_copy *copy, uint64_t time_us,
                                             char key[PART_KEY_SIZE_MAX])
 {
     return (struct toystore_request){.type = TOYSTORE_STORE,
@@ -66,7 +66,7 @@ static void on_copied(struct core *core, uint64_t handle, const struct toystore_
 void put_copy(struct core *core, struct operation *operation)
 {
     struct coord_put *put = put_of(operation);
-    const struct past_copy *copy = &put->copies[put->past.copy_count];
+    const struct old_version_copy *copy = &put->copies[put->past.copy_count];
     char key[PART_KEY_SIZE_MAX];
     struct toystore_request request = copy_request(copy, copy->since_us, key);
     request.attributes = copy->version->attributes;
@@ -75,7 +75,7 @@ void put_copy(struct core *core, struct operation *operation)
     request.durable = put->durable;
     /* Leaves the put time to go on without the copy. */
     request.deadline_ms = until_ms(core, put->call.deadline_us, SYNC_TIMEOUT_MS) / 2 + 1;
-    quorum_close(&put->call);
+    quorum_end_request(&put->call);
     coord_store(core, &request, copy->name, on_copied, put->call.op.handle);
 }
 
@@ -84,7 +84,7 @@ static void on_deleted(struct core *core, uint64_t handle, const struct toystore
     (void)core, (void)handle, (void)result; /* the sweep of this session finds what is left */
 }
 
-static void delete_copy(struct core *core, const struct past_copy *copy, uint64_t time_us)
+static void delete_copy(struct core *core, const struct old_version_copy *copy, uint64_t time_us)
 {
     char key[PART_KEY_SIZE_MAX];
     struct toystore_request request = copy_request(copy, time_us, key);
@@ -99,7 +99,7 @@ void put_end_past(struct core *core, struct coord_put *put, enum toystore_status
     if (monotonic && put->past.now_us != 0 && put->sent && !put->chosen)
         put_stop_leading_key(core, put);
     for (size_t i = 0; i < put->past.copy_count; i++) {
-        const struct past_copy *copy = &put->copies[i];
+        const struct old_version_copy *copy = &put->copies[i];
         uint64_t stamp_us =
             monotonic ? core->snapshot_clock.marks.clock_us : put->judgement.record.reg.since_us;
         if (monotonic && (copy->lost || !put->sent)) /* no record refers to it */

@@ -211,7 +211,7 @@ static void no_owner(struct core *core, struct timer *timer)
 
 bool put_begin(struct core *core, struct coord_put *put)
 {
-    quorum_close(&put->call);
+    quorum_end_request(&put->call);
     quorum_begin(core, &put->call);
     put->call.begun_us = core->now_us;
     put->leading = put->holds_op = put->chosen = false;
@@ -232,7 +232,7 @@ bool put_begin(struct core *core, struct coord_put *put)
 static void again(struct core *core, struct timer *timer)
 {
     struct coord_put *put = container_of(timer, struct coord_put, call.timer);
-    if (quorum_in_reach(core, put->call.key))
+    if (quorum_is_reachable(core, put->call.key))
         put_move(core, put, PUT_PROMISE);
     else
         timer_set_after_ms(core, timer, COORD_PAUSE_MS, again);
@@ -255,7 +255,7 @@ static void put_pause(struct core *core, struct operation *operation)
     most = min_u64(most, COORD_PAUSE_MS_MAX);
     uint64_t least = most / 2;
     most = max_u64(most, slow_pause_ms(core, put));
-    quorum_close(&put->call);
+    quorum_end_request(&put->call);
     timer_set(core, &put->call.timer,
               core->now_us + 1000 * least + prng_below(&core->prng, 1000 * (most - least) + 1),
               again);
@@ -297,7 +297,7 @@ void put_retired(struct core *core, struct coord_put *put)
 
 static void view_taken(struct core *core, uint64_t handle)
 {
-    quorum_view_taken(core, pool_get(&core->coord->puts, handle));
+    quorum_on_view_adopted(core, pool_get(&core->coord->puts, handle));
 }
 
 /* ---- the doors ---- */
@@ -394,7 +394,7 @@ static void forward_start(struct core *core, const struct rpc_request *request,
 /* Its asker has not heard yet that directories may have been renamed: it will, and asks again. */
 static bool is_ignorant(const struct core *core, const struct forward_request *forward)
 {
-    return protocol_moves(core) && forward->change == TOYSTORE_SET &&
+    return protocol_may_have_dir_renames(core) && forward->change == TOYSTORE_SET &&
            forward->kind == TOYSTORE_DIRECTORY &&
            !(forward->attributes.flags & TOYSTORE_FLAG_KNOWS);
 }

@@ -51,8 +51,8 @@ struct coord_put {
     node_id asker; /* the member that asked; 0: none */
     bool durable;
     struct arena request_arena;
-    struct past_rules past;
-    struct past_copy *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
+    struct old_version_rules past;
+    struct old_version_copy *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
     bool wants_copy;
 
     /* how it goes */

@@ -179,8 +179,8 @@ static void prepared(struct core *core, struct coord_put *put)
         put->call.tally.base.reg.vouched = put->call.tally.base.reg.since_us != 0;
     } else if (stamps && !late_put_check(&put->call.tally, put->call.view.marks.fence_us)) {
         /* The other replicas can prove whether it was chosen. */
-        quorum_ask(core, &put->call, electorate_all(&put->call.tally.electorate));
-        if (quorum_open(&put->call) != 0)
+        quorum_send(core, &put->call, electorate_all(&put->call.tally.electorate));
+        if (quorum_pending(&put->call) != 0)
             return;
         /* Too few have answered to accept anything. This node's own accept would outlast the round,
          * and leave a gap in the history of a put that all replicas may have. */
@@ -203,7 +203,7 @@ static void prepared(struct core *core, struct coord_put *put)
     /* A sloppy twin of what the register holds may cover more than it: with that both can go. */
     register_take_over(&put->call.tally.arena, &put->judgement.record.reg, &put->call.tally.base,
                        view_era(put->call.view));
-    past_let_go(&put->call.tally.arena, &put->past, &put->judgement.record.reg);
+    old_versions_expire(&put->call.tally.arena, &put->past, &put->judgement.record.reg);
     if (put->call.tally.base.has_register) {
         put_move(core, put, PUT_ADOPT);
         return;
@@ -217,7 +217,7 @@ static void prepared(struct core *core, struct coord_put *put)
 static void check_promises(struct core *core, struct coord_put *put)
 {
     const struct tally *tally = &put->call.tally;
-    uint32_t open = quorum_open(&put->call);
+    uint32_t open = quorum_pending(&put->call);
     if (electorate_has(&tally->electorate, tally->shown, QUORUM_MAJORITY))
         prepared(core, put);
     else if (!electorate_can(&tally->electorate, tally->shown, open, QUORUM_MAJORITY))
@@ -230,7 +230,7 @@ static void prepare_answer(struct core *core, uint64_t handle, uint64_t index,
                            const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_put *put = quorum_heard(core, &core->coord->puts, handle, index, answer, &reply);
+    struct coord_put *put = quorum_on_reply(core, &core->coord->puts, handle, index, answer, &reply);
     if (!put)
         return;
     if (reply.status == TOYSTORE_OK && !tally_show(&put->call.tally, quorum_member(index),
@@ -250,14 +250,14 @@ void put_prepare(struct core *core, struct operation *operation)
     struct op_id on_behalf = {.sequence = 0};
     if (put->kind == TASK_PUT && !put->finishing)
         on_behalf = put->put.op.id;
-    quorum_question(&put->call, METHOD_PREPARE,
+    quorum_begin_request(&put->call, METHOD_PREPARE,
                     RPC_PARAMS(prepare_request, {.view = put->call.view,
                                                  .key = put->call.key,
                                                  .ballot = put->ballot,
                                                  .on_behalf = on_behalf}),
                     prepare_answer);
     put->call.asked = put->call.good = put_self(core, put);
-    quorum_ask(core, &put->call, put_targets(core, put, QUORUM_MAJORITY));
+    quorum_send(core, &put->call, put_targets(core, put, QUORUM_MAJORITY));
     check_promises(core, put);
 }
 
@@ -292,7 +292,7 @@ static void adopt_done(struct core *core, struct replica_work *work)
 void put_adopt(struct core *core, struct operation *operation)
 {
     struct coord_put *put = put_of(operation);
-    quorum_close(&put->call); /* promises that still come */
+    quorum_end_request(&put->call); /* promises that still come */
     replica_change(core, put->call.key, &put->put.op.id, adopt_work, adopt_done,
                    put->call.op.handle, put->call.question);
 }

@@ -117,7 +117,7 @@ static void on_read(struct core *core, uint64_t handle, uint64_t index,
 {
     struct replica_reply reply;
     struct coord_sloppy *put =
-        quorum_heard(core, &core->coord->sloppies, handle, index, answer, &reply);
+        quorum_on_reply(core, &core->coord->sloppies, handle, index, answer, &reply);
     if (!put)
         return;
     if (reply.status == TOYSTORE_OK)
@@ -125,7 +125,7 @@ static void on_read(struct core *core, uint64_t handle, uint64_t index,
     else if (reply.status == TOYSTORE_STALE) /* perhaps no owner is there to tell it */
         view_adopt(core, put->call.partition, &reply.view, answer->from, REPLICA_TIMEOUT_MS, NULL,
                    0);
-    if (!quorum_open(&put->call))
+    if (!quorum_pending(&put->call))
         read_done(core, put);
 }
 
@@ -145,9 +145,9 @@ static void sloppy_read(struct core *core, struct operation *operation)
         return;
     }
     call->tally.collected = view_collected(core, call->key);
-    quorum_question(call, METHOD_GET,
+    quorum_begin_request(call, METHOD_GET,
                     RPC_PARAMS(get_request, {.view = call->view, .key = call->key}), on_read);
-    quorum_ask(core, call, electorate_all(&call->tally.electorate));
+    quorum_send(core, call, electorate_all(&call->tally.electorate));
     timer_set_after_ms(core, &call->timer, 2 * SILENT_MS, on_silence);
 }
 
@@ -301,8 +301,8 @@ static enum toystore_status make_sibling(struct core *core, struct coord_sloppy 
     if (was_replaced(put))
         return TOYSTORE_INDETERMINATE;
     cover_read(put, &sloppy);
-    struct past_rules rules = snapshot_rules(core, put->call.key);
-    past_stamp_sloppy(&rules, &put->call.tally.base, &sloppy);
+    struct old_version_rules rules = snapshot_rules(core, put->call.key);
+    old_versions_stamp_sloppy(&rules, &put->call.tally.base, &sloppy);
     snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = sloppy.since_us});
     pack_sibling(put, &sloppy);
     return TOYSTORE_OK;
@@ -315,12 +315,12 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
 {
     struct replica_reply reply;
     struct coord_sloppy *put =
-        quorum_heard(core, &core->coord->sloppies, handle, index, answer, &reply);
+        quorum_on_reply(core, &core->coord->sloppies, handle, index, answer, &reply);
     if (!put)
         return;
     if ((unsigned)__builtin_popcount(put->call.good) >= put->w)
         finish(core, put, TOYSTORE_OK);
-    else if (!quorum_open(&put->call))
+    else if (!quorum_pending(&put->call))
         finish(core, put, TOYSTORE_INDETERMINATE);
 }
 
@@ -335,9 +335,9 @@ static void sloppy_store(struct core *core, struct operation *operation)
     }
     timer_cancel(core, &call->timer);
     call->durable = put->request.durable;
-    quorum_question(call, METHOD_HINT_PUT, NULL, on_stored);
+    quorum_begin_request(call, METHOD_HINT_PUT, NULL, on_stored);
     for (unsigned i = 0; i < call->tally.electorate.member_count; i++)
-        quorum_ask_one(core, call, i,
+        quorum_send_one(core, call, i,
                        RPC_PARAMS(hint_put_request, {.view = call->view,
                                                      .owner = put->stands_for[i],
                                                      .key = call->key,

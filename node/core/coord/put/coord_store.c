@@ -88,7 +88,7 @@ static void on_deadline(struct core *core, struct timer *deadline)
 static void check(struct core *core, struct coord_store *store)
 {
     const struct quorum_call *call = &store->call;
-    uint32_t open = quorum_open(call);
+    uint32_t open = quorum_pending(call);
     if (call->op.state == STORE_BEHIND) {
         if (open == 0 && store->hints_open == 0)
             store_move(core, store, STORE_DONE);
@@ -152,7 +152,7 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
 {
     struct replica_reply reply;
     struct coord_store *store =
-        quorum_heard(core, &core->coord->stores, handle, index, answer, &reply);
+        quorum_on_reply(core, &core->coord->stores, handle, index, answer, &reply);
     if (!store)
         return;
     store->no_space = store->no_space || reply.status == TOYSTORE_NO_SPACE;
@@ -233,11 +233,11 @@ static void store_ask(struct core *core, struct operation *operation)
     store->no_space = false;
     quorum_begin(core, call);
     bool first = call->question == 0;
-    quorum_question(call, METHOD_TRANSFER, first ? blob_ref(store->packed) : pack_again(store),
+    quorum_begin_request(call, METHOD_TRANSFER, first ? blob_ref(store->packed) : pack_again(store),
                     on_stored);
     uint32_t reachable = electorate_reachable(core, call->partition, electorate);
     bool few = !electorate_has(electorate, reachable, QUORUM_ACCEPT);
-    quorum_ask(core, call, few ? electorate_all(electorate) : reachable);
+    quorum_send(core, call, few ? electorate_all(electorate) : reachable);
 }
 
 static void store_behind(struct core *core, struct operation *operation)
@@ -260,7 +260,7 @@ static void sloppy_check(struct core *core, struct coord_store *store)
         (unsigned)(__builtin_popcount(store->stored) + __builtin_popcount(store->call.good));
     if (have >= max_size(electorate->layouts[newest].w, wanted))
         answer(core, store, TOYSTORE_OK, STORE_DONE);
-    else if (quorum_open(&store->call) == 0)
+    else if (quorum_pending(&store->call) == 0)
         store_move(core, store, STORE_PAUSE);
 }
 
@@ -269,7 +269,7 @@ static void on_fallback(struct core *core, uint64_t handle, uint64_t index,
 {
     struct replica_reply reply;
     struct coord_store *store =
-        quorum_heard(core, &core->coord->stores, handle, index, answer, &reply);
+        quorum_on_reply(core, &core->coord->stores, handle, index, answer, &reply);
     if (store)
         sloppy_check(core, store);
 }
@@ -283,9 +283,9 @@ static void store_sloppy(struct core *core, struct operation *operation)
     uint32_t missing = electorate_all(electorate) & ~call->good;
     uint32_t fallbacks = quorum_fallbacks(core, call);
     store->stored = call->good;
-    quorum_question(call, METHOD_HINT_PUT, NULL, on_fallback);
+    quorum_begin_request(call, METHOD_HINT_PUT, NULL, on_fallback);
     for (; missing && fallbacks; missing &= missing - 1, fallbacks &= fallbacks - 1)
-        quorum_ask_one(
+        quorum_send_one(
             core, call, (unsigned)__builtin_ctz(fallbacks),
             RPC_PARAMS(hint_put_request, {.view = call->view,
                                           .owner = electorate->members[__builtin_ctz(missing)],
@@ -299,7 +299,7 @@ static void store_sloppy(struct core *core, struct operation *operation)
 
 static void view_taken(struct core *core, uint64_t handle)
 {
-    quorum_view_taken(core, pool_get(&core->coord->stores, handle));
+    quorum_on_view_adopted(core, pool_get(&core->coord->stores, handle));
 }
 
 static const struct quorum_kind store_kind = {&store_table, PUT_DEADLINE_MS, on_deadline,
@@ -324,7 +324,7 @@ void coord_store(struct core *core, const struct toystore_request *request, stru
                  ask_done_fn *done, uint64_t handle)
 {
     struct coord_store *store =
-        quorum_asked(core, &core->coord->stores, &store_kind, request, done, handle);
+        quorum_new_for_request(core, &core->coord->stores, &store_kind, request, done, handle);
     if (!store)
         return;
     store->name = op;

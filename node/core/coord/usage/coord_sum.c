@@ -31,7 +31,7 @@ void sum_move(struct core *core, struct coord_sum *sum, unsigned state)
     operation_move(core, &sum->op, state);
 }
 
-void *sum_add(void *items, size_t *count, size_t *capacity, size_t size)
+void *sum_array_append(void *items, size_t *count, size_t *capacity, size_t size)
 {
     if (*count == *capacity) {
         *capacity = *capacity ? 2 * *capacity : 16;
@@ -64,9 +64,9 @@ static void clear_attempt(struct coord_sum *sum)
     clear_members(sum);
     for (size_t i = 0; i < sum->question_count; i++)
         blob_unref(&sum->questions[i].after_name);
-    for (size_t i = 0; i < SUM_DRAWERS; i++) {
+    for (size_t i = 0; i < SUM_BUCKETS; i++) {
         free(sum->drawers[i].files);
-        sum->drawers[i] = (struct sum_drawer){0};
+        sum->drawers[i] = (struct sum_bucket){0};
     }
     free(sum->questions);
     free(sum->places);
@@ -174,13 +174,13 @@ static void sum_pause(struct core *core, struct operation *operation)
     timer_set_after_ms(core, &sum->timer, SUM_AGAIN_MS, pause_on_timer);
 }
 
-void sum_again(struct core *core, struct coord_sum *sum)
+void sum_retry(struct core *core, struct coord_sum *sum)
 {
     sum_move(core, sum, SUM_PAUSE);
 }
 
-void sum_refused(struct core *core, struct coord_sum *sum, const struct rpc_answer *answer,
-                 uint32_t status, uint32_t oldest, uint32_t newest)
+void sum_handle_failure(struct core *core, struct coord_sum *sum, const struct rpc_answer *answer,
+                        uint32_t status, uint32_t oldest, uint32_t newest)
 {
     struct view view = view_of(core, 0);
     if (answer->status == TOYSTORE_OK && status == TOYSTORE_STALE) {
@@ -188,36 +188,36 @@ void sum_refused(struct core *core, struct coord_sum *sum, const struct rpc_answ
         view.newest = newest;
         view_adopt(core, 0, &view, answer->from, REPLICA_TIMEOUT_MS, NULL, 0);
     }
-    sum_again(core, sum);
+    sum_retry(core, sum);
 }
 
 /* ---- requests to members ---- */
 
-struct sum_question *sum_question_new(struct coord_sum *sum)
+struct sum_call *sum_call_new(struct coord_sum *sum)
 {
     for (size_t i = 0; i < sum->question_count; i++)
         if (!sum->questions[i].open) {
-            sum->questions[i] = (struct sum_question){.open = true};
+            sum->questions[i] = (struct sum_call){.open = true};
             sum->open++;
             return &sum->questions[i];
         }
     return NULL;
 }
 
-void sum_question_end(struct coord_sum *sum, struct sum_question *question)
+void sum_call_end(struct coord_sum *sum, struct sum_call *question)
 {
     blob_unref(&question->after_name);
     question->open = false;
     sum->open--;
 }
 
-uint64_t sum_index(const struct coord_sum *sum, const struct sum_question *question)
+uint64_t sum_index(const struct coord_sum *sum, const struct sum_call *question)
 {
     return (uint64_t)sum->attempt << 32 | (uint64_t)(question - sum->questions);
 }
 
-struct coord_sum *sum_answered(struct core *core, uint64_t handle, uint64_t index, unsigned state,
-                               struct sum_question **ret_question)
+struct coord_sum *sum_find_request(struct core *core, uint64_t handle, uint64_t index,
+                                   unsigned state, struct sum_call **ret_question)
 {
     struct coord_sum *sum = pool_get(&core->coord->sums, handle);
     if (sum == NULL || index >> 32 != sum->attempt || sum->op.state != state)
@@ -293,7 +293,7 @@ static void query_partitions(struct core *core, struct coord_sum *sum, const nod
 
 static void start_walk(struct core *core, struct coord_sum *sum)
 {
-    sum->question_count = SUM_QUESTIONS_MAX * sum->member_count;
+    sum->question_count = SUM_CALLS_MAX * sum->member_count;
     sum->questions = base_alloc(sum->question_count * sizeof *sum->questions);
     sum_move(core, sum, SUM_WALK);
 }
@@ -307,7 +307,7 @@ static void select_on_all_replies(struct core *core, uint64_t handle,
     if (assign_all_partitions(core, sum, answers, count))
         start_walk(core, sum);
     else
-        sum_again(core, sum);
+        sum_retry(core, sum);
 }
 
 static void query_all_members(struct core *core, struct coord_sum *sum)
@@ -320,7 +320,7 @@ static void query_all_members(struct core *core, struct coord_sum *sum)
     if (kept > 0)
         query_partitions(core, sum, ids, kept, select_on_all_replies);
     else
-        sum_again(core, sum);
+        sum_retry(core, sum);
     free(ids);
 }
 
@@ -381,7 +381,7 @@ void coord_sum(struct core *core, const struct toystore_request *request, ask_do
 void coord_sum_init(struct coord *coord)
 {
     pool_init(&coord->sums, sizeof(struct coord_sum), SUMS_MAX);
-    pool_init(&coord->sum_looks, sum_look_size, SUMS_MAX * SUM_LOOKS_MAX);
+    pool_init(&coord->sum_looks, sum_lookup_size, SUMS_MAX * SUM_LOOKUPS_MAX);
 }
 
 void coord_sum_free_all(struct coord *coord)
@@ -390,5 +390,5 @@ void coord_sum_free_all(struct coord *coord)
     POOL_EACH(sum, &coord->sums)
     sum_free(sum);
     pool_free(&coord->sums);
-    sum_looks_free(coord);
+    sum_lookups_free(coord);
 }

@@ -1,8 +1,8 @@
 /* coord_sum: the state of one directory usage count. It is shared by coord_sum.c (member selection
  * and the result), coord_sum_walk.c (directories), coord_sum_lookup.c (entries that need a get) and
  * coord_sum_files.c (files with a file record). */
-#ifndef TOYSTORE_CORE_COORD_SUM_H
-#define TOYSTORE_CORE_COORD_SUM_H
+#ifndef TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
+#define TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 
 #include "core/coord/coord_priv.h"
 
@@ -11,9 +11,9 @@ enum {
     SUM_PREFIXES_MAX = 1000,         /* directories in one request */
     SUM_PREFIX_BYTES_MAX = 1 << 20,  /* bytes of their prefixes */
     SUM_FILES_MAX = 4096,            /* files in one request */
-    SUM_QUESTIONS_MAX = 8,           /* pending requests per member */
-    SUM_LOOKS_MAX = 64,              /* concurrent gets */
-    SUM_DRAWERS = 1024,              /* buckets of files */
+    SUM_CALLS_MAX = 8,               /* pending requests per member */
+    SUM_LOOKUPS_MAX = 64,            /* concurrent gets */
+    SUM_BUCKETS = 1024,              /* buckets of files */
     SUM_LINES_MAX = 8192,            /* subdirectories in a result */
     SUM_DIRECTORIES_MAX = 32 << 20,  /* directories in one tree */
     SUM_RECORDS_MAX = 256 << 20,     /* files with a file record in one tree */
@@ -48,13 +48,13 @@ struct sum_line {
 };
 
 /* A bucket of files that are close together in the index. */
-struct sum_drawer {
+struct sum_bucket {
     struct sum_file *files;
     size_t count, capacity;
 };
 
 /* A request to one member, for the range [at, to) of the directories or of the member's files. */
-struct sum_question {
+struct sum_call {
     bool open;
     size_t member, at, to;
     uint64_t after;
@@ -80,13 +80,13 @@ struct coord_sum {
     size_t place_count, place_capacity, place_asked;
     struct sum_line *lines;
     size_t line_count, line_capacity;
-    struct sum_question *questions;
+    struct sum_call *questions;
     size_t question_count, open;
 
     struct sum_place *looks; /* keys of the entries that need a get */
     size_t look_count, look_capacity, look_asked, looks_open;
 
-    struct sum_drawer drawers[SUM_DRAWERS];
+    struct sum_bucket drawers[SUM_BUCKETS];
     size_t drawer, record_count; /* drawer: the next bucket to distribute */
 };
 
@@ -99,28 +99,29 @@ static inline struct coord_sum *sum_of(struct operation *operation)
 
 /* coord_sum.c: */
 void sum_move(struct core *core, struct coord_sum *sum, unsigned state);
-/* sum_fail() ends the count with an error. sum_again() restarts it after a pause. */
+/* sum_fail() ends the count with an error. sum_retry() restarts it after a pause. */
 void sum_fail(struct core *core, struct coord_sum *sum, enum toystore_status status,
               const char *message);
-void sum_again(struct core *core, struct coord_sum *sum);
+void sum_retry(struct core *core, struct coord_sum *sum);
 /* Returns a free request slot, or NULL if all are in use. */
-struct sum_question *sum_question_new(struct coord_sum *sum);
-void sum_question_end(struct coord_sum *sum, struct sum_question *question);
-/* sum_index() returns the RPC index that identifies a request. sum_answered() maps it back to the
- * count and the request, or returns NULL if the reply belongs to an earlier attempt or state. */
-uint64_t sum_index(const struct coord_sum *sum, const struct sum_question *question);
-struct coord_sum *sum_answered(struct core *core, uint64_t handle, uint64_t index, unsigned state,
-                               struct sum_question **ret_question);
+struct sum_call *sum_call_new(struct coord_sum *sum);
+void sum_call_end(struct coord_sum *sum, struct sum_call *question);
+/* sum_index() returns the RPC index that identifies a request. sum_find_request() maps it back to
+ * the count and the request, or returns NULL if the reply belongs to an earlier attempt or state.
+ */
+uint64_t sum_index(const struct coord_sum *sum, const struct sum_call *question);
+struct coord_sum *sum_find_request(struct core *core, uint64_t handle, uint64_t index,
+                                   unsigned state, struct sum_call **ret_question);
 /* Handles a failed request: adopts the member's view if the reply was STALE, and restarts the
  * count. */
-void sum_refused(struct core *core, struct coord_sum *sum, const struct rpc_answer *answer,
-                 uint32_t status, uint32_t oldest, uint32_t newest);
+void sum_handle_failure(struct core *core, struct coord_sum *sum, const struct rpc_answer *answer,
+                        uint32_t status, uint32_t oldest, uint32_t newest);
 /* Appends a zeroed item of `size` bytes to a growable array, and returns the array. */
-void *sum_add(void *items, size_t *count, size_t *capacity, size_t size);
+void *sum_array_append(void *items, size_t *count, size_t *capacity, size_t size);
 
 /* coord_sum_walk.c: */
 void sum_walk(struct core *core, struct operation *operation);
-void sum_walk_on(struct core *core, struct coord_sum *sum);
+void sum_walk_continue(struct core *core, struct coord_sum *sum);
 /* Queues the directory with this prefix for reading, unless it was seen before, and counts it in
  * `line`. If `line` is 0, the directory gets a new line called `name`. */
 void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line,
@@ -128,10 +129,10 @@ void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line
 void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line);
 
 /* coord_sum_lookup.c: */
-extern const size_t sum_look_size;
-void sum_looks_free(struct coord *coord);
-void sum_look_add(struct coord_sum *sum, struct slice prefix, struct slice name, uint32_t line);
-void sum_looks_go_on(struct core *core, struct coord_sum *sum);
+extern const size_t sum_lookup_size;
+void sum_lookups_free(struct coord *coord);
+void sum_lookup_add(struct coord_sum *sum, struct slice prefix, struct slice name, uint32_t line);
+void sum_lookups_continue(struct core *core, struct coord_sum *sum);
 
 /* coord_sum_files.c: */
 void sum_files(struct core *core, struct operation *operation);

@@ -15,7 +15,7 @@ static int file_compare(const void *a, const void *b)
     return order ? order : compare_u64(one->line, other->line);
 }
 
-static void remove_duplicates(struct sum_drawer *drawer)
+static void remove_duplicates(struct sum_bucket *drawer)
 {
     size_t kept = 0;
     qsort(drawer->files, drawer->count, sizeof *drawer->files, file_compare);
@@ -39,17 +39,17 @@ static size_t member_for_file(struct core *core, const struct coord_sum *sum,
 
 static void distribute_bucket(struct core *core, struct coord_sum *sum)
 {
-    struct sum_drawer *drawer = &sum->drawers[sum->drawer++];
+    struct sum_bucket *drawer = &sum->drawers[sum->drawer++];
     remove_duplicates(drawer);
     for (size_t i = 0; i < drawer->count; i++) {
         struct sum_member *member =
             &sum->members[member_for_file(core, sum, &drawer->files[i].file)];
-        member->files = sum_add(member->files, &member->file_count, &member->file_capacity,
-                                sizeof *member->files);
+        member->files = sum_array_append(member->files, &member->file_count, &member->file_capacity,
+                                         sizeof *member->files);
         member->files[member->file_count - 1] = drawer->files[i];
     }
     free(drawer->files);
-    *drawer = (struct sum_drawer){0};
+    *drawer = (struct sum_bucket){0};
 }
 
 static void request_sizes(struct core *core, struct coord_sum *sum);
@@ -57,14 +57,15 @@ static void request_sizes(struct core *core, struct coord_sum *sum);
 static void sizes_on_reply(struct core *core, uint64_t handle, uint64_t index,
                            const struct rpc_answer *answer)
 {
-    struct sum_question *question;
+    struct sum_call *question;
     struct stored_reply reply = {0};
-    struct coord_sum *sum = sum_answered(core, handle, index, SUM_FILES, &question);
+    struct coord_sum *sum = sum_find_request(core, handle, index, SUM_FILES, &question);
     if (sum == NULL)
         return;
     if (answer->status != TOYSTORE_OK || !stored_reply_decode(answer->result, &reply) ||
         reply.status != TOYSTORE_OK || reply.sizes.count != question->to - question->at) {
-        sum_refused(core, sum, answer, reply.status, reply.layout_oldest, reply.layout_newest);
+        sum_handle_failure(core, sum, answer, reply.status, reply.layout_oldest,
+                           reply.layout_newest);
         return;
     }
     struct cursor cursor = cursor_of(reply.sizes.items);
@@ -76,12 +77,12 @@ static void sizes_on_reply(struct core *core, uint64_t handle, uint64_t index,
         line->files++;
         line->bytes += stored_blocks(size);
     }
-    sum_question_end(sum, question);
+    sum_call_end(sum, question);
     request_sizes(core, sum);
 }
 
 static void send_request(struct core *core, struct coord_sum *sum, size_t index,
-                         struct sum_question *question)
+                         struct sum_call *question)
 {
     struct sum_member *member = &sum->members[index];
     const struct view view = view_of(core, 0);
@@ -107,11 +108,11 @@ static void request_sizes(struct core *core, struct coord_sum *sum)
         for (;;) {
             const struct sum_member *member = &sum->members[m];
             while (member->file_count - member->file_asked < SUM_FILES_MAX &&
-                   sum->drawer < SUM_DRAWERS)
+                   sum->drawer < SUM_BUCKETS)
                 distribute_bucket(core, sum);
             if (member->file_asked == member->file_count)
                 break;
-            struct sum_question *question = sum_question_new(sum);
+            struct sum_call *question = sum_call_new(sum);
             if (question == NULL)
                 return;
             send_request(core, sum, m, question);

@@ -15,7 +15,7 @@ struct sum_lookup {
     struct blob *mark;  /* that record's value */
 };
 
-const size_t sum_look_size = sizeof(struct sum_lookup);
+const size_t sum_lookup_size = sizeof(struct sum_lookup);
 
 static void lookup_free(struct sum_lookup *lookup)
 {
@@ -23,7 +23,7 @@ static void lookup_free(struct sum_lookup *lookup)
     blob_unref(&lookup->mark);
 }
 
-void sum_looks_free(struct coord *coord)
+void sum_lookups_free(struct coord *coord)
 {
     struct sum_lookup *lookup;
     POOL_EACH(lookup, &coord->sum_looks)
@@ -31,11 +31,12 @@ void sum_looks_free(struct coord *coord)
     pool_free(&coord->sum_looks);
 }
 
-void sum_look_add(struct coord_sum *sum, struct slice prefix, struct slice name, uint32_t line)
+void sum_lookup_add(struct coord_sum *sum, struct slice prefix, struct slice name, uint32_t line)
 {
     struct buf key = {0};
     key_join(&key, prefix, name);
-    sum->looks = sum_add(sum->looks, &sum->look_count, &sum->look_capacity, sizeof *sum->looks);
+    sum->looks =
+        sum_array_append(sum->looks, &sum->look_count, &sum->look_capacity, sizeof *sum->looks);
     sum->looks[sum->look_count - 1] =
         (struct sum_place){arena_copy(&sum->arena, buf_slice(&key)), line};
     buf_free(&key);
@@ -81,9 +82,9 @@ static void lookup_finish(struct core *core, uint64_t handle, enum toystore_stat
         return;
     sum->looks_open--;
     if (status == TOYSTORE_OK || status == TOYSTORE_NOT_FOUND)
-        sum_walk_on(core, sum);
+        sum_walk_continue(core, sum);
     else
-        sum_again(core, sum);
+        sum_retry(core, sum);
 }
 
 /* Returns the count that started the lookup, or NULL if that attempt is over. */
@@ -138,9 +139,9 @@ static void lookup_on_get(struct core *core, uint64_t handle, const struct toyst
     lookup_finish(core, handle, result->status);
 }
 
-void sum_looks_go_on(struct core *core, struct coord_sum *sum)
+void sum_lookups_continue(struct core *core, struct coord_sum *sum)
 {
-    while (sum->look_asked < sum->look_count && sum->looks_open < SUM_LOOKS_MAX) {
+    while (sum->look_asked < sum->look_count && sum->looks_open < SUM_LOOKUPS_MAX) {
         const struct sum_place *place = &sum->looks[sum->look_asked];
         pool_handle own;
         struct sum_lookup *lookup = pool_new(&core->coord->sum_looks, &own);

@@ -16,14 +16,15 @@ void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line
         return;
     map_put(&sum->visited, hash_key, sum);
     if (line == 0) { /* the root of the count, or one of its subdirectories */
-        sum->lines = sum_add(sum->lines, &sum->line_count, &sum->line_capacity, sizeof *sum->lines);
+        sum->lines =
+            sum_array_append(sum->lines, &sum->line_count, &sum->line_capacity, sizeof *sum->lines);
         line = (uint32_t)(sum->line_count - 1);
         sum->lines[line].name = arena_copy(&sum->arena, name);
     } else {
         sum->lines[line].directories++;
     }
     sum->places =
-        sum_add(sum->places, &sum->place_count, &sum->place_capacity, sizeof *sum->places);
+        sum_array_append(sum->places, &sum->place_count, &sum->place_capacity, sizeof *sum->places);
     sum->places[sum->place_count - 1] = (struct sum_place){arena_copy(&sum->arena, prefix), line};
 }
 
@@ -32,9 +33,9 @@ void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t li
     char text[OP_TEXT_SIZE + 1];
     op_text(text, file);
     uint64_t cookie = key_cookie(slice_str(text));
-    struct sum_drawer *drawer = &sum->drawers[cookie / ((UINT64_MAX >> 1) / SUM_DRAWERS + 1)];
+    struct sum_bucket *drawer = &sum->drawers[cookie / ((UINT64_MAX >> 1) / SUM_BUCKETS + 1)];
     drawer->files =
-        sum_add(drawer->files, &drawer->count, &drawer->capacity, sizeof *drawer->files);
+        sum_array_append(drawer->files, &drawer->count, &drawer->capacity, sizeof *drawer->files);
     drawer->files[drawer->count - 1] = (struct sum_file){*file, cookie, line};
     sum->record_count++;
 }
@@ -50,7 +51,7 @@ static bool add_directories(struct coord_sum *sum, const struct sum_place *place
         if (!sum_directory_read(&cursor, &directory))
             return false;
         if (directory.flags & (TOYSTORE_FLAG_MOVING | TOYSTORE_FLAG_PREFIX)) {
-            sum_look_add(sum, parent_prefix, directory.name, line);
+            sum_lookup_add(sum, parent_prefix, directory.name, line);
             continue;
         }
         struct buf key = {0}, prefix = {0};
@@ -63,7 +64,7 @@ static bool add_directories(struct coord_sum *sum, const struct sum_place *place
     return true;
 }
 
-static bool add_item(struct coord_sum *sum, const struct sum_question *question,
+static bool add_item(struct coord_sum *sum, const struct sum_call *question,
                      const struct sum_item *item)
 {
     if (item->at >= question->to - question->at)
@@ -81,7 +82,7 @@ static bool add_item(struct coord_sum *sum, const struct sum_question *question,
     return add_directories(sum, &place, &item->directories);
 }
 
-static bool add_reply(struct coord_sum *sum, struct sum_question *question,
+static bool add_reply(struct coord_sum *sum, struct sum_call *question,
                       const struct sum_reply *reply)
 {
     struct cursor cursor = cursor_of(reply->items.items);
@@ -102,29 +103,30 @@ static bool add_reply(struct coord_sum *sum, struct sum_question *question,
 
 /* ---- requests ---- */
 
-static void send_request(struct core *core, struct coord_sum *sum, struct sum_question *question);
+static void send_request(struct core *core, struct coord_sum *sum, struct sum_call *question);
 
 static void walk_on_reply(struct core *core, uint64_t handle, uint64_t index,
                           const struct rpc_answer *answer)
 {
-    struct sum_question *question;
+    struct sum_call *question;
     struct sum_reply reply = {0};
-    struct coord_sum *sum = sum_answered(core, handle, index, SUM_WALK, &question);
+    struct coord_sum *sum = sum_find_request(core, handle, index, SUM_WALK, &question);
     if (sum == NULL)
         return;
     if (answer->status != TOYSTORE_OK || !sum_reply_decode(answer->result, &reply) ||
         reply.status != TOYSTORE_OK || !add_reply(sum, question, &reply)) {
-        sum_refused(core, sum, answer, reply.status, reply.layout_oldest, reply.layout_newest);
+        sum_handle_failure(core, sum, answer, reply.status, reply.layout_oldest,
+                           reply.layout_newest);
         return;
     }
     if (question->at < question->to)
         send_request(core, sum, question);
     else
-        sum_question_end(sum, question);
-    sum_walk_on(core, sum);
+        sum_call_end(sum, question);
+    sum_walk_continue(core, sum);
 }
 
-static void send_request(struct core *core, struct coord_sum *sum, struct sum_question *question)
+static void send_request(struct core *core, struct coord_sum *sum, struct sum_call *question)
 {
     const struct sum_member *member = &sum->members[question->member];
     const struct view view = view_of(core, 0);
@@ -154,7 +156,7 @@ static size_t batch_end(const struct coord_sum *sum)
     return end;
 }
 
-void sum_walk_on(struct core *core, struct coord_sum *sum)
+void sum_walk_continue(struct core *core, struct coord_sum *sum)
 {
     if (sum->place_count > SUM_DIRECTORIES_MAX || sum->record_count > SUM_RECORDS_MAX) {
         sum_fail(core, sum, TOYSTORE_TOO_LARGE,
@@ -167,7 +169,7 @@ void sum_walk_on(struct core *core, struct coord_sum *sum)
                                sum->open + sum->member_count <= sum->question_count))) {
         size_t end = batch_end(sum);
         for (size_t m = 0; m < sum->member_count; m++) {
-            struct sum_question *question = sum_question_new(sum);
+            struct sum_call *question = sum_call_new(sum);
             question->member = m;
             question->at = sum->place_asked;
             question->to = end;
@@ -175,7 +177,7 @@ void sum_walk_on(struct core *core, struct coord_sum *sum)
         }
         sum->place_asked = end;
     }
-    sum_looks_go_on(core, sum);
+    sum_lookups_continue(core, sum);
     if (sum->open == 0 && sum->looks_open == 0)
         sum_move(core, sum, SUM_FILES);
 }
@@ -184,5 +186,5 @@ void sum_walk(struct core *core, struct operation *operation)
 {
     struct coord_sum *sum = sum_of(operation);
     sum_directory_add(sum, blob_slice(sum->key), 0, slice_of(NULL, 0));
-    sum_walk_on(core, sum);
+    sum_walk_continue(core, sum);
 }
