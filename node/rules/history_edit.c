@@ -28,8 +28,8 @@ const char *history_refusal_text(enum history_refusal refusal)
         [HISTORY_NAME_TAKEN] = "there is a snapshot of that name; release it, or use another name",
         [HISTORY_TOO_MANY_NAMES] =
             "there are 40 snapshots with a name already; see `toystore snapshot --release`",
-        [HISTORY_TOO_MANY_VERSIONS] = "the schedule, names and holds would exceed the limit of "
-                                      "124 snapshots; release a snapshot or shorten the schedule",
+        [HISTORY_TOO_MANY_VERSIONS] =
+            "this would exceed the limit of 124 snapshots; release one, or shorten the schedule",
         [HISTORY_TOO_MANY_HOLDS] = "256 readers hold snapshots already; try again later",
         [HISTORY_CLOSED] = "the clocks of the nodes are changing; try again",
         [HISTORY_NO_SUCH_SNAPSHOT] = "no such snapshot is kept; `toystore history` lists them"};

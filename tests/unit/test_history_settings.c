@@ -96,7 +96,7 @@ static void no_schedule_exceeds_its_capacity(void **state)
             pass_minutes(1);
             assert_true(settings.snapshot_count <= schedule_capacity(&schedule));
         }
-        assert_true(settings.snapshot_count >= age / step - 1);
+        assert_true(settings.snapshot_count * step + 2 * step > age);
     }
 }
 

@@ -102,7 +102,7 @@ void history_moments(struct core *core, struct json *json)
 bool history_describe_named_space(const struct core *core, char *ret, size_t size)
 {
     const struct history_settings *settings = &core->history->cache.settings;
-    uint64_t bytes[SNAPSHOT_NAMES_MAX];
+    uint64_t bytes[SNAPSHOT_NAMES_MAX] = {0};
     size_t used = 0, shown = 0;
     for (size_t i = 0; i < settings->name_count; i++)
         bytes[i] = shown_bytes(core, settings->names[i].at_us);
