@@ -306,6 +306,15 @@ void move_hold(struct core *core)
     }
 }
 
+void move_hold_repeat(struct core *core, uint32_t partition)
+{
+    struct hold *hold;
+    POOL_EACH(hold, &core->move->holds)
+    {
+        hold->failed = hold->failed || hold->partition == partition;
+    }
+}
+
 void move_holds_init(struct move *move)
 {
     pool_init(&move->holds, sizeof(struct hold), HOLDS_MAX);

@@ -144,6 +144,8 @@ void move_check_finish(struct core *core);
 bool move_everybody_holds(struct core *core, uint32_t partition);
 /* move_hold.c */
 void move_hold(struct core *core); /* begins what is due */
+/* Makes a catch-up of the partition that is under way start again when it ends. */
+void move_hold_repeat(struct core *core, uint32_t partition);
 void move_holds_init(struct move *move);
 void move_holds_free(struct move *move);
 /* move_give.c */

@@ -345,8 +345,11 @@ void move_on_damage(struct core *core, struct slice key)
     struct partition *partition = view_partition(core, number);
     struct electorate electorate;
     view_electorate_key(core, key, 0, 0, &electorate);
-    if (core->move->damaged.count < DAMAGED_MAX)
+    if (core->move->damaged.count < DAMAGED_MAX && map_get(&core->move->damaged, key) == NULL) {
         map_put(&core->move->damaged, key, core);
+        /* The sources that were compared before did not give this key, because it was equal. */
+        move_hold_repeat(core, number);
+    }
     if (partition->mute || electorate.member_count < 2 || !view_owner(core, number, core->id))
         return; /* alone there is nobody to take it from: UNKNOWN until it is replaced */
     core_log(core, LOG_WARNING, "recovering partition %u from the other replicas", number);
