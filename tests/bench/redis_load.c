@@ -66,7 +66,7 @@ static void take_answer(const struct client *client)
     char in[ROOM];
     size_t size = client->put ? sizeof PUT_ANSWER - 1 : sizeof GET_ANSWER - 1 + VALUE_SIZE + 2;
     for (size_t have = 0; have < size;) {
-        ssize_t n = read(client->fd, in + have, size - have);
+        ssize_t n = read(client->fd, in + have, sizeof in - have);
         if (n <= 0)
             die("read");
         have += (size_t)n;
