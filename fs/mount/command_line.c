@@ -5,13 +5,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 enum { TIMEOUT_S = 30, TIMEOUT_S_MAX = 3600 };
 
 /* Words of -o that the kernel or fusermount3 takes. */
-static const char *const fuse_words[] = {"nosuid",  "suid",  "nodev", "dev",   "noexec", "exec",
-                                         "noatime", "atime", "sync",  "async", "dirsync"};
+static const char *const fuse_words[] = {"nosuid", "suid", "nodev", "dev",    "noexec",
+                                         "exec",   "sync", "async", "dirsync"};
 
 /* Words that are for mount(8), systemd and humans. */
 static const char *const ignored_words[] = {
@@ -167,6 +168,9 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
         options->no_symlinks = word[0] == 'n';
         return 0;
     }
+    /* Newer versions of libfuse reject "atime", so only the outcome in options->flags is passed. */
+    if (strcmp(word, "noatime") == 0 || strcmp(word, "atime") == 0)
+        return 0;
     if (is_one_of(word, fuse_words, ARRAY_COUNT(fuse_words))) {
         add_fuse(options, word);
         return 0;
@@ -419,10 +423,11 @@ char *mount_options_fuse(const struct mount_options *options)
     }
     bool root = geteuid() == 0;
     int size =
-        asprintf(&all, "fsname=%s,subtype=toystore,default_permissions%s%s%s%s", name,
+        asprintf(&all, "fsname=%s,subtype=toystore,default_permissions%s%s%s%s%s", name,
                  options->allow_other && root ? ",allow_other" : "",
                  options->read_only && !root ? ",ro" : "", /* else mount/fuse/session.c does it */
-                 options->fuse[0] ? "," : "", options->fuse);
+                 options->flags.set & MS_NOATIME ? ",noatime" : "", options->fuse[0] ? "," : "",
+                 options->fuse);
     free(name);
     return size < 0 ? NULL : all;
 }
