@@ -1,4 +1,4 @@
-/* output: what is taken back of an archive leaves no trace in it. */
+/* tar_output: truncated bytes leave no trace in the archive. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/base.h"
-#include "cli/output.h"
+#include "cli/backup/tar_output.h"
 
-enum { SIZE = 5 * OUTPUT_BLOCK };
+enum { SIZE = 5 * TAR_OUTPUT_BLOCK };
 
 static uint8_t bytes[SIZE], other[SIZE], found[2 * SIZE];
 static char path[] = "/tmp/toystore-output-XXXXXX";
@@ -18,29 +18,33 @@ static char path[] = "/tmp/toystore-output-XXXXXX";
 /* `first` bytes, `taken` others that are taken back, and the rest behind the first. */
 static void check(size_t first, size_t taken)
 {
-    struct output output;
-    assert_int_equal(output_open(&output, path), 0);
-    output_write(&output, slice_of(bytes, first));
-    uint64_t end = output_end(&output);
+    struct tar_output output;
+    assert_int_equal(tar_output_open(&output, path), 0);
+    tar_output_write(&output, slice_of(bytes, first));
+    uint64_t end = tar_output_position(&output);
     assert_int_equal(end, first);
-    output_write(&output, slice_of(other, taken));
-    output_cut(&output, end);
-    output_write(&output, slice_of(bytes + first, SIZE - first));
-    assert_int_equal(output_finish(&output, ""), 0);
+    tar_output_write(&output, slice_of(other, taken));
+    tar_output_truncate(&output, end);
+    tar_output_write(&output, slice_of(bytes + first, SIZE - first));
+    assert_int_equal(tar_output_end(&output), 0);
+    assert_int_equal(tar_output_publish(&output, ""), 0);
+    tar_output_close(&output);
     FILE *file = fopen(path, "re");
     assert_non_null(file);
-    assert_int_equal(fread(found, 1, sizeof found, file), SIZE + OUTPUT_BLOCK); /* and an end */
+    assert_int_equal(fread(found, 1, sizeof found, file), SIZE + TAR_OUTPUT_BLOCK); /* and an end */
     fclose(file);
     assert_memory_equal(found, bytes, SIZE);
-    for (size_t i = SIZE; i < SIZE + OUTPUT_BLOCK; i++)
+    for (size_t i = SIZE; i < SIZE + TAR_OUTPUT_BLOCK; i++)
         assert_int_equal(found[i], 0);
 }
 
 static void what_is_taken_back_leaves_no_trace(void **state)
 {
     (void)state;
-    static const size_t firsts[] = {0, 512, OUTPUT_BLOCK - 1, OUTPUT_BLOCK, 2 * OUTPUT_BLOCK + 700};
-    static const size_t takens[] = {0, 100, OUTPUT_BLOCK - 512, OUTPUT_BLOCK, 3 * OUTPUT_BLOCK + 1};
+    static const size_t firsts[] = {0, 512, TAR_OUTPUT_BLOCK - 1, TAR_OUTPUT_BLOCK,
+                                    2 * TAR_OUTPUT_BLOCK + 700};
+    static const size_t takens[] = {0, 100, TAR_OUTPUT_BLOCK - 512, TAR_OUTPUT_BLOCK,
+                                    3 * TAR_OUTPUT_BLOCK + 1};
     for (size_t i = 0; i < SIZE; i++) {
         bytes[i] = (uint8_t)(1 + i % 251);
         other[i] = 0xff;
