@@ -1,18 +1,5 @@
 # The pure file layer, which the mount and the command line share: no FUSE, no libuv.
 fs_names = [
-  'chunks/burial.c',
-  'chunks/chunk_refs.c',
-  'chunks/extent_lists.c',
-  'chunks/extent_map.c',
-  'chunks/extent_pages.c',
-  'chunks/extents.c',
-  'chunks/file_record.c',
-  'chunks/firm.c',
-  'chunks/link_buckets.c',
-  'chunks/links.c',
-  'chunks/reclaim.c',
-  'chunks/record_load.c',
-  'chunks/segments.c',
   'content/content.c',
   'content/load.c',
   'content/log.c',
@@ -47,18 +34,6 @@ fs_names = [
   'inodes/second_look.c',
   'inodes/table.c',
   'inodes/unsynced.c',
-  'listing/conflicts.c',
-  'listing/control.c',
-  'listing/plus.c',
-  'listing/readdir.c',
-  'listing/resolve.c',
-  'listing/snapshots.c',
-  'locks/coherence.c',
-  'locks/decide.c',
-  'locks/locks.c',
-  'locks/record.c',
-  'locks/session_state.c',
-  'locks/table.c',
   'changes/classify.c',
   'changes/events.c',
   'changes/subscribe.c',
@@ -70,8 +45,6 @@ fs_names = [
   'rename/global_lock.c',
   'rename/rename.c',
   'rename/steps.c',
-  'quotas/quotas.c',
-  'quotas/tree_moves.c',
   'requests/attributes.c',
   'requests/change.c',
   'requests/dir_usage.c',
@@ -100,6 +73,10 @@ fs_names = [
   'store/submit.c',
   'store/xattr_list.c',
   ]
+subdir('chunks')
+subdir('listing')
+subdir('locks')
+subdir('quotas')
 subdir('transfer')
 fs_sources = files(fs_names) + transfer_sources
 fs_lib = static_library('toystore_fs', fs_sources, include_directories: include,
