@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "base/state_table.h"
 #include "wire/messages.h"
 
 enum {
@@ -155,6 +156,9 @@ int64_t fs_wall_ns(struct fs *fs);
 uint64_t fs_now_ns(struct fs *fs); /* monotonic, and never the same twice */
 void fs_log(struct fs *fs, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Logs a transition of an operation on `key`, if tracing is on (base/state_table.h). */
+void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,
+              const char *to);
 /* Changes whenever a put of a key in the directory begins or ends here: what was listed before does
  * not hold any more. */
 uint32_t *directory_mark(struct fs *fs, struct slice directory);

@@ -52,6 +52,7 @@ struct fs_config {
      * never. */
     bool (*mounted)(void *arg, struct slice name);
     size_t known_max; /* names that the kernel may cache before eviction; 0: FS_KNOWN_MAX */
+    bool trace;       /* log every state transition, at level 3 */
     void (*log)(void *arg, int level, const char *line); /* NULL: silent */
     void *arg;                                           /* of the hooks above */
 };

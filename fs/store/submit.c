@@ -282,3 +282,11 @@ void fs_log(struct fs *fs, int level, const char *format, ...)
     va_end(args);
     fs->config.log(fs->config.arg, level, line);
 }
+
+void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,
+              const char *to)
+{
+    if (fs->config.trace)
+        fs_log(fs, 3, "%s %.*s: %s -> %s", operation, (int)key.size,
+               key.size ? (const char *)key.data : "", from, to);
+}

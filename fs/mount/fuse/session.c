@@ -217,6 +217,7 @@ static void make_fs(struct session *session)
                                .process_has_ended = process_has_ended,
                                .forget = forget,
                                .mounted = mounted,
+                               .trace = session->config.debug,
                                .log = log_line,
                                .arg = session};
     session->ops = (struct ops){.face = face,

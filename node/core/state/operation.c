@@ -6,16 +6,13 @@
 void operation_move(struct core *core, struct operation *operation, unsigned state)
 {
     const struct operation_table *table = operation->table;
-    assert(state < table->count);
-    assert(table->states[operation->state].next & (1u << state));
+    const char *from = state_table_move(table->states, table->count, &operation->state, state);
     if (core->config.log_level >= LOG_DEBUG)
         core_log(core, LOG_DEBUG, "%s %llx: %s -> %s", table->name,
-                 (unsigned long long)operation->handle, table->states[operation->state].name,
-                 table->states[state].name);
-    operation->state = (uint8_t)state;
+                 (unsigned long long)operation->handle, from, table->states[state].name);
     assert(table->holds == NULL || table->holds(operation));
-    if (table->states[state].enter)
-        table->states[state].enter(core, operation);
+    if (table->enter[state])
+        table->enter[state](core, operation);
 }
 
 void operation_answer(struct core *core, struct operation *operation, const char *answer)
