@@ -13,6 +13,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/state_table.h"
+#include "base/waitq.h"
 #include "wire/messages.h"
 
 enum {
@@ -137,14 +138,6 @@ struct fs {
     struct export_gc *handles_left; /* requests/export_gc.c; NULL: it does not export */
     struct quotas *quotas;          /* quotas/quotas.h; NULL: it heeds none */
     struct counted counted;         /* the last one (requests/dir_usage.c) */
-};
-
-/* A waiter for a publication, a load, a segment, room. */
-struct waiter {
-    struct list link;
-    uint64_t upto;
-    void (*done)(void *arg, int error);
-    void *arg;
 };
 
 /* ---- store/submit.c: requests that are answered exactly once, also when they could not be sent

@@ -4,8 +4,8 @@
  *
  *     #define STATE(name) GET_##name
  *     #define TO(name)    (1u << GET_##name)
- *     #define GET_STATES(S) S(ASK, get_ask, TO(REPAIR) | TO(DONE)) S(REPAIR, get_repair, TO(DONE))...
- *     enum { GET_STATES(OPERATION_ENUM) };
+ *     #define GET_STATES(S) S(ASK, get_ask, TO(REPAIR) | TO(DONE)) S(REPAIR, get_repair,
+ * TO(DONE))... enum { GET_STATES(OPERATION_ENUM) };
  *
  * A new operation is in the first state without having entered it. */
 #ifndef TOYSTORE_BASE_STATE_TABLE_H
@@ -44,7 +44,7 @@ static inline const char *state_table_move(const struct state_rule *rules, size_
         static const struct state_rule rules[] = {STATES(OPERATION_RULE)};                         \
         static void (*const enter[])(struct type *) = {STATES(OPERATION_ENTER)};                   \
         const char *from = state_table_move(rules, ARRAY_COUNT(rules), &operation->state, state);  \
-        trace(operation, #type, from, rules[state].name);                                         \
+        trace(operation, #type, from, rules[state].name);                                          \
         assert(invariant(operation));                                                              \
         if (enter[state])                                                                          \
             enter[state](operation);                                                               \

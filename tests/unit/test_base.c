@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/prng.h"
+#include "base/waitq.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -107,6 +108,35 @@ static void list_keeps_order_and_forgets_the_removed(void **state)
     assert_null(list_pop_front(&head));
 }
 
+static struct waitq queue;
+static char woken[8];
+
+/* Appends its letter to `woken`, and queues itself again after an error. */
+static void note_wake(void *arg, int error)
+{
+    woken[strlen(woken)] = *(char *)arg;
+    if (error < 0)
+        waitq_add(&queue, note_wake, arg);
+}
+
+static void waitq_wakes_in_order_and_once_per_wake(void **state)
+{
+    (void)state;
+    char letters[] = "abc";
+    waitq_wake(&queue, 0);
+    assert_true(waitq_empty(&queue));
+    waitq_add_upto(&queue, 2, note_wake, &letters[0]);
+    waitq_add_upto(&queue, 3, note_wake, &letters[1]);
+    waitq_add(&queue, NULL, NULL);
+    waitq_add_upto(&queue, 1, note_wake, &letters[2]);
+    waitq_wake_upto(&queue, 2, -EIO);
+    assert_string_equal(woken, "ac");
+    assert_false(waitq_empty(&queue));
+    waitq_wake(&queue, 0);
+    assert_string_equal(woken, "acbac");
+    assert_true(waitq_empty(&queue));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +145,7 @@ int main(void)
         cmocka_unit_test(pool_refuses_old_handles_and_overflow),
         cmocka_unit_test(arena_keeps_what_it_gave),
         cmocka_unit_test(list_keeps_order_and_forgets_the_removed),
+        cmocka_unit_test(waitq_wakes_in_order_and_once_per_wake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
