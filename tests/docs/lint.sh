@@ -4,22 +4,23 @@
 top=$1 build=$2 release=3154f3d
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || exit 77
-new=()
-while read -r file; do
-    # git does not recognize a file that was moved into a subfolder and has also changed much.
-    case $file in
-    fs/cli/cmd/* | fs/cli/client/* | node/io/*/* | node/core/coord/*/*)
-        git cat-file -e "$release:${file%/*/*}/${file##*/}" 2>/dev/null && continue
-        ;;
+# git does not recognize a file that was moved into a subfolder and has also changed much.
+was_moved() { # FILE
+    local name=${1##*/}
+    case $1 in
+    fs/cli/cmd/* | fs/cli/client/* | node/io/*/* | node/core/coord/*/*) ;;
+    tests/system/mount/*) name=mount_$name ;;
+    tests/system/cli/* | tests/system/cluster/* | tests/system/disk/* | tests/system/entry_points/*) ;;
+    tests/system/files/* | tests/system/lib/* | tests/system/platform/* | tests/system/upgrade/*) ;;
+    *) return 1 ;;
     esac
-    new+=("$file")
-done < <(git diff --name-only --diff-filter=A -M -l 0 "$release" -- '*.c' '*.h')
-sources=()
-for file in "${new[@]}"; do
-    [[ $file == *.h ]] || sources+=("$file")
-done
-scripts=()
+    git cat-file -e "$release:${1%/*/*}/$name" 2>/dev/null
+}
+new=() sources=() scripts=()
 while read -r file; do
+    ! was_moved "$file" || continue
+    [[ $file != *.[ch] ]] || new+=("$file")
+    [[ $file != *.c ]] || sources+=("$file")
     if [[ $file == *.sh || $file == *.bash ]] || head -n 1 "$file" | grep -aqE '^#!.*[/ ](ba)?sh\b'; then
         scripts+=("$file")
     fi

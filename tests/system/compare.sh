@@ -37,9 +37,9 @@ else
 fi
 chmod 755 "$work"
 
-known=(--seeds "$(dirname "$0")/compare/seeds${COMPARE_SECOND:+_of_two}") # the first one runs them
+known=(--seeds "$(dirname "$0")/files/compare/seeds${COMPARE_SECOND:+_of_two}") # the first one runs them
 for ((i = 0; i < jobs; i++)); do
-    "$BUILD/tests/system/compare" "${known[@]}" --seed $((seed + i * 100000)) --seconds "$seconds" \
+    "$BUILD/tests/system/files/compare" "${known[@]}" --seed $((seed + i * 100000)) --seconds "$seconds" \
         "${args[@]:3}" "$work/mount" "$work/plain" "${second[@]}" >"$work/out$i" 2>&1 &
     pid_of[job$i]=$! known=()
 done

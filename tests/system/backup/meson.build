@@ -2,3 +2,7 @@ foreach name : ['against_tar', 'increments', 'index', 'live', 'outage', 'restore
   test('backup_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system',
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach
+
+foreach name : ['backup', 'backup_changes']
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach

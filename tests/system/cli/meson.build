@@ -2,3 +2,18 @@ foreach name : ['help', 'lost_disk', 'paths', 'snapshot_arguments']
   test('cli_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: {'KEEP_PAST': keep_past.full_path(), 'BUILD': meson.project_build_root()}, depends: keep_past)
 endforeach
+
+cli_tests = [
+  'bad_options',
+  'command_line',
+  'completion',
+  'du',
+  'quota',
+  'ring_plan',
+  'status_bars',
+  'status_verdict',
+  'trouble_members',
+]
+foreach name : cli_tests
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach

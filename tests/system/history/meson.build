@@ -2,3 +2,8 @@ foreach name : ['forget', 'full_disk', 'instant', 'settings']
   test('history_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system', timeout: 400,
        env: {'BUILD': meson.project_build_root(), 'KEEP_PAST': keep_past.full_path()}, depends: keep_past)
 endforeach
+
+foreach name, timeout : {'history': 300, 'history_story': 900}
+  test(name, bash, suite: 'system', timeout: timeout, args: [files(name + '.sh')], priority: 1,
+       env: {'KEEP_PAST': keep_past.full_path(), 'BUILD': meson.project_build_root()}, depends: keep_past)
+endforeach

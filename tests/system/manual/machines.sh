@@ -3,7 +3,7 @@
 #
 # A machine is a network namespace on a shared bridge, and a mount namespace with its own /etc, /mnt,
 # /var/lib and /var/backups, prepared as the Debian package leaves them. bin/ has stand-ins for ssh and
-# systemctl; tests/system/package.sh tests the real package and service unit.
+# systemctl; tests/system/platform/package.sh tests the real package and service unit.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../lib.sh"
 : "${work:?}"

@@ -1,15 +1,47 @@
 mount_tests = [
+  'acl',
+  'alone',
   'background',
+  'below',
   'callers',
+  'calls',
   'containers',
+  'ends',
+  'ends_with_many',
+  'finds',
+  'full_disk',
   'full_disk_delete',
+  'handles',
+  'inode32',
   'inotify_compare',
+  'installed',
+  'killed',
+  'locks',
+  'notify',
+  'notify_cut',
+  'options',
+  'outlives_node',
+  'programs',
   'quota_moves',
+  'races',
+  'retired',
+  'root',
+  'set_id',
+  'sizes',
   'snapshot_holds',
   'snapshots',
   'watchers',
 ]
 foreach name : mount_tests
-  test('mount_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system', timeout: 300,
-       env: {'KEEP_PAST': keep_past.full_path(), 'BUILD': meson.project_build_root()}, depends: keep_past)
+  test('mount_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
+       priority: name == 'ends' ? 1 : 0, env: system_env + {'KEEP_PAST': keep_past.full_path()}, depends: keep_past)
 endforeach
+
+test('mount_leaves_nothing', bash, args: [files('leaves_nothing.sh')],
+     suite: ['system', 'leaks'], timeout: 120, is_parallel: false,
+     env: system_env)
+
+alarmed = executable('alarmed', 'alarmed.c')
+test('mount_signals', bash, suite: 'system', timeout: 300,
+     args: [files('signals.sh')], env: {'ALARMED': alarmed.full_path(),
+     'BUILD': meson.project_build_root()}, depends: alarmed)

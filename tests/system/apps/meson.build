@@ -1,0 +1,17 @@
+apps_tests = [
+  'build_tools',
+  'editors',
+  'export_nfs',
+  'export_samba',
+  'git',
+  'lmdb',
+  'overlay',
+  'packages',
+  'postgres',
+  'rsync',
+  'sqlite',
+]
+foreach name : apps_tests
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
+       priority: name in ['postgres', 'sqlite'] ? 1 : 0, env: system_env)
+endforeach

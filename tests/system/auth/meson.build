@@ -1,0 +1,3 @@
+foreach name : ['rights', 'secret', 'secret_changes']
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach

@@ -1,0 +1,30 @@
+cluster_tests = [
+  'addresses',
+  'all_die',
+  'clocks',
+  'copied_directory',
+  'copies',
+  'dead_owners',
+  'five_lose_two',
+  'host_names',
+  'members_leave',
+  'one_of_three_dies',
+  'refused_or_unknown',
+  'seed_no_failures',
+  'seed_nodes_join',
+  'seed_partition_heals',
+  'siblings',
+  'strangers',
+  'two_of_three_die',
+  'what_waits',
+]
+foreach name : cluster_tests
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach
+
+# Three nodes with every read checked, then five that may put sloppily: a minute, fifteen with --long.
+torture = {'torture': ['40', '', '3'], 'torture_five': ['20', '', '5']}
+foreach name, arguments : torture
+  test(name, bash, args: [files('torture.sh')] + arguments, suite: 'system',
+       timeout: 300, is_parallel: false, env: system_env)
+endforeach

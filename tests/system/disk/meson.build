@@ -1,0 +1,20 @@
+disk_tests = [
+  'damaged_database',
+  'damaged_names',
+  'damaged_small',
+  'damaged_values',
+  'disk_directory',
+  'disk_fails',
+  'disk_full',
+  'disk_lost_file',
+  'disk_rot',
+  'power_loss',
+  'repair',
+  'slow_disk',
+  'trouble_damage',
+  'trouble_disk',
+]
+foreach name : disk_tests
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
+       priority: name in ['damaged_database', 'disk_fails'] ? 1 : 0, env: system_env)
+endforeach

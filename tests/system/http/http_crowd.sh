@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# HTTP with many clients at once: whoever comes after them is answered within a second, however they
+# have left, and also when they stay without asking anything.
+. "$(dirname "$0")/../lib.sh"
+
+url=http://127.0.0.1:8001
+connections=256 # CONNECTIONS in fs/http/clients.h: more wait
+start_node 1 --http 8001
+wait_for 20 settled 1 1 || die "node 1 does not come up"
+descriptors() { ls "/proc/${pid_of[1]}/fd" | wc -l; }
+alone=$(descriptors)
+full() { [ "$(descriptors)" -ge $((alone + connections)) ]; }
+empty() { [ "$(descriptors)" -le $((alone + 5)) ]; }
+answers_within() { curl -sf --max-time "$1" -o /dev/null "$url/.toystore/status"; }
+
+crowd() { # REQUEST: 300 connections send it, and wait
+    local fd
+    for _ in {1..300}; do
+        exec {fd}<>/dev/tcp/127.0.0.1/8001 && printf '%b' "$1" >&$fd || exit 1
+    done
+    touch "$work/sent"
+    exec sleep 60
+}
+
+# The node is stopped when they leave, so that it learns of all at once; in the second round it has not
+# even seen that they came.
+for request in '' 'GET / HT' 'GET /nothing HTTP/1.1\r\nHost: localhost\r\n\r\n'; do
+    crowd "$request" &
+    pid_of[crowd]=$!
+    wait_for 10 full || die "the crowd does not get in"
+    kill -STOP "${pid_of[1]}"
+    kill_node crowd
+    kill -CONT "${pid_of[1]}"
+    answers_within 1 || fail "a crowd that has sent '$request' leaves a server that answers nobody"
+
+    kill -STOP "${pid_of[1]}"
+    rm -f "$work/sent"
+    crowd "$request" &
+    pid_of[crowd]=$!
+    wait_for 10 test -e "$work/sent" || die "the crowd cannot connect"
+    kill_node crowd
+    kill -CONT "${pid_of[1]}"
+    answers_within 1 || fail "a crowd that has only sent '$request' leaves a server that answers nobody"
+    wait_for 10 empty || fail "connections stay open whose clients have gone: $(descriptors), not $alone"
+done
+
+# They stay, and say nothing.
+crowd '' &
+pid_of[crowd]=$!
+wait_for 10 full || die "the crowd does not get in"
+answers_within 3 || fail "silent clients keep others from being answered"
+kill_node crowd
+
+# A client that has closed its own side gets its answer all the same, and the connection ends then.
+answer=$(timeout 10 python3 -c '
+import socket
+client = socket.create_connection(("127.0.0.1", 8001))
+client.sendall(b"GET /.toystore/health HTTP/1.1\r\nHost: localhost\r\n\r\n")
+client.shutdown(socket.SHUT_WR)
+print(client.makefile().read())') || fail "a connection does not end that its client has closed"
+[[ $answer == *well* ]] || fail "whoever closes his side is not answered: $answer"

@@ -1,0 +1,3 @@
+foreach name : ['http', 'http_crowd', 'http_tree', 'metrics', 'page']
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach

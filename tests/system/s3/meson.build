@@ -1,0 +1,1 @@
+# System tests of the S3 interface.
