@@ -248,6 +248,7 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
                          (unsigned)min_u64((uint64_t)REREAD_MS << event->looks, REREAD_MS_MAX));
         return;
     }
+    event->state = EVENT_RESOLVING;
     const struct reported_name *reported = reported_get(news, event->key);
     const struct entry_state *last = event->before ? &event->before->is
                                      : reported    ? &reported->is
@@ -313,6 +314,25 @@ static bool queue_has_space(struct news *news)
     return has_space;
 }
 
+/* Adds a notification to an event whose entry is still to be read. The read, or its repeat, covers
+ * that change too. */
+static void event_merge(struct event *event, const struct toystore_op *op,
+                        const struct entry_state *was)
+{
+    /* A file record may list a name before the entry exists, so the entry's first notification
+     * decides what was at the name. Later ones describe intermediate states. */
+    if (event->was.kind == TOYSTORE_INTERNAL && was->kind != TOYSTORE_INTERNAL) {
+        if (op_equal(&event->was.file, &was->file))
+            event->was.kind = was->kind; /* the record has the current attributes */
+        else
+            event->was = *was;
+    }
+    if (op_equal(&event->op, op))
+        return;
+    event->several = true;
+    event->outdated = event->outdated || event->state == EVENT_READING;
+}
+
 void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
                    const struct toystore_op *op, const struct entry_state *was)
 {
@@ -320,17 +340,12 @@ void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
     struct event *known = map_get(&news->by_key, key);
     if ((reported && is_op(&reported->is, op)) || followed_of(news, key) == NULL)
         return;
-    if (known && (known->state != EVENT_KNOWN || is_op(&known->is, op))) {
-        bool another = !op_equal(&known->op, op);
-        /* A file record may list a name before the entry exists, so the entry's own notification
-         * takes precedence. */
-        if (known->state != EVENT_KNOWN && known->was.kind == TOYSTORE_INTERNAL &&
-            was->kind != TOYSTORE_INTERNAL && !op_equal(&known->was.file, &was->file))
-            known->was = *was;
-        known->several = known->several || another;
-        known->outdated = known->outdated || (another && known->state == EVENT_READING);
-        return; /* the pending read, or its repeat, covers this change */
+    if (known && (known->state == EVENT_WAITING || known->state == EVENT_READING)) {
+        event_merge(known, op, was);
+        return;
     }
+    if (known && is_op(&known->is, op))
+        return;
     if (!queue_has_space(news))
         return;
     struct event *event = base_alloc(sizeof *event);

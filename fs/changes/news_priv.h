@@ -33,6 +33,7 @@ static inline bool entry_exists(const struct entry_state *standing)
 enum event_state {
     EVENT_WAITING, /* for the read of its entry */
     EVENT_READING,
+    EVENT_RESOLVING, /* `is` is final; further reads find out where the file has gone or was */
     EVENT_KNOWN
 };
 

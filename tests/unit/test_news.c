@@ -6,6 +6,8 @@
 
 #include "fs_calls.h"
 #include "changes/news.h"
+#include "rules/key.h"
+#include "wire/file_pieces.h"
 
 #include <sys/inotify.h>
 
@@ -14,7 +16,7 @@ static struct news *news;
 static bool refuses_tombstones;
 static char steps[1000]; /* those that were taken */
 
-/* As the owners tell it, several of them. */
+/* Notifies a put as each of three replicas does. A file record is notified under its names. */
 static void tell(struct slice key, const struct double_version *was)
 {
     const struct double_version *is = map_get(&store.versions, key);
@@ -26,6 +28,37 @@ static void tell(struct slice key, const struct double_version *was)
     }
     for (int i = 0; i < 3; i++)
         news_on_change(news, &changed);
+    struct file_pieces pieces;
+    if (!was || was->kind != TOYSTORE_INTERNAL || is->kind == TOYSTORE_TOMBSTONE ||
+        file_pieces_open(blob_slice(was->value), &pieces) != 0)
+        return;
+    for (uint32_t i = 0; i < (pieces.sure_count ? pieces.sure_count : pieces.name_count); i++) {
+        assert_int_equal(file_name_take(&pieces.names, &key), 0);
+        changed.key = bytes_of(key);
+        news_on_change(news, &changed);
+    }
+}
+
+/* With `delays_record_read`, the watching mount's next read of a file record waits here. */
+static bool delays_record_read;
+static struct {
+    struct toystore_request request;
+    toystore_done_fn *done;
+    void *arg;
+} delayed;
+
+static int submit_or_delay(void *arg, const struct toystore_request *request,
+                           toystore_done_fn *done, void *done_arg)
+{
+    if (!delays_record_read || request->type != TOYSTORE_GET ||
+        !key_has_prefix(slice_from(request->key), KEY_FILES))
+        return double_submit(arg, request, done, done_arg);
+    delays_record_read = false;
+    delayed.request = *request;
+    delayed.request.key.data = base_string(slice_from(request->key));
+    delayed.done = done;
+    delayed.arg = done_arg;
+    return 0;
 }
 
 static int submit_and_tell(void *arg, const struct toystore_request *request,
@@ -98,7 +131,9 @@ static int begin(void **state)
     (void)state;
     store_open();
     store.protocol = 4;
-    here = mount_new();
+    struct store_face delaying = double_face;
+    delaying.submit = submit_or_delay;
+    here = fs_new(&(struct fs_config){.face = delaying});
     struct store_face telling = double_face;
     telling.submit = submit_and_tell;
     there = fs_new(&(struct fs_config){.face = telling});
@@ -222,6 +257,48 @@ static void several_changes_are_one(void **state)
     assert_string_equal(heard(), "");
 }
 
+static void watch_file(const char *name)
+{
+    const struct news_watch watches[] = {{FS_ROOT, IN_ALL_EVENTS},
+                                         {lookup(here, name), IN_ALL_EVENTS}};
+    news_set_watches(news, watches, ARRAY_COUNT(watches), fs_wall_ns(here));
+    assert_string_equal(heard(), "");
+}
+
+/* An editor's save. The rename is first notified through the file record; the notifications of the
+ * entry that follow must not hide that the old file was there. */
+static void a_large_file_is_renamed_replaced_and_removed_before_one_read(void **state)
+{
+    static uint8_t bytes[100000];
+    (void)state;
+    write_large(there, "f", bytes, sizeof bytes);
+    heard();
+    watch_file("f");
+    move("f", "backup");
+    put("f", "1");
+    fs_unlink(there, FS_ROOT, "backup", keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_string_equal(heard(), "gone f, made f");
+}
+
+/* The entry has been read, and the mount is still finding out whether the file has other names. */
+static void a_change_after_the_read_of_the_entry_is_reported(void **state)
+{
+    (void)state;
+    put("f", "1");
+    heard();
+    watch_file("f");
+    fs_unlink(there, FS_ROOT, "f", keep, NULL);
+    assert_int_equal(ended(), 0);
+    delays_record_read = true;
+    assert_string_equal(heard(), "");
+    assert_false(delays_record_read);
+    put("f", "22");
+    assert_int_equal(double_submit(NULL, &delayed.request, delayed.done, delayed.arg), 0);
+    assert_string_equal(heard(), "gone f, made f");
+    slice_free(slice_from(delayed.request.key));
+}
+
 /* Who begins to watch may have to hear of what was changed just before. */
 static void what_was_changed_since_is_told(void **state)
 {
@@ -249,6 +326,8 @@ int main(void)
         TEST(what_comes_from_where_nobody_looks_has_moved),
         TEST(a_replacement_is_no_removal_while_the_old_name_remains),
         TEST(several_changes_are_one),
+        TEST(a_large_file_is_renamed_replaced_and_removed_before_one_read),
+        TEST(a_change_after_the_read_of_the_entry_is_reported),
         TEST(what_was_changed_since_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
