@@ -62,6 +62,7 @@ rules_lib = static_library('rules', rules_sources, include_directories: include,
 
 core_names = [
   'core/state/action.c',
+  'core/state/body_store.c',
   'core/state/disk.c',
   'core/state/op_name.c',
   'core/state/operation.c',

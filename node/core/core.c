@@ -231,6 +231,7 @@ static void on_event(struct core *core, const struct core_event *event)
     case EVENT_COMMITTED:
     case EVENT_SCANNED:
     case EVENT_PURGED:
+    case EVENT_BODY:
     case EVENT_FILE_RESULT:
     case EVENT_ROOM:
         if (event->resume.fn != NULL)

@@ -114,6 +114,8 @@ static void carry_out(struct driver *driver, struct action *action)
     case ACTION_PURGE:
         ledger_purge_action(&driver->ledger, action);
         break;
+    case ACTION_BODY: /* the core asks for none yet */
+        break;
     case ACTION_REPLY:
         embed_reply(&driver->embed, action);
         break;

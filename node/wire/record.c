@@ -2,7 +2,8 @@
  * forms only, lists in order. No record is no bytes. In format 2 the register says besides since
  * when it has stood, and what stood before: what has neither is written in format 1, so that it is
  * the same bytes as ever. Format 3 adds `vouched` to the register and two stamps to each sloppy
- * put, and is used only if one of these is set. */
+ * put, and is used only if one of these is set. Format 4 is for an immutable key that is a head, or
+ * deleted, or both: [4, register as in format 1, [body size, time of deletion, hash]]. */
 #include "wire/record.h"
 
 #include "wire/messages.h"
@@ -45,6 +46,8 @@ static bool has_past(const struct reg *reg)
 
 static uint64_t format_of(const struct record *record)
 {
+    if (record->chunk.body_size != 0 || record->chunk.deleted_us != 0)
+        return RECORD_FORMAT_CHUNK;
     if (record->has_register && record->reg.vouched)
         return RECORD_FORMAT_STAMPED;
     for (size_t i = 0; i < record->sloppy_count; i++)
@@ -93,6 +96,15 @@ static void put_register(struct buf *out, uint64_t format, const struct reg *reg
         pack_bool(out, reg->vouched);
 }
 
+static void put_chunk(struct buf *out, const struct record *record)
+{
+    put_register(out, RECORD_FORMAT, &record->reg);
+    pack_array(out, 3);
+    pack_u64(out, record->chunk.body_size);
+    pack_u64(out, record->chunk.deleted_us);
+    wire_put_HASH(out, record->chunk.plain);
+}
+
 void record_encode(struct buf *out, const struct record *record)
 {
     if (!record->has_register && record->sloppy_count == 0)
@@ -102,6 +114,10 @@ void record_encode(struct buf *out, const struct record *record)
     pack_array(out, 3);
     uint64_t format = format_of(record);
     pack_u64(out, format);
+    if (format == RECORD_FORMAT_CHUNK) {
+        put_chunk(out, record);
+        return;
+    }
     if (record->has_register)
         put_register(out, format, &record->reg);
     else
@@ -248,6 +264,29 @@ static bool get_sloppy(struct cursor *cursor, struct arena *arena, uint64_t form
     return true;
 }
 
+static bool get_chunk(struct cursor *cursor, struct arena *arena, struct record *ret)
+{
+    const struct version *version = &ret->reg.version;
+    struct chunk_fields *chunk = &ret->chunk;
+    ret->has_register = true;
+    return get_register(cursor, arena, RECORD_FORMAT, &ret->reg) && get_fields(cursor, 3) &&
+           cursor_u64(cursor, &chunk->body_size) && cursor_u64(cursor, &chunk->deleted_us) &&
+           wire_get_HASH(cursor, &chunk->plain) && ballot_none(&ret->reg.ballot) &&
+           version->kind != TOYSTORE_TOMBSTONE && chunk->body_size <= RECORD_SIZE_MAX &&
+           (chunk->body_size == 0 || version->value.size == 0);
+}
+
+static bool get_contents(struct cursor *cursor, struct arena *arena, uint64_t format,
+                         struct record *ret)
+{
+    if (format == RECORD_FORMAT_CHUNK)
+        return get_chunk(cursor, arena, ret);
+    ret->has_register = cursor_peek(cursor) != CURSOR_NIL;
+    return (ret->has_register ? get_register(cursor, arena, format, &ret->reg)
+                              : cursor_nil(cursor)) &&
+           get_sloppy(cursor, arena, format, ret);
+}
+
 static bool version_intact(const struct version *version)
 {
     return version->checksum == version_checksum(version);
@@ -255,6 +294,8 @@ static bool version_intact(const struct version *version)
 
 static bool record_intact(const struct record *record)
 {
+    if (record->chunk.body_size != 0) /* the checksum covers the body */
+        return true;
     if (record->has_register && !version_intact(&record->reg.version))
         return false;
     for (size_t i = 0; i < record->reg.past_count; i++)
@@ -277,14 +318,11 @@ int record_decode(struct arena *arena, struct slice bytes, struct record *ret_re
         uint64_t format;
         if (!cursor_array(&cursor, &count) || count == 0 || !cursor_u64(&cursor, &format))
             return -EBADMSG;
-        if (format > RECORD_FORMAT_STAMPED)
+        if (format > RECORD_FORMAT_CHUNK)
             return -EPROTO;
         if (format < RECORD_FORMAT || count != 3)
             return -EBADMSG;
-        record.has_register = cursor_peek(&cursor) != CURSOR_NIL;
-        bool whole = record.has_register ? get_register(&cursor, arena, format, &record.reg)
-                                         : cursor_nil(&cursor);
-        if (!whole || !get_sloppy(&cursor, arena, format, &record) || cursor.at != cursor.end ||
+        if (!get_contents(&cursor, arena, format, &record) || cursor.at != cursor.end ||
             format != format_of(&record))
             return -EBADMSG;
         if (!record_intact(&record))

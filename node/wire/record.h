@@ -5,7 +5,7 @@
 
 #include "wire/types.h"
 
-enum { RECORD_FORMAT = 1, RECORD_FORMAT_PAST = 2, RECORD_FORMAT_STAMPED = 3 };
+enum { RECORD_FORMAT = 1, RECORD_FORMAT_PAST = 2, RECORD_FORMAT_STAMPED = 3, RECORD_FORMAT_CHUNK = 4 };
 
 /* Writes checksums as they stand in the versions: who makes a version calls version_checksum. */
 void record_encode(struct buf *out, const struct record *record);

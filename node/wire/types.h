@@ -123,12 +123,21 @@ struct sloppy {
     uint64_t first_us; /* the earliest stamp among it and the sloppy puts that it replaced */
 };
 
+/* The fields that only records of immutable keys have, from protocol version 5 (PROTOCOL 8). All
+ * are zero in a *plain* record, which has its value and is not deleted. */
+struct chunk_fields {
+    uint64_t body_size;   /* not 0: the record is a head, and the value is a body of this size */
+    uint64_t deleted_us;  /* not 0: deleted at this stamp, and kept only for snapshots */
+    struct hash128 plain; /* the hash of the encoded plain record */
+};
+
 /* What members exchange for a key. Zeroed: no record. */
 struct record {
     bool has_register;
     struct reg reg;
     struct sloppy *sloppy; /* sorted by op id */
     size_t sloppy_count;
+    struct chunk_fields chunk;
 };
 
 /* ---- order ---- */

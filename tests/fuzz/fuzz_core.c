@@ -106,6 +106,7 @@ static void act(struct world *world, struct action *action)
     case ACTION_STOP:
         world->stopped = true;
         break;
+    case ACTION_BODY:
     case ACTION_SEND:
     case ACTION_DATAGRAM:
     case ACTION_REPLY:

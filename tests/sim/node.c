@@ -113,6 +113,7 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
     case ACTION_SCAN:
     case ACTION_ROOM:
     case ACTION_PURGE:
+    case ACTION_BODY:
         store_act(sim, node, action);
         break;
     case ACTION_REPLY:

@@ -13,7 +13,7 @@ static const char *const event_names[] = {
     [EVENT_FRAME] = "frame",   [EVENT_DATAGRAM] = "datagram",   [EVENT_RESOLVED] = "resolved",
     [EVENT_LOADED] = "loaded", [EVENT_COMMITTED] = "committed", [EVENT_SCANNED] = "scanned",
     [EVENT_ROOM] = "room",     [EVENT_CALL] = "call",           [EVENT_LEAVE] = "leave",
-    [EVENT_CHANGE] = "change", [EVENT_PURGED] = "purged",
+    [EVENT_CHANGE] = "change", [EVENT_PURGED] = "purged",      [EVENT_BODY] = "body",
     [EVENT_FILE_RESULT] = "file result"};
 static const char *const action_names[] = {
     [ACTION_CONNECT] = "connect",   [ACTION_CLOSE] = "close",     [ACTION_SEND] = "send",
@@ -21,7 +21,7 @@ static const char *const action_names[] = {
     [ACTION_COMMIT] = "commit",     [ACTION_SCAN] = "scan",       [ACTION_ROOM] = "room",
     [ACTION_REPLY] = "reply",       [ACTION_MEMBER] = "member",   [ACTION_READY] = "ready",
     [ACTION_LOG] = "log",           [ACTION_STOP] = "stop",       [ACTION_UNNAMED] = "unnamed",
-    [ACTION_CHANGED] = "changed",   [ACTION_PURGE] = "purge",
+    [ACTION_CHANGED] = "changed",   [ACTION_PURGE] = "purge",     [ACTION_BODY] = "body",
     [ACTION_FILE_REQUEST] = "file request"};
 
 static void hash_u64(struct sim *sim, uint64_t value)

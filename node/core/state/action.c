@@ -118,6 +118,7 @@ void batch_free(struct batch *batch)
         blob_unref(&batch->writes[i].rest_in);
     }
     free(batch->writes);
+    blob_unref(&batch->body.key);
     *batch = (struct batch){0};
 }
 

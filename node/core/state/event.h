@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/prng.h"
+#include "core/state/body_types.h"
 #include "rules/layout.h"
 #include "wire/types.h"
 
@@ -50,8 +51,9 @@ enum event_type {
     EVENT_COMMITTED, /* resume, status (0, -ENOSPC, -EIO, -ESHUTDOWN: this node stops) */
     EVENT_SCANNED,   /* resume, status, pairs, more */
     EVENT_ROOM, /* resume (or none: unasked), status, room_size, room_free, damaged, names_missing,
-                   aside */
+                   aside, bodies */
     EVENT_PURGED, /* resume, status, aside: see disk_purge() */
+    EVENT_BODY,   /* resume, status, bytes or ticket: see body_store.h */
     EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
     EVENT_CALL, /* call, request: from the embedding API */
     EVENT_CHANGE, /* call, change: answered like EVENT_CALL, once the wish is durable */
@@ -89,6 +91,8 @@ struct core_event {
     bool damaged;       /* ROOM: a part of the store cannot be read, and is repaired at a start */
     bool names_missing; /* ROOM: the listing was damaged, and is being made anew */
     const char *aside;  /* ROOM, PURGED: where repairs have kept old files, or NULL; borrowed */
+    const struct body_report *bodies; /* ROOM; borrowed, may be NULL */
+    uint64_t ticket;                  /* BODY: of a staged body */
     uint64_t call;
     const struct toystore_request *request; /* borrowed */
     const struct toystore_result *result;   /* borrowed */
@@ -108,6 +112,7 @@ enum action_type {
     ACTION_SCAN,     /* resume, space, key <= k < end (empty: to the end), limit pairs at most */
     ACTION_ROOM,     /* resume: how much room the store's disk has */
     ACTION_PURGE,    /* resume, batch: only its keys count; see disk_purge() */
+    ACTION_BODY,     /* resume, key, body_call: see body_store.h */
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
@@ -133,6 +138,7 @@ struct batch {
     struct batch_write *writes;
     size_t count, capacity;
     enum batch_need need;
+    struct body_change body;
 };
 
 struct batch_write {
@@ -166,6 +172,7 @@ struct action {
     struct blob *key, *end;
     size_t limit;
     struct batch batch;
+    struct body_call body_call;
     bool durable;
     uint64_t call;
     struct call_result *result;
@@ -227,6 +234,7 @@ struct core_config {
     uint64_t random_seed; /* from the kernel's entropy; the simulator's from its seed */
     int log_level;
     bool takes_parts;  /* the driver: values of batches may come in two parts */
+    uint32_t body_min; /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
     unsigned protocol; /* the highest protocol version to speak; 0: all that this build does */
 };
 

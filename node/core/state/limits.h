@@ -34,6 +34,8 @@ enum {
     NONCES_MAX = 1024,            /* starts that a data directory remembers */
     MATCH_MAX = 256,              /* versions that one put may name */
     SIBLINGS_MAX = 32,            /* sloppy siblings that a client's put may leave on a key */
+    BODY_SIZE_MIN = (32 << 10) + 1, /* smaller values of chunks stay in their records */
+    KEEPS_KEYS_MAX = 256,           /* keys in one Keeps */
 
     REPLICA_TIMEOUT_MS = 1000, /* one request to one replica */
     TELL_TIMEOUT_MS = 16000,   /* one that nobody waits for: who is slow has less to do when he is
@@ -44,6 +46,7 @@ enum {
     HINTS_PAUSE_MS = 1000,       /* without any, those that came were all */
     HINTS_FIRST_MS = 60000,      /* so long it waits */
     FETCH_TIMEOUT_MS = 5000,   /* one Fetch: some MiB over a slow line */
+    BODY_TIMEOUT_MS = 30000,   /* one Body, which waits behind the clients of a disk */
     PUT_DEADLINE_MS = 5000,
     DURABLE_DEADLINE_MS = 30000, /* a put of a layout or a session: four syncs, one by one */
     GET_DEADLINE_MS = 5000,

@@ -1,0 +1,47 @@
+/* body_store: the core's interface to the disks that hold chunk bodies (PROTOCOL 8).
+ *
+ * A large chunk is stored as a head, which is an ordinary record, and a body, which is the chunk's
+ * value. For each key the body store has nothing, a body, or the note that the body is missing.
+ * That state changes in the batch that writes the head (struct body_change), so the two agree
+ * after any crash. The store itself turns a body into a missing one when it cannot read it.
+ *
+ * Requests run off the event loop and may complete in any order. Each sees all commits whose action
+ * came before it. A durable commit does not make bodies durable; only `durable` below does. */
+#ifndef TOYSTORE_CORE_BODY_STORE_H
+#define TOYSTORE_CORE_BODY_STORE_H
+
+#include "core/state/event.h"
+
+/* Writes `body`, which lies in the blob `in`, to a disk. EVENT_BODY has a ticket, which must be
+ * used exactly once: by batch_body() in a commit, whether that succeeds or not, or by
+ * body_unstage(). A crash forgets all tickets. `flags` are BODY_DURABLE, BODY_BACKGROUND and
+ * BODY_REPLACES. Errors: -ENOSPC, -EBUSY if the queues are full, -EIO if no disk works. */
+void body_stage(struct core *core, struct slice key, struct slice body, struct blob *in,
+                unsigned flags, struct resume resume);
+void body_unstage(struct core *core, uint64_t ticket);
+
+/* Reads a body and verifies its checksum; EVENT_BODY has the bytes. `flags` is BODY_BACKGROUND or
+ * 0. Errors: -ENOENT if the store has nothing for the key; -ENODATA if the body is missing, has
+ * just been found corrupt or is on an absent disk; -EBUSY if the disk's queue is full. */
+void body_load(struct core *core, struct slice key, unsigned flags, struct resume resume);
+
+/* Like body_load(), but reads no body. With BODY_DURABLE, status 0 means that the body has been
+ * fsynced; the index entry that locates it is durable after the next durable commit. */
+void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
+
+/* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks
+ * that have been given up. In the pairs of EVENT_SCANNED, the value is the chunk's key, and the key
+ * is a position to pass as `after`. An empty `after` starts at the beginning. */
+void body_list_missing(struct core *core, struct slice after, size_t limit, struct resume resume);
+
+/* Starts to verify all bodies at full speed. body_report.scrub_asked is set until that is done. */
+void body_scrub(struct core *core);
+
+/* Starts to move all bodies off the disk at `path`, also after a restart. Errors in EVENT_BODY:
+ * -ENOENT if there is no such disk, -ENOSPC if the other disks have too little free space. */
+void body_drain(struct core *core, struct slice path, struct resume resume);
+
+/* Sets the batch's one body change. The batch must also have a write. */
+void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket);
+
+#endif

@@ -1,0 +1,79 @@
+/* body_types: the requests, batch changes and reports of the body store; see body_store.h. */
+#ifndef TOYSTORE_CORE_BODY_TYPES_H
+#define TOYSTORE_CORE_BODY_TYPES_H
+
+#include "base/buf.h"
+
+enum { DISKS_MAX = 64, DISK_PATH_MAX = 256 };
+
+enum body_call_kind {
+    BODY_STAGE,
+    BODY_UNSTAGE,
+    BODY_LOAD,
+    BODY_CHECK,
+    BODY_LIST_MISSING,
+    BODY_SCRUB,
+    BODY_DRAIN
+};
+
+enum body_flag {
+    BODY_DURABLE = 1,    /* answer after an fsync of the body */
+    BODY_BACKGROUND = 2, /* clients go first; a write leaves 5 % of the disk free */
+    BODY_REPLACES = 4    /* the commit frees a value file of this size, so the write may use the
+                            reserve of the data directory if no disk has space */
+};
+
+/* The arguments of ACTION_BODY. The action's `key` is the key, position or path, its `body` holds
+ * `bytes`, and its `limit` bounds a list. */
+struct body_call {
+    enum body_call_kind kind;
+    unsigned flags;
+    struct slice bytes;
+    uint64_t ticket;
+};
+
+enum body_change_kind {
+    BODY_UNCHANGED,
+    BODY_ATTACH, /* the staged body becomes the key's; an earlier one is freed */
+    BODY_WANT,   /* the body is listed as missing, unless the key has a body, even on an absent disk */
+    BODY_RENEW,  /* any body is freed, and the body is listed as missing */
+    BODY_REMOVE  /* any body is freed, and the key is no longer listed */
+};
+
+struct body_change {
+    enum body_change_kind kind;
+    struct blob *key; /* owned */
+    uint64_t ticket;
+};
+
+enum disk_state {
+    DISK_OK,
+    DISK_ABSENT,   /* not mounted, or failing; its bodies are unreadable, but not yet refetched */
+    DISK_FAILED,   /* absent for ten minutes, or no longer configured; its bodies are refetched */
+    DISK_DRAINING, /* its bodies move to other disks */
+    DISK_DRAINED   /* empty, and takes no new bodies; it can be removed */
+};
+
+struct disk_report {
+    char path[DISK_PATH_MAX];
+    char problem[160]; /* why it is absent, or why a drain makes no progress; otherwise empty */
+    enum disk_state state;
+    uint64_t size, free;         /* of its file system, less the reserve; 0 while absent */
+    uint64_t bodies, body_bytes; /* that the index locates on it */
+    uint64_t corrupt;            /* unreadable bodies found on it since the node started */
+    int64_t scrubbed_s;          /* Unix time at which its last full scrub ended; 0: never */
+    unsigned scrub_permille;     /* progress of the current scrub */
+};
+
+/* Part of EVENT_ROOM. The driver also sends that event unasked when bodies become missing or a disk
+ * changes its state. */
+struct body_report {
+    uint64_t missing;  /* bodies that cannot be read here, including those of absent disks */
+    uint64_t corrupt;  /* unreadable bodies found since the node started */
+    uint64_t scrubbed; /* bodies that scrubs have read since the node started */
+    bool scrub_asked;  /* the scrub that body_scrub() started is still running */
+    size_t disk_count;
+    struct disk_report disks[DISKS_MAX];
+};
+
+#endif
