@@ -21,11 +21,11 @@ compare = executable('compare', 'compare/arguments.c', 'compare/between.c', 'com
   'compare/guess.c', 'compare/main.c', 'compare/print.c', 'compare/process.c', 'compare/results.c',
   'compare/run.c', 'compare/shrink.c', 'compare/steps.c', 'compare/tree.c', build_by_default: plain)
 foreach name, nodes : {'compare': '1', 'compare_three': '3'}
-  test(name, bash, args: [files('../compare.sh'), nodes], suite: 'system',
+  test(name, bash, args: [files('compare.sh'), nodes], suite: 'system',
        timeout: 300, env: system_env, depends: compare)
 endforeach
 test('compare_two_mounts', bash, suite: 'system', timeout: 300, depends: compare,
-     args: [files('../compare.sh'), '3', '25', '1', '--steps', '90'],
+     args: [files('compare.sh'), '3', '25', '1', '--steps', '90'],
      env: {'BUILD': meson.project_build_root(), 'COMPARE_SECOND': '1'})
 
 drop_pages = executable('drop_pages', 'drop_pages.c',

@@ -2,6 +2,6 @@ foreach name : ['formats']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 foreach name : ['later_versions', 'status_refused', 'upgrade']
-  test(name, bash, args: [files((name == 'upgrade' ? '../' : '') + name + '.sh')], suite: 'system', timeout: 300,
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: system_env, depends: other_versions)
 endforeach

@@ -2,9 +2,9 @@
 # A cluster of the first version is upgraded, one process after the other, while mounts write. What
 # only the new version understands is allowed once the last process of the old one has gone; from then
 # on none comes in any more: no node, no mount, no command line. Who says no Hello always may.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 old=$BUILD/tests/system
-newest=$(sed -n 's/^#define PROTOCOL_HIGH //p' "$(dirname "$0")/../../node/wire/messages.h")
+newest=$(sed -n 's/^#define PROTOCOL_HIGH //p' "$(dirname "$0")/../../../node/wire/messages.h")
 
 write_on() { # MOUNT: until $work/enough-MOUNT is there; each value is read back at once
     local n

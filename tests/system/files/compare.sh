@@ -4,7 +4,7 @@
 # Two run at a time, in directories of their own. COMPARE_SECOND=1: the calls go to two mounts of the
 # directory, and should be some more (--steps 90), since all files are synced at the end.
 args=("$@")
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 nodes=${args[0]:-1} seconds=${args[1]:-25} seed=${args[2]:-1}
 jobs=${COMPARE_JOBS:-2}
 if [ -n "${TOYSTORE_LONG:-}" ]; then
@@ -37,7 +37,7 @@ else
 fi
 chmod 755 "$work"
 
-known=(--seeds "$(dirname "$0")/files/compare/seeds${COMPARE_SECOND:+_of_two}") # the first one runs them
+known=(--seeds "$(dirname "$0")/compare/seeds${COMPARE_SECOND:+_of_two}") # the first one runs them
 for ((i = 0; i < jobs; i++)); do
     "$BUILD/tests/system/files/compare" "${known[@]}" --seed $((seed + i * 100000)) --seconds "$seconds" \
         "${args[@]:3}" "$work/mount" "$work/plain" "${second[@]}" >"$work/out$i" 2>&1 &
