@@ -87,7 +87,7 @@ static void test_a_damaged_value_is_told_from_malformed_bytes(void **state)
     record.reg.version.checksum = version_checksum(&record.reg.version) + 1;
     struct buf out = encoded(&record);
     assert_int_equal(record_decode(&arena, buf_slice(&out), &got), -EUCLEAN);
-    out.blob->data[1] = RECORD_FORMAT_STAMPED + 1;
+    out.blob->data[1] = RECORD_FORMAT_CHUNK + 1;
     assert_int_equal(record_decode(&arena, buf_slice(&out), &got), -EPROTO);
     buf_free(&out);
     arena_free(&arena);
