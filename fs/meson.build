@@ -95,6 +95,9 @@ toystore_so = shared_library('toystore', link_whole: node_libs, dependencies: no
 
 jansson = dependency('jansson')
 subdir('http')
+if import('fs').exists('s3/meson.build')
+  subdir('s3')
+endif
 
 # In this directory, since it serves files.
 toystored = executable('toystored', toystored_sources, include_directories: include,
@@ -127,7 +130,7 @@ mount_sources = files(
   'mount/watchdog.c',
   )
 mount_toystore = executable('mount.toystore', mount_sources,
-  include_directories: include, link_with: [http_lib, fs_lib, kernel_lib] + node_libs,
+  include_directories: include, link_with: http_libs + [kernel_lib] + node_libs,
   dependencies: [fuse] + http_deps + node_deps,
   install: true, install_dir: get_option('prefix') / 'sbin')
 
