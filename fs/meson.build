@@ -18,6 +18,7 @@ fs_names = [
   'entries/look.c',
   'entries/rename_committed.c',
   'entries/rename_intent.c',
+  'inodes/compat.c',
   'inodes/dir_dentry.c',
   'inodes/dir_recreate.c',
   'inodes/dir_times.c',

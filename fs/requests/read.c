@@ -6,7 +6,7 @@
  *
  * Enters from mount/fuse/ops.c; leaves to chunks/segments.c. */
 #include "entries/look.h"
-#include "locks/locks.h"
+#include "inodes/compat.h"
 #include "requests/fs.h"
 
 #include <stdlib.h>
@@ -86,8 +86,8 @@ static void read_answer(struct reading *reading)
         answer.iov_count = 1;
     }
     if (answer.iov_count > 0)
-        locks_detect_lmdb(reading->content->inode, reading->offset,
-                          slice_of(iov[0].iov_base, iov[0].iov_len));
+        compat_detect_lmdb(reading->content->inode, reading->offset,
+                           slice_of(iov[0].iov_base, iov[0].iov_len));
     read_give(reading, &answer);
     free(copy);
     read_end(reading);

@@ -4,7 +4,7 @@
  * never look at the result of close, so each small WRITE reaches its quorum before it is answered.
  *
  * Enters from mount/fuse/ops.c; leaves to content/publish.c. */
-#include "locks/locks.h"
+#include "inodes/compat.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"
 #include "requests/fsync.h"
@@ -63,17 +63,6 @@ static bool has_room(const struct fs *fs, const struct handle *handle)
     if (handle->redirection && unsent >= REDIRECTION_DIRTY_MAX)
         return false;
     return fs->chunks->memory->unsent < DIRTY_MAX || unsent == 0;
-}
-
-/* Is a write by a shell's redirection answered when it is published? */
-static bool is_awaited(const struct writing *writing, const struct handle *handle)
-{
-    const struct content *content = handle->content;
-    uint64_t end = max_u64(content->view.attributes.size, writing->offset + writing->size);
-    bool small = end <= INLINE_SIZE_MAX;            /* also where it has a file record */
-    bool whole = handle->made || handle->truncates; /* not an append: gathered once it is large */
-    return handle->redirection && (small || !whole) &&
-           content->outbox->unsent + writing->size <= INLINE_SIZE_MAX;
 }
 
 /* A write over what is there needs no more room; nor one that brings back what a truncation has
@@ -148,7 +137,7 @@ static void write_now(struct writing *writing, struct slice data)
     if (append)
         writing->offset = content->view.attributes.size;
     bool durable = (writing->flags & (O_SYNC | O_DSYNC)) != 0;
-    bool awaited = durable || is_awaited(writing, handle);
+    bool awaited = durable || compat_write_is_awaited(handle, writing->offset, writing->size);
     content->awaited = awaited;
     if (writing->writes_back && !append)
         page_diff_write_back(handle->inode, writing->offset, data);
@@ -158,7 +147,7 @@ static void write_now(struct writing *writing, struct slice data)
         page_diff_note_write(handle->inode, writing->offset, data);
     content->awaited = false;
     quotas_count_resize(content, before);
-    locks_detect_lmdb(handle->inode, writing->offset, data);
+    compat_detect_lmdb(handle->inode, writing->offset, data);
     content_lose_privileges(content, writing->set_id_goes);
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     if (durable)
@@ -299,16 +288,6 @@ static void write_flushed(void *arg, int error)
     free(flushing);
 }
 
-/* dup2 of a shell closes its first descriptor: the words come now, or the next FLUSH. What the file
- * was until then stays, and a new one is not put twice. */
-static bool is_redirected(const struct handle *handle)
-{
-    const struct content *content = handle->content;
-    bool redirects = (handle->flags & (O_TRUNC | O_APPEND)) != 0;
-    return !handle->flushed && !handle->written &&
-           (content->replacing || (handle->made && redirects && !content->base.born));
-}
-
 void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
 {
     struct handle *handle = handle_get(fs, id);
@@ -321,11 +300,7 @@ void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         answer_ok(done, arg);
         return;
     }
-    bool redirected = is_redirected(handle);
-    handle->flushed = true;
-    if (!handle->written)
-        handle->redirection = true;
-    if (redirected) {
+    if (compat_note_flush(handle)) {
         content_publish_later(content, EMPTY_DELAY_MS);
         answer_ok(done, arg);
         return;
