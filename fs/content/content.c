@@ -291,6 +291,20 @@ void content_unlock(struct content *content)
     content->unlocking = content_dirty(content);
 }
 
+void content_set_lock_session(struct content *content, struct toystore_op session)
+{
+    content->locked_by = session;
+}
+
+void content_lose_locks(struct content *content)
+{
+    if (!content->loaded)
+        return;
+    content->lock_lost = true;
+    if (!content->publishing)
+        content_lose(content, -EIO);
+}
+
 void content_drop_all(struct content *content)
 {
     content->given_up = !content->base.born; /* not made later, behind the back of who was told */

@@ -134,6 +134,16 @@ void content_load_record(struct content *content, const struct toystore_version 
 void content_wait_loaded(struct content *content, void (*done)(void *arg, int error), void *arg);
 
 /* ---- content/content.c ---- */
+/* Returns true if the file has lost its last name, so that changes are no longer published. */
+static inline bool content_is_unlinked(const struct content *content)
+{
+    return content->unlinked;
+}
+/* Returns true if the file was not found, but may only have been renamed. It refuses changes. */
+static inline bool content_is_lost(const struct content *content)
+{
+    return content->astray;
+}
 bool content_nameless(const struct content *content); /* the view is its only copy */
 bool content_dirty(const struct content *content);    /* it has something to publish */
 /* Returns true if the file record is about to be deleted, unless another mount is adding a link.
@@ -171,6 +181,10 @@ bool content_keeps(const struct content *content);
 /* Call before a lock is released. Ensures that writes made under the lock are not published after
  * the next holder's writes. */
 void content_unlock(struct content *content);
+/* Ties the file's puts to the session that holds its locks; none: it is not locked. */
+void content_set_lock_session(struct content *content, struct toystore_op session);
+/* Call when this mount has lost the file's locks. The unpublished changes fail with -EIO. */
+void content_lose_locks(struct content *content);
 /* Discards all unpublished changes. */
 void content_drop_all(struct content *content);
 /* Like content_drop_all(), and reports `error` to the writers. */
@@ -198,6 +212,9 @@ void content_notify(struct content *content, enum content_event event);
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg);
 /* Like content_publish(), and also promotes the file to a file record. */
 void content_to_record(struct content *content, void (*done)(void *arg, int error), void *arg);
+/* Stops all timed publications of this content. Unless `only_over` is none, a publication fails
+ * with -ESTALE instead of replacing any other version. */
+void content_hold(struct content *content, struct toystore_op only_over);
 void content_publish_later(struct content *content, unsigned ms);
 /* Returns true if the file is open here with a version read before `before_ns`, so that it may
  * still use that version's data. */

@@ -55,6 +55,13 @@ static void publish_due(void *arg)
     content_unref(content);
 }
 
+void content_hold(struct content *content, struct toystore_op only_over)
+{
+    content->held = true;
+    content->only_over = only_over;
+    stop_timer(content);
+}
+
 void content_publish_later(struct content *content, unsigned ms)
 {
     struct store_face *face = &content->fs->face;

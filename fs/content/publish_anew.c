@@ -66,7 +66,7 @@ static void anew_fetched(void *arg, int error)
 void publish_anew(struct publication *publication)
 {
     struct fs *fs = publication->fs;
-    struct toystore_op now = fs->face.op_new(fs->face.arg);
+    struct toystore_op now = fs_session(fs);
     struct segment *segment = next_stale(publication, &now);
     if (segment && segment->state == SEGMENT_SENDING)
         segment_wait(segment, stored, publication);

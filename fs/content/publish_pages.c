@@ -98,7 +98,7 @@ void publish_pages(struct publication *publication)
     struct fs *fs = publication->fs;
     struct extent_map *map = &publication->target.extents;
     const struct extent_map *base = &publication->content->base.image.extents;
-    struct toystore_op now = fs->face.op_new(fs->face.arg);
+    struct toystore_op now = fs_session(fs);
     arrange_extents(publication, map);
     publication->pending = 1;
     publication->error = map->page_count > RECORD_PAGES_MAX ? -EFBIG : 0;

@@ -292,7 +292,7 @@ void publish_record(struct publication *publication)
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
     const struct published *base = &content->base;
-    struct toystore_op now = fs->face.op_new(fs->face.arg), locked_by = content->locked_by;
+    struct toystore_op now = fs_session(fs), locked_by = content->locked_by;
     if (!session_none(&locked_by) && !session_equal(&locked_by, &now)) {
         publish_retired(publication);
         return;
@@ -325,7 +325,6 @@ void publish_record(struct publication *publication)
         .attributes = publication->target.attributes,
         .value = bytes_of(buf_slice(&value)),
     };
-    request.op.sequence = 0;
     request.attributes.file = content->file;
     mode_t mode = request.attributes.mode;
     if (!S_ISCHR(mode) && !S_ISBLK(mode)) /* of a device it says which one */

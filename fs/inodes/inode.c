@@ -416,6 +416,7 @@ static void delete_if_unused(struct inode *inode)
     dir_dentry_clear(inode);
     drop_value(inode);
     seen_free(&inode->seen);
+    free(inode->lock_hints);
     if (node_lasts(inode->id))
         map_remove(&fs->inodes->by_node, node_slice(&inode->id));
     pool_delete(&fs->inodes->all, inode->slot);

@@ -85,12 +85,13 @@ struct inode {
     struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
     int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
     enum control control;
-    uint64_t moment_us;        /* CONTROL_SNAPSHOT: the snapshot's time */
-    bool moment_entered;       /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
-    struct file_locks *locked; /* locks/locks.h; NULL: not locked recently */
-    bool has_mutexes;          /* an LMDB lock file, which processes use as shared memory */
-    bool lock_foreseen;        /* the last read of its lock record found the expected version */
-    uint8_t brief_takes;       /* contended: so many more lock delegations are returned at once */
+    uint64_t moment_us;            /* CONTROL_SNAPSHOT: the snapshot's time */
+    bool moment_entered;           /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
+    struct file_locks *locked;     /* locks/locks.h; NULL: not locked recently */
+    struct lock_hints *lock_hints; /* fs/locks allocates it; freed with the inode; may be NULL */
+    bool has_mutexes;              /* an LMDB lock file, which processes use as shared memory */
+    bool lock_foreseen;            /* the last read of its lock record found the expected version */
+    uint8_t brief_takes; /* contended: so many more lock delegations are returned at once */
 };
 
 /* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
@@ -184,6 +185,10 @@ struct content *inode_content(struct inode *inode);
  * nothing if `*ret` is already set, or if `inode` is NULL or a directory. */
 void rename_pin(struct inode **ret, struct inode *inode);
 void rename_unpin(struct inode **held);
+static inline bool inode_is_pinned(const struct inode *inode)
+{
+    return inode->moving > 0;
+}
 /* If a rename has pinned the inode, schedules `again` in 1 ms and returns true. `inode` may be
  * NULL. */
 bool rename_pin_wait(const struct inode *inode, void (*again)(void *arg), void *arg);

@@ -16,7 +16,7 @@
 
 bool created_by_this_session(struct fs *fs, const struct toystore_op *file)
 {
-    struct toystore_op now = fs->face.op_new(fs->face.arg);
+    struct toystore_op now = fs_session(fs);
     return !fs->config.guest && session_equal(&now, file);
 }
 

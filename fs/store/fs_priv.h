@@ -121,6 +121,7 @@ struct fs {
         uint32_t marks[MARKS];  /* see directory_mark */
         uint32_t beside[MARKS]; /* see locked_beside */
         struct list ahead;      /* questions that nobody waits for yet (store/prefetch.c) */
+        struct waitq idle;      /* woken when background work may have ended (fs_drain) */
         size_t under_way;       /* requests at the store */
         uint64_t heard_ns;      /* when it has answered one, or got the first of these */
         uint64_t now_ns;        /* as fs_now_ns said last */
@@ -145,6 +146,8 @@ struct fs {
 void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn *done, void *arg);
 bool store_is_silent(struct fs *fs);                /* nobody answers, or too few are alive */
 int error_of(const struct toystore_result *result); /* OK: 0, else a negative errno */
+/* Returns this mount's current session, as an op id with sequence 0. */
+struct toystore_op fs_session(struct fs *fs);
 int64_t fs_wall_ns(struct fs *fs);
 uint64_t fs_now_ns(struct fs *fs); /* monotonic, and never the same twice */
 void fs_log(struct fs *fs, int level, const char *format, ...)

@@ -223,6 +223,13 @@ int error_of(const struct toystore_result *result)
     }
 }
 
+struct toystore_op fs_session(struct fs *fs)
+{
+    struct toystore_op session = fs->face.op_new(fs->face.arg);
+    session.sequence = 0;
+    return session;
+}
+
 int64_t fs_wall_ns(struct fs *fs)
 {
     return fs->face.wall_ns(fs->face.arg);
