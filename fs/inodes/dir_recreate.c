@@ -12,6 +12,7 @@
  *   5. Check the directory's own parent in the same way. */
 #include "entries/rename_intent.h"
 #include "inodes/inode.h"
+#include "store/xattr_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -183,6 +184,8 @@ static void recreate_put(struct revival *revival)
     struct blob *value = dir_prefix_encode(blob_slice(revival->prefix));
     request.attributes.flags = TOYSTORE_FLAG_PREFIX;
     request.value = bytes_of(blob_slice(value));
+    if (revival->inode && xattr_of_extra(blob_slice(revival->inode->seen.extra)).size > 0)
+        request.extra = bytes_of(blob_slice(revival->inode->seen.extra));
     fs_submit(revival->fs, &request, recreate_on_put, revival);
     blob_unref(&value);
 }
