@@ -362,6 +362,13 @@ void content_name(struct content *content, struct slice key)
     content->logged++;
 }
 
+void content_name_record(struct content *content, struct slice key)
+{
+    assert(content->key.size == 0 && !content->base.born);
+    content->base.born = content->base.reference = true;
+    content_rename(content, key);
+}
+
 void content_unname(struct content *content)
 {
     changes_drop(&content->log, content->log.count);

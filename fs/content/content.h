@@ -85,6 +85,7 @@ struct content {
     uint64_t doomed_ns; /* file with a record: when its last known name was removed; or 0 */
     bool exclusive;     /* its first version is put only if the name is free */
     struct toystore_op only_over; /* publish only over this version; none: over any */
+    const char *only_marked;      /* publish only over a version with this extended attribute */
     bool one_version;             /* it is being promoted, which requires a majority */
     bool never_sloppy;            /* it has been locked, so its puts must not create siblings */
     bool lock_lost;               /* another mount may have locked it: do not publish the log */
@@ -202,6 +203,9 @@ void content_set_entry_version(struct content *content, const struct toystore_op
  * fails. */
 void content_name(struct content *content, struct slice key);
 void content_unname(struct content *content);
+/* Makes the next publication of a nameless file put a file record that lists `key`, but no entry.
+ * The caller puts the reference, or calls reclaim_file(). A change must follow. */
+void content_name_record(struct content *content, struct slice key);
 void content_unlink(struct content *content);
 void published_free(struct published *published);
 void content_notify(struct content *content, enum content_event event);
@@ -215,6 +219,9 @@ void content_to_record(struct content *content, void (*done)(void *arg, int erro
 /* Stops all timed publications of this content. Unless `only_over` is none, a publication fails
  * with -ESTALE instead of replacing any other version. */
 void content_hold(struct content *content, struct toystore_op only_over);
+/* Makes publications fail with -ESTALE instead of replaying the log on a version that lacks the
+ * extended attribute `name`, which must outlive the content. */
+void content_require_xattr(struct content *content, const char *name);
 void content_publish_later(struct content *content, unsigned ms);
 /* Returns true if the file is open here with a version read before `before_ns`, so that it may
  * still use that version's data. */

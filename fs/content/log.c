@@ -96,7 +96,13 @@ void changes_free(struct changes *changes)
 
 static void modified(struct image *image, const struct change *change)
 {
+    struct slice old = blob_slice(image->xattrs);
+    struct blob *xattrs = NULL;
     image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
+    if (xattr_has(old, XATTR_ETAG) && xattr_remove(old, slice_str(XATTR_ETAG), &xattrs) == 0) {
+        blob_unref(&image->xattrs);
+        image->xattrs = xattrs;
+    }
 }
 
 static uint32_t without_set_id(uint32_t mode)

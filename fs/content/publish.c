@@ -62,6 +62,11 @@ void content_hold(struct content *content, struct toystore_op only_over)
     stop_timer(content);
 }
 
+void content_require_xattr(struct content *content, const char *name)
+{
+    content->only_marked = name;
+}
+
 void content_publish_later(struct content *content, unsigned ms)
 {
     struct store_face *face = &content->fs->face;

@@ -3,6 +3,7 @@
 #include "chunks/links.h"
 #include "content/publish.h"
 #include "entries/look.h"
+#include "store/xattr_list.h"
 
 #include <stdlib.h>
 
@@ -132,7 +133,9 @@ void publish_rebased(void *arg, int error)
     struct publication *publication = arg;
     struct content *content = publication->content;
     bool other =
-        !op_none(&content->only_over) && !op_equal(&content->only_over, content_op(content));
+        (!op_none(&content->only_over) && !op_equal(&content->only_over, content_op(content))) ||
+        (content->only_marked &&
+         !xattr_has(blob_slice(content->base.image.xattrs), content->only_marked));
     if (error < 0 || other) {
         publish_end(publication, other ? -ESTALE : error);
         return;

@@ -39,12 +39,19 @@ void second_looks_free(struct fs *fs)
     }
 }
 
+/* Returns true for an entry of a removed directory whose creation was never acknowledged. */
+static bool is_unacknowledged(const struct toystore_attributes *attributes)
+{
+    return (attributes->flags & FLAG_INSTALLED) && attributes->ctime_ns == attributes->atime_ns;
+}
+
 /* Entries that a later directory of that name has got are no sign of a put that was under way. */
 static bool is_needed(const struct second_look *look_again, const struct toystore_result *result)
 {
     for (size_t i = 0; i < result->entry_count; i++)
-        if (!look_again->may_be_reused ||
-            result->entries[i].attributes.ctime_ns <= look_again->removed_ns)
+        if (!is_unacknowledged(&result->entries[i].attributes) &&
+            (!look_again->may_be_reused ||
+             result->entries[i].attributes.ctime_ns <= look_again->removed_ns))
             return true;
     return false;
 }
@@ -67,7 +74,7 @@ static void second_due(void *arg)
     list_remove(&look_again->link);
     struct toystore_request request = {.type = TOYSTORE_LIST,
                                        .key = bytes_of(directory),
-                                       .limit = look_again->may_be_reused ? 0 : 1};
+                                       .limit = look_again->may_be_reused ? 0 : NAMES_AT_ONCE};
     fs_submit(look_again->fs, &request, second_listed, look_again);
 }
 

@@ -131,6 +131,10 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
 void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
                        const struct toystore_op *version, fs_done_fn *done, void *arg);
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
+/* Like fs_rmdir(), but -ECANCELED unless the directory has the extended attribute `mark` when it is
+ * removed. `mark` must last until `done`. */
+void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
+                     fs_done_fn *done, void *arg);
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };
 void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_parent,
                const char *new_name, unsigned flags, fs_done_fn *done, void *arg);

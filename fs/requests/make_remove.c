@@ -242,6 +242,7 @@ struct burying {
     struct inode *inode;             /* held: a file with several names */
     struct toystore_op only_version; /* none: any */
     unsigned tries;
+    const char *mark;    /* rmdir: the directory must have this extended attribute; NULL: none */
     uint64_t shown;      /* rmdir: the kernel takes it for the directory */
     struct blob *prefix; /* rmdir: of the directory whose times wait */
     fs_done_fn *done;
@@ -502,6 +503,9 @@ static void rmdir_seen(void *arg, int error, const struct seen *seen)
         error = -ENOTDIR;
     else if (error == 0 && dir_dentry_is_stale(burying->fs, burying->shown, seen))
         error = -ESTALE;
+    else if (error == 0 && burying->mark &&
+             !xattr_has(xattr_of_extra(blob_slice(seen->extra)), burying->mark))
+        error = -ECANCELED;
     if (error < 0) {
         bury_end(burying, error);
         return;
@@ -523,9 +527,16 @@ static void rmdir_untouched(void *arg, int error)
 
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
 {
+    fs_rmdir_marked(fs, parent, name, NULL, done, arg);
+}
+
+void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
+                     fs_done_fn *done, void *arg)
+{
     struct burying *burying = burying_new(fs, parent, name, done, arg);
     if (burying == NULL)
         return;
+    burying->mark = mark;
     burying->shown = dir_dentry_current_node(fs, parent, burying->key);
     const struct inode *inode = inode_at(fs, burying->key);
     struct slice prefix = inode ? inode_prefix(inode) : burying->key;

@@ -44,7 +44,12 @@ enum {
 #define FILE_SIZE_MAX (1ull << 62)
 
 /* The file system's bits in toystore_attributes.flags. */
-enum { FLAG_CLOSING = TOYSTORE_FLAG_CLOSING };
+enum {
+    FLAG_CLOSING = TOYSTORE_FLAG_CLOSING,
+    /* The creator of this entry reports success only after it has found the directory intact
+     * (transfer/vfs_install.c). It holds while ctime equals atime; any later change ends it. */
+    FLAG_INSTALLED = 1 << 8
+};
 
 /* What the store showed under a name at one time; a reference and its file record as one. */
 struct seen {

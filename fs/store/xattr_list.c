@@ -151,3 +151,9 @@ struct slice xattr_of_extra(struct slice extra)
         return slice_of(NULL, 0);
     return slice_of(extra.data + 1, extra.size - 1);
 }
+
+bool xattr_has(struct slice xattrs, const char *name)
+{
+    struct slice value;
+    return xattr_get(xattrs, slice_str(name), &value) == 0;
+}
