@@ -17,8 +17,6 @@ struct content *content_new(struct fs *fs, struct inode *inode, struct slice key
     content->key = slice_of(base_string(key), key.size);
     content->outbox = outbox_new();
     list_push_back(&fs->contents->all, &content->link);
-    list_init(&content->load_waiters);
-    list_init(&content->waiters);
     return content;
 }
 
@@ -73,7 +71,7 @@ void content_unref(struct content *content)
     if (--content->refs > 0)
         return;
     struct fs *fs = content->fs;
-    assert(list_empty(&content->waiters) && list_empty(&content->load_waiters));
+    assert(waitq_empty(&content->waiters) && !content_loading(content));
     if (content->timer)
         fs->face.cancel(fs->face.arg, content->timer);
     outbox_sent(fs, content->outbox, content->outbox->unsent);

@@ -52,10 +52,10 @@ struct content {
     unsigned refs;
     struct slice key;        /* owned: the name under which it is published; empty: none */
     struct toystore_op file; /* FILEID; differs from the base's if another file shares that */
-    bool loaded, loading;
-    struct list load_waiters;
-    uint64_t known_ns; /* a read that started before this has no newer version */
-    uint64_t put_ns;   /* a read that started before this may predate our last put */
+    bool loaded;
+    struct waitq load_waiters; /* not empty exactly while a version is being loaded */
+    uint64_t known_ns;         /* a read that started before this has no newer version */
+    uint64_t put_ns;           /* a read that started before this may predate our last put */
     struct published base;
     struct image view; /* the base with the log applied */
     struct changes log;
@@ -100,11 +100,11 @@ struct content {
     int64_t made_ns;  /* when this mount created it */
     unsigned writers; /* handles that may change it */
     uint64_t timer, timer_ns;
-    unsigned readers;    /* handles that have begun to read it, and have not reached its end */
-    uint64_t read_ns;    /* time of their last read */
-    uint64_t failures;   /* failed publications that lost their changes */
-    int failure;         /* the last such error, reported once to each handle */
-    struct list waiters; /* callers waiting for a publication */
+    unsigned readers;     /* handles that have begun to read it, and have not reached its end */
+    uint64_t read_ns;     /* time of their last read */
+    uint64_t failures;    /* failed publications that lost their changes */
+    int failure;          /* the last such error, reported once to each handle */
+    struct waitq waiters; /* callers waiting for a publication */
 };
 
 /* Creates the content of an existing file, not yet loaded. Takes over a hold on the inode, until
@@ -131,6 +131,10 @@ void content_revalidate(struct content *content, const struct seen *seen, bool f
 /* Loads another version of the file record. */
 void content_load_record(struct content *content, const struct toystore_version *version,
                          void (*done)(void *arg, int error), void *arg);
+static inline bool content_loading(const struct content *content)
+{
+    return !waitq_empty(&content->load_waiters);
+}
 /* Calls `done` when the current load ends. */
 void content_wait_loaded(struct content *content, void (*done)(void *arg, int error), void *arg);
 

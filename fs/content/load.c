@@ -64,17 +64,7 @@ static void load_end(void *arg, int error)
     published_free(&loading->next);
     file_record_free(&loading->record);
     free(loading);
-    content->loading = false;
-    struct list woken, *link;
-    list_init(&woken); /* callbacks may start to wait for the next load */
-    while ((link = list_pop_front(&content->load_waiters)) != NULL)
-        list_push_back(&woken, link);
-    LIST_EACH(waiter_link, &woken)
-    {
-        struct waiter *waiter = container_of(waiter_link, struct waiter, link);
-        waiter->done(waiter->arg, error);
-        free(waiter);
-    }
+    waitq_wake(&content->load_waiters, error);
     content_unref(content);
 }
 
@@ -101,15 +91,18 @@ static void take_inline(struct loading *loading, struct slice value)
 
 void content_wait_loaded(struct content *content, void (*done)(void *arg, int error), void *arg)
 {
-    struct waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct waiter){.done = done, .arg = arg};
-    list_push_back(&content->load_waiters, &waiter->link);
+    assert(content_loading(content));
+    waitq_add(&content->load_waiters, done, arg);
 }
 
+/* Starts to load `seen`, unless a load is in progress. Calls `done` when either one ends. */
 static void load_begin(struct content *content, const struct seen *seen, bool append_only,
-                       bool name_pending)
+                       bool name_pending, waitq_fn *done, void *arg)
 {
-    content->loading = true;
+    bool in_progress = content_loading(content);
+    waitq_add(&content->load_waiters, done, arg);
+    if (in_progress)
+        return;
     struct loading *loading = base_alloc(sizeof *loading);
     loading->content = content_ref(content);
     loading->file = seen->file;
@@ -147,9 +140,7 @@ static void load_begin(struct content *content, const struct seen *seen, bool ap
 void content_load(struct content *content, const struct seen *seen,
                   void (*done)(void *arg, int error), void *arg)
 {
-    content_wait_loaded(content, done, arg);
-    if (!content->loading)
-        load_begin(content, seen, false, false);
+    load_begin(content, seen, false, false, done, arg);
 }
 
 void content_load_record(struct content *content, const struct toystore_version *version,
@@ -164,9 +155,7 @@ void content_load_record(struct content *content, const struct toystore_version 
                         .equal = blob_ref(content->base.equal)};
     seen.attributes.mode = content->base.image.attributes.mode;
     seen_take_record(&seen, version);
-    content_wait_loaded(content, done, arg);
-    if (!content->loading)
-        load_begin(content, &seen, false, content->base.name_pending);
+    load_begin(content, &seen, false, content->base.name_pending, done, arg);
     seen_free(&seen);
 }
 
@@ -219,7 +208,7 @@ static void revalidate_step(struct revalidation *revalidation)
     struct content *content = revalidation->content;
     const struct seen *seen = &revalidation->seen;
     bool older = seen->at_ns < content->known_ns;
-    if (content->loading)
+    if (content_loading(content))
         content_wait_loaded(content, revalidate_on_base_changed, revalidation);
     else if (content->loaded &&
              (content_nameless(content) || older || content_matches(content, seen)))
@@ -228,10 +217,8 @@ static void revalidate_step(struct revalidation *revalidation)
         content_publish(content, revalidate_on_base_changed, revalidation);
     else if (seen->at_ns < content->put_ns) /* the read may predate our put */
         dentry_read(content->fs, content->key, revalidate_on_entry_read, revalidation);
-    else {
-        content_wait_loaded(content, revalidate_end, revalidation);
-        load_begin(content, seen, revalidation->append_only, false);
-    }
+    else
+        load_begin(content, seen, revalidation->append_only, false, revalidate_end, revalidation);
 }
 
 void content_revalidate(struct content *content, const struct seen *seen, bool append_only,

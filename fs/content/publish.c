@@ -23,9 +23,7 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
             done(arg, 0);
         return;
     }
-    struct waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct waiter){.upto = content->logged, .done = done, .arg = arg};
-    list_push_back(&content->waiters, &waiter->link);
+    waitq_add_upto(&content->waiters, content->logged, done, arg);
     if (!content->publishing)
         publication_begin(content);
 }
@@ -228,26 +226,6 @@ static void keep_view(struct content *content)
     content->published = content->logged;
 }
 
-/* Whoever is woken may wait for the next one at once. */
-static void publication_wake(struct content *content, uint64_t upto, int error)
-{
-    struct list woken, *first;
-    list_init(&woken);
-    LIST_EACH(link, &content->waiters)
-    {
-        if (container_of(link, struct waiter, link)->upto > upto)
-            continue;
-        list_remove(link);
-        list_push_back(&woken, link);
-    }
-    while ((first = list_pop_front(&woken)) != NULL) {
-        struct waiter *waiter = container_of(first, struct waiter, link);
-        if (waiter->done)
-            waiter->done(waiter->arg, error);
-        free(waiter);
-    }
-}
-
 static void publication_free(struct publication *publication)
 {
     blob_unref(&publication->extra);
@@ -256,9 +234,10 @@ static void publication_free(struct publication *publication)
     free(publication);
 }
 
-static void publication_parent_looked(void *arg)
+static void publication_parent_looked(void *arg, int error)
 {
     struct publication *publication = arg;
+    (void)error;
     publication->parent_there = true;
     publish_next(publication, PUBLISH_END);
 }
@@ -297,9 +276,9 @@ static void publication_end(struct publication *publication)
     if (!op_none(&publication->abandoned))
         reclaim_file(fs, &publication->abandoned);
     publication_free(publication);
-    publication_wake(content, upto, error);
-    content->unlocking = content->unlocking && !list_empty(&content->waiters);
-    if (!content->publishing && !list_empty(&content->waiters))
+    waitq_wake_upto(&content->waiters, upto, error);
+    content->unlocking = content->unlocking && !waitq_empty(&content->waiters);
+    if (!content->publishing && !waitq_empty(&content->waiters))
         publication_begin(content);
     else if (!content->publishing && content_dirty(content) && content->writers > 0)
         content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
@@ -359,7 +338,7 @@ static void begin_after(void *arg, int error)
     struct content *content = arg;
     struct store_face *face = &content->fs->face;
     (void)error; /* then it is over the version from before */
-    if (content->loading)
+    if (content_loading(content))
         content_wait_loaded(content, begin_after, content);
     else if ((content->moving && !content->base.reference) || content_doomed(content))
         face->after(face->arg, MOVING_PAUSE_MS, publication_look_again, content_ref(content));

@@ -19,13 +19,6 @@
 
 enum { CHECK_TRIES = 20 };
 
-/* A caller of parent_check(). */
-struct check_waiter {
-    struct list link;
-    void (*done)(void *arg); /* may be NULL */
-    void *arg;
-};
-
 struct revival {
     struct fs *fs;
     struct blob *prefix;                      /* key prefix of the directory's entries */
@@ -33,8 +26,8 @@ struct revival {
     struct slice name;                        /* owned: the key at which it is recreated */
     struct toystore_op location_op, entry_op; /* versions of the location record and our entry */
     unsigned tries;
-    struct list waiters;      /* wait for the check in progress */
-    struct list next_waiters; /* wait for the next check: this one may predate their puts */
+    struct waitq waiters;      /* wait for the check in progress */
+    struct waitq next_waiters; /* wait for the next check: this one may predate their puts */
 };
 
 static void revival_free(struct revival *revival)
@@ -51,10 +44,8 @@ void parents_free(struct fs *fs)
     MAP_EACH(entry, &fs->inodes->parents)
     {
         struct revival *revival = entry->value;
-        LIST_EACH(link, &revival->waiters)
-        free(container_of(link, struct check_waiter, link));
-        LIST_EACH(link, &revival->next_waiters)
-        free(container_of(link, struct check_waiter, link));
+        waitq_discard(&revival->waiters);
+        waitq_discard(&revival->next_waiters);
         revival_free(revival);
     }
     map_free(&fs->inodes->parents);
@@ -62,34 +53,19 @@ void parents_free(struct fs *fs)
 
 static void check_start(struct revival *revival);
 
-static void add_waiter(struct list *waiters, void (*done)(void *arg), void *arg)
-{
-    struct check_waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct check_waiter){.done = done, .arg = arg};
-    list_push_back(waiters, &waiter->link);
-}
-
 static void check_finish(struct revival *revival)
 {
-    struct list ended, *link;
-    list_init(&ended);
-    while ((link = list_pop_front(&revival->waiters)) != NULL)
-        list_push_back(&ended, link);
-    while ((link = list_pop_front(&revival->next_waiters)) != NULL)
-        list_push_back(&revival->waiters, link);
-    if (!list_empty(&revival->waiters)) {
+    struct waitq ended = {0};
+    waitq_move(&ended, &revival->waiters);
+    waitq_move(&revival->waiters, &revival->next_waiters);
+    if (!waitq_empty(&revival->waiters)) {
         revival->tries = 0;
         check_start(revival);
     } else {
         map_remove(&revival->fs->inodes->parents, blob_slice(revival->prefix));
         revival_free(revival);
     }
-    while ((link = list_pop_front(&ended)) != NULL) {
-        struct check_waiter *waiter = container_of(link, struct check_waiter, link);
-        if (waiter->done)
-            waiter->done(waiter->arg);
-        free(waiter);
-    }
+    waitq_wake(&ended, 0);
 }
 
 static void check_retry(struct revival *revival)
@@ -109,8 +85,9 @@ static void set_name(struct revival *revival, struct slice name)
 
 /* ---- recreating the directory ---- */
 
-static void recreate_on_parent_checked(void *arg)
+static void recreate_on_parent_checked(void *arg, int error)
 {
+    (void)error;
     check_finish(arg);
 }
 
@@ -297,26 +274,24 @@ static void check_start(struct revival *revival)
         check_finish(revival);
 }
 
-void parent_check(struct fs *fs, struct slice key, void (*done)(void *arg), void *arg)
+void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg)
 {
     struct slice prefix = key_parent_of(key);
     if (prefix.size == 0) {
         if (done)
-            done(arg);
+            done(arg, 0);
         return;
     }
     struct revival *revival = map_get(&fs->inodes->parents, prefix);
     if (revival) {
-        add_waiter(&revival->next_waiters, done, arg);
+        waitq_add(&revival->next_waiters, done, arg);
         return;
     }
     revival = base_alloc(sizeof *revival);
     *revival =
         (struct revival){.fs = fs, .prefix = blob_copy(prefix), .inode = directory_at(fs, prefix)};
     revival->name = slice_of(base_string(prefix), prefix.size);
-    list_init(&revival->waiters);
-    list_init(&revival->next_waiters);
-    add_waiter(&revival->waiters, done, arg);
+    waitq_add(&revival->waiters, done, arg);
     if (revival->inode)
         inode_hold(revival->inode);
     map_put(&fs->inodes->parents, prefix, revival);

@@ -20,7 +20,7 @@ struct times_update {
     bool may_search;    /* may search once for a renamed directory */
     bool durable;       /* an fsync waits for the put */
     unsigned in_flight; /* puts in flight; one can outlast the batching delay */
-    struct list waiters;
+    struct waitq waiters;
 };
 
 static struct times_update *update_get_or_create(struct fs *fs, struct slice directory)
@@ -30,7 +30,6 @@ static struct times_update *update_get_or_create(struct fs *fs, struct slice dir
         return update;
     update = base_alloc(sizeof *update);
     *update = (struct times_update){.fs = fs, .key = blob_copy(directory)};
-    list_init(&update->waiters);
     map_put(&fs->inodes->touched, directory, update);
     return update;
 }
@@ -99,16 +98,10 @@ static void update_on_put(void *arg, const struct toystore_result *result)
     if (--update->in_flight > 0)
         return;
     update->lowers = update->durable = false;
-    struct list waiting, *link;
-    list_init(&waiting);
-    while ((link = list_pop_front(&update->waiters)) != NULL)
-        list_push_back(&waiting, link);
+    struct waitq woken = {0};
+    waitq_move(&woken, &update->waiters);
     free_if_idle(update);
-    while ((link = list_pop_front(&waiting)) != NULL) {
-        struct waiter *waiter = container_of(link, struct waiter, link);
-        waiter->done(waiter->arg, 0);
-        free(waiter);
-    }
+    waitq_wake(&woken, 0);
 }
 
 static void lower_times_on_read(void *arg, int error, const struct seen *seen)
@@ -188,9 +181,7 @@ static void wait_for_puts(struct times_update *update, void (*done)(void *arg, i
         done(arg, 0);
         return;
     }
-    struct waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct waiter){.done = done, .arg = arg};
-    list_push_back(&update->waiters, &waiter->link);
+    waitq_add(&update->waiters, done, arg);
 }
 
 void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),

@@ -381,7 +381,8 @@ bool handle_close_publishes(const struct handle *handle); /* does its FLUSH or R
 
 /* ---- dir_recreate.c ---- */
 /* Call after creating `key`: checks that its parent exists, and recreates it otherwise. Calls
- * `done` (may be NULL) when the parent exists or cannot be checked, possibly synchronously. */
-void parent_check(struct fs *fs, struct slice key, void (*done)(void *arg), void *arg);
+ * `done` (may be NULL) with 0 when the parent exists or cannot be checked, possibly synchronously.
+ */
+void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
 
 #endif

@@ -21,12 +21,6 @@ enum hold_state {
     HOLD_TAKEN
 };
 
-struct hold_waiter {
-    struct list link;
-    void (*done)(void *arg);
-    void *arg;
-};
-
 struct past_view {
     struct past_view_config config;
     struct backend_snapshot past;
@@ -36,7 +30,7 @@ struct past_view {
     bool gone;
     enum hold_state hold;
     uint64_t hold_failed_ns; /* 0: it never has */
-    struct list hold_waiters;
+    struct waitq hold_waiters;
 };
 
 /* ---- the end of the snapshot ---- */
@@ -105,7 +99,6 @@ struct past_view *past_view_new(const struct past_view_config *config)
     view->past = (struct backend_snapshot){.now = present->face,
                                            .at_us = fs_snapshot_time(config->present, config->top)};
     view->face = backend_snapshot(&view->past);
-    list_init(&view->hold_waiters);
     /* Nothing in a snapshot changes, so the kernel's caches are never invalidated. */
     struct fs_config own = {.face = view->face,
                             .root_uid = present->root_uid,
@@ -182,11 +175,7 @@ static void hold_end(struct past_view *view, enum toystore_status status)
                        : "too few replicas answered; see toystore status");
         view->hold_failed_ns = fs_now_ns(view->fs);
     }
-    for (struct list *link; (link = list_pop_front(&view->hold_waiters)) != NULL;) {
-        struct hold_waiter *waiter = container_of(link, struct hold_waiter, link);
-        waiter->done(waiter->arg);
-        free(waiter);
-    }
+    waitq_wake(&view->hold_waiters, 0);
 }
 
 static void hold_on_result(void *arg, const struct toystore_result *result)
@@ -217,13 +206,11 @@ void past_view_unhold(struct past_view *view)
 }
 
 /* After a failure nobody waits again, or each open would take as long as the failure did. */
-bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg), void *arg)
+bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int error), void *arg)
 {
     if (view->hold != HOLD_TAKING || view->hold_failed_ns != 0)
         return false;
-    struct hold_waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct hold_waiter){.done = done, .arg = arg};
-    list_push_back(&view->hold_waiters, &waiter->link);
+    waitq_add(&view->hold_waiters, done, arg);
     return true;
 }
 

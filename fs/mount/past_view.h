@@ -40,7 +40,7 @@ void past_view_hold(struct past_view *view);
 void past_view_unhold(struct past_view *view);
 /* Returns true if the hold is being taken, and then calls `done` when that has succeeded or failed.
  */
-bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg), void *arg);
+bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int error), void *arg);
 
 /* ---- numbers, as the kernel and as the view's file system have them ---- */
 unsigned past_view_number(uint64_t kernel_node); /* 0: the node is in no view */

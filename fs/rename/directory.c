@@ -364,18 +364,18 @@ static struct inode *kernel_inode_at(struct fs *fs, uint64_t parent, struct slic
     return inode && inode_is(inode, seen) ? inode : NULL;
 }
 
-static void move_on_source_parent_checked(void *arg)
+static void move_on_source_parent_checked(void *arg, int error)
 {
-    move_finish(arg, 0);
+    move_finish(arg, error);
 }
 
-static void move_on_target_parent_checked(void *arg)
+static void move_on_target_parent_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (move->exchange)
         parent_check(move->fs, move->from, move_on_source_parent_checked, move);
     else
-        move_finish(move, 0);
+        move_finish(move, error);
 }
 
 static void update_quotas(struct fs *fs, const struct seen *seen, struct slice from,

@@ -436,9 +436,9 @@ static void relink_delete_source(struct relink *relink)
 
 /* ---- updating local state ---- */
 
-static void relink_on_parent_checked(void *arg)
+static void relink_on_parent_checked(void *arg, int error)
 {
-    relink_end(arg, 0);
+    relink_end(arg, error);
 }
 
 static void relink_update_local_state(struct relink *relink)

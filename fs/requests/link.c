@@ -35,9 +35,10 @@ static void link_free(struct link_op *op)
     free(op);
 }
 
-static void link_on_parent_checked(void *arg)
+static void link_on_parent_checked(void *arg, int error)
 {
     struct link_op *op = arg;
+    (void)error;
     parent_changed(op->fs, op->key, fs_wall_ns(op->fs));
     answer_entry(op->inode, op->done, op->arg);
     link_free(op);
@@ -67,7 +68,7 @@ static void link_on_named(void *arg, int error)
     }
     inode_add_name(op->inode, op->key);
     quotas_count(op->fs, key_parent_of(op->key), 1, inode_stored(op->inode));
-    link_on_parent_checked(op); /* the publication has checked the parent */
+    link_on_parent_checked(op, 0); /* the publication has checked the parent */
 }
 
 static void link_first_name(struct link_op *op)

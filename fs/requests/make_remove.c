@@ -44,9 +44,9 @@ static void make_end(struct making *making, int error)
     free(making);
 }
 
-static void make_parent_looked(void *arg)
+static void make_parent_looked(void *arg, int error)
 {
-    make_end(arg, 0);
+    make_end(arg, error);
 }
 
 static void is_made(struct making *making)

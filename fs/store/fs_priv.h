@@ -116,7 +116,7 @@ struct fs {
     struct store_face face;
     /* What lower rooms ask of those above them. */
     void (*told)(struct inode *inode, struct content *content, enum content_event event);
-    void (*parent_check)(struct fs *fs, struct slice key, void (*done)(void *arg), void *arg);
+    void (*parent_check)(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
     void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
     struct inode *root;

@@ -12,22 +12,8 @@ struct prefetch {
     bool is_listing; /* a listing; `key` is the directory's prefix */
     bool late;
     uint64_t begun_ns, timer;
-    struct list waiters;
+    struct waitq waiters;
 };
-
-static void wake_waiters(struct prefetch *prefetch)
-{
-    struct list *link;
-    struct list waiters;
-    list_init(&waiters);
-    while ((link = list_pop_front(&prefetch->waiters)) != NULL)
-        list_push_back(&waiters, link);
-    while ((link = list_pop_front(&waiters)) != NULL) {
-        struct waiter *waiter = container_of(link, struct waiter, link);
-        waiter->done(waiter->arg, 0);
-        free(waiter);
-    }
-}
 
 static void prefetch_on_reply(void *arg, const struct toystore_result *result)
 {
@@ -36,7 +22,7 @@ static void prefetch_on_reply(void *arg, const struct toystore_result *result)
     if (prefetch->timer)
         prefetch->fs->face.cancel(prefetch->fs->face.arg, prefetch->timer);
     list_remove(&prefetch->link);
-    wake_waiters(prefetch);
+    waitq_wake(&prefetch->waiters, 0);
     blob_unref(&prefetch->key);
     free(prefetch);
 }
@@ -53,7 +39,6 @@ static void prefetch_submit(struct fs *fs, enum toystore_request_type type, stru
     struct prefetch *prefetch = base_alloc(sizeof *prefetch);
     *prefetch = (struct prefetch){.fs = fs, .key = blob_copy(key), .is_listing = is_listing};
     prefetch->begun_ns = fs_now_ns(fs);
-    list_init(&prefetch->waiters);
     struct toystore_request request = {.type = type,
                                        .key = bytes_of(key),
                                        .limit = is_listing ? PREFETCH_ENTRIES : 0,
@@ -105,7 +90,7 @@ static void prefetch_on_timeout(void *arg)
     struct prefetch *prefetch = arg;
     prefetch->timer = 0;
     prefetch->late = true;
-    wake_waiters(prefetch);
+    waitq_wake(&prefetch->waiters, 0);
 }
 
 /* Limits the wait to half the time that the prefetch has taken so far, during which other requests
@@ -127,9 +112,7 @@ bool prefetch_wait(struct fs *fs, const struct toystore_request *request,
         struct prefetch *prefetch = container_of(link, struct prefetch, link);
         if (!prefetch_covers(prefetch, request))
             continue;
-        struct waiter *waiter = base_alloc(sizeof *waiter);
-        *waiter = (struct waiter){.done = resume, .arg = arg};
-        list_push_back(&prefetch->waiters, &waiter->link);
+        waitq_add(&prefetch->waiters, resume, arg);
         prefetch_limit_wait(prefetch);
         return true;
     }

@@ -84,4 +84,11 @@ static inline void waitq_wake(struct waitq *queue, int error)
     waitq_wake_upto(queue, UINT64_MAX, error);
 }
 
+/* Empties the queue without calling its waiters. */
+static inline void waitq_discard(struct waitq *queue)
+{
+    while (!waitq_empty(queue))
+        free(container_of(list_pop_front(&queue->waiters), struct waiter, link));
+}
+
 #endif

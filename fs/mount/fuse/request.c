@@ -334,6 +334,12 @@ static void send_deferred_reply(void *arg)
     request_end(request, request->kept);
 }
 
+static void request_on_held(void *arg, int error)
+{
+    (void)error;
+    send_deferred_reply(arg);
+}
+
 /* With -o export, the kernel can make an NFS handle of any node that it gets, so the reply waits
  * for fs_export_node(). */
 void request_done(void *arg, const struct fs_answer *answer)
@@ -343,7 +349,7 @@ void request_done(void *arg, const struct fs_answer *answer)
     /* The snapshot must be held before an open returns, or the stat of a --root directory. */
     bool enters = request->reply == REPLY_OPEN || request->reply == REPLY_ATTR;
     if (request->view && enters && answer->error == 0 &&
-        past_view_wait_hold(request->view, send_deferred_reply, request)) {
+        past_view_wait_hold(request->view, request_on_held, request)) {
         request->kept = base_copy(answer, sizeof *answer);
         return;
     }
