@@ -277,10 +277,12 @@ io_sources = files(
   'io/store/ledger.c',
   'io/store/ledger_names.c',
   'io/store/ledger_purge.c',
+  'io/store/ledger_read.c',
   'io/store/ledger_stage.c',
   'io/store/ledger_sync.c',
   )
-io_lib = static_library('io', io_sources, include_directories: include,
+subdir('io/disks')
+io_lib = static_library('io', io_sources, disks_sources, include_directories: include,
   link_with: [core_lib, secret_lib, store_lib, base_lib], dependencies: [uv, threads], pic: true)
 options_lib = static_library('options', 'options.c', include_directories: include,
   link_with: base_lib, pic: true)

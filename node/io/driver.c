@@ -319,6 +319,7 @@ static void on_walk_close(uv_handle_t *handle, void *arg)
 /* Closes what is still open, and runs the loop until every close has been seen. */
 static void end_loop(struct driver *driver)
 {
+    workers_stop(driver->ledger.workers);
     tcp_close_all(&driver->tcp);
     embed_close(&driver->embed);
     uv_walk(&driver->loop, on_walk_close, NULL);

@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "io/disks/workers.h"
 #include "io/driver.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/start_file.h"
@@ -82,6 +83,8 @@ struct ledger {
     struct driver *driver;
     struct toystore_store *store; /* NULL: a client */
     const char *data;             /* NULL: no check for room */
+    struct workers *workers;      /* for reads and writes that must not delay syncs */
+    struct lane *value_reads;     /* see ledger_read.c */
     struct list groups;           /* not in the store yet, oldest first */
     struct ledger_group *spare;
     size_t bytes; /* of all groups */

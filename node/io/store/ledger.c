@@ -15,6 +15,8 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+enum { VALUE_READ_THREADS = 4 };
+
 void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_store *store,
                  const char *data)
 {
@@ -23,6 +25,8 @@ void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_s
     list_init(&ledger->purges);
     pthread_mutex_init(&ledger->mutex, NULL);
     pthread_cond_init(&ledger->job_ended, NULL);
+    ledger->workers = workers_new(&driver->loop);
+    ledger->value_reads = lane_new(ledger->workers, VALUE_READ_THREADS);
     ledger_sync_init(ledger);
     ledger_names_init(ledger);
     start_file_open(&ledger->start, store, data);
@@ -64,6 +68,11 @@ static const struct batch_write *find_pending(struct ledger *ledger, enum toysto
             return write;
     }
     return NULL;
+}
+
+bool ledger_is_pending(struct ledger *ledger, enum toystore_space space, struct slice key)
+{
+    return find_pending(ledger, space, key) != NULL;
 }
 
 static void add_write(struct ledger *ledger, struct ledger_group *group, struct batch_write *write)
@@ -358,6 +367,8 @@ static int load(struct ledger *ledger, enum toystore_space space, struct slice k
 void ledger_load_action(struct ledger *ledger, const struct action *action)
 {
     struct core_event event = {.type = EVENT_LOADED, .resume = action->resume};
+    if (ledger_read_begin(ledger, action))
+        return;
     event.status = load(ledger, action->space, blob_slice(action->key), &event.bytes);
     driver_event(ledger->driver, &event);
     blob_unref(&event.bytes);
@@ -438,6 +449,7 @@ void ledger_free(struct ledger *ledger)
         group_end(ledger, container_of(ledger->groups.next, struct ledger_group, link));
     if (ledger->spare != NULL)
         group_free(ledger->spare);
+    workers_free(ledger->workers);
     buf_free(&ledger->name);
     ledger_names_free(ledger);
     ledger_purge_free(ledger);

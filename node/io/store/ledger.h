@@ -7,6 +7,10 @@
 void ledger_waiters_add(struct ledger_waiters *waiters, struct ledger_waiter waiter);
 /* A line in the log, but not for every write to a failing disk. */
 void ledger_complain(struct ledger *ledger, const char *what, int status);
+/* Whether a commit that is not yet in the store writes this key. */
+bool ledger_is_pending(struct ledger *ledger, enum toystore_space space, struct slice key);
+/* ledger_read.c: returns true if the load has gone to a thread, and will be answered later. */
+bool ledger_read_begin(struct ledger *ledger, const struct action *action);
 /* ledger_stage.c: large values on their way to the disk, before the write that names them. */
 bool ledger_stages(const struct ledger *ledger, const struct batch_write *write);
 /* The group's last write, whose value is `parts`. */

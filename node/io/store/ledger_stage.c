@@ -21,7 +21,7 @@ struct staging {
 
 /* Some values. Freed when their group has been written and the loop has seen the end of the work,
  * in either order. */
-struct job {
+struct stage_job {
     struct list link; /* in group->jobs */
     uv_work_t work;
     struct ledger *ledger;
@@ -33,9 +33,9 @@ struct job {
     unsigned refs;
 };
 
-static struct job *job_of(struct list *link)
+static struct stage_job *job_of(struct list *link)
 {
-    return container_of(link, struct job, link);
+    return container_of(link, struct stage_job, link);
 }
 
 bool ledger_stages(const struct ledger *ledger, const struct batch_write *write)
@@ -47,7 +47,7 @@ bool ledger_stages(const struct ledger *ledger, const struct batch_write *write)
 
 static void on_work(uv_work_t *work)
 {
-    struct job *job = container_of(work, struct job, work);
+    struct stage_job *job = container_of(work, struct stage_job, work);
     struct ledger *ledger = job->ledger;
     uint64_t begun_us = uv_hrtime() / 1000;
     for (size_t i = 0; i < job->count; i++) {
@@ -61,7 +61,7 @@ static void on_work(uv_work_t *work)
     pthread_mutex_unlock(&ledger->mutex);
 }
 
-static void job_unref(struct job *job)
+static void job_unref(struct stage_job *job)
 {
     if (--job->refs == 0)
         free(job);
@@ -70,16 +70,16 @@ static void job_unref(struct job *job)
 /* The turn that follows looks at the groups. */
 static void after_work(uv_work_t *work, int status)
 {
-    struct job *job = container_of(work, struct job, work);
+    struct stage_job *job = container_of(work, struct stage_job, work);
     (void)status; /* it is never cancelled */
     job->ledger->slow = job->took_us > SLOW_US;
     job_unref(job);
 }
 
 /* The group's last job, unless it is full or has begun. */
-static struct job *job_to_add(struct ledger *ledger, struct ledger_group *group)
+static struct stage_job *job_to_add(struct ledger *ledger, struct ledger_group *group)
 {
-    struct job *job = list_empty(&group->jobs) ? NULL : job_of(group->jobs.prev);
+    struct stage_job *job = list_empty(&group->jobs) ? NULL : job_of(group->jobs.prev);
     if (job != NULL && !job->begun && job->count < JOB_VALUES_MAX)
         return job;
     job = base_alloc(sizeof *job);
@@ -90,7 +90,7 @@ static struct job *job_to_add(struct ledger *ledger, struct ledger_group *group)
     return job;
 }
 
-static void begin(struct ledger *ledger, struct job *job)
+static void begin(struct ledger *ledger, struct stage_job *job)
 {
     job->begun = true;
     pthread_mutex_lock(&ledger->mutex);
@@ -107,7 +107,7 @@ static void begin(struct ledger *ledger, struct job *job)
 void ledger_stage(struct ledger *ledger, struct ledger_group *group,
                   const struct toystore_bytes parts[2])
 {
-    struct job *job = job_to_add(ledger, group);
+    struct stage_job *job = job_to_add(ledger, group);
     job->values[job->count++] =
         (struct staging){.index = group->write_count - 1, .parts = {parts[0], parts[1]}};
     if (job->count == JOB_VALUES_MAX)
@@ -146,7 +146,7 @@ int ledger_stage_take(struct ledger_group *group)
     int status = 0;
     LIST_EACH(link, &group->jobs)
     {
-        struct job *job = job_of(link);
+        struct stage_job *job = job_of(link);
         for (size_t i = 0; i < job->count; i++) {
             group->writes[job->values[i].index].staged = &job->values[i].staged;
             if (status == 0)
@@ -160,7 +160,7 @@ void ledger_stage_end(struct ledger *ledger, struct ledger_group *group, bool wr
 {
     struct list *link;
     while ((link = list_pop_front(&group->jobs)) != NULL) {
-        struct job *job = job_of(link);
+        struct stage_job *job = job_of(link);
         for (size_t i = 0; i < job->count && !written; i++)
             if (job->values[i].status == 0)
                 ledger->store->ops->unstage(ledger->store, &job->values[i].staged);

@@ -40,7 +40,7 @@ static int give_value(struct rocksdb_store *self, struct slice found, toystore_v
     }
     if (found.data[0] != TAG_FILE || !value_reference_unpack(rest, &reference))
         return -EUCLEAN;
-    int status = value_files_read(&self->files, &reference, &blob);
+    int status = value_file_read(self->files.directory, &reference, &blob);
     if (status == 0)
         value(arg, bytes_of(blob_slice(blob)));
     blob_unref(&blob);
@@ -98,6 +98,25 @@ static int get_cached(struct rocksdb_store *self, struct slice key, toystore_val
     status = give_value(self, found, value, arg);
     rocksdb_look_end(self, pin);
     return status;
+}
+
+const char *rocksdb_find_value_file(struct toystore_store *store, struct slice key,
+                                    struct value_reference *ret_reference)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    rocksdb_pinnableslice_t *pin;
+    struct slice found;
+    if (!self->has_files[TOYSTORE_RECORDS] || record_cache_get(rocksdb_cache(self), key, &found))
+        return NULL; /* the cache holds only inline records */
+    int status = rocksdb_look_up(self, TOYSTORE_RECORDS, key, &pin, &found);
+    if (status == -ENOENT)
+        record_cache_put(&self->cache, key, slice_of(NULL, 0));
+    if (status < 0)
+        return NULL;
+    bool is_file = found.size > 0 && found.data[0] == TAG_FILE &&
+                   value_reference_unpack(slice_of(found.data + 1, found.size - 1), ret_reference);
+    rocksdb_look_end(self, pin);
+    return is_file ? self->files.directory : NULL;
 }
 
 static int store_get(struct toystore_store *store, enum toystore_space space,

@@ -21,6 +21,10 @@ int rocksdb_records_purge(struct toystore_store *store, struct slice *keys, size
 void rocksdb_purge_cancel(struct toystore_store *store);
 
 /* Of store_rocksdb, for the thread that writes. */
+struct value_reference;
+/* If this key of TOYSTORE_RECORDS has a value file, returns the directory for value_file_read(). */
+const char *rocksdb_find_value_file(struct toystore_store *store, struct slice key,
+                                    struct value_reference *ret_reference);
 struct garbage *rocksdb_garbage(struct toystore_store *store);
 uint64_t rocksdb_table_bytes(struct toystore_store *store);
 /* Whether a record that mostly repeats its previous value is written as a delta (record_delta.h).

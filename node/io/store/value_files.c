@@ -66,10 +66,10 @@ static void folder_path(const struct value_files *files, uint64_t number, char r
     snprintf(ret_path, PATH_MAX, "%s/%08llx", files->directory, (unsigned long long)number >> 12);
 }
 
-static void file_path(const struct value_files *files, uint64_t number, char ret_path[PATH_MAX])
+static void file_path(const char *directory, uint64_t number, char ret_path[PATH_MAX])
 {
-    snprintf(ret_path, PATH_MAX, "%s/%08llx/%016llx", files->directory,
-             (unsigned long long)number >> 12, (unsigned long long)number);
+    snprintf(ret_path, PATH_MAX, "%s/%08llx/%016llx", directory, (unsigned long long)number >> 12,
+             (unsigned long long)number);
 }
 
 int value_files_open(struct value_files *files, const char *directory)
@@ -118,7 +118,7 @@ static int write_all(int fd, const struct slice parts[2])
 static int create(const struct value_files *files, uint64_t number, int *ret_fd)
 {
     char path[PATH_MAX], folder[PATH_MAX];
-    file_path(files, number, path);
+    file_path(files->directory, number, path);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 && errno == ENOENT) {
         folder_path(files, number, folder);
@@ -162,6 +162,12 @@ int value_files_write(struct value_files *files, const struct slice parts[2],
     return 0;
 }
 
+/* A bad sector or inode makes the value corrupt. Other errors say nothing about the file. */
+static int read_error(int error)
+{
+    return error == ENOENT || error == EIO || error == EUCLEAN || error == EBADMSG ? -EUCLEAN : -EIO;
+}
+
 static int read_all(int fd, struct blob *value)
 {
     size_t size = 0;
@@ -170,7 +176,7 @@ static int read_all(int fd, struct blob *value)
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
-            return -EIO;
+            return read_error(errno);
         if (got == 0)
             return -EUCLEAN;
         size += (size_t)got;
@@ -178,15 +184,15 @@ static int read_all(int fd, struct blob *value)
     return 0;
 }
 
-int value_files_read(struct value_files *files, const struct value_reference *reference,
-                     struct blob **ret_value)
+int value_file_read(const char *directory, const struct value_reference *reference,
+                    struct blob **ret_value)
 {
     char path[PATH_MAX];
     struct stat stat;
-    file_path(files, reference->number, path);
+    file_path(directory, reference->number, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return errno == ENOENT ? -EUCLEAN : -EIO;
+        return read_error(errno);
     /* The size is compared first: it may be damaged too, and would be asked of malloc. */
     if (fstat(fd, &stat) < 0 || (uint64_t)stat.st_size != reference->size) {
         close(fd);
@@ -207,7 +213,7 @@ int value_files_read(struct value_files *files, const struct value_reference *re
 void value_files_remove(struct value_files *files, uint64_t number)
 {
     char path[PATH_MAX];
-    file_path(files, number, path);
+    file_path(files->directory, number, path);
     unlink(path); /* what stays behind is swept at the next open */
 }
 

@@ -43,9 +43,10 @@ void value_files_close(struct value_files *files);
 /* -ENOSPC, -EIO ...: there is no file. Any thread, several at once. */
 int value_files_write(struct value_files *files, const struct slice parts[2],
                       struct value_reference *ret_reference);
-/* -EUCLEAN: the file is not there, too short, or does not fit its checksum. */
-int value_files_read(struct value_files *files, const struct value_reference *reference,
-                     struct blob **ret_value);
+/* Reads a file below value_files.directory, on any thread. Returns -EUCLEAN if the file is missing,
+ * has a bad sector, or does not match its size or checksum; -EIO for other errors. */
+int value_file_read(const char *directory, const struct value_reference *reference,
+                    struct blob **ret_value);
 /* What is going to be written names this file over a key that is there already: were it torn by a
  * power loss, what it replaced would be lost with it. */
 void value_files_hurry(struct value_files *files, uint64_t number);

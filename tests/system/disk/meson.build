@@ -13,6 +13,7 @@ disk_tests = [
   'slow_disk',
   'trouble_damage',
   'trouble_disk',
+  'value_file_reads',
 ]
 foreach name : disk_tests
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,

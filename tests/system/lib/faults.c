@@ -3,7 +3,9 @@
  *
  * FAULTS_FILE   while this file exists, calls that its words name (read, write, sync) fail with
  *               the errno in it ("write 5"); with "delay 3000" each sync takes so many
- *               milliseconds longer
+ *               milliseconds longer. "all 5" fails all of these calls, "punch 95" fails
+ *               fallocate, and "hang 1" blocks them all. A third word limits the fault to paths
+ *               that contain it, and a fourth to vector reads of that byte ("read 5 /packs/ 8192").
  * FAULTS_POWER  when set, each file that was synced notes in its attribute user.synced how much
  *               of it that was: what a power loss would leave (power_loss.py)
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead */
@@ -20,6 +22,7 @@
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/types.h>
+#include <sys/uio.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
@@ -36,6 +39,9 @@ typedef ssize_t read_fn(int, void *, size_t);
 typedef ssize_t pread_fn(int, void *, size_t, off_t);
 typedef ssize_t write_fn(int, const void *, size_t);
 typedef ssize_t pwrite_fn(int, const void *, size_t, off_t);
+typedef ssize_t vector_fn(int, const struct iovec *, int, off64_t);
+typedef ssize_t vector_flags_fn(int, const struct iovec *, int, off64_t, int);
+typedef int fallocate_fn(int, int, off64_t, off64_t);
 typedef int sync_fn(int);
 typedef int clock_fn(clockid_t, struct timespec *);
 
@@ -53,7 +59,8 @@ static bool text_of(const char *variable, char *text, size_t size)
     return got > 0;
 }
 
-static bool concerned(int fd)
+/* Whether the file is below FAULTS_DIRECTORY, and its path contains `part`. */
+static bool concerned(int fd, const char *part)
 {
     const char *directory = getenv("FAULTS_DIRECTORY");
     char link[64], target[4096];
@@ -62,24 +69,57 @@ static bool concerned(int fd)
     if (size <= 0 || directory == NULL)
         return false;
     target[size] = '\0';
-    return strncmp(target, directory, strlen(directory)) == 0;
+    return strncmp(target, directory, strlen(directory)) == 0 && strstr(target, part) != NULL;
+}
+
+/* Returns the number in FAULTS_FILE if it names this call on these bytes of the file, or else 0. */
+static int fault_at(const char *call, int fd, off_t offset, size_t size)
+{
+    char text[512], word[16], part[256] = "";
+    int number;
+    long long byte = -1;
+    if (!text_of("FAULTS_FILE", text, sizeof text) ||
+        sscanf(text, "%15s %d %255s %lld", word, &number, part, &byte) < 2 ||
+        strcmp(word, call) != 0 || (byte >= 0 && (byte < offset || byte >= offset + (off_t)size)))
+        return 0;
+    return concerned(fd, part) ? number : 0;
 }
 
 static int fault_of(const char *call, int fd)
 {
-    char text[64];
-    size_t word = strlen(call);
-    if (!text_of("FAULTS_FILE", text, sizeof text) || strncmp(text, call, word) != 0 ||
-        text[word] != ' ')
-        return 0;
-    return concerned(fd) ? atoi(text + word + 1) : 0;
+    return fault_at(call, fd, 0, 0);
+}
+
+static void pause_ms(int ms)
+{
+    struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000l};
+    while (ms > 0 && nanosleep(&left, &left) < 0 && errno == EINTR)
+        ;
+}
+
+static bool fails_at(const char *call, int fd, off_t offset, size_t size)
+{
+    int saved = errno;
+    while (fault_of("hang", fd) != 0)
+        pause_ms(10);
+    int fault = fault_at(call, fd, offset, size);
+    if (fault == 0)
+        fault = fault_of("all", fd);
+    errno = fault != 0 ? fault : saved;
+    return fault != 0;
 }
 
 static bool fails(const char *call, int fd)
 {
-    int saved = errno, fault = fault_of(call, fd);
-    errno = fault != 0 ? fault : saved;
-    return fault != 0;
+    return fails_at(call, fd, 0, 0);
+}
+
+static size_t total_size(const struct iovec *parts, int count)
+{
+    size_t size = 0;
+    for (int i = 0; i < count; i++)
+        size += parts[i].iov_len;
+    return size;
 }
 
 /* ---- reads ---- */
@@ -102,7 +142,36 @@ ssize_t pread64(int fd, void *data, size_t size, off_t offset)
     return fails("read", fd) ? -1 : real(fd, data, size, offset);
 }
 
+ssize_t preadv64(int fd, const struct iovec *parts, int count, off64_t offset)
+{
+    REAL("preadv64", vector_fn)
+    return fails_at("read", fd, offset, total_size(parts, count)) ? -1
+                                                                  : real(fd, parts, count, offset);
+}
+
+/* A read with RWF_NOWAIT does not reach the disk, so a faulty part counts as not cached. */
+ssize_t preadv64v2(int fd, const struct iovec *parts, int count, off64_t offset, int flags)
+{
+    REAL("preadv64v2", vector_flags_fn)
+    if (fault_of("hang", fd) == 0 && !fails_at("read", fd, offset, total_size(parts, count)))
+        return real(fd, parts, count, offset, flags);
+    errno = EAGAIN;
+    return -1;
+}
+
 /* ---- writes ---- */
+
+ssize_t pwritev64(int fd, const struct iovec *parts, int count, off64_t offset)
+{
+    REAL("pwritev64", vector_fn)
+    return fails("write", fd) ? -1 : real(fd, parts, count, offset);
+}
+
+int fallocate64(int fd, int mode, off64_t offset, off64_t size)
+{
+    REAL("fallocate64", fallocate_fn)
+    return fails("punch", fd) ? -1 : real(fd, mode, offset, size);
+}
 
 ssize_t write(int fd, const void *data, size_t size)
 {
@@ -128,7 +197,7 @@ ssize_t pwrite64(int fd, const void *data, size_t size, off_t offset)
 static int sync_noted(int fd, sync_fn *real)
 {
     struct stat before;
-    bool notes = getenv("FAULTS_POWER") != NULL && concerned(fd) && fstat(fd, &before) == 0 &&
+    bool notes = getenv("FAULTS_POWER") != NULL && concerned(fd, "") && fstat(fd, &before) == 0 &&
                  S_ISREG(before.st_mode);
     int status = real(fd), saved = errno;
     char text[32];
@@ -143,10 +212,7 @@ static int sync_noted(int fd, sync_fn *real)
 
 static void dawdle(int fd)
 {
-    int ms = fault_of("delay", fd);
-    struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000l};
-    while (ms > 0 && nanosleep(&left, &left) < 0 && errno == EINTR)
-        ;
+    pause_ms(fault_of("delay", fd));
 }
 
 int fsync(int fd)
@@ -182,7 +248,7 @@ int syncfs(int fd)
     dawdle(fd);
     if (fails("sync", fd))
         return -1;
-    if (getenv("FAULTS_POWER") != NULL && concerned(fd))
+    if (getenv("FAULTS_POWER") != NULL && concerned(fd, ""))
         return nftw(getenv("FAULTS_DIRECTORY"), sync_entry, 16, FTW_PHYS);
     return real(fd);
 }

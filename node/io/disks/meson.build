@@ -1,0 +1,3 @@
+disks_sources = files(
+  'workers.c',
+  )

@@ -1,0 +1,249 @@
+/* workers: see workers.h. One mutex guards all queues; it is never held during I/O. */
+#include "io/disks/workers.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { LANE_THREADS_MAX = 8, STOP_WAIT_MS = 5000 };
+
+struct lane {
+    struct list link; /* in workers->lanes */
+    struct workers *workers;
+    struct list queued[JOB_PRIORITIES], running;
+    pthread_cond_t has_job;
+    pthread_t threads[LANE_THREADS_MAX];
+    unsigned thread_count, threads_max;
+    size_t unfinished; /* queued or running */
+    size_t jobs;       /* also counts those in workers->ended; the loop's own */
+};
+
+struct workers {
+    uv_async_t wake;
+    pthread_mutex_t mutex;
+    pthread_cond_t job_ended;
+    struct list lanes, ended;
+    size_t jobs; /* of all lanes; the loop's own */
+    enum { WORKERS_RUNNING, WORKERS_STOPPING, WORKERS_STOPPED } state;
+};
+
+uint64_t workers_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* The caller holds the mutex. */
+static void job_end(struct workers *workers, struct job *job)
+{
+    job->lane->unfinished--;
+    list_push_back(&workers->ended, &job->link);
+    pthread_cond_signal(&workers->job_ended);
+    if (workers->state == WORKERS_RUNNING)
+        uv_async_send(&workers->wake);
+}
+
+static struct job *lane_take(struct lane *lane)
+{
+    for (size_t i = 0; i < JOB_PRIORITIES; i++)
+        if (!list_empty(&lane->queued[i]))
+            return container_of(list_pop_front(&lane->queued[i]), struct job, link);
+    return NULL;
+}
+
+static void *lane_thread(void *arg)
+{
+    struct lane *lane = arg;
+    struct workers *workers = lane->workers;
+    pthread_mutex_lock(&workers->mutex);
+    while (workers->state != WORKERS_STOPPED) {
+        struct job *job = lane_take(lane);
+        if (job == NULL) {
+            pthread_cond_wait(&lane->has_job, &workers->mutex);
+            continue;
+        }
+        job->started_ms = workers_now_ms();
+        list_push_back(&lane->running, &job->link);
+        pthread_mutex_unlock(&workers->mutex);
+        job->run(job);
+        pthread_mutex_lock(&workers->mutex);
+        list_remove(&job->link);
+        job_end(workers, job);
+    }
+    pthread_mutex_unlock(&workers->mutex);
+    return NULL;
+}
+
+/* Handles only the jobs that have ended so far, so that a chain of jobs cannot hold the loop. */
+static void deliver(struct workers *workers)
+{
+    struct list ended, *link;
+    list_init(&ended);
+    pthread_mutex_lock(&workers->mutex);
+    while ((link = list_pop_front(&workers->ended)) != NULL)
+        list_push_back(&ended, link);
+    pthread_mutex_unlock(&workers->mutex);
+    while ((link = list_pop_front(&ended)) != NULL) {
+        struct job *job = container_of(link, struct job, link);
+        job->lane->jobs--;
+        workers->jobs--;
+        job->done(job);
+    }
+}
+
+static void workers_on_wake(uv_async_t *wake)
+{
+    deliver(container_of(wake, struct workers, wake));
+}
+
+struct workers *workers_new(uv_loop_t *loop)
+{
+    struct workers *workers = base_alloc(sizeof *workers);
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&workers->job_ended, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    pthread_mutex_init(&workers->mutex, NULL);
+    list_init(&workers->lanes);
+    list_init(&workers->ended);
+    uv_async_init(loop, &workers->wake, workers_on_wake);
+    return workers;
+}
+
+bool workers_wait(struct workers *workers, uint64_t deadline_ms)
+{
+    const struct timespec until = {(time_t)(deadline_ms / 1000),
+                                   (long)(deadline_ms % 1000) * 1000000};
+    int status = 0;
+    if (workers->jobs == 0 || workers_now_ms() >= deadline_ms)
+        return false;
+    pthread_mutex_lock(&workers->mutex);
+    while (list_empty(&workers->ended) && status == 0)
+        status = pthread_cond_timedwait(&workers->job_ended, &workers->mutex, &until);
+    pthread_mutex_unlock(&workers->mutex);
+    deliver(workers);
+    return status == 0;
+}
+
+void workers_stop(struct workers *workers)
+{
+    if (workers->state != WORKERS_RUNNING)
+        return;
+    pthread_mutex_lock(&workers->mutex);
+    workers->state = WORKERS_STOPPING;
+    pthread_mutex_unlock(&workers->mutex);
+    LIST_EACH(link, &workers->lanes)
+    lane_cancel(container_of(link, struct lane, link));
+    uint64_t deadline_ms = workers_now_ms() + STOP_WAIT_MS;
+    while (workers_wait(workers, deadline_ms))
+        continue;
+    pthread_mutex_lock(&workers->mutex);
+    workers->state = WORKERS_STOPPED;
+    LIST_EACH(link, &workers->lanes)
+    pthread_cond_broadcast(&container_of(link, struct lane, link)->has_job);
+    pthread_mutex_unlock(&workers->mutex);
+}
+
+void workers_free(struct workers *workers)
+{
+    assert(workers->state == WORKERS_STOPPED);
+    bool abandoned = workers->jobs > 0; /* their threads will still use the lanes and the mutex */
+    LIST_EACH(link, &workers->lanes)
+    {
+        struct lane *lane = container_of(link, struct lane, link);
+        for (unsigned i = 0; i < lane->thread_count; i++)
+            if (abandoned)
+                pthread_detach(lane->threads[i]);
+            else
+                pthread_join(lane->threads[i], NULL);
+        if (!abandoned) {
+            pthread_cond_destroy(&lane->has_job);
+            free(lane);
+        }
+    }
+    if (abandoned)
+        return;
+    pthread_cond_destroy(&workers->job_ended);
+    pthread_mutex_destroy(&workers->mutex);
+    free(workers);
+}
+
+struct lane *lane_new(struct workers *workers, unsigned threads_max)
+{
+    assert(threads_max <= LANE_THREADS_MAX);
+    struct lane *lane = base_alloc(sizeof *lane);
+    lane->workers = workers;
+    lane->threads_max = threads_max;
+    for (size_t i = 0; i < JOB_PRIORITIES; i++)
+        list_init(&lane->queued[i]);
+    list_init(&lane->running);
+    pthread_cond_init(&lane->has_job, NULL);
+    list_push_back(&workers->lanes, &lane->link);
+    return lane;
+}
+
+/* Signals are for the program's own threads. */
+static void lane_add_thread(struct lane *lane)
+{
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    if (pthread_create(&lane->threads[lane->thread_count], NULL, lane_thread, lane) == 0)
+        lane->thread_count++;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+void lane_submit(struct lane *lane, struct job *job, enum job_priority priority)
+{
+    struct workers *workers = lane->workers;
+    job->lane = lane;
+    job->cancelled = workers->state != WORKERS_RUNNING;
+    lane->jobs++;
+    workers->jobs++;
+    pthread_mutex_lock(&workers->mutex);
+    lane->unfinished++;
+    if (!job->cancelled && lane->unfinished > lane->thread_count &&
+        lane->thread_count < lane->threads_max)
+        lane_add_thread(lane);
+    if (!job->cancelled && lane->thread_count > 0) {
+        list_push_back(&lane->queued[priority], &job->link);
+        pthread_mutex_unlock(&workers->mutex);
+        pthread_cond_signal(&lane->has_job);
+        return;
+    }
+    if (!job->cancelled) /* the process may start no more threads */
+        job->run(job);
+    job_end(workers, job);
+    pthread_mutex_unlock(&workers->mutex);
+}
+
+void lane_cancel(struct lane *lane)
+{
+    pthread_mutex_lock(&lane->workers->mutex);
+    for (struct job *job; (job = lane_take(lane)) != NULL;) {
+        job->cancelled = true;
+        job_end(lane->workers, job);
+    }
+    pthread_mutex_unlock(&lane->workers->mutex);
+}
+
+size_t lane_jobs(const struct lane *lane)
+{
+    return lane->jobs;
+}
+
+uint64_t lane_stuck_ms(const struct lane *lane)
+{
+    uint64_t stuck_ms = 0;
+    if (lane->jobs == 0)
+        return 0;
+    pthread_mutex_lock(&lane->workers->mutex);
+    if (!list_empty(&lane->running))
+        stuck_ms =
+            workers_now_ms() - container_of(lane->running.next, struct job, link)->started_ms;
+    pthread_mutex_unlock(&lane->workers->mutex);
+    return stuck_ms;
+}
