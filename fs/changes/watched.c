@@ -88,7 +88,7 @@ void watched_check(struct news *news)
             continue;
         list_remove(link);
         const struct inode *inode = watched->inode;
-        if (inode->lookups == 0 || inode_has_local_state(inode) || inode->moving > 0)
+        if (inode->lookups == 0 || inode_has_local_state(inode) || inode_is_pinned(inode))
             continue; /* the store does not show yet what this mount has done */
         if (inode->put_ns > watched->reported_ns) /* the kernel reports local changes itself */
             take_state(news, watched, inode);
