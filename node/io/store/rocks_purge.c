@@ -21,7 +21,7 @@
 #include "io/store/value_files.h"
 
 enum {
-    COMPACT_ATTEMPTS = 3,
+    COMPACT_ATTEMPTS = 5,
     DELETE_POLL_MS = 20,
     DELETE_TIMEOUT_MS = 120000,
     DELETE_IDLE_MS = 3000,          /* no flush or compaction runs, and yet the files stay */
@@ -68,15 +68,21 @@ static bool is_in_family(const rocksdb_livefiles_t *tables, int index, size_t fa
            0;
 }
 
+static bool overlaps(const rocksdb_livefiles_t *tables, int index, size_t family,
+                     struct key_range wanted)
+{
+    struct key_range range = table_range(tables, index);
+    return is_in_family(tables, index, family) && slice_compare(range.last, wanted.first) >= 0 &&
+           slice_compare(range.first, wanted.last) <= 0;
+}
+
 static struct overlap find_overlap(struct rocks *rocks, size_t family, struct key_range wanted)
 {
     struct overlap found = {.oldest_table = UINT64_MAX, .deepest_level = -1};
     const rocksdb_livefiles_t *tables = rocksdb_livefiles(rocks->db);
     for (int i = 0; i < rocksdb_livefiles_count(tables); i++) {
-        struct key_range range = table_range(tables, i);
         found.newest_anywhere = max_u64(found.newest_anywhere, table_number(tables, i));
-        if (!is_in_family(tables, i, family) || slice_compare(range.last, wanted.first) < 0 ||
-            slice_compare(range.first, wanted.last) > 0)
+        if (!overlaps(tables, i, family, wanted))
             continue;
         found.count++;
         found.bytes += rocksdb_livefiles_size(tables, i);
@@ -124,6 +130,21 @@ static void compact(struct rocks *rocks, size_t family, struct key_range range)
     rocksdb_compactoptions_destroy(options);
 }
 
+/* RocksDB skips a table that spans the range without having a key in it, which looks like a failed
+ * compaction. This compacts each table up to number `newest` that overlaps the range, by naming a
+ * key that the table has. */
+static void compact_skipped(struct rocks *rocks, size_t family, struct key_range wanted,
+                            uint64_t newest)
+{
+    const rocksdb_livefiles_t *tables = rocksdb_livefiles(rocks->db);
+    for (int i = 0; i < rocksdb_livefiles_count(tables); i++) {
+        struct slice first = table_range(tables, i).first;
+        if (table_number(tables, i) <= newest && overlaps(tables, i, family, wanted))
+            compact(rocks, family, (struct key_range){first, first});
+    }
+    rocksdb_livefiles_destroy(tables);
+}
+
 /* Lets a thread through that waits to open the database again, which may be the event loop. */
 static int yield_lock(struct rocks *rocks)
 {
@@ -143,6 +164,8 @@ static int compact_and_verify(struct rocks *rocks, size_t family, struct key_ran
     if (before.count <= 1)
         return 0;
     for (int attempt = 0; attempt < COMPACT_ATTEMPTS; attempt++) {
+        if (attempt > 0)
+            compact_skipped(rocks, family, range, newest_before);
         compact(rocks, family, range);
         int status = yield_lock(rocks);
         if (status < 0)

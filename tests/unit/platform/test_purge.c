@@ -227,6 +227,24 @@ static void no_keys_means_all_keys(void **state)
     assert_int_equal(check_value("m", 101), 0);
 }
 
+/* RocksDB leaves a table alone that spans the range but has no key in it. That is no failure. */
+static void a_table_may_span_a_key_without_having_it(void **state)
+{
+    (void)state;
+    open_store(&store_rocksdb);
+    put("m", 100, SMALL);
+    log_to_table();
+    move_down("m", "m");
+    put("a", 101, SMALL);
+    put("z", 102, SMALL);
+    log_to_table();
+    run.keys[run.key_count++] = slice_str("m");
+    run_node(0);
+    assert_int_equal(run.status, 0);
+    open_store(&store_rocksdb);
+    assert_int_equal(check_value("m", 100), 0);
+}
+
 static void tables_of_other_keys_are_not_rewritten(void **state)
 {
     (void)state;
@@ -320,6 +338,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(old_values_leave_logs_tables_and_value_files),
         TEST(no_keys_means_all_keys),
+        TEST(a_table_may_span_a_key_without_having_it),
         TEST(tables_of_other_keys_are_not_rewritten),
         TEST(directories_left_by_a_repair_are_reported),
         TEST(a_node_stops_during_a_purge),
