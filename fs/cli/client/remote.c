@@ -5,6 +5,7 @@
 #include "cli/client/dial.h"
 #include "cli/client/results.h"
 #include "store/backend_snapshot.h"
+#include "store/fs_types.h"
 
 #include "secret/guard.h"
 
@@ -16,7 +17,11 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { READ_SIZE = 1 << 18, ANSWER_WAIT_MS = 30000 /* unless something else is said */ };
+enum {
+    READ_SIZE = 1 << 18,
+    /* The default. It outlasts the file layer's deadline, at which the node reports the cause. */
+    ANSWER_WAIT_MS = FS_TIMEOUT_MS + 5000
+};
 
 struct later {
     struct list link;

@@ -12,7 +12,7 @@ struct guard;
 
 /* From now on connections are made with this secret; NULL: none. Borrowed. */
 void remote_guard(struct guard *guard);
-/* Until then a node is waited for at most; without this 30 s for each answer. */
+/* Limits the total wait for the node. Without this, each answer may take 35 s. */
 void remote_give_up_after(unsigned ms);
 unsigned remote_left_ms(void); /* 0: over, or none was said */
 
