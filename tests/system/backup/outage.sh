@@ -2,6 +2,7 @@
 # What cannot be read is not taken for deleted: not by an incremental backup, and not by undelete.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+gate=$(realpath "$(dirname "$0")/gate.py")
 start_cluster 3
 start_mount m --seed "$(host 1)" --host 127.0.0.21
 cd "$work" || die "no scratch directory"
@@ -10,19 +11,16 @@ for directory in m/t/d*; do echo precious >"$directory/f"; done
 ts 1 backup set/1.tar t --index set/index || die "backup: status $?"
 cp set/index index.before
 
-# The quorum is lost once the walk has begun.
-toystore --node "$(host 1)" backup --live set/2.tar t --index set/index 2>said &
+# The quorum is lost once the walk, which takes a round trip for each directory, has begun.
+python3 "$gate" "$(host 9)" "$(host 1)" 40 open >gate.log 2>&1 &
+pid_of[gate]=$!
+wait_for 30 grep -q ready gate.log || die "the gate does not start"
+toystore --node "$(host 9)" backup --live set/2.tar t --index set/index 2>said &
 backup=$!
-python3 - "$backup" <<'END' || die "the backup has ended too soon"
-import os, re, signal, sys, time
-round_trips = lambda: int(re.search(r"\nvoluntary\S*\s+(\d+)", open(f"/proc/{sys.argv[1]}/status").read())[1])
-while round_trips() < 40:
-    time.sleep(0.0005)
-os.kill(int(sys.argv[1]), signal.SIGSTOP)
-END
+wait_for 30 grep -q closed gate.log || die "the backup does not reach the gate: $(cat said)"
 kill_node 2
 kill_node 3
-kill -CONT "$backup"
+touch open
 unreadable() { ! timeout 1 toystore --node "$(host 1)" get t/d1/f; }
 wait_for 20 unreadable || die "the file is still served from a cache"
 ts 1 undelete t/d1/f 2>undelete.said

@@ -33,7 +33,8 @@ head -c $((8 << 20)) /dev/urandom | toystore put large
 says 0 "" snapshot costly
 toystore rm large
 on_terminal() { script -qec "toystore --node $(host 1) history" /dev/null | grep "$1"; }
-wait_for 30 on_terminal "Releasing costly would free about 8.0 MiB" || fail "the space is not shown"
+# A full minute that has just passed keeps the file too, until it is sealed.
+wait_for 90 on_terminal "Releasing costly would free about 8.0 MiB" || fail "the space is not shown"
 on_terminal " UTC  costly" || fail "the time zone is not shown"
 says 1 "would be lost: costly" config history off
 says 0 "" snapshot --release costly

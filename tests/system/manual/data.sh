@@ -6,6 +6,8 @@
 deploy
 follow operations.md "Snapshots and retention"
 on 10.0.0.2 toystore config retention | grep -q 1h:2d || fail "the retention has not changed"
+# The snapshot of a full hour would keep big.iso, which must go with the named snapshot.
+on 10.0.0.1 toystore config retention none >/dev/null || die "cannot turn automatic snapshots off"
 follow operations.md "Disk usage and quotas"
 
 on 10.0.0.1 'head -c 3M /dev/urandom > /mnt/toy/big.iso && toystore snapshot before-upgrade' || die "no snapshot"

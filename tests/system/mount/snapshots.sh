@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib.sh"
 start_cluster 3
 start_mount a --seed "$(host 1)"
-start_mount b --seed "$(host 2)" -o timeout=2
+start_mount b --seed "$(host 2)"
 a=$work/a at=$work/b/.toystore/at
 snapshot() { ts 1 snapshot "$@" >/dev/null || die "snapshot $*"; }
 fails_with() { # WORDS COMMAND...
@@ -64,6 +64,10 @@ done
 exec 3<&- 4<&-
 [ "$(cat "$at/t/d/f")" = second ] || fail "forgetting has spoilt the snapshot"
 
+# Only this mount has a short timeout, which a slow machine could reach with all nodes running.
+start_mount impatient --seed "$(host 2)" -o timeout=2
+at=$work/impatient/.toystore/at
+wait_for 30 ls "$at" || die "a new mount cannot list the snapshots"
 kill -STOP "${pid_of[1]}" "${pid_of[2]}" "${pid_of[3]}"
 ls -d "$at/never" 2>"$work/said" &
 looks_up=$!

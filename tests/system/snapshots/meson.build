@@ -1,5 +1,5 @@
 test('soak_briefly', find_program('bash'), args: [files('soak.sh'), '20'], suite: 'system', timeout: 300,
-     env: {'BUILD': meson.project_build_root()})
+     env: system_env + {'SEED': '1'})
 # Only tests/run --long runs this suite. It multiplies the timeout by 20, which covers the 40 minutes.
 test('soak', find_program('bash'), args: [files('soak.sh')], suite: 'soak', timeout: 300,
      is_parallel: false, env: {'BUILD': meson.project_build_root()})

@@ -1,5 +1,5 @@
-"""The checks. during_faults() runs periodically in a thread of its own; after_faults() runs once at the end, when
-the workloads have stopped and the cluster is healthy. Both raise Failure."""
+"""The checks. during_faults() runs periodically in a thread of its own. before_stop() runs after the last fault,
+while the workloads go on. after_faults() runs once at the end, when they have stopped. All raise Failure."""
 import collections
 import errno
 import io
@@ -15,6 +15,7 @@ from oracle import digest
 from workloads import WORKLOADS
 
 CLOCK_SLACK_S = 6  # a timestamp may follow a clock that is up to 5 s ahead
+PROGRESS_S = 60
 NAMED_MAX = 6
 CHAIN_LENGTH = 6
 
@@ -50,6 +51,9 @@ class Check:
     def during_faults(self):
         pass
 
+    def before_stop(self):
+        pass
+
     def after_faults(self):
         pass
 
@@ -69,6 +73,15 @@ class Check:
 class Workloads(Check):
     """Every workload made progress, and a new mount shows exactly what was acknowledged."""
 
+    def before_stop(self):
+        """On a slow machine, a short run may be over before the workloads have come this far."""
+        def has_happened(name, event):
+            self.soak.oracle.read_journals()
+            return self.soak.oracle.events[name][event] > 0
+        for name in WORKLOADS:
+            wait_for(PROGRESS_S, lambda: has_happened(name, "acknowledged"), f"an operation of workload {name}")
+        wait_for(PROGRESS_S, lambda: has_happened("capped", "EDQUOT"), "the quota to refuse a write")
+
     def after_faults(self):
         self.cluster.start_mount("fresh")
         self.compare("the live tree", read_directory(f"{self.soak.work}/fresh/tree"), (time.time(), time.time()))
@@ -76,10 +89,6 @@ class Workloads(Check):
             events = self.soak.oracle.events[name]
             say(name, {event: count for event, count in events.items() if event != "begin"})
             self.counts["operations"] += events["acknowledged"]
-            if events["acknowledged"] == 0:
-                raise Failure(f"workload {name} completed no operation")
-        if self.soak.oracle.events["capped"]["EDQUOT"] == 0:
-            raise Failure("the quota never refused a write")
 
 
 class Snapshots(Check):

@@ -85,6 +85,8 @@ def run(soak):
     for task in [*workers.values(), *threads]:
         task.start()
     inject_faults(soak)
+    for check in checks:
+        soak.guarded(type(check).__name__, check.before_stop)
     stop.set()
     for name, worker in workers.items():
         worker.join(FINISH_S)
