@@ -44,7 +44,7 @@ struct burial {
     size_t gone_count;
     size_t gone_before; /* this look at the record; later ones want another one */
     uint64_t looked_ns; /* when that began */
-    struct list held;   /* names that are to go once these are settled */
+    struct waitq held;  /* names that are to go once these are settled */
     bool counts;        /* for a stat: only names in doubt are looked at */
     int strict;         /* of reads; a stat has its answer also where there is no quorum */
     bool quiet;         /* nobody is adding or removing a name */
@@ -53,12 +53,6 @@ struct burial {
     struct file_record record; /* decoded only to be deleted */
     struct extent_map map;
     links_count_fn *done; /* NULL once it was told */
-    void *arg;
-};
-
-struct held_name {
-    struct list link;
-    void (*go)(void *arg);
     void *arg;
 };
 
@@ -137,10 +131,8 @@ static void burial_free(struct burial *burial)
 static void burial_end(struct burial *burial, int error)
 {
     struct fs *fs = burial->fs;
-    struct list held, *link;
-    list_init(&held);
-    while ((link = list_pop_front(&burial->held)))
-        list_push_back(&held, link);
+    struct waitq held = {0};
+    waitq_move(&held, &burial->held);
     tell(burial, error, 0);
     if (error == 0)
         drop_gone(burial, burial->gone_before);
@@ -151,11 +143,7 @@ static void burial_end(struct burial *burial, int error)
         burial_free(burial);
         fs->chunks->burials--;
     }
-    while ((link = list_pop_front(&held))) {
-        struct held_name *name = container_of(link, struct held_name, link);
-        name->go(name->arg);
-        free(name);
-    }
+    waitq_wake(&held, 0);
     reclaim_run(fs);
 }
 
@@ -463,7 +451,6 @@ static struct burial *burial_new(struct fs *fs, const struct toystore_op *file,
     struct burial *burial = base_alloc(sizeof *burial);
     *burial = (struct burial){
         .fs = fs, .version = {.file = *file}, .strict = 1, .done = done, .arg = arg};
-    list_init(&burial->held);
     fs->chunks->burials++;
     return burial;
 }
@@ -478,14 +465,12 @@ static struct burial *settling(struct fs *fs, const struct toystore_op *file)
     return stuck ? NULL : burial;
 }
 
-bool links_hold(struct fs *fs, const struct toystore_op *file, void (*go)(void *arg), void *arg)
+bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, void *arg)
 {
     struct burial *burial = settling(fs, file);
     if (burial == NULL || burial->gone_count < BURIAL_GONE_MAX || burial->waited_ms > 0)
         return false;
-    struct held_name *held = base_alloc(sizeof *held);
-    *held = (struct held_name){.go = go, .arg = arg};
-    list_push_back(&burial->held, &held->link);
+    waitq_add(&burial->held, go, arg);
     return true;
 }
 

@@ -10,7 +10,6 @@ struct segment *segment_new(size_t capacity)
     segment->capacity = (uint32_t)capacity;
     if (capacity)
         segment->data = base_realloc(NULL, capacity);
-    list_init(&segment->waiters);
     return segment;
 }
 
@@ -46,7 +45,7 @@ void segment_unref(struct segment *segment)
     assert(segment->refs > 0);
     if (--segment->refs > 0)
         return;
-    assert(list_empty(&segment->waiters));
+    assert(waitq_empty(&segment->waiters));
     if (list_linked(&segment->cached)) {
         list_remove(&segment->cached);
         *segment->cached_bytes -= segment->size;

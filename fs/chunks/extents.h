@@ -9,7 +9,7 @@
 #include <toystore/toystore.h>
 
 #include "base/base.h"
-#include "base/list.h"
+#include "base/waitq.h"
 
 enum {
     CHUNK_SIZE_MAX = 256 * 1024,
@@ -33,7 +33,7 @@ struct segment {
     uint8_t *data;            /* NULL: only in the store */
     struct list cached;       /* in the cache of stored segments that have data, */
     size_t *cached_bytes;     /* whose sum is here */
-    struct list waiters;      /* who waits for the fetch or the sending */
+    struct waitq waiters;     /* who waits for the fetch or the sending */
     bool fetching;
     uint8_t parts;        /* that were fetched without it */
     bool durable;         /* it is to be durable as soon as it is stored */

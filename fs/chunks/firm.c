@@ -33,8 +33,7 @@ struct firm {
     struct firm_key *keys;
     size_t count, capacity;
     size_t synced, asked;
-    bool pauses;      /* all that try, when this one fails */
-    struct list held; /* by who changes names */
+    bool pauses; /* all that try, when this one fails */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -215,6 +214,12 @@ static bool is_held(const struct firm *firm)
     return false;
 }
 
+static void firm_on_released(void *arg, int error)
+{
+    (void)error;
+    firm_next(arg);
+}
+
 static void firm_next(struct firm *firm)
 {
     size_t count = min_size(firm->count - firm->synced, FIRM_KEYS_MAX);
@@ -223,7 +228,7 @@ static void firm_next(struct firm *firm)
         return;
     }
     if (is_held(firm)) {
-        list_push_back(&firm->fs->chunks->firm_held, &firm->held);
+        waitq_add(&firm->fs->chunks->firm_held, firm_on_released, firm);
         return;
     }
     struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
@@ -243,7 +248,6 @@ static void firm_next(struct firm *firm)
 
 void firm_hold(struct fs *fs, struct firm_hold *hold)
 {
-    list_init(&hold->waiters);
     list_push_back(&fs->chunks->firm_holds, &hold->link);
 }
 
@@ -254,9 +258,7 @@ bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int erro
         struct firm_hold *hold = container_of(link, struct firm_hold, link);
         if (!slice_equal(key, hold->names[0]) && !slice_equal(key, hold->names[1]))
             continue;
-        struct waiter *waiter = base_alloc(sizeof *waiter);
-        *waiter = (struct waiter){.done = done, .arg = arg};
-        list_push_back(&hold->waiters, &waiter->link);
+        waitq_add(&hold->waiters, done, arg);
         return true;
     }
     return false;
@@ -265,18 +267,9 @@ bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int erro
 /* Those that wait for another rename, too, take their places again. */
 void firm_let(struct fs *fs, struct firm_hold *hold)
 {
-    struct list held, *link;
     list_remove(&hold->link);
-    list_init(&held);
-    while ((link = list_pop_front(&fs->chunks->firm_held)) != NULL)
-        list_push_back(&held, link);
-    while ((link = list_pop_front(&held)) != NULL)
-        firm_next(container_of(link, struct firm, held));
-    while ((link = list_pop_front(&hold->waiters)) != NULL) {
-        struct waiter *waiter = container_of(link, struct waiter, link);
-        waiter->done(waiter->arg, 0);
-        free(waiter);
-    }
+    waitq_wake(&fs->chunks->firm_held, 0);
+    waitq_wake(&hold->waiters, 0);
 }
 
 void firm_sync(struct firm *firm, void (*done)(void *arg, int error), void *arg)

@@ -33,7 +33,7 @@ void firm_sync(struct firm *firm, void (*done)(void *arg, int error), void *arg)
 struct firm_hold {
     struct list link;
     struct slice names[2]; /* borrowed until firm_let */
-    struct list waiters;
+    struct waitq waiters;
 };
 void firm_hold(struct fs *fs, struct firm_hold *hold);
 void firm_let(struct fs *fs, struct firm_hold *hold);

@@ -283,9 +283,10 @@ static int edit_doubt(struct update *update, struct file_names *names)
 }
 
 /* Rereads the record, which has changed during the wait. */
-static void doubt_on_resume(void *arg)
+static void doubt_on_resume(void *arg, int error)
 {
     struct update *update = arg;
+    (void)error;
     blob_unref(&update->version.value);
     update_begin(update);
 }

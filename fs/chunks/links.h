@@ -103,7 +103,7 @@ void links_put_done(struct fs *fs, const struct links_version *version,
                     const struct toystore_op *op);
 /* Returns true if so many of the file's names were just removed that the next removal must wait.
  * `go` is then called once they have been cleaned up. */
-bool links_hold(struct fs *fs, const struct toystore_op *file, void (*go)(void *arg), void *arg);
+bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, void *arg);
 void links_version_free(struct links_version *version);
 /* Adds `more` to the file record's count of the bucket's names. With `stands`, also lists the
  * bucket again if the record has just dropped it. */

@@ -21,7 +21,6 @@ struct chunks *chunks_new(struct fs_memory *memory)
     chunks->memory = memory ? memory : &chunks->own_memory;
     list_init(&chunks->send_queue);
     list_init(&chunks->firm_holds);
-    list_init(&chunks->firm_held);
     list_init(&chunks->garbage);
     list_init(&chunks->unnamed);
     chunks->names_in_record = NAMES_IN_RECORD;
@@ -53,28 +52,13 @@ void outbox_add(struct fs *fs, struct outbox *outbox, size_t bytes)
     fs->chunks->memory->unsent += bytes;
 }
 
-/* There is room, or what was on its way could not be stored. */
-static void wake_writers(struct fs *fs)
-{
-    struct list woken;
-    list_init(&woken);
-    struct list *link;
-    while ((link = list_pop_front(&fs->chunks->memory->room_waiters)) != NULL)
-        list_push_back(&woken, link);
-    while ((link = list_pop_front(&woken)) != NULL) { /* who has none yet, waits again */
-        struct waiter *waiter = container_of(link, struct waiter, link);
-        waiter->done(waiter->arg, 0);
-        free(waiter);
-    }
-}
-
 void outbox_sent(struct fs *fs, struct outbox *outbox, size_t bytes)
 {
     bytes = min_size(bytes, outbox->unsent);
     outbox->unsent -= bytes;
     fs->chunks->memory->unsent -= min_size(bytes, fs->chunks->memory->unsent);
     if (bytes > 0)
-        wake_writers(fs);
+        waitq_wake(&fs->chunks->memory->room_waiters, 0);
 }
 
 void segment_key(const struct segment *segment, struct file_key *ret)
@@ -85,26 +69,9 @@ void segment_key(const struct segment *segment, struct file_key *ret)
         chunk_key(ret, &segment->file, &segment->chunk);
 }
 
-static void wake(struct segment *segment, int error)
-{
-    struct list woken, *link;
-    list_init(&woken); /* others may begin to wait for the next attempt */
-    segment_ref(segment);
-    while ((link = list_pop_front(&segment->waiters)) != NULL)
-        list_push_back(&woken, link);
-    while ((link = list_pop_front(&woken)) != NULL) {
-        struct waiter *waiter = container_of(link, struct waiter, link);
-        waiter->done(waiter->arg, error);
-        free(waiter);
-    }
-    segment_unref(segment);
-}
-
 void segment_wait(struct segment *segment, void (*done)(void *arg, int error), void *arg)
 {
-    struct waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct waiter){.done = done, .arg = arg};
-    list_push_back(&segment->waiters, &waiter->link);
+    waitq_add(&segment->waiters, done, arg);
 }
 
 void segment_forget(struct segment *segment)
@@ -169,12 +136,12 @@ static void send_end(struct send *send, int error)
     } else if (!segment->page) {
         outbox_sent(fs, outbox, segment->size);
     }
-    wake(segment, error);
+    waitq_wake(&segment->waiters, error);
     segment_unref(segment);
     outbox_unref(outbox);
     free(send);
     if (error < 0)
-        wake_writers(fs);
+        waitq_wake(&fs->chunks->memory->room_waiters, 0);
 }
 
 static void sent(void *arg, const struct toystore_result *result)
@@ -297,7 +264,7 @@ static void fetched(void *arg, const struct toystore_result *result)
     segment->fetching = false;
     if (error == 0)
         segment_used(fs, segment);
-    wake(segment, error);
+    waitq_wake(&segment->waiters, error);
     segment_unref(segment);
 }
 

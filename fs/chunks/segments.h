@@ -14,7 +14,7 @@ struct chunks {
     struct map durable;     /* versions of names and records that a sync has covered (firm.c) */
     uint64_t firm_again_ns; /* replicas count as unavailable until then; see firm_try() */
     struct list firm_holds; /* see firm_hold() */
-    struct list firm_held;  /* syncs that wait for a hold */
+    struct waitq firm_held; /* syncs that wait for a hold */
     struct list garbage;    /* left by replaced versions, oldest first (reclaim.c) */
     struct list unnamed;    /* stored segments that were released before a record used them */
     struct map settling;    /* link cleanups that others may join, by file record key */

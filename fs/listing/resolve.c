@@ -111,7 +111,7 @@ static void resolve_ask(struct resolving *resolving)
 }
 
 static void resolve(struct fs *fs, struct slice key, const struct toystore_op *sibling, bool take,
-                    struct waiter *waiter)
+                    void (*done)(void *arg, int error), void *arg)
 {
     struct slice base, tag;
     struct resolving *resolving = base_alloc(sizeof *resolving);
@@ -119,19 +119,19 @@ static void resolve(struct fs *fs, struct slice key, const struct toystore_op *s
     assert(named);
     *resolving = (struct resolving){.fs = fs, .sibling = *sibling, .take = take};
     resolving->base = blob_copy(base);
-    resolving->done = waiter->done;
-    resolving->arg = waiter->arg;
+    resolving->done = done;
+    resolving->arg = arg;
     resolve_ask(resolving);
 }
 
 void sibling_remove(struct fs *fs, struct slice key, const struct toystore_op *sibling,
                     void (*done)(void *arg, int error), void *arg)
 {
-    resolve(fs, key, sibling, false, &(struct waiter){.done = done, .arg = arg});
+    resolve(fs, key, sibling, false, done, arg);
 }
 
 void sibling_take(struct fs *fs, struct slice key, const struct toystore_op *sibling,
                   void (*done)(void *arg, int error), void *arg)
 {
-    resolve(fs, key, sibling, true, &(struct waiter){.done = done, .arg = arg});
+    resolve(fs, key, sibling, true, done, arg);
 }

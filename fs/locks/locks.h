@@ -62,10 +62,10 @@ enum session_state { SESSION_UNKNOWN, SESSION_LIVE, SESSION_ENDED };
 /* Returns the state of another mount's session. SESSION_UNKNOWN means that a query is in flight;
  * locks_on_session_state() is called when it completes. */
 enum session_state session_state(struct fs *fs, const uint8_t session[12]);
-/* Calls `done` once the session's state is known, possibly before returning. `ended_ns` is when the
- * end was reported, or 0 if the session is live or the query failed. */
-void session_state_query(struct fs *fs, const uint8_t session[12],
-                         void (*done)(void *arg, uint64_t ended_ns), void *arg);
+/* Calls `done` once the session's state has been queried, possibly before returning. */
+void session_state_wait(struct fs *fs, const uint8_t session[12], waitq_fn *done, void *arg);
+/* Returns when the session's end was reported, or 0 if it is live or its state is unknown. */
+uint64_t session_ended_ns(struct fs *fs, const uint8_t session[12]);
 void sessions_free(struct fs *fs);
 void locks_on_session_state(struct fs *fs);
 

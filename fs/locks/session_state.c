@@ -12,32 +12,21 @@ struct peer {
     bool querying;
     uint64_t ended_ns;   /* when the end was reported; 0: not ended */
     uint64_t replied_ns; /* time of the last reply; 0: none */
-    struct list waiters;
-};
-
-struct peer_waiter {
-    struct list link;
-    void (*done)(void *arg, uint64_t ended_ns);
-    void *arg;
+    struct waitq waiters;
 };
 
 static void query_on_reply(void *arg, const struct toystore_result *result)
 {
     struct peer *peer = arg;
     struct fs *fs = peer->fs;
-    struct list *link;
     peer->querying = false;
     peer->replied_ns = fs_now_ns(fs);
-    uint64_t ended_ns = peer->ended_ns = result->status == TOYSTORE_OK ? peer->replied_ns : 0;
-    while ((link = list_pop_front(&peer->waiters)) != NULL) {
-        struct peer_waiter *waiter = container_of(link, struct peer_waiter, link);
-        waiter->done(waiter->arg, ended_ns);
-        free(waiter);
-    }
+    peer->ended_ns = result->status == TOYSTORE_OK ? peer->replied_ns : 0;
+    waitq_wake(&peer->waiters, 0);
     locks_on_session_state(fs);
 }
 
-/* When the cache is full, evicts the peers that have no query in flight and no waiters. */
+/* When the cache is full, evicts the peers that have no query in flight. */
 static void evict_idle_peers(struct fs *fs)
 {
     struct peer *old[PEERS_MAX];
@@ -47,7 +36,7 @@ static void evict_idle_peers(struct fs *fs)
     MAP_EACH(entry, &fs->locks->peers)
     {
         struct peer *peer = entry->value;
-        if (!peer->querying && list_empty(&peer->waiters) && count < PEERS_MAX)
+        if (!peer->querying && count < PEERS_MAX)
             old[count++] = peer;
     }
     while (count > 0) {
@@ -66,7 +55,6 @@ static struct peer *peer_of(struct fs *fs, const uint8_t id[12])
         peer = base_alloc(sizeof *peer);
         *peer = (struct peer){.fs = fs};
         memcpy(peer->id, id, sizeof peer->id);
-        list_init(&peer->waiters);
         map_put(&fs->locks->peers, key, peer);
     }
     return peer;
@@ -92,17 +80,18 @@ enum session_state session_state(struct fs *fs, const uint8_t id[12])
     return state_of(fs, peer_of(fs, id));
 }
 
-void session_state_query(struct fs *fs, const uint8_t id[12],
-                         void (*done)(void *arg, uint64_t ended_ns), void *arg)
+void session_state_wait(struct fs *fs, const uint8_t id[12], waitq_fn *done, void *arg)
 {
     struct peer *peer = peer_of(fs, id);
-    if (state_of(fs, peer) != SESSION_UNKNOWN) {
-        done(arg, peer->ended_ns);
-        return;
-    }
-    struct peer_waiter *waiter = base_alloc(sizeof *waiter);
-    *waiter = (struct peer_waiter){.done = done, .arg = arg};
-    list_push_back(&peer->waiters, &waiter->link);
+    if (state_of(fs, peer) == SESSION_UNKNOWN)
+        waitq_add(&peer->waiters, done, arg);
+    else
+        done(arg, 0);
+}
+
+uint64_t session_ended_ns(struct fs *fs, const uint8_t id[12])
+{
+    return peer_of(fs, id)->ended_ns;
 }
 
 void sessions_free(struct fs *fs)

@@ -15,12 +15,6 @@ enum {
 #define USAGE_AGE_NS (4 * 1000000000ull)  /* maximum age of the usage, near the limit */
 #define IN_USE_NS    (10 * 1000000000ull) /* reports stop this long after the last change */
 
-struct quota_waiter {
-    struct list link;
-    void (*go)(void *arg);
-    void *arg;
-};
-
 /* ---- the quotas above a directory ---- */
 
 /* Replaces `*directory` with its parent's prefix. Returns false if the parent is unknown. */
@@ -58,23 +52,6 @@ bool quotas_include(const struct above *above, const struct quota *quota)
 
 /* ---- the list of all quotas ---- */
 
-static void wake(struct list *waiting)
-{
-    struct list *link;
-    while ((link = list_pop_front(waiting)) != NULL) {
-        struct quota_waiter woken = *container_of(link, struct quota_waiter, link);
-        free(container_of(link, struct quota_waiter, link));
-        woken.go(woken.arg);
-    }
-}
-
-void quotas_wait_in(struct list *waiting, void (*go)(void *arg), void *arg)
-{
-    struct quota_waiter *one = base_alloc(sizeof *one);
-    *one = (struct quota_waiter){.go = go, .arg = arg};
-    list_push_back(waiting, &one->link);
-}
-
 struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op *file)
 {
     for (size_t i = 0; i < quotas->count; i++)
@@ -90,7 +67,6 @@ static void update_quota(struct quotas *quotas, const struct quota_item *item)
     if (quota == NULL) {
         quota = base_alloc(sizeof *quota);
         quota->file = file;
-        list_init(&quota->waiting);
         quotas->all = base_realloc(quotas->all, (quotas->count + 1) * sizeof(struct quota *));
         quotas->all[quotas->count++] = quota;
     } else {
@@ -108,7 +84,7 @@ static void quota_free(struct quotas *quotas, struct quota *quota)
 {
     map_remove(&quotas->by_prefix, blob_slice(quota->prefix));
     blob_unref(&quota->prefix);
-    wake(&quota->waiting);
+    waitq_wake(&quota->waiting, 0);
     free(quota);
 }
 
@@ -153,7 +129,7 @@ static void list_on_read(void *arg, const struct toystore_result *result)
         update_list(quotas, slice_of("\x91\x90", 2)); /* an empty list */
     else if (result->status == TOYSTORE_OK && result->version_count > 0)
         update_list(quotas, slice_from(result->versions[0].value));
-    wake(&quotas->waiting);
+    waitq_wake(&quotas->waiting, 0);
 }
 
 /* Rereads the list in the background if it is outdated. Writes wait only for the first read. */
@@ -222,7 +198,7 @@ static void report_on_reply(void *arg, const struct toystore_result *result)
     if (quota->known && !was_known)
         quotas_ask_use(fs, quota);
     if (quota->measuring == 0)
-        wake(&quota->waiting);
+        waitq_wake(&quota->waiting, 0);
 }
 
 /* Not while a tree is measured: a count may include the tree, so it must be in our next report. */
@@ -321,13 +297,13 @@ static bool first_report_pending(const struct quota *quota)
     return quota->asking && quota->answered_ns == 0;
 }
 
-static bool wait_for_usage(struct fs *fs, struct quota *quota, void (*go)(void *arg), void *arg)
+static bool wait_for_usage(struct fs *fs, struct quota *quota, waitq_fn *go, void *arg)
 {
     if (usage_is_fresh(fs, quota))
         return false;
     quotas_in_use(fs, quota);
     quotas_ask_use(fs, quota);
-    quotas_wait_in(&quota->waiting, go, arg);
+    waitq_add(&quota->waiting, go, arg);
     return true;
 }
 
@@ -358,14 +334,14 @@ int quotas_check(struct fs *fs, struct slice directory)
     return quotas_check_move(fs, slice_of(NULL, 0), directory);
 }
 
-bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg)
+bool quotas_wait(struct fs *fs, struct slice directory, waitq_fn *go, void *arg)
 {
     struct above above;
     if (fs->quotas == NULL || !fs_allows(fs, PROTOCOL_QUOTAS))
         return false;
     list_refresh(fs);
     if (fs->quotas->looked_ns == 0) {
-        quotas_wait_in(&fs->quotas->waiting, go, arg);
+        waitq_add(&fs->quotas->waiting, go, arg);
         return true;
     }
     quotas_find_above(fs, directory, &above);
@@ -375,7 +351,7 @@ bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), v
     return false;
 }
 
-bool quotas_wait_to_create(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg)
+bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, void *arg)
 {
     struct above above;
     quotas_find_above(fs, directory, &above);
@@ -398,13 +374,13 @@ void quotas_expire(struct fs *fs)
         fs->quotas->all[i]->answered_ns = 0;
 }
 
-bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg)
+bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg)
 {
     if (fs->quotas == NULL)
         return false;
     list_refresh(fs);
     if (fs->quotas->looking)
-        quotas_wait_in(&fs->quotas->waiting, go, arg);
+        waitq_add(&fs->quotas->waiting, go, arg);
     return fs->quotas->looking;
 }
 
@@ -479,7 +455,6 @@ void quotas_new(struct fs *fs)
     if (!fs->config.quotas)
         return;
     fs->quotas = base_alloc(sizeof *fs->quotas);
-    list_init(&fs->quotas->waiting);
 }
 
 void quotas_free(struct fs *fs)

@@ -20,14 +20,14 @@ int quotas_check(struct fs *fs, struct slice directory);
 int quotas_check_move(struct fs *fs, struct slice from, struct slice to);
 /* Returns true if the cached quotas or usage are missing or too old for a check. `go` is then
  * called when the read has ended, successfully or not. */
-bool quotas_wait(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg);
+bool quotas_wait(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
 /* Like quotas_wait(), for a lookup that may precede a create. Readers make such lookups too, so it
  * waits only if outdated usage would refuse the create, the first usage is being read, or a moved
  * tree is being measured. */
-bool quotas_wait_to_create(struct fs *fs, struct slice directory, void (*go)(void *arg), void *arg);
+bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
 /* Like quotas_wait(), for a reread of the list of quotas. Writes do not wait for that; they use the
  * old list. */
-bool quotas_wait_for_list(struct fs *fs, void (*go)(void *arg), void *arg);
+bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg);
 
 /* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
 void quotas_expire(struct fs *fs);

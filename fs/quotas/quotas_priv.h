@@ -16,7 +16,7 @@ struct quota {
     uint64_t answered_ns, used_ns; /* 0: never */
     uint64_t used[QUOTA_KINDS];
     struct quota_change change, told; /* since the last answer: not told yet, and on its way */
-    struct list waiting;
+    struct waitq waiting;
 };
 
 struct quotas {
@@ -24,8 +24,8 @@ struct quotas {
     size_t count;
     struct map by_prefix;
     bool looking;
-    uint64_t looked_ns;  /* 0: the list is not known yet */
-    struct list waiting; /* for it */
+    uint64_t looked_ns;   /* 0: the list is not known yet */
+    struct waitq waiting; /* for it */
     uint64_t timer;
 };
 
@@ -39,7 +39,6 @@ void quotas_find_above(struct fs *fs, struct slice directory, struct above *ret)
 bool quotas_include(const struct above *above, const struct quota *quota);
 /* The quota of the directory with this FILEID; NULL if it has ended. */
 struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op *file);
-void quotas_wait_in(struct list *waiting, void (*go)(void *arg), void *arg);
 /* Reports our changes to the counter, unless a report is under way. The answer wakes
  * quota->waiting. */
 void quotas_ask_use(struct fs *fs, struct quota *quota);

@@ -30,9 +30,10 @@ struct preparing {
     void *arg;
 };
 
-static void prepare_on_answer(void *arg)
+static void prepare_on_answer(void *arg, int error)
 {
     struct preparing *preparing = arg;
+    (void)error;
     if (--preparing->pending > 0)
         return;
     preparing->go(preparing->arg);
@@ -42,9 +43,10 @@ static void prepare_on_answer(void *arg)
 }
 
 /* A report just before the move makes the counter accept the one after it, which has the tree. */
-static void prepare_on_list(void *arg)
+static void prepare_on_list(void *arg, int error)
 {
     struct preparing *preparing = arg;
+    (void)error;
     struct above left, entered;
     /* One tree at a time, or a series of moves would keep writers waiting. */
     find_only_above(preparing->fs, blob_slice(preparing->from), blob_slice(preparing->to), &left);
@@ -52,7 +54,7 @@ static void prepare_on_list(void *arg)
         if (left.quotas[i]->measuring == 0)
             continue;
         preparing->pending++;
-        quotas_wait_in(&left.quotas[i]->waiting, prepare_on_answer, preparing);
+        waitq_add(&left.quotas[i]->waiting, prepare_on_answer, preparing);
     }
     find_only_above(preparing->fs, blob_slice(preparing->to), blob_slice(preparing->from),
                     &entered);
@@ -60,9 +62,9 @@ static void prepare_on_list(void *arg)
         preparing->pending++;
         quotas_in_use(preparing->fs, entered.quotas[i]);
         quotas_ask_use(preparing->fs, entered.quotas[i]);
-        quotas_wait_in(&entered.quotas[i]->waiting, prepare_on_answer, preparing);
+        waitq_add(&entered.quotas[i]->waiting, prepare_on_answer, preparing);
     }
-    prepare_on_answer(preparing);
+    prepare_on_answer(preparing, 0);
 }
 
 void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
@@ -72,7 +74,7 @@ void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
     *preparing = (struct preparing){fs, blob_copy(from), blob_copy(to), 1, go, arg};
     bool unknown = fs->quotas && fs->quotas->looked_ns == 0;
     if (!unknown || !quotas_wait_for_list(fs, prepare_on_list, preparing))
-        prepare_on_list(preparing);
+        prepare_on_list(preparing, 0);
 }
 
 /* The quotas are named by FILEID, since any of them may end before the sum arrives. */

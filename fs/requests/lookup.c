@@ -156,9 +156,10 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
 
 /* Replies ENOENT once the quota usage is known. A create may follow, and cannot wait for the usage
  * itself. */
-static void lookup_absent(void *arg)
+static void lookup_absent(void *arg, int error)
 {
     struct lookup *lookup = arg;
+    (void)error;
     if (lookup->quota_waits++ >= 2 ||
         !quotas_wait_to_create(lookup->fs, key_parent_of(lookup->key), lookup_absent, lookup))
         lookup_end(lookup, NULL, -ENOENT);
@@ -172,7 +173,7 @@ static void lookup_on_parent_read(void *arg, int error, const struct seen *seen)
     if (error == 0)
         inode_cache_reply(lookup->parent, seen);
     lookup->parent->removed = error == -ENOENT || error == -ESTALE;
-    lookup_absent(lookup);
+    lookup_absent(lookup, 0);
 }
 
 static void lookup_on_published(void *arg, int error)
@@ -282,7 +283,7 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
         if (lookup->parent != fs->root && !inode_fresh(lookup->parent))
             inode_revalidate_attr(lookup->parent, 0, lookup_on_parent_read, lookup);
         else
-            lookup_absent(lookup);
+            lookup_absent(lookup, 0);
         return;
     }
     const struct name *first = name_found_before(lookup, seen);
@@ -338,7 +339,7 @@ static void lookup_on_rename_checked(void *arg, bool matches)
         inode_hold(inode);
         lookup_end(lookup, inode, 0);
     } else {
-        lookup_absent(lookup);
+        lookup_absent(lookup, 0);
     }
 }
 

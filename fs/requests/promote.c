@@ -81,10 +81,12 @@ static void promote_on_read(void *arg, int error, const struct seen *seen)
         content_revalidate(op->content, seen, false, promote_on_renewed, op);
 }
 
-static void promote_on_session_state(void *arg, uint64_t ended_ns)
+static void promote_on_session_state(void *arg, int error)
 {
     struct promote_op *op = arg;
     struct fs *fs = op->inode->fs;
+    (void)error;
+    uint64_t ended_ns = session_ended_ns(fs, op->content->base.file.session);
     bool is_current = op->content->base.at_ns > ended_ns || inode_has_local_state(op->inode);
     if (ended_ns && is_current)
         promote_end(op, 0);
@@ -105,8 +107,8 @@ void promote_before_change(struct inode *inode, void (*done)(void *arg, int erro
     if (!stands_in_its_name(content) || created_by_this_session(fs, &content->base.file))
         done(arg, 0);
     else
-        session_state_query(fs, content->base.file.session, promote_on_session_state,
-                            promote_new(inode, done, arg));
+        session_state_wait(fs, content->base.file.session, promote_on_session_state,
+                           promote_new(inode, done, arg));
 }
 
 /* ---- before a rename ---- */

@@ -48,9 +48,10 @@ static struct slice directory_of(const struct inode *inode)
                : key_parent_of(inode_key(inode));
 }
 
-static void statfs_quotas_known(void *arg)
+static void statfs_quotas_known(void *arg, int error)
 {
     struct asking_at *asking = arg;
+    (void)error;
     struct fs_answer *answer = &asking->answer;
     struct slice directory = directory_of(asking->inode);
     uint64_t size, left;
@@ -71,7 +72,7 @@ static void statfs_answered(void *arg, const struct fs_answer *answer)
     struct asking_at *asking = arg;
     asking->answer = *answer;
     if (answer->error < 0 || !quotas_wait_for_list(asking->fs, statfs_quotas_known, asking))
-        statfs_quotas_known(asking);
+        statfs_quotas_known(asking, 0);
 }
 
 void fs_statfs_at(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg)

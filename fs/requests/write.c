@@ -194,7 +194,7 @@ static bool is_behind_failure(const struct handle *handle)
     return handle->content->outbox->failed && content_keeps(handle->content);
 }
 
-static void quotas_known(void *arg);
+static void quotas_known(void *arg, int error);
 
 /* The first write below a quota waits until it is known how much is used. */
 static bool waits_for_quotas(struct writing *writing, const struct handle *handle)
@@ -204,9 +204,10 @@ static bool waits_for_quotas(struct writing *writing, const struct handle *handl
            quotas_wait(writing->fs, key_parent_of(key), quotas_known, writing);
 }
 
-static void quotas_known(void *arg)
+static void quotas_known(void *arg, int error)
 {
     struct writing *writing = arg;
+    (void)error;
     if (!waits_for_quotas(writing, handle_get(writing->fs, writing->handle)))
         write_when_possible(writing);
 }
@@ -220,9 +221,7 @@ static void write_when_possible(struct writing *writing)
         return;
     }
     if (handle && !has_room(fs, handle) && fs->chunks->sending > 0) {
-        struct waiter *waiter = base_alloc(sizeof *waiter);
-        *waiter = (struct waiter){.done = room_made, .arg = writing};
-        list_push_back(&fs->chunks->memory->room_waiters, &waiter->link);
+        waitq_add(&fs->chunks->memory->room_waiters, room_made, writing);
         press(fs);
         return;
     }

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_STORE_BUDGET_H
 #define TOYSTORE_FS_STORE_BUDGET_H
 
-#include "base/list.h"
+#include "base/waitq.h"
 
 /* Stored segments whose data is also in memory. */
 struct segment_cache {
@@ -12,7 +12,7 @@ struct segment_cache {
 
 struct fs_memory {
     size_t unsent;                /* written bytes that no chunk holds yet */
-    struct list room_waiters;     /* writes that wait for `unsent` to fall */
+    struct waitq room_waiters;    /* writes that wait for `unsent` to fall */
     struct segment_cache passing; /* read or written sequentially; the kernel caches these too */
     struct segment_cache kept;    /* read randomly; uses the machine's spare memory */
 };
@@ -22,7 +22,6 @@ enum { CACHED_MAX = 48 << 20 };
 static inline void fs_memory_init(struct fs_memory *memory)
 {
     *memory = (struct fs_memory){.passing.max = CACHED_MAX};
-    list_init(&memory->room_waiters);
     list_init(&memory->passing.segments);
     list_init(&memory->kept.segments);
 }

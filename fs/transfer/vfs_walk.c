@@ -54,9 +54,10 @@ static void walk_end(struct vfs_call *call, struct vfs_node *node)
 
 /* ---- before an entry is created ---- */
 
-static void prepare_quotas(void *arg)
+static void prepare_quotas(void *arg, int error)
 {
     struct vfs_call *call = arg;
+    (void)error;
     if (call->quota_waits++ >= QUOTA_WAITS_MAX ||
         !quotas_wait(call->vfs->fs, vfs_node_prefix(call->dir), prepare_quotas, call))
         call->next(call);
@@ -70,7 +71,7 @@ static void prepare_on_root(void *arg, int error, const struct seen *seen)
     if (error == 0)
         inode_cache_reply(call->vfs->fs->root, seen);
     call->vfs->root_has_no_record = error == -ENOENT;
-    prepare_quotas(call);
+    prepare_quotas(call, 0);
 }
 
 void vfs_prepare_directory(struct vfs_call *call, vfs_step_fn *next)
@@ -82,7 +83,7 @@ void vfs_prepare_directory(struct vfs_call *call, vfs_step_fn *next)
     if (call->dir->id == FS_ROOT) /* the one directory that no lookup refreshes */
         inode_revalidate_attr(call->vfs->fs->root, ROOT_TIMEOUT_MS, prepare_on_root, call);
     else
-        prepare_quotas(call);
+        prepare_quotas(call, 0);
 }
 
 /* ---- missing directories ---- */
