@@ -51,6 +51,7 @@ rules_names = [
   'rules/old_versions.c',
   'rules/quota.c',
   'rules/rank.c',
+  'rules/rename_intent.c',
   'rules/retention.c',
   'rules/schedule.c',
   'rules/tally.c',

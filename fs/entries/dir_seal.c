@@ -63,7 +63,7 @@ static void seal_on_list_reply(void *arg, const struct toystore_result *result)
     } else if (has_only_intents(result) && seal->intents++ < INTENTS_MAX &&
                name_join(dir_prefix_of(seal->seen, seal->key, &scratch),
                          slice_from(result->entries[0].name), &key) == 0) {
-        rename_intent_resolve(seal->fs, key, seal_on_intent_resolved, seal);
+        rename_intent_wait(seal->fs, key, seal_on_intent_resolved, seal);
         slice_free(key);
     } else {
         seal->listed(seal, -ENOTEMPTY);

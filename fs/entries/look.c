@@ -259,7 +259,7 @@ static void look_settled(void *arg, int error)
 static bool directory_differs(struct looking *looking, const struct toystore_version *shown)
 {
     if (shown->attributes.flags & TOYSTORE_FLAG_MOVING) {
-        rename_intent_resolve(looking->fs, blob_slice(looking->key), look_settled, looking);
+        rename_intent_wait(looking->fs, blob_slice(looking->key), look_settled, looking);
         return true;
     }
     bool unsaid = (shown->attributes.flags & TOYSTORE_FLAG_PREFIX) && shown->value.size == 0;

@@ -3,8 +3,6 @@
 #include "entries/rename_intent.h"
 #include "chunks/firm.h"
 
-#include "wire/messages.h"
-
 #include <stdlib.h>
 
 enum {
@@ -44,18 +42,6 @@ static struct blob *standing_encoded(const struct saved_entry *standing)
                                              .value = blob_slice(standing->value),
                                              .extra = blob_slice(standing->extra)});
     return buf_take(&out);
-}
-
-static bool standing_from(struct slice bytes, struct saved_entry *ret)
-{
-    struct standing standing;
-    if (!standing_decode(bytes, &standing) || standing.kind > TOYSTORE_INTERNAL)
-        return false;
-    *ret = (struct saved_entry){.kind = (enum toystore_kind)standing.kind,
-                                .attributes = standing.attributes,
-                                .value = blob_copy(standing.value),
-                                .extra = blob_copy(standing.extra)};
-    return true;
 }
 
 /* ---- writing ---- */
@@ -100,41 +86,23 @@ void rename_intent_put(struct fs *fs, struct slice key, const struct rename_inte
 
 /* ---- recovery ---- */
 
-/* The record that was read at one of the two names of a rename. */
-struct rename_end {
-    struct toystore_op op; /* none: the key has no entry */
-    bool has_intent;
-    enum moving_state state;
-    struct toystore_op move, claim;
-    struct slice other; /* owned */
-    struct saved_entry here, comes;
-};
-
 struct settling {
     struct fs *fs;
-    struct slice key; /* owned */
-    struct rename_end end, other;
+    struct slice key;             /* owned */
+    struct rename_end end, other; /* at `key` and at its other name, in `arena` */
+    struct arena arena;
     const struct rename_end *completing; /* `end` or `other`: the one being completed */
-    struct toystore_op waits_for;        /* the version that is expected to change */
+    struct op_id waits_for;              /* the version that is expected to change */
     uint64_t since_ns;                   /* when that version was first read */
     unsigned steps;
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-static void end_free(struct rename_end *end)
-{
-    slice_free(end->other);
-    standing_free(&end->here);
-    standing_free(&end->comes);
-    *end = (struct rename_end){0};
-}
-
 static void settle_finish(struct settling *settling, int error)
 {
     struct settling ended = *settling;
-    end_free(&ended.end);
-    end_free(&ended.other);
+    arena_free(&settling->arena);
     slice_free(ended.key);
     free(settling);
     ended.done(ended.arg, error);
@@ -142,27 +110,12 @@ static void settle_finish(struct settling *settling, int error)
 
 /* Decodes a get result into `end`. Returns 0, the error of the get, or -EIO for a malformed intent
  * record. */
-static int end_decode(const struct toystore_result *result, struct rename_end *end)
+static int end_decode(struct settling *settling, const struct toystore_result *result,
+                      struct rename_end *end)
 {
-    struct moving moving;
-    end_free(end);
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
         return error_of(result);
-    if (result->status == TOYSTORE_NOT_FOUND || result->version_count == 0)
-        return 0;
-    const struct toystore_version *version = &result->versions[0];
-    end->op = version->op;
-    if (version->kind != TOYSTORE_DIRECTORY || !(version->attributes.flags & TOYSTORE_FLAG_MOVING))
-        return 0;
-    if (!moving_decode(slice_from(version->value), &moving) ||
-        !standing_from(moving.here, &end->here) || !standing_from(moving.comes, &end->comes))
-        return -EIO;
-    end->has_intent = true;
-    end->state = (enum moving_state)moving.state;
-    end->move = op_to_public(moving.move);
-    end->claim = op_to_public(moving.claim);
-    end->other = slice_of(base_string(moving.other), moving.other.size);
-    return 0;
+    return rename_intent_decode(result, &settling->arena, end) ? 0 : -EIO;
 }
 
 /* Reads `key` strictly. During a network partition, a sloppy read could return the entry that an
@@ -187,11 +140,15 @@ static void settle_on_put(void *arg, const struct toystore_result *result)
 }
 
 static void settle_replace(struct settling *settling, struct slice key,
-                           const struct rename_end *end, const struct saved_entry *standing)
+                           const struct rename_end *end, const struct standing *entry)
 {
+    struct toystore_op op = op_to_public(end->op);
+    struct saved_entry saved = {(enum toystore_kind)entry->kind, entry->attributes,
+                                blob_copy(entry->value), blob_copy(entry->extra)};
     struct match over;
-    match_of(&over, &end->op, NULL);
-    rename_intent_put(settling->fs, key, NULL, standing, &over, NULL, settle_on_put, settling);
+    match_of(&over, &op, NULL);
+    rename_intent_put(settling->fs, key, NULL, &saved, &over, NULL, settle_on_put, settling);
+    standing_free(&saved);
 }
 
 static struct slice settle_key_of(const struct settling *settling, const struct rename_end *end)
@@ -212,9 +169,10 @@ static void settle_on_locations_updated(void *arg, int error)
 static void update_location(struct settling *settling, const struct rename_end *end,
                             void (*done)(void *arg, int error))
 {
+    struct toystore_op op = op_to_public(end->op);
     if (end->comes.kind == TOYSTORE_DIRECTORY)
         dir_location_update(settling->fs, &end->comes.attributes.file, settle_key_of(settling, end),
-                            &end->op, done, settling);
+                            &op, done, settling);
     else
         done(settling, 0);
 }
@@ -247,7 +205,7 @@ static void wait_or_undo(struct settling *settling, struct slice key,
 {
     struct store_face *face = &settling->fs->face;
     uint64_t now_ns = fs_now_ns(settling->fs);
-    if (!op_equal(&settling->waits_for, &begun->op)) {
+    if (!op_id_equal(&settling->waits_for, &begun->op)) {
         settling->waits_for = begun->op;
         settling->since_ns = now_ns;
     }
@@ -259,9 +217,7 @@ static void wait_or_undo(struct settling *settling, struct slice key,
 
 static bool counts(const struct rename_end *done, const struct rename_end *claim)
 {
-    return done->has_intent && done->state == MOVING_DONE && claim->has_intent &&
-           claim->state == MOVING_CLAIM && op_equal(&done->move, &claim->move) &&
-           op_equal(&done->claim, &claim->op);
+    return claim->state == MOVING_CLAIM && rename_intent_resolve(claim, done) == RENAME_COMMITTED;
 }
 
 /* Resolves a claim at the key. Removing a claim is safe only because the source was read after
@@ -269,10 +225,10 @@ static bool counts(const struct rename_end *done, const struct rename_end *claim
 static void resolve_claim(struct settling *settling)
 {
     const struct rename_end *claim = &settling->end, *source = &settling->other;
-    bool begun = source->has_intent && source->state == MOVING_BEGUN;
-    if (begun && op_equal(&source->move, &claim->move))
+    enum rename_outcome outcome = rename_intent_resolve(claim, source);
+    if (outcome == RENAME_PENDING)
         wait_or_undo(settling, claim->other, source);
-    else if (counts(source, claim))
+    else if (outcome == RENAME_COMMITTED)
         complete_end(settling, claim);
     else
         settle_replace(settling, settling->key, claim, &claim->here);
@@ -288,7 +244,7 @@ static void resolve_committed(struct settling *settling)
 static void settle_on_other_read(void *arg, const struct toystore_result *result)
 {
     struct settling *settling = arg;
-    int error = end_decode(result, &settling->other);
+    int error = end_decode(settling, result, &settling->other);
     if (error < 0)
         settle_finish(settling, error);
     else if (settling->end.state == MOVING_CLAIM)
@@ -300,8 +256,8 @@ static void settle_on_other_read(void *arg, const struct toystore_result *result
 static void settle_on_key_read(void *arg, const struct toystore_result *result)
 {
     struct settling *settling = arg;
-    int error = end_decode(result, &settling->end);
-    if (error < 0 || !settling->end.has_intent)
+    int error = end_decode(settling, result, &settling->end);
+    if (error < 0 || settling->end.state == MOVING_NONE)
         settle_finish(settling, error);
     else if (settling->end.state == MOVING_BEGUN)
         wait_or_undo(settling, settling->key, &settling->end);
@@ -312,6 +268,7 @@ static void settle_on_key_read(void *arg, const struct toystore_result *result)
 static void settle_step(void *arg)
 {
     struct settling *settling = arg;
+    arena_free(&settling->arena);
     if (++settling->steps > STEPS_MAX)
         settle_finish(settling, -ETIMEDOUT);
     else
@@ -340,8 +297,8 @@ static void settle_on_local_cleanup(void *arg, int error)
 }
 
 /* First waits for this mount's own cleanup of the key: the puts of two cleanups would conflict. */
-void rename_intent_resolve(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
-                           void *arg)
+void rename_intent_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                        void *arg)
 {
     struct settling *settling = settling_new(fs, key, done, arg);
     if (!firm_wait(fs, key, settle_on_local_cleanup, settling))

@@ -10,6 +10,8 @@
 
 #include "entries/dir_prefix.h"
 
+#include "rules/rename_intent.h"
+
 /* A copy of a directory entry, to be put at its name or another one. Kind TOMBSTONE: no entry. */
 struct saved_entry {
     enum toystore_kind kind;
@@ -21,12 +23,6 @@ struct saved_entry {
  * is valid under any name. */
 void saved_entry_init(struct saved_entry *ret, const struct seen *seen, struct slice key);
 void standing_free(struct saved_entry *standing);
-
-enum moving_state {
-    MOVING_BEGUN = 1, /* at the old name: not yet committed */
-    MOVING_DONE = 2,  /* at the old name: committed for the recorded claim */
-    MOVING_CLAIM = 3  /* at the new name */
-};
 
 /* The intent record at one of the two names. */
 struct rename_intent {
@@ -45,9 +41,9 @@ void rename_intent_put(struct fs *fs, struct slice key, const struct rename_inte
                        const struct toystore_op *session, toystore_done_fn *done, void *arg);
 
 /* Waits until no rename is in progress at `key`. Completes or undoes an abandoned one. */
-void rename_intent_resolve(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
-                           void *arg);
-/* Like rename_intent_resolve(), for the renaming operation, which must not wait for its own
+void rename_intent_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
+                        void *arg);
+/* Like rename_intent_wait(), for the renaming operation, which must not wait for its own
  * cleanup. */
 void rename_intent_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
                             void *arg);

@@ -192,7 +192,7 @@ static bool waits_for_rename(struct listing *listing, const struct dir *dir)
             name_join(inode_prefix(dir->inode), slice_str(dir->entries[i].name), &key) < 0)
             continue;
         listing->renames++;
-        rename_intent_resolve(listing->fs, key, readdir_settled, listing);
+        rename_intent_wait(listing->fs, key, readdir_settled, listing);
         slice_free(key);
         return true;
     }

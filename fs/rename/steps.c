@@ -100,7 +100,7 @@ static void step_on_commit(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK)
         finish_begin(moving, &result->op);
     else if (result->status == TOYSTORE_CONFLICT) /* another mount has undone the rename */
-        rename_intent_resolve(moving->fs, moving->from, step_on_undone_elsewhere, moving);
+        rename_intent_wait(moving->fs, moving->from, step_on_undone_elsewhere, moving);
     else
         find_outcome(moving, error_of(result));
 }
@@ -118,7 +118,7 @@ static void step_on_link_confirmed(void *arg, int error, const struct links_reco
     struct rename_steps *moving = arg;
     (void)record;
     if (error < 0 && error != -EIO) /* a record with siblings never drops a name */
-        rename_intent_resolve(moving->fs, moving->from, step_on_undone_elsewhere, moving);
+        rename_intent_wait(moving->fs, moving->from, step_on_undone_elsewhere, moving);
     else
         confirm_links_and_commit(moving);
 }

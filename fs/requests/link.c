@@ -113,7 +113,7 @@ static void link_on_put(void *arg, const struct toystore_result *result)
     struct fs *fs = op->fs;
     if (result->status == TOYSTORE_CONFLICT && dir_renames_supported(fs) && !op->settled) {
         op->settled = true;
-        rename_intent_resolve(fs, op->key, link_retry, op);
+        rename_intent_wait(fs, op->key, link_retry, op);
         return;
     }
     if (result->status != TOYSTORE_OK) { /* the record lists a name that does not refer to it */

@@ -103,7 +103,7 @@ static void make_done(void *arg, const struct toystore_result *result)
         dentry_read(making->fs, making->key, made_seen, making);
     } else if (result->status == TOYSTORE_CONFLICT && dir_renames_supported(making->fs) &&
                !making->settled) {
-        rename_intent_resolve(making->fs, making->key, make_again, making);
+        rename_intent_wait(making->fs, making->key, make_again, making);
     } else if (result->status == TOYSTORE_OK) {
         making->seen.attributes.flags |= making->apart ? TOYSTORE_FLAG_APART : 0u;
         take_inode(making, &making->seen);

@@ -150,6 +150,28 @@ static void it_goes_on_below_another_one(void **state)
     both_see("/old", 0);
 }
 
+/* A path walk reads the claim, and reads the old name only after the cleanup has deleted it. */
+static void a_slow_path_walk_finds_the_new_name(void **state)
+{
+    (void)state;
+    unsigned client = cluster_join_client();
+    cluster_run_ms(5000);
+    for (unsigned pause_at_ms = 1; pause_at_ms < 30; pause_at_ms += 3) {
+        must(mounted_rename(here, "/new", "/old"));
+        cluster_run_ms(3000);
+        must(mounted_rename(here, "/old", "/new"));
+        cluster_ask(client, &(struct toystore_request){.type = TOYSTORE_GET,
+                                                       .key = bytes_text("new/inside"),
+                                                       .simple = true,
+                                                       .deadline_ms = 20000});
+        cluster_run_ms(pause_at_ms);
+        cluster_pause(client);
+        cluster_run_ms(2900); /* longer than its lease */
+        cluster_continue(client);
+        assert_true(shows(cluster_answer(), "hello\n"));
+    }
+}
+
 int main(void)
 {
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -165,6 +187,7 @@ int main(void)
         STORY(a_file_is_made_durable_in_it),
         STORY(it_is_neither_removed_nor_replaced),
         STORY(it_goes_on_below_another_one),
+        STORY(a_slow_path_walk_finds_the_new_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

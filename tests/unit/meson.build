@@ -86,5 +86,6 @@ test('output', executable('test_output', 'test_output.c', '../../fs/cli/backup/t
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
 subdir('cli')
 subdir('entry_points')
+subdir('files')
 subdir('mount')
 subdir('platform')

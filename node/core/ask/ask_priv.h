@@ -7,7 +7,6 @@
 
 enum ask_kind { ASK_GETS, ASK_PUTS, ASK_LISTS, ASK_SYNCS, ASK_KINDS };
 enum { ASK_BOUNDS = 13 };
-enum { MOVING_DONE = 2, MOVING_CLAIM = 3 }; /* marks of renames: fs/entries/rename_intent.h */
 
 struct ask_times {
     uint64_t count, failed, sum_us;

@@ -4,7 +4,7 @@
  * in a snapshot is never cleaned up, so it is resolved to the entry that it represents (PROTOCOL
  * 11). */
 #include "core/ask/ask_priv.h"
-#include "wire/messages.h"
+#include "rules/rename_intent.h"
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ struct ask_snapshot {
     uint64_t deadline_us;
 
     struct toystore_version version; /* is being fetched, or is an intent record */
-    struct moving mark;              /* the decoded intent record, in the arena */
+    struct rename_end intent;        /* the decoded intent record, in the arena */
     bool returns_intent;             /* reads the other end of a rename: do not resolve */
 
     struct toystore_entry *entries; /* of the current page; kind TOMBSTONE: not in the snapshot */
@@ -70,13 +70,6 @@ static struct ask_snapshot *request_new(struct core *core, const struct toystore
 
 static void key_on_get(struct core *core, uint64_t handle, const struct toystore_result *result);
 
-static bool is_intent(const struct toystore_result *result)
-{
-    return result->status == TOYSTORE_OK && result->version_count > 0 &&
-           result->versions[0].kind == TOYSTORE_DIRECTORY &&
-           (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING);
-}
-
 static void fail_unreadable_intent(struct core *core, struct ask_snapshot *past,
                                    enum toystore_status status)
 {
@@ -85,20 +78,15 @@ static void fail_unreadable_intent(struct core *core, struct ask_snapshot *past,
                        .status = status, .message = "a rename that was under way cannot be read"});
 }
 
-static void finish_with_intent(struct core *core, struct ask_snapshot *past, bool decided)
+static void finish_with_entry(struct core *core, struct ask_snapshot *past,
+                              const struct standing *entry)
 {
-    struct standing standing;
     struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
-    if (!standing_decode(decided ? past->mark.comes : past->mark.here, &standing) ||
-        standing.kind > TOYSTORE_INTERNAL || (standing.attributes.flags & TOYSTORE_FLAG_MOVING)) {
-        fail_unreadable_intent(core, past, TOYSTORE_IO);
-        return;
-    }
-    if (standing.kind != TOYSTORE_TOMBSTONE) {
-        past->version.kind = (enum toystore_kind)standing.kind;
-        past->version.attributes = standing.attributes;
-        past->version.value = slice_to_public(standing.value);
-        past->version.extra = slice_to_public(standing.extra);
+    if (entry->kind != TOYSTORE_TOMBSTONE) {
+        past->version.kind = (enum toystore_kind)entry->kind;
+        past->version.attributes = entry->attributes;
+        past->version.value = slice_to_public(entry->value);
+        past->version.extra = slice_to_public(entry->extra);
         result.status = TOYSTORE_OK;
         result.versions = &past->version;
         result.version_count = 1;
@@ -110,31 +98,23 @@ static void intent_on_other_end(struct core *core, uint64_t handle,
                                 const struct toystore_result *result)
 {
     struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
-    struct op_id claim = op_from_public(past->version.op);
-    struct moving other;
+    struct rename_end source;
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
         fail_unreadable_intent(core, past, result->status);
+    else if (!rename_intent_decode(result, NULL, &source))
+        fail_unreadable_intent(core, past, TOYSTORE_IO);
     else
-        finish_with_intent(core, past,
-                           is_intent(result) &&
-                               moving_decode(slice_public(result->versions[0].value), &other) &&
-                               other.state == MOVING_DONE && op_id_equal(&other.claim, &claim));
+        finish_with_entry(core, past, rename_intent_entry(&past->intent, &source));
 }
 
-static void resolve_intent(struct core *core, struct ask_snapshot *past,
-                           struct toystore_version mark)
+static void resolve_intent(struct core *core, struct ask_snapshot *past)
 {
-    past->version = mark;
-    if (!moving_decode(arena_copy(&past->arena, slice_public(mark.value)), &past->mark)) {
-        fail_unreadable_intent(core, past, TOYSTORE_IO);
-        return;
-    }
-    if (past->mark.state != MOVING_CLAIM) {
-        finish_with_intent(core, past, past->mark.state == MOVING_DONE);
+    if (past->intent.state != MOVING_CLAIM) {
+        finish_with_entry(core, past, rename_intent_entry(&past->intent, NULL));
         return;
     }
     struct toystore_request get = {.type = TOYSTORE_GET_AT,
-                                   .key = slice_to_public(past->mark.other),
+                                   .key = slice_to_public(past->intent.other),
                                    .op = past->request.op,
                                    .strict = 1,
                                    .deadline_ms = left_ms(core, past)};
@@ -150,10 +130,14 @@ static void resolve_intent(struct core *core, struct ask_snapshot *past,
 static void key_finish(struct core *core, struct ask_snapshot *past,
                        const struct toystore_result *result)
 {
-    if (is_intent(result) && !past->returns_intent)
-        resolve_intent(core, past, result->versions[0]);
-    else
+    if (!past->returns_intent && !rename_intent_decode(result, &past->arena, &past->intent)) {
+        fail_unreadable_intent(core, past, TOYSTORE_IO);
+    } else if (past->intent.state != MOVING_NONE) {
+        past->version = result->versions[0];
+        resolve_intent(core, past);
+    } else {
         request_finish(core, past, result);
+    }
 }
 
 static void key_on_copy_fetched(struct core *core, uint64_t handle,
@@ -222,7 +206,8 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
     const struct entry_lookup_op *lookup = pool_get(&core->asks->past_looks, handle);
     struct ask_snapshot *past = pool_get(&core->asks->pasts, lookup->past);
     struct toystore_entry *entry = &past->entries[lookup->index];
-    if (is_intent(result)) {
+    if (result->status == TOYSTORE_OK && result->version_count > 0 &&
+        version_is_rename_intent(&result->versions[0])) {
         ask_snapshot(core, &lookup->get, entry_on_get, handle);
         return;
     }

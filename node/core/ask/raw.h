@@ -4,6 +4,7 @@
 #define TOYSTORE_CORE_RAW_H
 
 #include "core/ask/ask_priv.h"
+#include "rules/rename_intent.h"
 #include "wire/file_pieces.h"
 
 /* A directory on the way to the key, as the walk saw it. */
@@ -33,8 +34,8 @@ struct raw {
     struct slice above;              /* the key of the directory that is looked at, or was last */
     struct raw_directory *directory; /* the deepest one found so far */
     bool made_above;                 /* the put has just created the directory at `above` */
-    struct toystore_op mark;         /* of a rename that is under way there */
-    struct slice mark_value;
+    struct rename_end intent;        /* the intent record at `above` */
+    struct op_id void_claim;         /* the last claim that its source did not back */
     struct timer pause;
 
     /* a put, a delete */

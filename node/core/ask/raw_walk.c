@@ -7,6 +7,8 @@
 
 enum { MOVING_PAUSE_MS = 20, DIRECTORY_MODE = S_IFDIR | 0755 };
 
+static const char UNREADABLE_RENAME[] = "a rename that is under way cannot be read";
+
 /* ---- path components ---- */
 
 static struct slice join_key(struct arena *arena, struct slice prefix, struct slice name)
@@ -144,13 +146,13 @@ static void walk_on_get(struct core *core, uint64_t handle, const struct toystor
         raw_fail_above(core, raw, current_path(raw), result->status, "could not be read");
     } else if (!version) {
         walk_entry(core, raw, TOYSTORE_TOMBSTONE, NULL, slice_of(NULL, 0), slice_of(NULL, 0));
-    } else if ((version->attributes.flags & TOYSTORE_FLAG_MOVING) == 0) {
+    } else if (!version_is_rename_intent(version)) {
         walk_entry(core, raw, version->kind, &version->attributes, slice_public(version->value),
                    slice_public(version->extra));
-    } else {
-        raw->mark = version->op;
-        raw->mark_value = arena_copy(&raw->arena, slice_public(version->value));
+    } else if (rename_intent_decode(result, &raw->arena, &raw->intent)) {
         raw_move(core, raw, RAW_OTHER);
+    } else {
+        raw_fail(core, raw, TOYSTORE_IO, UNREADABLE_RENAME);
     }
 }
 
@@ -175,52 +177,40 @@ bool raw_walk_begin(struct core *core, struct raw *raw)
     return true;
 }
 
-/* ---- a component is being renamed; fs/entries/rename_intent.h describes the intent records ----
- */
+/* ---- a component is being renamed ---- */
 
-static void walk_encoded_entry(struct core *core, struct raw *raw, struct slice bytes)
+static void walk_saved_entry(struct core *core, struct raw *raw, const struct standing *entry)
 {
-    struct standing standing;
-    if (standing_decode(bytes, &standing))
-        walk_entry(core, raw, standing.kind, &standing.attributes, standing.value, standing.extra);
-    else
-        raw_fail(core, raw, TOYSTORE_IO, "a rename that is under way cannot be read");
+    walk_entry(core, raw, entry->kind, &entry->attributes, entry->value, entry->extra);
 }
 
-/* Resolves a claim: to the incoming entry if the other end has committed the rename, otherwise to
- * the previous entry. */
 static void walk_on_other_end(struct core *core, uint64_t handle,
                               const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    struct moving moving, other;
-    struct op_id mark = op_from_public(raw->mark);
+    struct rename_end source;
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
-        raw_fail(core, raw, result->status, "a rename that is under way cannot be read");
-        return;
+        raw_fail(core, raw, result->status, UNREADABLE_RENAME);
+    } else if (!rename_intent_decode(result, NULL, &source)) {
+        raw_fail(core, raw, TOYSTORE_IO, UNREADABLE_RENAME);
+    } else if (rename_intent_resolve(&raw->intent, &source) == RENAME_VOID) {
+        /* The rename may have been completed between the two reads, so read the name again. */
+        raw->void_claim = raw->intent.op;
+        raw_move(core, raw, RAW_WALK);
+    } else {
+        walk_saved_entry(core, raw, rename_intent_entry(&raw->intent, &source));
     }
-    bool committed = result->status == TOYSTORE_OK &&
-                     (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING) &&
-                     moving_decode(slice_public(result->versions[0].value), &other) &&
-                     other.state == MOVING_DONE && op_id_equal(&other.claim, &mark);
-    if (moving_decode(raw->mark_value, &moving))
-        walk_encoded_entry(core, raw, committed ? moving.comes : moving.here);
 }
 
 void raw_other(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
-    struct moving moving;
-    if (!moving_decode(raw->mark_value, &moving)) {
-        raw_fail(core, raw, TOYSTORE_IO, "a rename that is under way cannot be read");
-        return;
-    }
-    if (moving.state != MOVING_CLAIM) {
-        walk_encoded_entry(core, raw, moving.state == MOVING_DONE ? moving.comes : moving.here);
+    if (raw->intent.state != MOVING_CLAIM || op_id_equal(&raw->intent.op, &raw->void_claim)) {
+        walk_saved_entry(core, raw, rename_intent_entry(&raw->intent, &(struct rename_end){0}));
         return;
     }
     struct toystore_request get = {.type = TOYSTORE_GET,
-                                   .key = slice_to_public(moving.other),
+                                   .key = slice_to_public(raw->intent.other),
                                    .deadline_ms = raw_left_ms(core, raw)};
     ask(core, &get, &raw->session, walk_on_other_end, raw->op.handle);
 }
@@ -245,7 +235,7 @@ void raw_pause(struct core *core, struct operation *operation)
 
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version)
 {
-    if (version->kind != TOYSTORE_DIRECTORY || !(version->attributes.flags & TOYSTORE_FLAG_MOVING))
+    if (!version_is_rename_intent(version))
         return false;
     raw_move(core, raw, RAW_PAUSE);
     return true;

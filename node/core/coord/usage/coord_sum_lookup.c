@@ -1,18 +1,16 @@
 /* coord_sum_lookup: counts the entries for which the listing index is not enough, with a get for
- * each: directories that store their own prefix, and names that are being renamed. A rename is
- * resolved as in raw_walk.c: to the incoming entry if the old name has committed it, otherwise to
- * the previous entry. A mount that died may have left its intent records behind. */
+ * each: directories that store their own prefix, and names that are being renamed. A mount that
+ * died may have left its intent records behind; a malformed one is not counted. */
 #include "core/coord/usage/coord_sum.h"
 #include "rules/listing.h"
-
-enum { MOVING_DONE = 2, MOVING_CLAIM = 3 }; /* fs/entries/rename_intent.h */
+#include "rules/rename_intent.h"
 
 struct sum_lookup {
     pool_handle sum;
     uint32_t attempt, line;
     struct blob *key;
-    struct op_id claim; /* op id of the intent record that claims the name */
-    struct blob *mark;  /* that record's value */
+    struct rename_end intent; /* the intent record at the key, in `arena` */
+    struct arena arena;
 };
 
 const size_t sum_lookup_size = sizeof(struct sum_lookup);
@@ -20,7 +18,7 @@ const size_t sum_lookup_size = sizeof(struct sum_lookup);
 static void lookup_free(struct sum_lookup *lookup)
 {
     blob_unref(&lookup->key);
-    blob_unref(&lookup->mark);
+    arena_free(&lookup->arena);
 }
 
 void sum_lookups_free(struct coord *coord)
@@ -61,12 +59,11 @@ static void count_entry(struct coord_sum *sum, const struct sum_lookup *lookup, 
     }
 }
 
-static void count_encoded_entry(struct coord_sum *sum, const struct sum_lookup *lookup,
-                                struct slice bytes)
+static void count_intent(struct coord_sum *sum, const struct sum_lookup *lookup,
+                         const struct rename_end *source)
 {
-    struct standing standing;
-    if (standing_decode(bytes, &standing))
-        count_entry(sum, lookup, standing.kind, &standing.attributes, standing.value);
+    const struct standing *entry = rename_intent_entry(&lookup->intent, source);
+    count_entry(sum, lookup, entry->kind, &entry->attributes, entry->value);
 }
 
 /* ---- gets ---- */
@@ -99,13 +96,9 @@ static void lookup_on_other_end(struct core *core, uint64_t handle,
 {
     const struct sum_lookup *lookup = pool_get(&core->coord->sum_looks, handle);
     struct coord_sum *sum = sum_of_lookup(core, lookup);
-    struct moving moving, other;
-    bool committed = result->status == TOYSTORE_OK &&
-                     (result->versions[0].attributes.flags & TOYSTORE_FLAG_MOVING) &&
-                     moving_decode(slice_public(result->versions[0].value), &other) &&
-                     other.state == MOVING_DONE && op_id_equal(&other.claim, &lookup->claim);
-    if (sum && moving_decode(blob_slice(lookup->mark), &moving))
-        count_encoded_entry(sum, lookup, committed ? moving.comes : moving.here);
+    struct rename_end source;
+    if (sum && rename_intent_decode(result, NULL, &source))
+        count_intent(sum, lookup, &source);
     lookup_finish(core, handle, result->status);
 }
 
@@ -121,20 +114,17 @@ static void lookup_on_get(struct core *core, uint64_t handle, const struct toyst
     struct coord_sum *sum = sum_of_lookup(core, lookup);
     const struct toystore_version *version =
         result->status == TOYSTORE_OK && result->version_count > 0 ? result->versions : NULL;
-    struct moving moving;
-    if (sum && version && (version->attributes.flags & TOYSTORE_FLAG_MOVING) == 0) {
+    if (sum && version && !version_is_rename_intent(version)) {
         struct toystore_attributes attributes = version->attributes;
         if (attributes.file.sequence == 0)
             attributes.file = version->op;
         count_entry(sum, lookup, version->kind, &attributes, slice_public(version->value));
-    } else if (sum && version && moving_decode(slice_public(version->value), &moving)) {
-        if (moving.state == MOVING_CLAIM) {
-            lookup->claim = op_from_public(version->op);
-            lookup->mark = blob_copy(slice_public(version->value));
-            start_get(core, moving.other, lookup_on_other_end, handle);
+    } else if (sum && version && rename_intent_decode(result, &lookup->arena, &lookup->intent)) {
+        if (lookup->intent.state == MOVING_CLAIM) {
+            start_get(core, lookup->intent.other, lookup_on_other_end, handle);
             return;
         }
-        count_encoded_entry(sum, lookup, moving.state == MOVING_DONE ? moving.comes : moving.here);
+        count_intent(sum, lookup, NULL);
     }
     lookup_finish(core, handle, result->status);
 }

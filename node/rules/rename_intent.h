@@ -1,0 +1,48 @@
+/* The intent records of a rename, and the entry that each stands for (PROTOCOL 11). Mounts, path
+ * walks, usage counts and snapshot reads must agree on that, so all of them decide it here. */
+#ifndef TOYSTORE_RULES_RENAME_INTENT_H
+#define TOYSTORE_RULES_RENAME_INTENT_H
+
+#include "wire/messages.h"
+
+/* The numbers are stored. */
+enum moving_state {
+    MOVING_NONE = 0,  /* the name has no intent record */
+    MOVING_BEGUN = 1, /* at the old name: not yet committed */
+    MOVING_DONE = 2,  /* at the old name: committed for the recorded claim */
+    MOVING_CLAIM = 3  /* at the new name */
+};
+
+/* The record at one of the two names of a rename. Its slices point into the decoded value. */
+struct rename_end {
+    enum moving_state state;
+    struct op_id op;             /* the record's version */
+    struct op_id move;           /* identifies the attempt */
+    struct op_id claim;          /* MOVING_DONE: the version of the valid claim */
+    struct slice other;          /* the key of the other name */
+    struct standing here, comes; /* the name's entry before and after the rename */
+};
+
+enum rename_outcome {
+    RENAME_PENDING,   /* not committed yet: the name has the entry `here` */
+    RENAME_COMMITTED, /* the name has the entry `comes` */
+    /* A claim that its source does not back. If the claim still exists after the source was read,
+     * it can never be committed, and the name has the entry `here`. */
+    RENAME_VOID
+};
+
+bool version_is_rename_intent(const struct toystore_version *version);
+/* Decodes the newest version in the result of a get. A key without an intent record gives
+ * MOVING_NONE. With an `arena`, the value is copied there first. Returns false if the record is
+ * malformed. */
+bool rename_intent_decode(const struct toystore_result *result, struct arena *arena,
+                          struct rename_end *ret);
+/* Decides the intent record `end`. For a claim, `source` is the record at `end->other`, read later
+ * than the claim; otherwise it is ignored. */
+enum rename_outcome rename_intent_resolve(const struct rename_end *end,
+                                          const struct rename_end *source);
+/* Returns the entry that `end` stands for. The arguments are those of rename_intent_resolve(). */
+const struct standing *rename_intent_entry(const struct rename_end *end,
+                                           const struct rename_end *source);
+
+#endif
