@@ -5,19 +5,12 @@
  * (locks/decide.c), writes the record if that has to change, and then replies. If another mount
  * wrote the record first, the pass restarts. If no other mount is expected in the record, the pass
  * skips the read and relies on the condition of its put. */
+#include "inodes/compat.h"
 #include "locks/locks_priv.h"
 
 #include <stdlib.h>
 
 /* ---- per-file lock state ---- */
-
-/* Returns true for SQLite's shared-memory file. It is mapped, so two mounts cannot share it. */
-static bool is_shared_memory(struct slice key)
-{
-    static const char end[] = "-shm";
-    size_t size = sizeof end - 1;
-    return key.size > size && memcmp(key.data + key.size - size, end, size) == 0;
-}
 
 static struct file_locks *locked_of(struct inode *inode)
 {
@@ -28,9 +21,12 @@ static struct file_locks *locked_of(struct inode *inode)
     struct file_locks *locked = base_alloc(sizeof *locked);
     *locked = (struct file_locks){.fs = fs, .inode = inode};
     locked->file = content && content->loaded ? content->file : inode->seen.file;
-    if (content && content->astray && content->writers > 0) /* another inode may have its id */
+    if (content && content_is_lost(content) &&
+        content->writers > 0) /* another inode may have its id */
         locked->file = fs->face.op_new(fs->face.arg);
-    locked->alone = is_shared_memory(inode_key(inode));
+    if (inode->lock_hints == NULL)
+        inode->lock_hints = base_alloc(sizeof *inode->lock_hints);
+    locked->alone = compat_is_sqlite_shm(inode_key(inode));
     locked->brief = inode == fs->locks->turn;
     locked->beside = locked_beside(fs, inode_key(inode));
     ++*locked->beside;
@@ -48,6 +44,7 @@ static void locked_free(struct file_locks *locked)
         locked->fs->face.cancel(locked->fs->face.arg, locked->timer);
     --*locked->beside;
     list_remove(&locked->link);
+    waitq_wake(&locked->fs->store.idle, 0);
     lock_table_free(&locked->here);
     lock_table_free(&locked->next);
     lock_record_free(&locked->others);
@@ -178,7 +175,7 @@ static void reply_to_decided(struct file_locks *locked)
  * finds no record, and need not recall the delegation. */
 static bool returns_delegation_early(const struct file_locks *locked)
 {
-    return locked->brief || locked->inode->brief_takes > 0;
+    return locked->brief || locked->inode->lock_hints->brief_takes > 0;
 }
 
 static bool is_idle(const struct file_locks *locked)
@@ -224,7 +221,8 @@ static void apply_next_table(struct file_locks *locked)
     locked->next = before;
     locked->turns = 0;
     if (content)
-        content->locked_by = locked->here.count > 0 ? locked->session : (struct toystore_op){0};
+        content_set_lock_session(content, locked->here.count > 0 ? locked->session
+                                                                 : (struct toystore_op){0});
 }
 
 /* Ends a pass that could not read or write the record. Releases take effect locally, and are
@@ -256,8 +254,8 @@ static void pass_on_record_written(struct file_locks *locked, int error)
         locked->renewed_count = 0;
     bool takes = !locked->whole && locked->next_whole;
     locked->taken += takes;
-    if (takes && locked->inode->brief_takes > 0)
-        locked->inode->brief_takes--;
+    if (takes && locked->inode->lock_hints->brief_takes > 0)
+        locked->inode->lock_hints->brief_takes--;
     locked->whole = locked->next_whole;
     locked->kept = locked->next_kept;
     locked->stands = locked->whole || locked->next_wants || locked->here.count > 0;
@@ -355,8 +353,7 @@ static void pass_on_record_read(struct file_locks *locked, int error)
 /* Returns true if this mount holds a valid delegation, and may decide without the lock record. */
 static bool can_decide_locally(const struct file_locks *locked)
 {
-    struct store_face *face = &locked->fs->face;
-    struct toystore_op now = face->op_new(face->arg);
+    struct toystore_op now = fs_session(locked->fs);
     return locked->whole && !locked->asked_for && !locked->stale && !is_idle(locked) &&
            !lock_time_elapsed(locked, locked->heard_ns, LOCK_DELEGATION_MS) &&
            session_equal(&now, &locked->session);
@@ -367,7 +364,7 @@ static bool can_decide_locally(const struct file_locks *locked)
  * delegation and is therefore notified of changes. */
 static bool may_skip_read(const struct file_locks *locked)
 {
-    return locked->others.count == 0 && (locked->whole || locked->inode->lock_foreseen) &&
+    return locked->others.count == 0 && (locked->whole || locked->inode->lock_hints->foreseen) &&
            !locked->asked_for && !locked->stale && !locked->doubtful;
 }
 
@@ -427,13 +424,6 @@ void locks_check(struct inode *inode)
         return;
     locked->stale = true;
     lock_pass_run(locked);
-}
-
-void locks_detect_lmdb(struct inode *inode, uint64_t offset, struct slice bytes)
-{
-    static const uint32_t lmdb = 0xBEEFC0DE; /* in host byte order */
-    if (offset == 0 && bytes.size >= sizeof lmdb)
-        inode->has_mutexes = memcmp(bytes.data, &lmdb, sizeof lmdb) == 0;
 }
 
 static bool holds(const struct inode *inode, uint64_t owner, uint64_t handle, bool exclusive)

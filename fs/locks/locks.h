@@ -29,8 +29,6 @@ struct locks {
 /* Checks, after the node's session has changed, whether the file's locks are still held. The result
  * appears in content->locked_by or content->lock_lost. */
 void locks_check(struct inode *inode);
-/* Inspects bytes that were read or written, to recognize an LMDB lock file by its first bytes. */
-void locks_detect_lmdb(struct inode *inode, uint64_t offset, struct slice bytes);
 /* Returns true if `owner` holds a lock on the file, or a lock was taken through `handle`. */
 bool locks_held(const struct inode *inode, uint64_t owner, uint64_t handle);
 /* Called before the owner's lock is released or downgraded. Returns true if the process's mapped

@@ -43,6 +43,12 @@ struct lock_request {
     void *arg;
 };
 
+/* What an inode remembers of its locks after its `struct file_locks` is freed. */
+struct lock_hints {
+    bool foreseen;       /* the last read of the lock record found the expected version */
+    uint8_t brief_takes; /* contended: so many more delegations are returned at once */
+};
+
 struct file_locks {
     struct list link; /* in fs->locks->files */
     struct fs *fs;

@@ -27,10 +27,8 @@ static struct record_io *record_io_new(struct file_locks *locked,
                                        void (*done)(struct file_locks *, int))
 {
     struct record_io *record_io = base_alloc(sizeof *record_io);
-    struct store_face *face = &locked->fs->face;
     *record_io =
-        (struct record_io){.locked = locked, .session = face->op_new(face->arg), .done = done};
-    record_io->session.sequence = 0;
+        (struct record_io){.locked = locked, .session = fs_session(locked->fs), .done = done};
     return record_io;
 }
 
@@ -67,11 +65,8 @@ static void handle_lost_locks(struct file_locks *locked)
         if (handle)
             handle->lock_lost = true;
     }
-    if (content && content->loaded) { /* writes under the lost locks must not be published */
-        content->lock_lost = true;
-        if (!content->publishing)
-            content_lose(content, -EIO);
-    }
+    if (content)
+        content_lose_locks(content);
     locked->here.count = 0;
 }
 
@@ -99,7 +94,7 @@ static void load_entries(struct file_locks *locked, const struct lock_record *re
             lock_record_add(&locked->others, entry);
     }
     if (locked->others.count > 0)
-        locked->inode->brief_takes = LOCK_BRIEF_TAKES;
+        locked->inode->lock_hints->brief_takes = LOCK_BRIEF_TAKES;
     if (locked->stands && own.count == 0)
         handle_lost_locks(locked);
     blob_unref(&locked->own);
@@ -122,7 +117,7 @@ static int load_result(struct file_locks *locked, const struct toystore_result *
         return -ENOLCK;
     }
     struct toystore_op op = exists ? result->versions[0].op : (struct toystore_op){0};
-    locked->inode->lock_foreseen = op_equal(&op, &locked->record_op);
+    locked->inode->lock_hints->foreseen = op_equal(&op, &locked->record_op);
     locked->record_op = op;
     load_entries(locked, &record);
     lock_record_free(&record);

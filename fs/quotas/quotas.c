@@ -208,7 +208,7 @@ void quotas_ask_use(struct fs *fs, struct quota *quota)
         return;
     char name[sizeof KEY_QUOTA_USE + OP_TEXT_SIZE];
     struct op_id file = op_from_public(quota->file);
-    struct toystore_op now = fs->face.op_new(fs->face.arg);
+    struct toystore_op now = fs_session(fs);
     memcpy(name, KEY_QUOTA_USE, sizeof KEY_QUOTA_USE);
     op_text(name + sizeof KEY_QUOTA_USE - 1, &file);
     struct buf value = {0};
@@ -407,7 +407,7 @@ void quotas_count_resize(const struct content *content, uint64_t before)
     struct fs *fs = content->fs;
     struct above above = {.count = 0};
     uint64_t was = stored_blocks(before), is = stored_blocks(content->view.extents.bytes);
-    if (was != is && content->key.size > 0 && !content->unlinked)
+    if (was != is && !content_nameless(content))
         quotas_find_above(fs, key_parent_of(content->key), &above);
     for (size_t i = 0; i < above.count; i++)
         account(fs, above.quotas[i], 0, is - min_u64(is, was), was - min_u64(is, was));
