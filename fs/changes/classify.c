@@ -2,7 +2,7 @@
  *
  * Several replicas notify each change, possibly before it is chosen, and a later change may have
  * followed. So the entry is read with an ordinary get. Changes between two reads merge into one. */
-#include "changes/news_priv.h"
+#include "changes/change_feed_priv.h"
 #include "chunks/links.h"
 #include "entries/rename_intent.h"
 
@@ -18,36 +18,36 @@ enum {
 
 /* ---- the last reported state of each name ---- */
 
-struct reported_name *reported_get(const struct news *news, struct slice key)
+struct reported_name *reported_get(const struct change_feed *feed, struct slice key)
 {
-    return map_get(&news->told_by_key, key);
+    return map_get(&feed->reported_by_key, key);
 }
 
-static void reported_free(struct news *news, struct reported_name *reported)
+static void reported_free(struct change_feed *feed, struct reported_name *reported)
 {
-    map_remove(&news->told_by_key, reported->key);
+    map_remove(&feed->reported_by_key, reported->key);
     list_remove(&reported->link);
     slice_free(reported->key);
     free(reported);
 }
 
-void reported_remember(struct news *news, const struct event *event)
+void reported_remember(struct change_feed *feed, const struct event *event)
 {
-    struct reported_name *reported = reported_get(news, event->key);
+    struct reported_name *reported = reported_get(feed, event->key);
     if (reported == NULL) {
         reported = base_alloc(sizeof *reported);
         reported->key = slice_of(base_string(event->key), event->key.size);
-        map_put(&news->told_by_key, reported->key, reported);
+        map_put(&feed->reported_by_key, reported->key, reported);
     }
     list_remove(&reported->link);
-    list_push_back(&news->told, &reported->link);
+    list_push_back(&feed->reported, &reported->link);
     reported->is = event->is;
-    reported->at_ns = fs_now_ns(news->fs);
-    for (struct list *link; (link = news->told.next) != &news->told;) {
+    reported->at_ns = fs_now_ns(feed->fs);
+    for (struct list *link; (link = feed->reported.next) != &feed->reported;) {
         struct reported_name *oldest = container_of(link, struct reported_name, link);
         if (reported->at_ns - oldest->at_ns < REPORTED_KEEP_MS * 1000000ull)
             break;
-        reported_free(news, oldest);
+        reported_free(feed, oldest);
     }
 }
 
@@ -55,34 +55,34 @@ void reported_remember(struct news *news, const struct event *event)
 
 void event_free(struct event *event)
 {
-    struct news *news = event->news;
+    struct change_feed *feed = event->feed;
     if (event->timer != 0)
-        news->fs->face.cancel(news->fs->face.arg, event->timer);
-    if (map_get(&news->by_key, event->key) == event)
-        map_remove(&news->by_key, event->key);
-    if (event->before)
-        event->before->behind = event->behind;
-    if (event->behind)
-        event->behind->before = event->before;
+        feed->fs->face.cancel(feed->fs->face.arg, event->timer);
+    if (map_get(&feed->by_key, event->key) == event)
+        map_remove(&feed->by_key, event->key);
+    if (event->previous)
+        event->previous->next = event->next;
+    if (event->next)
+        event->next->previous = event->previous;
     list_remove(&event->link);
-    news->event_count--;
+    feed->event_count--;
     slice_free(event->key);
-    slice_free(event->went);
+    slice_free(event->new_key);
     slice_free(event->other_name);
     free(event);
 }
 
 static void event_classified(struct event *event)
 {
-    struct news *news = event->news;
+    struct change_feed *feed = event->feed;
     if (event->left || event->arrived || event->written || event->changed) {
         event->state = EVENT_KNOWN;
     } else {
         if (!event->check)
-            reported_remember(news, event);
+            reported_remember(feed, event);
         event_free(event);
     }
-    news->config.ready(news->config.arg);
+    feed->config.ready(feed->config.arg);
 }
 
 static struct entry_state state_from_read(int error, const struct seen *seen)
@@ -106,10 +106,10 @@ static bool same_version(const struct entry_state *a, const struct entry_state *
 
 /* Returns true if this mount made the change, which the kernel has then reported itself. Never true
  * for a directory: this mount may finish another mount's rename (entries/rename_intent.c). */
-static bool is_own(const struct news *news, const struct entry_state *is)
+static bool is_own(const struct change_feed *feed, const struct entry_state *is)
 {
-    return is->kind != TOYSTORE_DIRECTORY && session_equal(&is->op, &news->session) &&
-           (op_none(&is->record_op) || session_equal(&is->record_op, &news->session));
+    return is->kind != TOYSTORE_DIRECTORY && session_equal(&is->op, &feed->session) &&
+           (op_none(&is->record_op) || session_equal(&is->record_op, &feed->session));
 }
 
 static void classify(struct event *event)
@@ -137,14 +137,14 @@ static void arrival_on_location(void *arg, int error, struct slice key,
 {
     struct event *event = arg;
     (void)version;
-    event->came = error == 0 && key.size > 0;
+    event->had_other_name = error == 0 && key.size > 0;
     event_classified(event);
 }
 
 static void check_arrival(struct event *event)
 {
     if (event->arrived && event->is.kind == TOYSTORE_DIRECTORY)
-        dir_location_read(event->news->fs, &event->is.file, arrival_on_location, event);
+        dir_location_read(event->feed->fs, &event->is.file, arrival_on_location, event);
     else
         event_classified(event);
 }
@@ -157,11 +157,11 @@ static void departure_on_location(void *arg, int error, struct slice key,
 static void departure_on_entry(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
-    event->heard_ns = fs_now_ns(event->news->fs); /* restart the wait for the other half */
+    event->notified_ns = fs_now_ns(event->feed->fs); /* restart the wait for the other half */
     if (error == 0 && op_equal(&seen->file, &event->was.file))
         check_arrival(event);
     else
-        dir_location_read(event->news->fs, &event->was.file, departure_on_location, event);
+        dir_location_read(event->feed->fs, &event->was.file, departure_on_location, event);
 }
 
 static void departure_on_location(void *arg, int error, struct slice key,
@@ -169,14 +169,14 @@ static void departure_on_location(void *arg, int error, struct slice key,
 {
     struct event *event = arg;
     if (error < 0 || key.size == 0 || slice_equal(key, event->key) ||
-        op_equal(version, &event->home)) {
+        op_equal(version, &event->location_version)) {
         check_arrival(event);
         return;
     }
-    event->home = *version;
-    slice_free(event->went);
-    event->went = slice_of(base_string(key), key.size);
-    dentry_stat(event->news->fs, event->went, 0, departure_on_entry, event);
+    event->location_version = *version;
+    slice_free(event->new_key);
+    event->new_key = slice_of(base_string(key), key.size);
+    dentry_stat(event->feed->fs, event->new_key, 0, departure_on_entry, event);
 }
 
 /* ---- the watch on a file ends only with its last name ---- */
@@ -189,7 +189,7 @@ static void other_name_on_seen(void *arg, int error, const struct seen *seen)
     struct came came;
     if (error == 0 && op_equal(&seen->file, &event->was.file) &&
         moves_came(blob_slice(seen->extra), &came) && !op_none(&came.copy_of))
-        event->went = slice_of(base_string(event->other_name), event->other_name.size);
+        event->new_key = slice_of(base_string(event->other_name), event->other_name.size);
     check_arrival(event);
 }
 
@@ -208,7 +208,7 @@ static void other_names_on_record(void *arg, const struct toystore_result *resul
             event->other_name = slice_of(base_string(name), name.size);
     }
     links_version_free(&version);
-    struct fs *fs = event->news->fs;
+    struct fs *fs = event->feed->fs;
     const struct inode *inode = inode_of_file(fs, &event->was.file);
     if (event->other_name.data && inode && inode->seen.links <= 1)
         dentry_stat(fs, event->other_name, 0, other_name_on_seen, event);
@@ -222,7 +222,7 @@ static void event_read(void *arg);
 
 static void event_read_after(struct event *event, unsigned ms)
 {
-    struct fs *fs = event->news->fs;
+    struct fs *fs = event->feed->fs;
     event->state = EVENT_WAITING;
     event->timer = fs->face.after(fs->face.arg, ms, event_read, event);
 }
@@ -230,7 +230,7 @@ static void event_read_after(struct event *event, unsigned ms)
 static void event_on_read(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
-    struct news *news = event->news;
+    struct change_feed *feed = event->feed;
     struct came came = {0};
     struct slice to;
     bool answered = error == 0 || error == -ENOENT;
@@ -243,24 +243,24 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
     bool absent = answered && !entry_exists(&event->was) && !entry_exists(&event->is);
     bool unchanged = absent || (answered && is_op(&event->is, &event->was.op));
     unsigned reads_max = !absent ? READS_MAX : event->several ? 0 : READS_ABSENT_MAX;
-    if ((!answered || unchanged) && ++event->looks < reads_max) { /* not chosen yet */
+    if ((!answered || unchanged) && ++event->reads < reads_max) { /* not chosen yet */
         event_read_after(event,
-                         (unsigned)min_u64((uint64_t)REREAD_MS << event->looks, REREAD_MS_MAX));
+                         (unsigned)min_u64((uint64_t)REREAD_MS << event->reads, REREAD_MS_MAX));
         return;
     }
     event->state = EVENT_RESOLVING;
-    const struct reported_name *reported = reported_get(news, event->key);
-    const struct entry_state *last = event->before ? &event->before->is
-                                     : reported    ? &reported->is
-                                                   : NULL;
+    const struct reported_name *reported = reported_get(feed, event->key);
+    const struct entry_state *last = event->previous ? &event->previous->is
+                                     : reported      ? &reported->is
+                                                     : NULL;
     if (event->check)
         last = NULL;
     if (last && is_op(last, &event->was.op))
         event->was = *last;
     if (answered && !unchanged && !(last && same_version(last, &event->is)) &&
-        !is_own(news, &event->is))
+        !is_own(feed, &event->is))
         classify(event);
-    struct watched_file *watched = watched_get(news, &event->was.file);
+    struct watched_file *watched = watched_get(feed, &event->was.file);
     if (event->check && watched)
         watched->hops = event->left ? watched->hops + 1 : 0;
     bool circles = event->check && watched && watched->hops > HOPS_MAX;
@@ -268,17 +268,17 @@ static void event_on_read(void *arg, int error, const struct seen *seen)
     bool unlinked = !entry_exists(&event->is) && moves_came(blob_slice(seen->extra), &came);
     if (event->left && !circles && !unlinked &&
         moves_find(blob_slice(seen->extra), &event->was.file, &to))
-        event->went = slice_of(base_string(to), to.size);
+        event->new_key = slice_of(base_string(to), to.size);
     if (event->arrived && event->is.kind != TOYSTORE_DIRECTORY)
-        event->came = moves_came(blob_slice(seen->extra), &came);
+        event->had_other_name = moves_came(blob_slice(seen->extra), &came);
     /* In the middle of a rename the file has two names too, but a link marks its name differently.
      */
-    bool renamed = event->came && (came.replaces || !op_none(&came.copy_of));
+    bool renamed = event->had_other_name && (came.replaces || !op_none(&came.copy_of));
     event->linked = seen->links > 1 && !renamed;
     if (event->left && event->was.kind == TOYSTORE_DIRECTORY)
-        dir_location_read(news->fs, &event->was.file, departure_on_location, event);
-    else if (event->left && watched && !event->went.data && !circles)
-        links_get(news->fs, &event->was.file, 0, other_names_on_record, event);
+        dir_location_read(feed->fs, &event->was.file, departure_on_location, event);
+    else if (event->left && watched && !event->new_key.data && !circles)
+        links_get(feed->fs, &event->was.file, 0, other_names_on_record, event);
     else
         check_arrival(event);
 }
@@ -289,28 +289,28 @@ static void event_read(void *arg)
     event->timer = 0;
     event->outdated = false;
     event->state = EVENT_READING;
-    dentry_stat(event->news->fs, event->key, 0, event_on_read, event);
+    dentry_stat(event->feed->fs, event->key, 0, event_on_read, event);
 }
 
 /* Inserts the event by its time, because notifications from different replicas arrive out of
  * order. */
-static void insert_by_time(struct news *news, struct event *event)
+static void insert_by_time(struct change_feed *feed, struct event *event)
 {
-    struct list *before = news->events.prev;
-    while (before != &news->events &&
+    struct list *before = feed->events.prev;
+    while (before != &feed->events &&
            container_of(before, struct event, link)->time_us > event->time_us)
         before = before->prev;
     list_push_back(before->next, &event->link);
 }
 
-static bool queue_has_space(struct news *news)
+static bool queue_has_space(struct change_feed *feed)
 {
-    bool has_space = news->event_count < EVENTS_WAIT_MAX;
-    if (!has_space && !news->full)
-        fs_log(news->fs, 1,
+    bool has_space = feed->event_count < EVENTS_WAIT_MAX;
+    if (!has_space && !feed->full)
+        fs_log(feed->fs, 1,
                "other machines change watched files faster than the changes can be reported, so "
                "inotify events are being dropped; rescan the watched directories");
-    news->full = !has_space;
+    feed->full = !has_space;
     return has_space;
 }
 
@@ -333,12 +333,12 @@ static void event_merge(struct event *event, const struct toystore_op *op,
     event->outdated = event->outdated || event->state == EVENT_READING;
 }
 
-void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
+void event_enqueue(struct change_feed *feed, struct slice key, uint64_t time_us,
                    const struct toystore_op *op, const struct entry_state *was)
 {
-    const struct reported_name *reported = reported_get(news, key);
-    struct event *known = map_get(&news->by_key, key);
-    if ((reported && is_op(&reported->is, op)) || followed_of(news, key) == NULL)
+    const struct reported_name *reported = reported_get(feed, key);
+    struct event *known = map_get(&feed->by_key, key);
+    if ((reported && is_op(&reported->is, op)) || followed_of(feed, key) == NULL)
         return;
     if (known && (known->state == EVENT_WAITING || known->state == EVENT_READING)) {
         event_merge(known, op, was);
@@ -346,54 +346,54 @@ void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
     }
     if (known && is_op(&known->is, op))
         return;
-    if (!queue_has_space(news))
+    if (!queue_has_space(feed))
         return;
     struct event *event = base_alloc(sizeof *event);
-    *event = (struct event){.news = news,
+    *event = (struct event){.feed = feed,
                             .key = slice_of(base_string(key), key.size),
                             .time_us = time_us,
-                            .heard_ns = fs_now_ns(news->fs),
+                            .notified_ns = fs_now_ns(feed->fs),
                             .op = *op,
                             .was = *was};
     if (known) {
-        event->before = known;
-        known->behind = event;
+        event->previous = known;
+        known->next = event;
     }
-    insert_by_time(news, event);
-    map_put(&news->by_key, event->key, event);
-    news->event_count++;
+    insert_by_time(feed, event);
+    map_put(&feed->by_key, event->key, event);
+    feed->event_count++;
     event_read_after(event, READ_DELAY_MS);
 }
 
-void event_check(struct news *news, struct slice key, const struct entry_state *was)
+void event_check(struct change_feed *feed, struct slice key, const struct entry_state *was)
 {
     struct event *event = base_alloc(sizeof *event);
     *event = (struct event){
-        .news = news,
+        .feed = feed,
         .key = slice_of(base_string(key), key.size),
         .check = true,
         .was = {.kind = was->kind, .file = was->file, .attributes = was->attributes}};
-    list_push_back(&news->events, &event->link);
-    news->event_count++;
+    list_push_back(&feed->events, &event->link);
+    feed->event_count++;
     event_read_after(event, 0);
 }
 
-void news_on_change(struct news *news, const struct toystore_changed *changed)
+void change_feed_on_change(struct change_feed *feed, const struct toystore_changed *changed)
 {
     struct entry_state was = {.kind = changed->kind, .op = changed->was};
     if (changed->attributes.flags & TOYSTORE_FLAG_MOVING)
         return; /* a later step of a rename that has already been notified */
     was.attributes = changed->attributes;
     was.file = op_none(&changed->attributes.file) ? changed->was : changed->attributes.file;
-    event_enqueue(news, slice_from(changed->key), changed->time_us, &changed->op, &was);
+    event_enqueue(feed, slice_from(changed->key), changed->time_us, &changed->op, &was);
 }
 
-void classify_free(struct news *news)
+void classify_free(struct change_feed *feed)
 {
-    LIST_EACH(link, &news->events)
+    LIST_EACH(link, &feed->events)
     event_free(container_of(link, struct event, link));
-    LIST_EACH(link, &news->told)
-    reported_free(news, container_of(link, struct reported_name, link));
-    map_free(&news->by_key);
-    map_free(&news->told_by_key);
+    LIST_EACH(link, &feed->reported)
+    reported_free(feed, container_of(link, struct reported_name, link));
+    map_free(&feed->by_key);
+    map_free(&feed->reported_by_key);
 }

@@ -1,6 +1,6 @@
 /* events: turns the queued changes of entries into an ordered sequence of steps to replay. A rename
  * arrives as two changes, of its old and its new name; the first waits for the second. */
-#include "changes/news_priv.h"
+#include "changes/change_feed_priv.h"
 
 #include <stdlib.h>
 
@@ -8,44 +8,45 @@
 
 enum { OTHER_HALF_SCAN_MAX = 256 /* events searched for a rename's other half */ };
 
-struct news *news_new(const struct news_config *config)
+struct change_feed *change_feed_new(const struct change_feed_config *config)
 {
-    struct news *news = base_alloc(sizeof *news);
-    *news = (struct news){.config = *config, .fs = config->fs, .top = FS_ROOT};
-    list_init(&news->events);
-    list_init(&news->told);
-    list_init(&news->unchecked);
-    return news;
+    struct change_feed *feed = base_alloc(sizeof *feed);
+    *feed = (struct change_feed){.config = *config, .fs = config->fs, .top = FS_ROOT};
+    list_init(&feed->events);
+    list_init(&feed->reported);
+    list_init(&feed->unchecked);
+    return feed;
 }
 
-void news_set_top(struct news *news, uint64_t node)
+void change_feed_set_top(struct change_feed *feed, uint64_t node)
 {
-    news->top = node;
+    feed->top = node;
 }
 
-void news_free(struct news *news)
+void change_feed_free(struct change_feed *feed)
 {
-    if (news->pump_timer != 0)
-        news->fs->face.cancel(news->fs->face.arg, news->pump_timer);
-    classify_free(news);
-    subscribe_free(news);
-    free(news);
+    if (feed->rename_timer != 0)
+        feed->fs->face.cancel(feed->fs->face.arg, feed->rename_timer);
+    classify_free(feed);
+    subscribe_free(feed);
+    free(feed);
 }
 
 /* ---- paths ---- */
 
 /* Appends the path of the directory with this key prefix. Returns false if the path is unknown or
  * outside the mount. */
-static bool add_path(const struct news *news, struct slice prefix, struct buf *out, unsigned depth)
+static bool add_path(const struct change_feed *feed, struct slice prefix, struct buf *out,
+                     unsigned depth)
 {
-    const struct inode *inode = directory_at(news->fs, prefix);
-    if (prefix.size == 0 || (inode && inode->id == news->top))
-        return news->top == (inode ? inode->id : FS_ROOT);
+    const struct inode *inode = directory_at(feed->fs, prefix);
+    if (prefix.size == 0 || (inode && inode->id == feed->top))
+        return feed->top == (inode ? inode->id : FS_ROOT);
     struct slice key = inode ? inode_key(inode) : prefix;
     if (depth == 0 || key.size == 0 ||
         (inode == NULL &&
          slice_equal(slice_of(prefix.data, min_size(prefix.size, 9)), slice_str(NAMES_RESERVED))) ||
-        !add_path(news, key_parent_of(key), out, depth - 1))
+        !add_path(feed, key_parent_of(key), out, depth - 1))
         return false;
     if (out->size > 0)
         buf_append(out, "/", 1);
@@ -54,40 +55,40 @@ static bool add_path(const struct news *news, struct slice prefix, struct buf *o
     return true;
 }
 
-static struct news_place place_of(const struct news *news, struct slice key)
+static struct feed_place place_of(const struct change_feed *feed, struct slice key)
 {
     struct buf path = {0};
     struct slice name = key_last_of(key);
-    struct news_place place = {.name = base_string(name),
+    struct feed_place place = {.name = base_string(name),
                                .key = slice_of(base_string(key), key.size)};
-    if (add_path(news, key_parent_of(key), &path, 1000))
+    if (add_path(feed, key_parent_of(key), &path, 1000))
         place.directory = base_string(buf_slice(&path));
     buf_free(&path);
     return place;
 }
 
-static void place_free(struct news_place *place)
+static void place_free(struct feed_place *place)
 {
     free(place->directory);
     free(place->name);
     slice_free(place->key);
 }
 
-void news_step_free(struct news_step *step)
+void feed_step_free(struct feed_step *step)
 {
     place_free(&step->from);
     place_free(&step->to);
-    *step = (struct news_step){0};
+    *step = (struct feed_step){0};
 }
 
 /* ---- renames ---- */
 
 static struct event *find_other_half(struct event *event, bool arrives)
 {
-    struct news *news = event->news;
+    struct change_feed *feed = event->feed;
     const struct toystore_op *file = arrives ? &event->is.file : &event->was.file;
     size_t seen = 0;
-    LIST_EACH(link, &news->events)
+    LIST_EACH(link, &feed->events)
     {
         struct event *other = container_of(link, struct event, link);
         const struct entry_state *there = arrives ? &other->was : &other->is;
@@ -102,9 +103,9 @@ static struct event *find_other_half(struct event *event, bool arrives)
 
 static void wait_on_timer(void *arg)
 {
-    struct news *news = arg;
-    news->pump_timer = 0;
-    news->config.ready(news->config.arg);
+    struct change_feed *feed = arg;
+    feed->rename_timer = 0;
+    feed->config.ready(feed->config.arg);
 }
 
 /* Returns true if the arrived file had another name in a followed directory. */
@@ -112,13 +113,13 @@ static bool had_followed_name(const struct event *event)
 {
     const struct toystore_op *file = &event->is.file;
     const struct inode *inode =
-        map_get(&event->news->fs->inodes->by_file, slice_of(file, sizeof *file));
+        map_get(&event->feed->fs->inodes->by_file, slice_of(file, sizeof *file));
     if (inode == NULL || !event->arrived || event->linked)
         return false;
     LIST_EACH(link, &inode->names)
     {
         struct slice key = container_of(link, struct name, link)->key;
-        if (!slice_equal(key, event->key) && followed_of(event->news, key))
+        if (!slice_equal(key, event->key) && followed_of(event->feed, key))
             return true;
     }
     return false;
@@ -129,21 +130,21 @@ static bool had_followed_name(const struct event *event)
  * or the file has several names. */
 static bool wait_for_other_half(struct event *event)
 {
-    struct news *news = event->news;
-    struct fs *fs = news->fs;
+    struct change_feed *feed = event->feed;
+    struct fs *fs = feed->fs;
     uint64_t now_ns = fs_now_ns(fs);
-    bool here = had_followed_name(event), alone = news->alone_ns + MS * 1000 > now_ns;
-    uint64_t until_ns = event->heard_ns + MS * (here    ? RENAME_WAIT_FOLLOWED_MS
-                                                : alone ? RENAME_WAIT_SHORT_MS
-                                                        : RENAME_WAIT_MS);
+    bool here = had_followed_name(event), alone = feed->unpaired_ns + MS * 1000 > now_ns;
+    uint64_t until_ns = event->notified_ns + MS * (here    ? RENAME_WAIT_FOLLOWED_MS
+                                                   : alone ? RENAME_WAIT_SHORT_MS
+                                                           : RENAME_WAIT_MS);
     if (now_ns >= until_ns) {
         if (!here)
-            news->alone_ns = now_ns;
+            feed->unpaired_ns = now_ns;
         return false;
     }
-    if (news->pump_timer == 0)
-        news->pump_timer = fs->face.after(fs->face.arg, (unsigned)((until_ns - now_ns) / MS) + 1,
-                                          wait_on_timer, news);
+    if (feed->rename_timer == 0)
+        feed->rename_timer = fs->face.after(fs->face.arg, (unsigned)((until_ns - now_ns) / MS) + 1,
+                                            wait_on_timer, feed);
     return true;
 }
 
@@ -155,23 +156,23 @@ static uint32_t type_of(const struct entry_state *state)
     return type ? type : state->kind == TOYSTORE_DIRECTORY ? S_IFDIR : S_IFREG;
 }
 
-static void describe(struct news_step *step, const struct entry_state *state)
+static void describe(struct feed_step *step, const struct entry_state *state)
 {
     step->file = state->file;
     step->mode = type_of(state);
-    step->filled = state->attributes.size > 0;
+    step->has_data = state->attributes.size > 0;
     step->mtime_ns = state->attributes.mtime_ns;
 }
 
 /* Updates a watched file that has left the event's name: it moved to `to`, or else lost that name.
  * Returns the step's `watched`. */
-static struct news_watched note_left(const struct event *event, const struct toystore_op *file,
+static struct feed_watched note_left(const struct event *event, const struct toystore_op *file,
                                      struct slice to)
 {
-    struct news *news = event->news;
-    struct watched_file *watched = watched_get(news, file);
+    struct change_feed *feed = event->feed;
+    struct watched_file *watched = watched_get(feed, file);
     if (watched == NULL || watched->reported.kind == TOYSTORE_DIRECTORY)
-        return (struct news_watched){0};
+        return (struct feed_watched){0};
     /* The kernel reports IN_DELETE_SELF only once it has no dentry of the file left. */
     const struct inode *inode = watched->inode;
     bool deleted = !to.data && !event->survives;
@@ -179,111 +180,111 @@ static struct news_watched note_left(const struct event *event, const struct toy
         inode_forget_names(inode);
     if (event->check)
         inode_forget_name(inode, event->key);
-    watched_move(news, watched, to.data ? to : event->other_name);
+    watched_move(feed, watched, to.data ? to : event->other_name);
     if (watched->key.data)
-        follow_name(news, watched->key);
-    return (struct news_watched){inode->id, !deleted};
+        follow_name(feed, watched->key);
+    return (struct feed_watched){inode->id, !deleted};
 }
 
 /* Adds to the step the file that the rename replaces, unless that file was renamed itself. */
-static void step_add_replaced(struct news_step *step, struct event *to)
+static void step_add_replaced(struct feed_step *step, struct event *to)
 {
-    if (!to->left || to->went.data)
+    if (!to->left || to->new_key.data)
         return;
     to->left = false;
     step->replaces = true;
     step->replaced = to->was.file;
     step->replaced_mode = type_of(&to->was);
     step->replaced_watched = note_left(to, &to->was.file, slice_of(NULL, 0));
-    step->events |= events_wanted(to->news, to->key, &to->was.file);
+    step->events |= events_wanted(to->feed, to->key, &to->was.file);
 }
 
 /* Builds a rename step. Either `from` or `to` may be NULL, if its directory is not followed. */
-static void step_move(struct news_step *step, struct event *from, struct event *to,
-                      struct slice went)
+static void step_move(struct feed_step *step, struct event *from, struct event *to,
+                      struct slice new_key)
 {
-    struct news *news = from ? from->news : to->news;
-    step->what = NEWS_RENAMED;
+    struct change_feed *feed = from ? from->feed : to->feed;
+    step->type = FEED_RENAMED;
     describe(step, from ? &from->was : &to->is);
     if (from) {
-        step->from = place_of(news, from->key);
-        step->events |= events_wanted(news, from->key, &step->file);
+        step->from = place_of(feed, from->key);
+        step->events |= events_wanted(feed, from->key, &step->file);
         from->left = false;
-        step->watched = note_left(from, &step->file, to ? to->key : from->went);
+        step->watched = note_left(from, &step->file, to ? to->key : from->new_key);
     }
     if (to) {
-        step->to = place_of(news, to->key);
-        step->events |= events_wanted(news, to->key, &step->file);
+        step->to = place_of(feed, to->key);
+        step->events |= events_wanted(feed, to->key, &step->file);
         to->arrived = false;
         step_add_replaced(step, to);
-    } else if (went.data) {
-        step->to = place_of(news, went);
+    } else if (new_key.data) {
+        step->to = place_of(feed, new_key);
     }
 }
 
 /* Builds the event's next step. Returns false if it must wait for a rename's other half. */
-static bool take_left(struct event *event, struct news_step *step)
+static bool take_left(struct event *event, struct feed_step *step)
 {
     struct event *to = event->check ? NULL : find_other_half(event, false);
     const struct reported_name *reported =
-        event->went.data ? reported_get(event->news, event->went) : NULL;
+        event->new_key.data ? reported_get(event->feed, event->new_key) : NULL;
     bool known =
         reported && op_equal(&reported->is.file, &event->was.file); /* arrival already reported */
-    bool followed = event->went.data && followed_of(event->news, event->went);
+    bool followed = event->new_key.data && followed_of(event->feed, event->new_key);
     if (!to && followed && !known && !event->check && wait_for_other_half(event))
         return false;
-    if (to || event->went.data) {
-        step_move(step, event, to, known ? slice_of(NULL, 0) : event->went);
+    if (to || event->new_key.data) {
+        step_move(step, event, to, known ? slice_of(NULL, 0) : event->new_key);
         return true;
     }
     event->left = false;
-    step->what = NEWS_REMOVED;
-    step->from = place_of(event->news, event->key);
+    step->type = FEED_REMOVED;
+    step->from = place_of(event->feed, event->key);
     describe(step, &event->was);
-    step->events = events_wanted(event->news, event->key, &event->was.file);
+    step->events = events_wanted(event->feed, event->key, &event->was.file);
     step->watched = note_left(event, &step->file, slice_of(NULL, 0));
     return true;
 }
 
-static bool take_arrived(struct event *event, struct news_step *step)
+static bool take_arrived(struct event *event, struct feed_step *step)
 {
     struct event *from = find_other_half(event, true);
-    if (!from && event->came && wait_for_other_half(event))
+    if (!from && event->had_other_name && wait_for_other_half(event))
         return false;
-    if (from || (event->came && !event->linked)) {
+    if (from || (event->had_other_name && !event->linked)) {
         step_move(step, from, event, slice_of(NULL, 0));
         return true;
     }
     event->arrived = false;
-    step->what = NEWS_CREATED;
-    step->to = place_of(event->news, event->key);
+    step->type = FEED_CREATED;
+    step->to = place_of(event->feed, event->key);
     describe(step, &event->is);
     step->linked = event->linked;
     /* Only a watch on the directory gets an event of this. */
-    const struct followed *followed = followed_of(event->news, event->key);
+    const struct followed *followed = followed_of(event->feed, event->key);
     step->events = followed ? followed->events : 0;
     return true;
 }
 
-static void take_content(struct event *event, struct news_step *step)
+static void take_content(struct event *event, struct feed_step *step)
 {
-    step->what = event->written ? NEWS_WRITTEN : NEWS_ATTRIBUTES;
+    step->type = event->written ? FEED_WRITTEN : FEED_ATTRIBUTES;
     *(event->written ? &event->written : &event->changed) = false;
-    step->to = place_of(event->news, event->key);
+    step->to = place_of(event->feed, event->key);
     describe(step, &event->is);
-    step->filled = true;
-    step->events = events_wanted(event->news, event->key, &event->is.file);
-    struct watched_file *watched = watched_get(event->news, &step->file);
+    step->has_data = true;
+    step->events = events_wanted(event->feed, event->key, &event->is.file);
+    struct watched_file *watched = watched_get(event->feed, &step->file);
     if (watched == NULL || S_ISDIR(step->mode))
         return;
     step->watched.node = watched->inode->id;
     watched->reported = event->is;
-    watched->reported_ns = fs_now_ns(event->news->fs);
+    watched->reported_ns = fs_now_ns(event->feed->fs);
 }
 
 /* Restricts a check's step to the watch on the file itself. The directory's watchers get their
  * events from the replicas' notifications, and must not get them twice. */
-static void restrict_to_file(struct news_step *step)
+static void restrict_to_file(struct feed_step *step)
 {
     free(step->from.directory);
     free(step->to.directory);
@@ -293,10 +294,10 @@ static void restrict_to_file(struct news_step *step)
 }
 
 /* Builds the event's next step. Returns false if it must wait for a rename's other half. */
-static bool take_step(struct event *event, struct news_step *step)
+static bool take_step(struct event *event, struct feed_step *step)
 {
-    bool replaced =
-        event->left && event->arrived && event->came && !event->linked && !event->went.data;
+    bool replaced = event->left && event->arrived && event->had_other_name && !event->linked &&
+                    !event->new_key.data;
     if (event->left && !replaced)
         return take_left(event, step);
     if (event->arrived)
@@ -305,16 +306,16 @@ static bool take_step(struct event *event, struct news_step *step)
     return true;
 }
 
-bool news_take(struct news *news, struct news_step *ret)
+bool change_feed_take(struct change_feed *feed, struct feed_step *ret)
 {
-    while (!list_empty(&news->events)) {
-        struct event *event = container_of(news->events.next, struct event, link);
-        *ret = (struct news_step){0};
+    while (!list_empty(&feed->events)) {
+        struct event *event = container_of(feed->events.next, struct event, link);
+        *ret = (struct feed_step){0};
         if (event->state != EVENT_KNOWN)
             return false;
         if (!event->left && !event->arrived && !event->written && !event->changed) {
             if (!event->unwanted && !event->check)
-                reported_remember(news, event);
+                reported_remember(feed, event);
             event_free(event);
             continue;
         }
@@ -325,9 +326,9 @@ bool news_take(struct news *news, struct news_step *ret)
         event->unwanted = ret->events == 0;
         if (!event->unwanted)
             return true;
-        news_step_free(ret);
+        feed_step_free(ret);
     }
-    watched_check(news);
+    watched_check(feed);
     return false;
 }
 
@@ -344,8 +345,8 @@ static struct inode *old_inode(struct fs *fs, uint64_t parent, struct slice key,
     return NULL;
 }
 
-bool news_answer_old_entry(struct fs *fs, uint64_t parent, struct slice key,
-                           const struct toystore_op *file, fs_done_fn *done, void *arg)
+bool change_feed_answer_old_entry(struct fs *fs, uint64_t parent, struct slice key,
+                                  const struct toystore_op *file, fs_done_fn *done, void *arg)
 {
     struct inode *inode = old_inode(fs, parent, key, file);
     if (inode)
@@ -353,7 +354,8 @@ bool news_answer_old_entry(struct fs *fs, uint64_t parent, struct slice key,
     return inode != NULL;
 }
 
-bool news_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done, void *arg)
+bool change_feed_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done,
+                             void *arg)
 {
     struct inode *inode = node ? inode_get(fs, node) : NULL;
     if (inode == NULL || inode->lookups == 0)
@@ -366,8 +368,8 @@ bool news_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *do
     return true;
 }
 
-bool news_answer_directory(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done,
-                           void *arg)
+bool change_feed_answer_directory(struct fs *fs, uint64_t parent, const char *name,
+                                  fs_done_fn *done, void *arg)
 {
     const struct inode *directory = inode_get(fs, parent);
     struct slice key;
@@ -381,15 +383,15 @@ bool news_answer_directory(struct fs *fs, uint64_t parent, const char *name, fs_
     return true;
 }
 
-void news_note_rmdir(struct fs *fs, uint64_t parent, struct slice key)
+void change_feed_note_rmdir(struct fs *fs, uint64_t parent, struct slice key)
 {
     struct inode *inode = dir_dentry_get(fs, parent, key);
     if (inode)
         dir_dentry_clear(inode);
 }
 
-void news_note_rename(struct fs *fs, uint64_t from_parent, struct slice from, uint64_t to_parent,
-                      struct slice to)
+void change_feed_note_rename(struct fs *fs, uint64_t from_parent, struct slice from,
+                             uint64_t to_parent, struct slice to)
 {
     struct inode *inode = dir_dentry_get(fs, from_parent, from);
     if (inode == NULL)

@@ -1,23 +1,23 @@
-/* news: what another mount changes becomes the steps that a program here would have made. */
+/* change_feed: changes by another mount become the steps that a local program would have made. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "changes/news.h"
+#include "changes/change_feed.h"
 #include "rules/key.h"
 #include "wire/file_pieces.h"
 
 #include <sys/inotify.h>
 
 static struct fs *here, *there;
-static struct news *news;
+static struct change_feed *feed;
 static bool refuses_tombstones;
 static char steps[1000]; /* those that were taken */
 
 /* Notifies a put as each of three replicas does. A file record is notified under its names. */
-static void tell(struct slice key, const struct double_version *was)
+static void notify_put(struct slice key, const struct double_version *was)
 {
     const struct double_version *is = map_get(&store.versions, key);
     struct toystore_changed changed = {.key = bytes_of(key), .op = is->op, .time_us = store.ops};
@@ -27,7 +27,7 @@ static void tell(struct slice key, const struct double_version *was)
         changed.attributes = was->attributes;
     }
     for (int i = 0; i < 3; i++)
-        news_on_change(news, &changed);
+        change_feed_on_change(feed, &changed);
     struct file_pieces pieces;
     if (!was || was->kind != TOYSTORE_INTERNAL || is->kind == TOYSTORE_TOMBSTONE ||
         file_pieces_open(blob_slice(was->value), &pieces) != 0)
@@ -35,7 +35,7 @@ static void tell(struct slice key, const struct double_version *was)
     for (uint32_t i = 0; i < (pieces.sure_count ? pieces.sure_count : pieces.name_count); i++) {
         assert_int_equal(file_name_take(&pieces.names, &key), 0);
         changed.key = bytes_of(key);
-        news_on_change(news, &changed);
+        change_feed_on_change(feed, &changed);
     }
 }
 
@@ -61,8 +61,8 @@ static int submit_or_delay(void *arg, const struct toystore_request *request,
     return 0;
 }
 
-static int submit_and_tell(void *arg, const struct toystore_request *request,
-                           toystore_done_fn *done, void *done_arg)
+static int submit_and_notify(void *arg, const struct toystore_request *request,
+                             toystore_done_fn *done, void *done_arg)
 {
     if (refuses_tombstones && request->type == TOYSTORE_PUT && request->kind == TOYSTORE_TOMBSTONE)
         return -EINVAL;
@@ -70,9 +70,9 @@ static int submit_and_tell(void *arg, const struct toystore_request *request,
         request->type == TOYSTORE_PUT ? map_get(&store.versions, slice_from(request->key)) : NULL;
     struct double_version *copy = was ? double_copy(was) : NULL;
     int result = double_submit(arg, request, done, done_arg);
-    if (news && request->type == TOYSTORE_PUT &&
+    if (feed && request->type == TOYSTORE_PUT &&
         map_get(&store.versions, slice_from(request->key)) != was)
-        tell(slice_from(request->key), copy);
+        notify_put(slice_from(request->key), copy);
     if (copy)
         double_free_version(copy);
     return result;
@@ -83,28 +83,28 @@ static void ready(void *arg)
     (void)arg;
 }
 
-static void note_place(const struct news_place *place)
+static void note_place(const struct feed_place *place)
 {
     size_t used = strlen(steps);
     snprintf(steps + used, sizeof steps - used, " %s",
              place->directory && place->name ? place->name : "-");
 }
 
-static const char *heard(void)
+static const char *take_steps(void)
 {
     static const char *const words[] = {"made", "written", "changed", "gone", "moved"};
-    struct news_step step;
+    struct feed_step step;
     steps[0] = 0;
     for (int i = 0; i < 1000; i++) {
         pass_ms(5);
-        while (news_take(news, &step)) {
+        while (change_feed_take(feed, &step)) {
             size_t used = strlen(steps);
-            snprintf(steps + used, sizeof steps - used, "%s%s", used ? ", " : "", words[step.what]);
-            if (step.what == NEWS_REMOVED || step.what == NEWS_RENAMED)
+            snprintf(steps + used, sizeof steps - used, "%s%s", used ? ", " : "", words[step.type]);
+            if (step.type == FEED_REMOVED || step.type == FEED_RENAMED)
                 note_place(&step.from);
-            if (step.what != NEWS_REMOVED)
+            if (step.type != FEED_REMOVED)
                 note_place(&step.to);
-            news_step_free(&step);
+            feed_step_free(&step);
         }
     }
     return steps;
@@ -134,14 +134,14 @@ static int begin(void **state)
     struct store_face delaying = double_face;
     delaying.submit = submit_or_delay;
     here = fs_new(&(struct fs_config){.face = delaying});
-    struct store_face telling = double_face;
-    telling.submit = submit_and_tell;
-    there = fs_new(&(struct fs_config){.face = telling});
-    const struct news_config config = {.fs = here, .ready = ready};
-    news = news_new(&config);
-    const struct news_watch root = {FS_ROOT, IN_ALL_EVENTS};
+    struct store_face notifying = double_face;
+    notifying.submit = submit_and_notify;
+    there = fs_new(&(struct fs_config){.face = notifying});
+    const struct change_feed_config config = {.fs = here, .ready = ready};
+    feed = change_feed_new(&config);
+    const struct feed_watch root = {FS_ROOT, IN_ALL_EVENTS};
     pass_ms(1000);
-    news_set_watches(news, &root, 1, fs_wall_ns(here));
+    change_feed_set_watches(feed, &root, 1, fs_wall_ns(here));
     pump();
     return 0;
 }
@@ -150,8 +150,8 @@ static int end(void **state)
 {
     (void)state;
     drain(there);
-    news_free(news);
-    news = NULL;
+    change_feed_free(feed);
+    feed = NULL;
     return end_both(here, there);
 }
 
@@ -159,18 +159,18 @@ static void each_change_is_one_step(void **state)
 {
     (void)state;
     put("f", "1");
-    assert_string_equal(heard(), "made f");
+    assert_string_equal(take_steps(), "made f");
     put("f", "22");
-    assert_string_equal(heard(), "written f");
+    assert_string_equal(take_steps(), "written f");
     move("f", "g");
-    assert_string_equal(heard(), "moved f g");
+    assert_string_equal(take_steps(), "moved f g");
     put("f", "3");
-    assert_string_equal(heard(), "made f");
+    assert_string_equal(take_steps(), "made f");
     move("f", "g");
-    assert_string_equal(heard(), "moved f g");
+    assert_string_equal(take_steps(), "moved f g");
     fs_unlink(there, FS_ROOT, "g", keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "gone g");
+    assert_string_equal(take_steps(), "gone g");
 }
 
 static void directories_move(void **state)
@@ -178,12 +178,12 @@ static void directories_move(void **state)
     (void)state;
     fs_mkdir(there, FS_ROOT, "d", 0755, user, keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "made d");
+    assert_string_equal(take_steps(), "made d");
     move("d", "e");
-    assert_string_equal(heard(), "moved d e");
+    assert_string_equal(take_steps(), "moved d e");
     fs_rmdir(there, FS_ROOT, "e", keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "gone e");
+    assert_string_equal(take_steps(), "gone e");
 }
 
 static void move_next(void *arg, const struct fs_answer *answer)
@@ -207,27 +207,27 @@ static void directories_move_one_after_the_other(void **state)
     assert_int_equal(ended(), 0);
     fs_mkdir(there, FS_ROOT, "new", 0755, user, keep, NULL);
     assert_int_equal(ended(), 0);
-    heard();
+    take_steps();
     move_twice("live", "old", (const char *[]){"new", "live"});
-    assert_string_equal(heard(), "moved live old, moved new live");
+    assert_string_equal(take_steps(), "moved live old, moved new live");
     move_twice("old", "older", (const char *[]){"older", "oldest"});
-    assert_string_equal(heard(), "moved old oldest");
+    assert_string_equal(take_steps(), "moved old oldest");
 }
 
-static void what_comes_from_where_nobody_looks_has_moved(void **state)
+static void a_rename_from_an_unwatched_directory_is_a_move(void **state)
 {
     (void)state;
     fs_mkdir(there, FS_ROOT, "d", 0755, user, keep, NULL);
     assert_int_equal(ended(), 0);
     uint64_t d = last.answer.node;
     put("f", "1");
-    heard();
+    take_steps();
     fs_rename(there, FS_ROOT, "f", d, "f", 0, keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "moved f -");
+    assert_string_equal(take_steps(), "moved f -");
     fs_rename(there, d, "f", FS_ROOT, "back", 0, keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "moved - back");
+    assert_string_equal(take_steps(), "moved - back");
 }
 
 /* In the middle of a rename, the file is at both names. */
@@ -237,32 +237,32 @@ static void a_replacement_is_no_removal_while_the_old_name_remains(void **state)
     (void)state;
     write_large(there, "new", bytes, sizeof bytes);
     put("f", "1");
-    heard();
+    take_steps();
     refuses_tombstones = true;
     fs_rename(there, FS_ROOT, "new", FS_ROOT, "f", 0, keep, NULL);
-    assert_string_equal(heard(), "moved - f");
+    assert_string_equal(take_steps(), "moved - f");
     refuses_tombstones = false;
 }
 
-/* Between two looks. */
+/* Both changes happen before the entry is read. */
 static void several_changes_are_one(void **state)
 {
     (void)state;
     put("f", "1");
     put("f", "22");
-    assert_string_equal(heard(), "made f");
+    assert_string_equal(take_steps(), "made f");
     put("g", "1");
     fs_unlink(there, FS_ROOT, "g", keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "");
+    assert_string_equal(take_steps(), "");
 }
 
 static void watch_file(const char *name)
 {
-    const struct news_watch watches[] = {{FS_ROOT, IN_ALL_EVENTS},
+    const struct feed_watch watches[] = {{FS_ROOT, IN_ALL_EVENTS},
                                          {lookup(here, name), IN_ALL_EVENTS}};
-    news_set_watches(news, watches, ARRAY_COUNT(watches), fs_wall_ns(here));
-    assert_string_equal(heard(), "");
+    change_feed_set_watches(feed, watches, ARRAY_COUNT(watches), fs_wall_ns(here));
+    assert_string_equal(take_steps(), "");
 }
 
 /* An editor's save. The rename is first notified through the file record; the notifications of the
@@ -272,13 +272,13 @@ static void a_large_file_is_renamed_replaced_and_removed_before_one_read(void **
     static uint8_t bytes[100000];
     (void)state;
     write_large(there, "f", bytes, sizeof bytes);
-    heard();
+    take_steps();
     watch_file("f");
     move("f", "backup");
     put("f", "1");
     fs_unlink(there, FS_ROOT, "backup", keep, NULL);
     assert_int_equal(ended(), 0);
-    assert_string_equal(heard(), "gone f, made f");
+    assert_string_equal(take_steps(), "gone f, made f");
 }
 
 /* The entry has been read, and the mount is still finding out whether the file has other names. */
@@ -286,34 +286,34 @@ static void a_change_after_the_read_of_the_entry_is_reported(void **state)
 {
     (void)state;
     put("f", "1");
-    heard();
+    take_steps();
     watch_file("f");
     fs_unlink(there, FS_ROOT, "f", keep, NULL);
     assert_int_equal(ended(), 0);
     delays_record_read = true;
-    assert_string_equal(heard(), "");
+    assert_string_equal(take_steps(), "");
     assert_false(delays_record_read);
     put("f", "22");
     assert_int_equal(double_submit(NULL, &delayed.request, delayed.done, delayed.arg), 0);
-    assert_string_equal(heard(), "gone f, made f");
+    assert_string_equal(take_steps(), "gone f, made f");
     slice_free(slice_from(delayed.request.key));
 }
 
-/* Who begins to watch may have to hear of what was changed just before. */
-static void what_was_changed_since_is_told(void **state)
+/* A new watch also reports the changes that were made before the mount found it. */
+static void changes_before_the_subscription_are_reported(void **state)
 {
     (void)state;
     put("old", "1");
-    heard();
-    news_set_watches(news, NULL, 0, 0);
+    take_steps();
+    change_feed_set_watches(feed, NULL, 0, 0);
     pass_ms(1000);
     int64_t since_ns = fs_wall_ns(here);
     pass_ms(1);
     put("new", "1");
     pass_ms(100);
-    const struct news_watch root = {FS_ROOT, IN_ALL_EVENTS};
-    news_set_watches(news, &root, 1, since_ns);
-    assert_string_equal(heard(), "made new");
+    const struct feed_watch root = {FS_ROOT, IN_ALL_EVENTS};
+    change_feed_set_watches(feed, &root, 1, since_ns);
+    assert_string_equal(take_steps(), "made new");
 }
 
 int main(void)
@@ -323,12 +323,12 @@ int main(void)
         TEST(each_change_is_one_step),
         TEST(directories_move),
         TEST(directories_move_one_after_the_other),
-        TEST(what_comes_from_where_nobody_looks_has_moved),
+        TEST(a_rename_from_an_unwatched_directory_is_a_move),
         TEST(a_replacement_is_no_removal_while_the_old_name_remains),
         TEST(several_changes_are_one),
         TEST(a_large_file_is_renamed_replaced_and_removed_before_one_read),
         TEST(a_change_after_the_read_of_the_entry_is_reported),
-        TEST(what_was_changed_since_is_told),
+        TEST(changes_before_the_subscription_are_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

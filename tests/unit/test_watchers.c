@@ -1,4 +1,4 @@
-/* watchers: what /proc says of those who watch. */
+/* watch_list: parses the inotify and fanotify watches in /proc/PID/fdinfo. */
 #include "mount/notify/watch_scan.h"
 
 #include <setjmp.h>
@@ -8,11 +8,11 @@
 
 enum { DEVICE = 0x31 };
 
-static struct news_watch watch;
+static struct feed_watch watch;
 
 static bool is_one(const char *line)
 {
-    return watchers_parse(line, DEVICE, &watch);
+    return watch_list_parse_line(line, DEVICE, &watch);
 }
 
 static void those_of_this_mount(void **state)

@@ -1,5 +1,5 @@
 /* notify: see mount/notify/notify.h. Connects watch discovery (mount/notify/watch_scan.c), the feed
- * of remote changes (changes/news.h) and the thread that replays them as system calls
+ * of remote changes (changes/change_feed.h) and the thread that replays them as system calls
  * (mount/notify/replay.c). */
 #include "mount/notify/notify.h"
 #include "mount/notify/replay.h"
@@ -15,7 +15,7 @@
 
 struct notify {
     struct notify_config config;
-    struct news *news;
+    struct change_feed *feed;
     struct replay *replay;
     struct watch_scan *watchers;
     bool busy, ending;     /* a step is being replayed; no more will be */
@@ -35,11 +35,11 @@ static int post(void *arg, void (*call)(void *call_arg), void *call_arg)
     return error;
 }
 
-static void log_step(struct fs *fs, const struct news_step *step)
+static void log_step(struct fs *fs, const struct feed_step *step)
 {
     static const char *const words[] = {"created", "written", "attributes", "removed", "renamed"};
-    const struct news_place *from = &step->from, *to = &step->to;
-    fs_log(fs, 3, "remote change: %s, for event mask %x: %s/%s %s/%s", words[step->what],
+    const struct feed_place *from = &step->from, *to = &step->to;
+    fs_log(fs, 3, "remote change: %s, for event mask %x: %s/%s %s/%s", words[step->type],
            step->events, from->directory ? from->directory : "", from->name ? from->name : "",
            to->directory ? to->directory : "", to->name ? to->name : "");
 }
@@ -47,8 +47,8 @@ static void log_step(struct fs *fs, const struct news_step *step)
 static void replay_next_step(void *arg)
 {
     struct notify *notify = arg;
-    struct news_step step;
-    if (notify->busy || notify->ending || !news_take(notify->news, &step))
+    struct feed_step step;
+    if (notify->busy || notify->ending || !change_feed_take(notify->feed, &step))
         return;
     if (notify->config.debug)
         log_step(notify->config.fs, &step);
@@ -65,7 +65,7 @@ static void notify_on_step_done(void *arg, int fd)
         fs_log(notify->config.fs, 3, "cannot replay the remote change for local watchers: %s",
                strerror(replay_error(notify->replay)));
     notify->busy = false;
-    news_set_top(notify->news, replay_top(notify->replay));
+    change_feed_set_top(notify->feed, replay_top(notify->replay));
     replay_next_step(notify);
 }
 
@@ -73,7 +73,7 @@ static void notify_on_change(void *arg, const struct toystore_changed *changed)
 {
     struct notify *notify = arg;
     if (!notify->ending)
-        news_on_change(notify->news, changed);
+        change_feed_on_change(notify->feed, changed);
 }
 
 /* ---- watches ---- */
@@ -82,7 +82,7 @@ struct watch_report {
     struct notify *notify;
     int64_t since_ns;
     size_t count;
-    struct news_watch watches[];
+    struct feed_watch watches[];
 };
 
 static void apply_watches(void *arg)
@@ -90,11 +90,11 @@ static void apply_watches(void *arg)
     struct watch_report *report = arg;
     struct notify *notify = report->notify;
     if (!notify->ending)
-        news_set_watches(notify->news, report->watches, report->count, report->since_ns);
+        change_feed_set_watches(notify->feed, report->watches, report->count, report->since_ns);
     free(report);
 }
 
-static void scan_on_watches(void *arg, const struct news_watch *watches, size_t count,
+static void scan_on_watches(void *arg, const struct feed_watch *watches, size_t count,
                             int64_t since_ns)
 {
     struct notify *notify = arg;
@@ -152,7 +152,8 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
     struct notify *notify = base_alloc(sizeof *notify);
     notify->config = *config;
     pthread_mutex_init(&notify->mutex, NULL);
-    const struct news_config news = {.fs = config->fs, .ready = replay_next_step, .arg = notify};
+    const struct change_feed_config feed = {
+        .fs = config->fs, .ready = replay_next_step, .arg = notify};
     const struct replay_config replay = {.mountpoint = config->mountpoint,
                                          .namespace = config->namespace,
                                          .is_part = config->is_part};
@@ -160,8 +161,8 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
                                                .found = scan_on_watches,
                                                .denied = scan_on_denied,
                                                .arg = notify};
-    notify->news = news_new(&news);
-    news_set_top(notify->news, config->is_part ? 0 : FS_ROOT);
+    notify->feed = change_feed_new(&feed);
+    change_feed_set_top(notify->feed, config->is_part ? 0 : FS_ROOT);
     int error = replay_new(&replay, &notify->replay);
     if (error == 0)
         error = toystore_watch(config->node, replay_done_fd(notify->replay), notify_on_step_done,
@@ -201,7 +202,7 @@ void notify_free(struct notify *notify)
     if (notify->replay)
         replay_free(notify->replay);
     if (fs_idle(notify->config.fs)) /* otherwise the process exits with requests in flight */
-        news_free(notify->news);
+        change_feed_free(notify->feed);
     pthread_mutex_destroy(&notify->mutex);
     free(notify);
 }

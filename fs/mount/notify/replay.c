@@ -31,12 +31,12 @@ struct replay {
     pthread_t thread;
     pthread_mutex_t mutex; /* protects the next three */
     pthread_cond_t changed;
-    struct news_step *next;
+    struct feed_step *next;
     bool closed;
     char secret[40], hidden[60];
     _Atomic(int64_t) id; /* the kernel's id of the thread */
     _Atomic(uint64_t) verified, from, to, top;
-    _Atomic(const struct news_step *) step;
+    _Atomic(const struct feed_step *) step;
     _Atomic(int) error;
     int done_fd;            /* see replay_done_fd() */
     int root;               /* -1: not open */
@@ -61,7 +61,7 @@ void replay_confirm_directory(struct replay *replay, uint64_t directory)
     replay->verified = directory;
 }
 
-const struct news_step *replay_step(const struct replay *replay)
+const struct feed_step *replay_step(const struct replay *replay)
 {
     return replay->step;
 }
@@ -130,7 +130,7 @@ static int open_directory(struct replay *replay, const char *path, _Atomic(uint6
 /* Generates IN_OPEN, IN_MODIFY and IN_CLOSE_WRITE. Setting only mtime gives IN_MODIFY and leaves
  * the size alone. The file is opened only if a watcher wants those events, because an open for
  * writing conflicts with executing the file (ETXTBSY). */
-static int replay_write(int directory, const char *name, const struct news_step *step)
+static int replay_write(int directory, const char *name, const struct feed_step *step)
 {
     const struct timespec times[2] = {
         {.tv_nsec = UTIME_OMIT},
@@ -139,16 +139,16 @@ static int replay_write(int directory, const char *name, const struct news_step 
     if (step->events & (IN_OPEN | IN_CLOSE_WRITE))
         file = openat(directory, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int result = 0;
-    if (step->filled && file >= 0)
+    if (step->has_data && file >= 0)
         result = futimens(file, times);
-    else if (step->filled)
+    else if (step->has_data)
         result = utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW);
     if (file >= 0)
         close(file);
     return result;
 }
 
-static int replay_create(int directory, const struct news_step *step)
+static int replay_create(int directory, const struct feed_step *step)
 {
     const char *name = step->to.name;
     if (S_ISDIR(step->mode))
@@ -186,33 +186,33 @@ static int open_end(struct replay *replay, const char *directory, _Atomic(uint64
     return open_directory(replay, directory ? directory : replay->hidden, ret_node);
 }
 
-static int replay_call(const struct news_step *step, int from, const char *from_name, int to,
+static int replay_call(const struct feed_step *step, int from, const char *from_name, int to,
                        const char *to_name)
 {
-    switch (step->what) {
-    case NEWS_RENAMED:
+    switch (step->type) {
+    case FEED_RENAMED:
         return replay_rename(from, from_name, to, to_name);
-    case NEWS_REMOVED:
+    case FEED_REMOVED:
         return unlinkat(from, from_name, S_ISDIR(step->mode) ? AT_REMOVEDIR : 0);
-    case NEWS_CREATED:
+    case FEED_CREATED:
         return replay_create(to, step);
-    case NEWS_WRITTEN:
+    case FEED_WRITTEN:
         return replay_write(to, to_name, step);
-    case NEWS_ATTRIBUTES:
+    case FEED_ATTRIBUTES:
         return replay_attrib(to, to_name);
     }
     return -1;
 }
 
 /* Makes the call between these directories; NULL stands for the hidden one. Returns 0 or errno. */
-static int replay_call_in(struct replay *replay, const struct news_step *step,
+static int replay_call_in(struct replay *replay, const struct feed_step *step,
                           const char *from_directory, const char *to_directory)
 {
     char hidden_from[20], hidden_to[20];
     snprintf(hidden_from, sizeof hidden_from, "%c%u", REPLAY_HIDDEN_FROM, ++replay->hidden_serial);
     snprintf(hidden_to, sizeof hidden_to, "%u", replay->hidden_serial);
-    bool leaves = step->what == NEWS_RENAMED || step->what == NEWS_REMOVED,
-         arrives = step->what != NEWS_REMOVED;
+    bool leaves = step->type == FEED_RENAMED || step->type == FEED_REMOVED,
+         arrives = step->type != FEED_REMOVED;
     int from = leaves ? open_end(replay, from_directory, &replay->from) : -1;
     int to = arrives ? open_end(replay, to_directory, &replay->to) : -1;
     int error = ENOENT;
@@ -239,7 +239,7 @@ static int replay_call_in(struct replay *replay, const struct news_step *step,
 
 /* The path of a step may be unknown, or outdated by now. A file that has a watch of its own gets
  * its events all the same, through the hidden directory. */
-static void run_step(struct replay *replay, const struct news_step *step)
+static void run_step(struct replay *replay, const struct feed_step *step)
 {
     int error = ENOENT;
     if (step->from.directory || step->to.directory)
@@ -256,7 +256,7 @@ static void run_step(struct replay *replay, const struct news_step *step)
 
 /* Waits for the next step; returns NULL if the thread must end. Closes the clone of the mount when
  * idle. */
-static struct news_step *next_step(struct replay *replay)
+static struct feed_step *next_step(struct replay *replay)
 {
     struct timespec idle;
     clock_gettime(CLOCK_REALTIME, &idle);
@@ -270,7 +270,7 @@ static struct news_step *next_step(struct replay *replay)
         else if (pthread_cond_timedwait(&replay->changed, &replay->mutex, &idle) == ETIMEDOUT)
             close_root(replay);
     }
-    struct news_step *step = replay->closed ? NULL : replay->next;
+    struct feed_step *step = replay->closed ? NULL : replay->next;
     if (step)
         replay->next = NULL;
     pthread_mutex_unlock(&replay->mutex);
@@ -301,7 +301,7 @@ static void find_top(struct replay *replay)
 static void serve(void *arg)
 {
     struct replay *replay = arg;
-    struct news_step *step;
+    struct feed_step *step;
     sigset_t all;
     sigfillset(&all); /* a signal would interrupt its calls */
     pthread_sigmask(SIG_SETMASK, &all, NULL);
@@ -316,7 +316,7 @@ static void serve(void *arg)
         }
         if (safe && replay->root >= 0)
             run_step(replay, step);
-        news_step_free(step);
+        feed_step_free(step);
         free(step);
         eventfd_write(replay->done_fd, 1);
     }
@@ -359,9 +359,9 @@ int replay_new(const struct replay_config *config, struct replay **ret_replay)
     return -error;
 }
 
-void replay_start(struct replay *replay, struct news_step *step)
+void replay_start(struct replay *replay, struct feed_step *step)
 {
-    struct news_step *own = base_alloc(sizeof *own);
+    struct feed_step *own = base_alloc(sizeof *own);
     *own = *step;
     pthread_mutex_lock(&replay->mutex);
     assert(replay->next == NULL);
@@ -388,7 +388,7 @@ void replay_free(struct replay *replay)
     pthread_mutex_unlock(&replay->mutex);
     pthread_join(replay->thread, NULL);
     if (replay->next)
-        news_step_free(replay->next);
+        feed_step_free(replay->next);
     free(replay->next);
     close(replay->done_fd);
     pthread_cond_destroy(&replay->changed);

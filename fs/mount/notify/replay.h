@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_H
 
-#include "changes/news.h"
+#include "changes/change_feed.h"
 
 struct replay;
 
@@ -18,7 +18,7 @@ int replay_new(const struct replay_config *config, struct replay **ret_replay);
 /* Starts replaying `step`, and takes ownership of its contents. Only one step runs at a time. No
  * request may wait for it: its calls need locks that programs hold while their own requests are
  * served. */
-void replay_start(struct replay *replay, struct news_step *step);
+void replay_start(struct replay *replay, struct feed_step *step);
 /* Returns an eventfd(2) that is signalled when a step has ended, or replay_top() has become
  * known. */
 int replay_done_fd(const struct replay *replay);
@@ -42,7 +42,7 @@ const char *replay_secret(const struct replay *replay);
 void replay_confirm_directory(struct replay *replay, uint64_t directory);
 
 /* Returns the step being replayed; NULL if the thread's lookups must get the real state. */
-const struct news_step *replay_step(const struct replay *replay);
+const struct feed_step *replay_step(const struct replay *replay);
 /* These return the kernel's nodes of the step's source and target directories; 0 if none. */
 uint64_t replay_from(const struct replay *replay);
 uint64_t replay_to(const struct replay *replay);

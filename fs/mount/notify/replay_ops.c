@@ -42,7 +42,7 @@ static struct replay *replay_of(fuse_req_t req)
     return replay && replay_is_thread(replay, fuse_req_ctx(req)->pid) ? replay : NULL;
 }
 
-static struct fs *present_of(fuse_req_t req)
+static struct fs *fs_of(fuse_req_t req)
 {
     return ((struct ops *)fuse_req_userdata(req))->fs;
 }
@@ -56,7 +56,7 @@ static void reply_with_links(fuse_req_t req, const struct fs_answer *answer, nli
                                      .generation = ops_generation(ops, answer->node),
                                      .attr = ops_attr(ops, &answer->attr)};
     entry.attr.st_nlink = links;
-    struct fs *fs = present_of(req);
+    struct fs *fs = fs_of(req);
     if (fuse_reply_entry(req, &entry) == -ENOENT)
         fs_forget(fs, answer->node, 1);
 }
@@ -86,24 +86,24 @@ static void reply_surviving(void *arg, const struct fs_answer *answer)
 
 /* Replies with the file's watched node. Returns false, without replying, if it has no watch of its
  * own. */
-static bool lookup_watched(fuse_req_t req, const struct news_watched *watched)
+static bool lookup_watched(fuse_req_t req, const struct feed_watched *watched)
 {
-    return news_answer_node(present_of(req), watched->node, true,
-                            watched->survives ? reply_surviving : reply_last_link, req);
+    return change_feed_answer_node(fs_of(req), watched->node, true,
+                                   watched->survives ? reply_surviving : reply_last_link, req);
 }
 
 static void lookup_old(fuse_req_t req, fuse_ino_t parent, struct slice key,
                        const struct toystore_op *file, uint32_t mode)
 {
-    if (!news_answer_old_entry(present_of(req), parent, key, file, reply_old, req))
+    if (!change_feed_answer_old_entry(fs_of(req), parent, key, file, reply_old, req))
         reply_fake(req, fake_node(mode));
 }
 
 /* Answers the lookup of the name that the file is about to leave. */
-static void lookup_from(fuse_req_t req, const struct replay *replay, const struct news_step *step)
+static void lookup_from(fuse_req_t req, const struct replay *replay, const struct feed_step *step)
 {
     uint64_t to = replay_to(replay);
-    bool arrives = step->what == NEWS_RENAMED && !is_fake(to);
+    bool arrives = step->type == FEED_RENAMED && !is_fake(to);
     if (lookup_watched(req, &step->watched))
         return;
     if (arrives && (!S_ISDIR(step->mode) || !step->from.directory))
@@ -113,14 +113,14 @@ static void lookup_from(fuse_req_t req, const struct replay *replay, const struc
 }
 
 /* Answers the lookup of the name that the file is about to get, or under which it changes. */
-static void lookup_to(fuse_req_t req, const struct news_step *step, fuse_ino_t parent,
+static void lookup_to(fuse_req_t req, const struct feed_step *step, fuse_ino_t parent,
                       const char *name)
 {
-    bool stays = step->what == NEWS_WRITTEN || step->what == NEWS_ATTRIBUTES;
+    bool stays = step->type == FEED_WRITTEN || step->type == FEED_ATTRIBUTES;
     if (stays && !is_fake(parent))
         ops_table.lookup(req, parent, name);
     else if (stays &&
-             news_answer_node(present_of(req), step->watched.node, true, reply_cached_entry, req))
+             change_feed_answer_node(fs_of(req), step->watched.node, true, reply_cached_entry, req))
         return;
     else if (!step->replaces)
         fuse_reply_err(req, ENOENT);
@@ -128,7 +128,7 @@ static void lookup_to(fuse_req_t req, const struct news_step *step, fuse_ino_t p
         lookup_old(req, parent, step->to.key, &step->replaced, step->replaced_mode);
 }
 
-static bool is_at(uint64_t directory, const struct news_place *place, bool from, fuse_ino_t parent,
+static bool is_at(uint64_t directory, const struct feed_place *place, bool from, fuse_ino_t parent,
                   const char *name)
 {
     if (directory != parent)
@@ -142,7 +142,7 @@ static void lookup_replayed(fuse_req_t req, struct replay *replay, fuse_ino_t pa
 {
     const char *secret = replay_secret(replay);
     size_t size = strlen(secret);
-    const struct news_step *step = replay_step(replay);
+    const struct feed_step *step = replay_step(replay);
     if (strncmp(name, secret, size) == 0) {
         replay_confirm_directory(replay, parent);
         if (replay_top(replay) == parent && strcmp(name + size, REPLAY_HIDDEN_SUFFIX) == 0)
@@ -156,7 +156,7 @@ static void lookup_replayed(fuse_req_t req, struct replay *replay, fuse_ino_t pa
     } else if (is_fake(parent)) {
         fuse_reply_err(req, ENOENT);
     } else if (step ||
-               !news_answer_directory(present_of(req), parent, name, reply_cached_entry, req)) {
+               !change_feed_answer_directory(fs_of(req), parent, name, reply_cached_entry, req)) {
         ops_table.lookup(req, parent, name);
     }
 }
@@ -227,7 +227,7 @@ static void replay_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     const struct replay *replay = replay_of(req);
     if (replay && replay_step(replay))
-        news_note_rmdir(present_of(req), parent, replay_step(replay)->from.key);
+        change_feed_note_rmdir(fs_of(req), parent, replay_step(replay)->from.key);
     if (!acknowledge_change(req))
         ops_table.rmdir(req, parent, name);
 }
@@ -236,9 +236,9 @@ static void replay_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name
                              fuse_ino_t new_parent, const char *new_name, unsigned flags)
 {
     const struct replay *replay = replay_of(req);
-    const struct news_step *step = replay ? replay_step(replay) : NULL;
+    const struct feed_step *step = replay ? replay_step(replay) : NULL;
     if (step && S_ISDIR(step->mode) && step->from.directory && step->to.directory)
-        news_note_rename(present_of(req), parent, step->from.key, new_parent, step->to.key);
+        change_feed_note_rename(fs_of(req), parent, step->from.key, new_parent, step->to.key);
     if (!acknowledge_change(req))
         ops_table.rename(req, parent, name, new_parent, new_name, flags);
 }
@@ -252,9 +252,9 @@ static void reply_cached_attr(void *arg, const struct fs_answer *answer)
 /* The store may not have the watched file of a step under a name that we know. */
 static void replay_getattr(fuse_req_t req, const struct replay *replay, fuse_ino_t ino)
 {
-    const struct news_step *step = replay_step(replay);
+    const struct feed_step *step = replay_step(replay);
     if (!step || ino != step->watched.node ||
-        !news_answer_node(present_of(req), ino, false, reply_cached_attr, req))
+        !change_feed_answer_node(fs_of(req), ino, false, reply_cached_attr, req))
         ops_table.getattr(req, ino, NULL);
 }
 

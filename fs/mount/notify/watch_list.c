@@ -25,16 +25,16 @@ static bool node_of(const char *hex, uint64_t *ret)
     return true;
 }
 
-static const char *behind(const char *line, const char *word)
+static const char *text_after(const char *line, const char *word)
 {
     const char *at = strstr(line, word);
     return at ? at + strlen(word) : NULL;
 }
 
-bool watchers_parse(const char *line, unsigned device, struct news_watch *ret)
+bool watch_list_parse_line(const char *line, unsigned device, struct feed_watch *ret)
 {
-    const char *mounted = behind(line, " sdev:"), *events = behind(line, " mask:"),
-               *handle = behind(line, " f_handle:");
+    const char *mounted = text_after(line, " sdev:"), *events = text_after(line, " mask:"),
+               *handle = text_after(line, " f_handle:");
     if ((strncmp(line, "inotify ", 8) != 0 && strncmp(line, "fanotify ", 9) != 0) || !mounted ||
         !events || !handle || strtoul(mounted, NULL, 16) != device)
         return false;
@@ -46,10 +46,10 @@ static void read_instance(struct watch_list *list, const char *path, unsigned de
 {
     char *line = NULL;
     size_t size = 0;
-    struct news_watch watch = {0};
+    struct feed_watch watch = {0};
     FILE *file = fopen(path, "re");
     while (file && getline(&line, &size, file) > 0) {
-        if (!watchers_parse(line, device, &watch) || list->count == WATCHES_MAX)
+        if (!watch_list_parse_line(line, device, &watch) || list->count == WATCHES_MAX)
             continue;
         if ((list->count & (list->count + 1)) == 0) /* double the array */
             list->watches = base_realloc(list->watches, (2 * list->count + 2) * sizeof watch);

@@ -2,13 +2,13 @@
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_WATCH_LIST_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_WATCH_LIST_H
 
-#include "changes/news.h"
+#include "changes/change_feed.h"
 
 #include "base/base.h"
 
 /* Zero-initialized means empty. The owner frees `watches`. */
 struct watch_list {
-    struct news_watch *watches;
+    struct feed_watch *watches;
     size_t count;
 };
 
@@ -23,6 +23,6 @@ enum watch_list_result watch_list_read(struct watch_list *list, uint32_t process
 bool watch_list_equal(const struct watch_list *a, const struct watch_list *b);
 
 /* Parses a line of /proc/PID/fdinfo/FD. Returns false unless it is a watch on this mount. */
-bool watchers_parse(const char *line, unsigned device, struct news_watch *ret);
+bool watch_list_parse_line(const char *line, unsigned device, struct feed_watch *ret);
 
 #endif

@@ -320,7 +320,7 @@ static void report(struct watch_scan *watchers)
     size_t count = 0;
     MAP_EACH(entry, &watchers->processes)
     count += ((struct process *)entry->value)->list.count;
-    struct news_watch *watches = base_alloc((count + 1) * sizeof *watches);
+    struct feed_watch *watches = base_alloc((count + 1) * sizeof *watches);
     count = 0;
     MAP_EACH(entry, &watchers->processes)
     {

@@ -12,7 +12,7 @@ struct watch_scan_config {
     unsigned device; /* the minor device number of the mount */
     /* Reports all current watches after any change. New ones were added no earlier than `since_ns`
      * (wall clock). */
-    void (*found)(void *arg, const struct news_watch *watches, size_t count, int64_t since_ns);
+    void (*found)(void *arg, const struct feed_watch *watches, size_t count, int64_t since_ns);
     /* Called at most once: a process uses the mount, but its watches may not be read. */
     void (*denied)(void *arg, uint32_t process);
     void *arg;

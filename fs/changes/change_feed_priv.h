@@ -1,9 +1,9 @@
-/* news_priv: declarations shared within this module. */
-#ifndef TOYSTORE_FS_CHANGES_NEWS_PRIV_H
-#define TOYSTORE_FS_CHANGES_NEWS_PRIV_H
+/* change_feed_priv: declarations shared within this module. */
+#ifndef TOYSTORE_FS_CHANGES_CHANGE_FEED_PRIV_H
+#define TOYSTORE_FS_CHANGES_CHANGE_FEED_PRIV_H
 
 #include "inodes/inode.h"
-#include "changes/news.h"
+#include "changes/change_feed.h"
 
 #include "base/list.h"
 #include "base/map.h"
@@ -25,9 +25,9 @@ struct entry_state {
     struct toystore_attributes attributes;
 };
 
-static inline bool entry_exists(const struct entry_state *standing)
+static inline bool entry_exists(const struct entry_state *state)
 {
-    return standing->kind != TOYSTORE_TOMBSTONE;
+    return state->kind != TOYSTORE_TOMBSTONE;
 }
 
 enum event_state {
@@ -39,14 +39,14 @@ enum event_state {
 
 /* A change of one directory entry. */
 struct event {
-    struct list link; /* in news->events, in the order of the changes */
-    struct news *news;
-    struct event *before, *behind; /* the previous and next queued events of this key */
+    struct list link; /* in feed->events, in the order of the changes */
+    struct change_feed *feed;
+    struct event *previous, *next; /* the previous and next queued events of this key */
     struct slice key;              /* owned */
     uint64_t time_us;              /* hybrid logical clock */
-    uint64_t heard_ns;
+    uint64_t notified_ns;
     uint64_t timer;
-    unsigned looks;
+    unsigned reads;
     struct toystore_op op; /* the first operation that was notified */
     bool several;          /* other operations were notified since */
     bool outdated;         /* one was notified during the read, which may miss it */
@@ -54,10 +54,10 @@ struct event {
     struct entry_state was, is;
     /* Steps that remain to be taken: */
     bool left, arrived, written, changed;
-    struct slice went;       /* owned: new key of the file that left; NULL: none, or unknown */
-    struct toystore_op home; /* version of the location record that gave `went` */
-    bool came;               /* the arrived file had another name before */
-    bool linked;             /* it still has another name: a hard link */
+    struct slice new_key; /* owned: new key of the file that left; NULL: none, or unknown */
+    struct toystore_op location_version; /* version of the location record that gave `new_key` */
+    bool had_other_name;                 /* the arrived file had another name before */
+    bool linked;                         /* it still has another name: a hard link */
     /* No change was reported: the name of a watched file is being checked (watched.c). Such an
      * event concerns only that file, and is in no map. */
     bool check;
@@ -68,7 +68,7 @@ struct event {
 
 /* The last reported state of a name. */
 struct reported_name {
-    struct list link; /* in news->told, the oldest first */
+    struct list link; /* in feed->reported, the oldest first */
     struct slice key; /* owned */
     struct entry_state is;
     uint64_t at_ns;
@@ -77,27 +77,27 @@ struct reported_name {
 /* A followed directory: we subscribe to its changes, because it or an entry in it is watched. */
 struct followed {
     uint32_t events;  /* the directory's event mask; 0: only an entry is watched */
-    bool was_watched; /* `events` was not 0 before the last news_set_watches() */
+    bool was_watched; /* `events` was not 0 before the last change_feed_set_watches() */
     int64_t since_ns; /* list it for changes since this time; 0: already listed */
-    bool still;       /* present in the last news_set_watches() */
+    bool present;     /* present in the last change_feed_set_watches() */
 };
 
-struct news {
-    struct news_config config;
+struct change_feed {
+    struct change_feed_config config;
     struct fs *fs;
     uint64_t top; /* the node at the mount point */
     struct list events;
     size_t event_count;
     struct map by_key; /* key -> its latest queued event */
-    struct list told;
-    struct map told_by_key;
+    struct list reported;
+    struct map reported_by_key;
     struct map followed;   /* key prefix -> struct followed */
     struct map files;      /* FILEID -> struct watched_file */
     struct list unchecked; /* watched files that wait for a check */
-    uint64_t ask_timer, pump_timer;
-    uint64_t asked_ns;          /* when all subscriptions were last renewed; 0: renewal is due */
-    int64_t told_until_ns;      /* wall clock: all earlier changes have been notified */
-    uint64_t alone_ns;          /* when a wait for a rename's other half last timed out */
+    uint64_t renew_timer, rename_timer;
+    uint64_t renewed_ns;        /* when all subscriptions were last renewed; 0: renewal is due */
+    int64_t notified_until_ns;  /* wall clock: all earlier changes have been notified */
+    uint64_t unpaired_ns;       /* when a wait for a rename's other half last timed out */
     struct toystore_op session; /* this mount's session; the kernel reports its changes itself */
     bool full;                  /* the queue is full, and that was logged */
 };
@@ -108,10 +108,10 @@ struct watched_file {
     /* Held. A watch pins neither the dentry nor the directories above it, and without their inodes
      * the path of a change would be unknown once the kernel has shrunk its caches. */
     struct inode *inode;
-    bool still;        /* present in the last news_set_watches() */
+    bool present;      /* present in the last change_feed_set_watches() */
     uint64_t named_ns; /* of the inode, when its names were last followed */
     /* The rest is used for files only. */
-    struct list link;            /* in news->unchecked */
+    struct list link;            /* in feed->unchecked */
     struct slice key;            /* owned: where the watcher believes it is; NULL: nowhere */
     uint64_t moved_ns;           /* when `key` was set */
     struct entry_state reported; /* the state that the watcher knows */
@@ -121,34 +121,35 @@ struct watched_file {
 
 /* ---- subscribe.c ---- */
 /* Returns the entry of `key`'s directory; NULL if that directory is not followed. */
-const struct followed *followed_of(const struct news *news, struct slice key);
+const struct followed *followed_of(const struct change_feed *feed, struct slice key);
 /* Returns the combined event mask of the watches on `key`'s directory and on the file itself. */
-uint32_t events_wanted(const struct news *news, struct slice key, const struct toystore_op *file);
+uint32_t events_wanted(const struct change_feed *feed, struct slice key,
+                       const struct toystore_op *file);
 /* Follows the directory of a name that a watched file has got. */
-void follow_name(struct news *news, struct slice key);
-void subscribe_free(struct news *news);
+void follow_name(struct change_feed *feed, struct slice key);
+void subscribe_free(struct change_feed *feed);
 
 /* ---- watched.c ---- */
-struct watched_file *watched_get(const struct news *news, const struct toystore_op *file);
-/* Adds `events` to the entry of the inode, which is created if necessary, and marks it `still`. */
-struct watched_file *watched_add(struct news *news, struct inode *inode, uint32_t events);
-void watched_sweep(struct news *news); /* frees the entries that are not `still` */
+struct watched_file *watched_get(const struct change_feed *feed, const struct toystore_op *file);
+/* Adds `events` to the entry of the inode, creating it if necessary, and marks it `present`. */
+struct watched_file *watched_add(struct change_feed *feed, struct inode *inode, uint32_t events);
+void watched_sweep(struct change_feed *feed); /* frees the entries that are not `present` */
 /* The file is at `key` now (NULL: nowhere), and is to be checked there. */
-void watched_move(struct news *news, struct watched_file *watched, struct slice key);
+void watched_move(struct change_feed *feed, struct watched_file *watched, struct slice key);
 /* Starts the checks that are possible now. */
-void watched_check(struct news *news);
+void watched_check(struct change_feed *feed);
 
 /* ---- classify.c ---- */
 /* Queues a notified change of `key`, whose previous state was `was`. A later read decides whether
  * another mount made it. */
-void event_enqueue(struct news *news, struct slice key, uint64_t time_us,
+void event_enqueue(struct change_feed *feed, struct slice key, uint64_t time_us,
                    const struct toystore_op *op, const struct entry_state *was);
 /* Compares what is at `key` with `was`; see event->check. */
-void event_check(struct news *news, struct slice key, const struct entry_state *was);
+void event_check(struct change_feed *feed, struct slice key, const struct entry_state *was);
 void event_free(struct event *event);
-struct reported_name *reported_get(const struct news *news, struct slice key);
-void reported_remember(struct news *news,
+struct reported_name *reported_get(const struct change_feed *feed, struct slice key);
+void reported_remember(struct change_feed *feed,
                        const struct event *event); /* records the event's state as reported */
-void classify_free(struct news *news);
+void classify_free(struct change_feed *feed);
 
 #endif
