@@ -21,8 +21,8 @@ struct toystore {
     unsigned join_timeout_ms;
     char *secret_file; /* absolute path; NULL: authentication is off */
     struct text_stamp secret_seen;
-    bool secret_looks; /* a timer is set to check the file for changes */
-    unsigned keys_ms;  /* the age of this node's own keys */
+    bool secret_is_polled; /* a timer is set to check the file for changes */
+    unsigned keys_ms;      /* the age of this node's own keys */
 
     pthread_mutex_t mutex; /* guards what follows */
     pthread_cond_t changed;

@@ -27,8 +27,8 @@ static void check_on_timer(void *arg)
     struct toystore *node = arg;
     char error[600] = "", line[700];
     unsigned count = 0;
-    node->secret_looks = node->secret_file != NULL;
-    if (!node->secret_looks)
+    node->secret_is_polled = node->secret_file != NULL;
+    if (!node->secret_is_polled)
         return;
     bool changed = text_changed(node->secret_file, &node->secret_seen);
     driver_after(node->driver, CHECK_INTERVAL_MS, check_on_timer, node);
@@ -57,8 +57,8 @@ int toystore_secret_file(struct toystore *node, const char *file, char *error, s
     }
     text_changed(node->secret_file, &node->secret_seen);
     int status = load_secrets(node, &count, error, error_size);
-    if (status == 0 && !node->secret_looks)
+    if (status == 0 && !node->secret_is_polled)
         driver_after(node->driver, CHECK_INTERVAL_MS, check_on_timer, node);
-    node->secret_looks = node->secret_looks || status == 0;
+    node->secret_is_polled = node->secret_is_polled || status == 0;
     return status;
 }

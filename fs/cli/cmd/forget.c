@@ -245,7 +245,7 @@ static bool ask_purge_again(struct cli *cli, struct stored_settings *stored, voi
     return true;
 }
 
-/* Whoever deletes a file deletes its chunks later, so a purge may come too early for them. */
+/* Chunks are deleted some time after their file, so a purge may come too early for them. */
 static int erase(struct cli *cli, struct forget *forget)
 {
     bool remain = false;

@@ -32,7 +32,7 @@ struct health_checks {
     struct timer check;
     struct logged *logged; /* warnings that were logged and are still active */
     size_t logged_count;
-    char *aside;        /* the quarantine directory of a repair at startup, or NULL */
+    char *quarantine;   /* the quarantine directory of a repair at startup, or NULL */
     bool damaged;       /* a part of the store cannot be read */
     bool names_missing; /* the listing index is being rebuilt */
     unsigned late;      /* late checks minus punctual ones */
@@ -46,7 +46,7 @@ struct health_checks *health_checks_new(void)
 void health_checks_free(struct health_checks *troubles)
 {
     free(troubles->logged);
-    free(troubles->aside);
+    free(troubles->quarantine);
     free(troubles);
 }
 
@@ -165,7 +165,7 @@ static void find_slow_machine(const struct core *core, const struct sink *sink)
 
 static void find_quarantine(const struct core *core, const struct sink *sink)
 {
-    const char *path = core->reports->troubles->aside;
+    const char *path = core->reports->troubles->quarantine;
     if (path != NULL)
         emit(sink, "kept_aside", &core->self,
              "%s repaired its database at startup, and the original is in %.200s; once you know "
@@ -313,8 +313,8 @@ void health_on_disk_measured(struct core *core, const struct core_event *event)
                                                               .disk_free = event->room_free});
     core->reports->troubles->damaged = event->damaged;
     core->reports->troubles->names_missing = event->names_missing;
-    free(core->reports->troubles->aside);
-    core->reports->troubles->aside =
+    free(core->reports->troubles->quarantine);
+    core->reports->troubles->quarantine =
         event->aside != NULL ? base_string(slice_str(event->aside)) : NULL;
     log_all(core);
 }

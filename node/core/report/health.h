@@ -14,7 +14,7 @@ struct health_warning {
 };
 
 typedef void health_warning_fn(void *arg, const struct health_warning *trouble);
-void health_for_each_warning(struct core *core, health_warning_fn *tell, void *arg);
+void health_for_each_warning(struct core *core, health_warning_fn *report, void *arg);
 
 /* Starts the periodic check, which logs new warnings. Does nothing on a client. */
 void health_start(struct core *core);
