@@ -1,11 +1,16 @@
-# File access by path, for HTTP and the command line. Part of fs_lib.
+# File access by path, for HTTP, S3 and the command line. Part of fs_lib.
 transfer_sources = files(
   'pax.c',
   'simple.c',
   'vfs.c',
   'vfs_attributes.c',
+  'vfs_directories.c',
+  'vfs_edit.c',
+  'vfs_inspect.c',
+  'vfs_install.c',
   'vfs_list.c',
   'vfs_place.c',
+  'vfs_placement.c',
   'vfs_put.c',
   'vfs_query.c',
   'vfs_read.c',

@@ -126,6 +126,15 @@ void vfs_readlink(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void
 /* All extended attributes with their values. */
 void vfs_xattrs(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 
+enum { VFS_SMALL_MAX = 32 * 1024 };
+/* Like vfs_stat(), and also gives the `xattrs` of that same version. For a regular file of up to
+ * VFS_SMALL_MAX bytes, `bytes` has its contents. */
+void vfs_inspect(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+/* Like vfs_inspect(). If the path is a regular file, `file` is that version, as from vfs_open(). */
+void vfs_inspect_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+/* The value of one of the result's `xattrs`, or NULL. */
+const struct slice *vfs_xattr_find(const struct vfs_result *result, const char *name);
+
 enum { VFS_LIST_MAX = 1000 };
 enum vfs_list_detail { VFS_LIST_STAT, VFS_LIST_NAMES };
 /* Up to VFS_LIST_MAX entries behind the cookie `after` (0: from the start), in cookie order and
@@ -154,8 +163,9 @@ enum {
     VFS_SET_GID = 4,
     VFS_SET_ATIME = 8,
     VFS_SET_MTIME = 16,
-    VFS_SET_SIZE = 32,  /* vfs_commit() only: lets a file end with a hole */
-    VFS_SET_XATTRS = 64 /* exactly these: all others are removed, inherited ACLs too */
+    VFS_SET_SIZE = 32,         /* vfs_commit() only: lets a file end with a hole */
+    VFS_SET_XATTRS = 64,       /* exactly these: all others are removed, inherited ACLs too */
+    VFS_SET_XATTRS_BELOW = 128 /* likewise, among the names that start with `xattr_prefix` */
 };
 
 /* Applied in an order in which none undoes another: size, owner, mode, extended attributes. */
@@ -164,6 +174,7 @@ struct vfs_attributes {
     struct stat attr;
     const struct vfs_xattr *xattrs;
     size_t xattr_count;
+    const char *xattr_prefix;
 };
 
 /* What happens if the name exists. */
@@ -217,6 +228,7 @@ void vfs_set(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes 
 
 enum vfs_removal {
     VFS_UNLINK, /* a directory is -EISDIR */
+    VFS_RMDIR,  /* anything else is -ENOTDIR */
     VFS_REMOVE  /* as remove(3): an empty directory too */
 };
 /* Removes the name with all of its siblings. `condition` may be NULL. */

@@ -8,12 +8,21 @@ void vfs_attributes_copy(struct vfs_call *call, const struct vfs_attributes *att
 {
     if (attributes == NULL)
         return;
-    size_t count = (attributes->set & VFS_SET_XATTRS) ? attributes->xattr_count : 0;
+    bool below = attributes->set & VFS_SET_XATTRS_BELOW;
+    unsigned set = attributes->set | (below ? VFS_SET_XATTRS : 0);
+    size_t count = (set & VFS_SET_XATTRS) ? attributes->xattr_count : 0;
     struct vfs_xattr *xattrs = arena_alloc(&call->arena, (count + 1) * sizeof *xattrs);
     for (size_t i = 0; i < count; i++)
         xattrs[i] = (struct vfs_xattr){vfs_text(call, slice_str(attributes->xattrs[i].name)),
                                        arena_copy(&call->arena, attributes->xattrs[i].value)};
-    call->attributes = (struct vfs_attributes){attributes->set, attributes->attr, xattrs, count};
+    const char *prefix = below ? vfs_text(call, slice_str(attributes->xattr_prefix)) : "";
+    call->attributes = (struct vfs_attributes){set, attributes->attr, xattrs, count, prefix};
+}
+
+bool vfs_attributes_replace(const struct vfs_attributes *attributes, const char *name)
+{
+    return (attributes->set & VFS_SET_XATTRS) &&
+           strncmp(name, attributes->xattr_prefix, strlen(attributes->xattr_prefix)) == 0;
 }
 
 static void apply_end(struct vfs_call *call, int error)
@@ -128,7 +137,7 @@ static void apply_removals(struct vfs_call *call)
 {
     while (call->names.size > 0) {
         const char *name = vfs_names_pop(&call->names);
-        if (!is_wanted(call, name)) {
+        if (vfs_attributes_replace(&call->attributes, name) && !is_wanted(call, name)) {
             fs_removexattr(call->vfs->fs, call->made->id, name, apply_on_xattr_removed, call);
             return;
         }

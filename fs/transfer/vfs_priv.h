@@ -5,10 +5,11 @@
 #include "base/arena.h"
 #include "inodes/inode.h"
 #include "requests/fs.h"
-#include "transfer/vfs.h"
+#include "transfer/vfs_install.h"
 
 enum {
     VFS_CHANGED_MAX = 64, /* directories kept referenced until their times are stored */
+    VFS_SYNCED_MAX = 256, /* directories remembered as durable */
     VFS_TRIES_MAX = 16,   /* of a call that races with other clients */
     VFS_PIECE_SIZE = 512 * 1024,
     VFS_WHY_SIZE = 320
@@ -36,9 +37,10 @@ struct vfs {
     struct list nodes;
     struct vfs_node *changed[VFS_CHANGED_MAX]; /* a ring */
     size_t changed_next;
-    uint32_t listings;       /* gives each listing a caller id of its own */
-    bool root_has_no_record; /* when it was last read */
-    unsigned starting;       /* API functions on the stack; no callback runs inside one */
+    uint64_t synced[VFS_SYNCED_MAX]; /* see vfs_confirm() */
+    uint32_t listings;               /* gives each listing a caller id of its own */
+    bool root_has_no_record;         /* when it was last read */
+    unsigned starting;               /* API functions on the stack; no callback runs inside one */
     unsigned large_files;
     unsigned timeout_ms; /* in force now */
 
@@ -69,6 +71,7 @@ struct vfs_file {
     struct vfs_condition condition;
     uint64_t written, allowance; /* bytes so far; most that quotas allow */
     int error;                   /* of a write */
+    bool owns_record;            /* staged: it has a file record to which no entry can refer */
     struct vfs_marks marks;
 };
 
@@ -89,6 +92,7 @@ struct vfs_call {
     bool writes;
     vfs_step_fn *restart; /* after a race with another client; NULL: the race is an error */
     unsigned tries;
+    unsigned races;  /* see vfs_race_lost() */
     unsigned rounds; /* see vfs_trampoline() */
     vfs_step_fn *bounced;
     vfs_step_fn *next;   /* after the helper that is running: walk, quotas or attributes */
@@ -110,6 +114,7 @@ struct vfs_call {
     struct vfs_file *file;
     struct vfs_attributes attributes;
     enum vfs_existing existing;
+    enum vfs_missing missing;
     struct vfs_condition condition;
     struct slice data;
     uint64_t offset, allowance;
@@ -118,6 +123,8 @@ struct vfs_call {
     vfs_step_fn *placed;
     const char *temporary; /* the name of `made` until it replaces `node`; or NULL */
     struct vfs_node *made; /* the new object */
+    const char *mark;      /* of implicit directories */
+    struct vfs_node *dead; /* see vfs_confirm() */
     struct slice names;    /* of extended attributes that are still to be visited */
     size_t index;
     void *state; /* in the arena */
@@ -158,11 +165,14 @@ struct store_face vfs_store_face(struct vfs *vfs);
 
 /* ---- vfs_walk.c: an error ends the call; otherwise `next` runs ---- */
 enum {
-    VFS_WALK_PARENT = 1 << 8, /* do not look up the last component */
-    VFS_WALK_EXISTS = 1 << 9, /* -ENOENT unless call->node is set */
-    VFS_WALK_BLIND = 1 << 10  /* continue without a node if no replica of the name answers */
+    VFS_WALK_PARENT = 1 << 8,  /* do not look up the last component */
+    VFS_WALK_EXISTS = 1 << 9,  /* -ENOENT unless call->node is set */
+    VFS_WALK_BLIND = 1 << 10,  /* continue without a node if no replica of the name answers */
+    VFS_WALK_PARTIAL = 1 << 11 /* also stop at a missing directory, which is then call->name */
 };
 void vfs_walk(struct vfs_call *call, unsigned flags, vfs_step_fn *next);
+bool vfs_walk_at_last(const struct vfs_call *call); /* call->name is the last component */
+void vfs_walk_resume(struct vfs_call *call);        /* looks call->name up again, and goes on */
 /* Sets call->key to the key of call->name in call->dir. */
 int vfs_find_key(struct vfs_call *call);
 /* Reads what a new entry of call->dir depends on: the directory's attributes, and its quotas. */
@@ -174,7 +184,43 @@ struct content *vfs_content(const struct vfs_file *file);
 void vfs_file_reaches(struct vfs_file *file, uint64_t size);
 void vfs_file_free(struct vfs_file *file);
 
-/* ---- vfs_write.c: vfs_create() in two steps ---- */
+/* ---- vfs_inspect.c ---- */
+/* Decodes a list of extended attributes (store/xattr_list.h) into the result. */
+void vfs_describe_xattrs(struct vfs_call *call, struct slice list);
+/* The list of an entry that was read together with its file record. */
+struct slice vfs_xattrs_of(const struct seen *seen);
+
+/* ---- vfs_directories.c ---- */
+/* Starts the call again, after a pause if it keeps losing; ends it with -EAGAIN after too many. */
+void vfs_race_lost(struct vfs_call *call);
+/* The owner, mode and ACL of a new entry of `kind` in call->dir. The caller owns `*ret_xattrs`. */
+struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind,
+                                       struct blob **ret_xattrs);
+/* Creates call->name in call->dir as a directory with call->mark, and resumes the walk. */
+void vfs_make_marked(struct vfs_call *call);
+/* Checks that `dir` and its ancestors exist and are durable, and stops their removal if it has
+ * begun. Entries that existed in `dir` before this call are then reachable until they are removed.
+ * Sets call->dead to a directory that is gone, or to NULL. An error ends the call. */
+void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_step_fn *next);
+/* Updates the times of the ancestors of `dir` in which this call has created a directory. */
+void vfs_confirmed_changed(struct vfs_call *call, struct vfs_node *dir);
+/* After vfs_confirm(): removes the empty directories from `dir` up to call->dead, and restarts. */
+void vfs_leave_dead(struct vfs_call *call, struct vfs_node *dir);
+
+/* ---- vfs_placement.c: `target` has the name now; its kind is TOMBSTONE if nothing has ---- */
+struct vfs_call *vfs_placement_call(struct vfs *vfs, struct vfs_path path,
+                                    const struct vfs_placement *placement, vfs_done_fn *done,
+                                    void *arg);
+/* Gives call->file the attributes that vfs_install() describes. */
+int vfs_take_attributes(struct vfs_call *call, const struct seen *target);
+uint64_t vfs_stored_by(const struct seen *seen); /* bytes that count against quotas */
+int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uint64_t size);
+
+/* ---- vfs_write.c ---- */
+/* The largest size that quotas allow for a file in call->dir that replaces `had` stored bytes. */
+uint64_t vfs_quota_allowance(const struct vfs_call *call, uint64_t had);
+struct vfs_call *vfs_file_call_new(struct vfs_file *file, vfs_done_fn *done, void *arg);
+/* vfs_create() in two steps. */
 struct vfs_call *vfs_create_call(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                                  const struct vfs_condition *condition, vfs_done_fn *done,
                                  void *arg);
@@ -182,6 +228,8 @@ void vfs_create_start(struct vfs_call *call);
 
 /* ---- vfs_attributes.c ---- */
 void vfs_attributes_copy(struct vfs_call *call, const struct vfs_attributes *attributes);
+/* Returns true if these copied attributes decide whether the file has this extended attribute. */
+bool vfs_attributes_replace(const struct vfs_attributes *attributes, const char *name);
 /* Applies call->attributes to call->made. Calls `next` with call->result.error set or 0. */
 void vfs_attributes_apply(struct vfs_call *call, vfs_step_fn *next);
 

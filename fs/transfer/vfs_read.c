@@ -137,7 +137,7 @@ static void seek_start(struct vfs_call *call)
 static void position_start(struct vfs_file *file, struct position position, vfs_step_fn *first,
                            vfs_done_fn *done, void *arg)
 {
-    assert(file->name == NULL);
+    assert(!op_none(&file->version));
     struct vfs_call *call = vfs_call_new(file->vfs, (struct vfs_path){0}, done, arg);
     call->file = file;
     call->state = memcpy(arena_alloc(&call->arena, sizeof position), &position, sizeof position);

@@ -91,6 +91,8 @@ static void remove_on_walked(struct vfs_call *call)
     } else if (call->dir == NULL ||
                (vfs_kind(call->node) == S_IFDIR && removal->kind == VFS_UNLINK)) {
         vfs_finish(call, -EISDIR);
+    } else if (vfs_kind(call->node) != S_IFDIR && removal->kind == VFS_RMDIR) {
+        vfs_finish(call, -ENOTDIR);
     } else if (!vfs_condition_holds(call)) {
         vfs_finish(call, -ECANCELED);
     } else {

@@ -31,6 +31,11 @@ static bool at_last(const struct vfs_call *call)
     return call->rest[0] == '\0';
 }
 
+bool vfs_walk_at_last(const struct vfs_call *call)
+{
+    return at_last(call);
+}
+
 static void walk_fail(struct vfs_call *call, int error, const char *what)
 {
     enum { CONTEXT_SIZE = 140 };
@@ -164,7 +169,8 @@ static void walk_on_lookup(void *arg, const struct fs_answer *answer)
     bool makes = (flags & VFS_MAKE_PARENTS) && strlen(call->rest) < call->unmade_size;
     if (error == 0)
         walk_found(call, vfs_node_new(call->dir, answer->node));
-    else if (at_last(call) && (error == -ENOENT || blind))
+    else if (at_last(call) ? error == -ENOENT || blind
+                           : error == -ENOENT && (flags & VFS_WALK_PARTIAL))
         walk_end(call, NULL);
     else if (at_last(call) && call->on_corrupt && vfs_cause(call, error) == TOYSTORE_IO)
         call->on_corrupt(call);
@@ -222,6 +228,11 @@ static void walk_lookup(struct vfs_call *call)
         walk_glance(call);
     else
         fs_lookup(call->vfs->fs, call->dir->id, call->name, vfs_caller, walk_on_lookup, call);
+}
+
+void vfs_walk_resume(struct vfs_call *call)
+{
+    walk_lookup(call);
 }
 
 static void walk_next(struct vfs_call *call)

@@ -25,13 +25,17 @@ void vfs_close(struct vfs_file *file)
         content_drop_all(content);
         quotas_count_resize(content, before);
     }
-    if (file->name && !content->base.born && !content->unlinked) {
+    if (file->name && !content->base.born && !content_is_unlinked(content)) {
         if (!is_unnamed(file)) {
             quotas_count(file->vfs->fs, vfs_node_prefix(file->dir), -1, 0);
             inode_remove_name(vfs_inode(file->node), content->key);
         }
         content_unlink(content);
     }
+    if (file->name)
+        content_require_xattr(content, NULL);
+    if (file->owns_record)
+        reclaim_file(file->vfs->fs, &content->file);
     vfs_file_free(file);
 }
 
@@ -40,13 +44,12 @@ void vfs_close(struct vfs_file *file)
 /* A mount refuses the write after the one that fills a quota. A whole file can be refused as soon
  * as it is known not to fit. As on a mount, it may become as large as the file that it overwrites.
  */
-static uint64_t quota_allowance(const struct vfs_call *call)
+uint64_t vfs_quota_allowance(const struct vfs_call *call, uint64_t had)
 {
     uint64_t limit, left;
     if (!quotas_space(call->vfs->fs, vfs_node_prefix(call->dir), QUOTA_BYTES, &limit, &left))
         return UINT64_MAX;
-    uint64_t had = call->node ? stored_blocks(inode_stored(vfs_inode(call->node))) : 0;
-    return had + left + limit / 100;
+    return stored_blocks(had) + left + limit / 100;
 }
 
 static void create_on_opened(void *arg, const struct fs_answer *answer)
@@ -78,12 +81,10 @@ static void create_on_opened(void *arg, const struct fs_answer *answer)
     file->marks = call->marks;
 
     handle->written = true; /* no bytes make an empty file */
-    content->held = true;
-    content_publish_later(content, 0); /* of a held content, this only cancels the timer */
-    if (!handle->made)
-        content->only_over = call->condition.if_version;
-    bool expected =
-        op_none(&content->only_over) || op_equal(&content->only_over, content_op(content));
+    struct toystore_op only_over =
+        handle->made ? (struct toystore_op){0} : call->condition.if_version;
+    content_hold(content, only_over);
+    bool expected = op_none(&only_over) || op_equal(&only_over, content_op(content));
     if (expected)
         call->result.file = file;
     else
@@ -95,7 +96,8 @@ static void create_open(struct vfs_call *call)
 {
     struct fs *fs = call->vfs->fs;
     bool overwrites = call->existing == VFS_OVERWRITE;
-    call->allowance = quota_allowance(call);
+    call->allowance =
+        vfs_quota_allowance(call, call->node ? inode_stored(vfs_inode(call->node)) : 0);
     if (overwrites && call->node == NULL)
         fs_create(fs, call->dir->id, call->name, 0666, O_WRONLY | O_TRUNC, vfs_caller,
                   create_on_opened, call);
@@ -157,7 +159,7 @@ void vfs_create(struct vfs *vfs, struct vfs_path path, enum vfs_existing existin
 
 /* ---- write ---- */
 
-static struct vfs_call *file_call_new(struct vfs_file *file, vfs_done_fn *done, void *arg)
+struct vfs_call *vfs_file_call_new(struct vfs_file *file, vfs_done_fn *done, void *arg)
 {
     assert(file->name != NULL);
     struct vfs_call *call =
@@ -192,7 +194,7 @@ static void write_start(struct vfs_call *call)
 void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_done_fn *done,
                void *arg)
 {
-    struct vfs_call *call = file_call_new(file, done, arg);
+    struct vfs_call *call = vfs_file_call_new(file, done, arg);
     call->offset = offset;
     call->data = data; /* fs_write() copies it */
     vfs_call_start(call, write_start);
@@ -236,7 +238,8 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
     int error = answer->error;
     /* A mount would let the writer of a removed file go on. An upload that nobody can read must not
      * be acknowledged. */
-    bool lost_race = error == 0 ? content->unlinked : error == -EEXIST || error == -ESTALE;
+    bool lost_race =
+        error == 0 ? content_is_unlinked(content) : error == -EEXIST || error == -ESTALE;
     if (lost_race)
         error = vfs_is_conditional(&file->condition) ? -ECANCELED : -EAGAIN;
     /* A file that another client created at the same time keeps that client's FILEID. */
@@ -318,7 +321,7 @@ static void commit_start(struct vfs_call *call)
 void vfs_commit(struct vfs_file *file, const struct vfs_attributes *attributes, vfs_done_fn *done,
                 void *arg)
 {
-    struct vfs_call *call = file_call_new(file, done, arg);
+    struct vfs_call *call = vfs_file_call_new(file, done, arg);
     vfs_attributes_copy(call, attributes);
     call->closes_file = true;
     vfs_call_start(call, commit_start);
