@@ -22,7 +22,7 @@ struct disk_action {
     struct resume resume;
 };
 
-enum { DISKS_MAX = 4 };
+enum { DOUBLE_DISKS_MAX = 4 };
 
 static struct disk_double {
     struct {
@@ -35,11 +35,11 @@ static struct disk_double {
     int fail_scans;           /* that of all scans, which then find nothing */
     size_t commits, durables; /* made so far */
     size_t writes, loads;
-} disks[DISKS_MAX];
+} disks[DOUBLE_DISKS_MAX];
 
 static struct disk_double *disk_of(const struct core *core)
 {
-    assert(core->id < DISKS_MAX);
+    assert(core->id < DOUBLE_DISKS_MAX);
     return &disks[core->id];
 }
 
@@ -195,7 +195,7 @@ static bool disks_step(struct core *core)
 
 static void disks_free(void)
 {
-    for (size_t d = 0; d < DISKS_MAX; d++) {
+    for (size_t d = 0; d < DOUBLE_DISKS_MAX; d++) {
         for (size_t s = 0; s < TOYSTORE_SPACES; s++) {
             for (size_t i = 0; i < disks[d].spaces[s].count; i++) {
                 blob_unref(&disks[d].spaces[s].pairs[i].key);
