@@ -129,6 +129,7 @@ core_names = [
   'core/coord/coord_retry.c',
   'core/coord/coord_sync.c',
   'core/coord/get/coord_fetch.c',
+  'core/coord/get/read_load.c',
   'core/coord/get/coord_get.c',
   'core/coord/get/coord_get_settle.c',
   'core/coord/get/coord_get_sloppy.c',

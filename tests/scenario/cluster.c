@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "io/store/stores.h"
+#include "rules/key.h"
 #include "wire/frame.h"
 
 enum { REFUSED_US = 500, LINKS_MAX = 65536, CALL_MS = 30000, PORT = 1000 };
@@ -46,6 +47,8 @@ struct test_node {
     uint64_t sync_us;       /* what a sync of its disk takes; 0: a millisecond */
     unsigned far_us;        /* that its messages take more than others */
     uint64_t synced_at;     /* the end of the last one that was begun or is waited for */
+    unsigned seek_us, seeks;
+    uint64_t seeks_end_us;
 };
 
 static struct cluster {
@@ -346,10 +349,32 @@ static void loaded(void *arg, struct toystore_bytes value)
     ((struct core_event *)arg)->bytes = blob_copy(slice_of(value.data, value.size));
 }
 
+void cluster_seek(unsigned node, unsigned ms)
+{
+    cluster.nodes[node].seek_us = 1000 * ms;
+}
+
+unsigned cluster_seeks(unsigned node)
+{
+    unsigned seeks = cluster.nodes[node].seeks;
+    cluster.nodes[node].seeks = 0;
+    return seeks;
+}
+
+static unsigned load_delay(struct test_node *node, const struct action *action)
+{
+    if (node->seek_us == 0 || !key_has_prefix(blob_slice(action->key), KEY_CHUNKS))
+        return 1;
+    node->seeks++;
+    node->seeks_end_us = max_u64(node->seeks_end_us, cluster.now_us) + node->seek_us;
+    return (unsigned)(node->seeks_end_us - cluster.now_us);
+}
+
 static void load(unsigned node, const struct action *action)
 {
     struct toystore_store *store = cluster.nodes[node].store;
-    struct core_event *event = deliver(node, EVENT_LOADED, 1);
+    struct core_event *event =
+        deliver(node, EVENT_LOADED, load_delay(&cluster.nodes[node], action));
     event->resume = action->resume;
     event->status = store->ops->get(store, action->space,
                                     (struct toystore_bytes){action->key->data, action->key->size},

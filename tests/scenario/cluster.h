@@ -137,6 +137,10 @@ void cluster_slow(enum wire_method method, unsigned from, unsigned to, unsigned 
 /* From now on each sync of the node's disk takes so long; 0: a millisecond. One runs at a time, and
  * the next one serves all that came meanwhile. */
 void cluster_disk(unsigned node, unsigned ms);
+/* From now on each load of a chunk's record takes so long, one at a time, as on a spinning disk. */
+void cluster_seek(unsigned node, unsigned ms);
+/* Returns the number of such loads since the last call. */
+unsigned cluster_seeks(unsigned node);
 
 /* ---- words for tests ---- */
 

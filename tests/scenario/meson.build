@@ -43,5 +43,6 @@ foreach name : ['bury', 'renamed', 'round_trips', 'sum', 'quota']
                                       dependencies: [cmocka, rocksdb, threads]),
        suite: 'scenario', timeout: 120)
 endforeach
+subdir('capacity')
 subdir('platform')
 subdir('snapshots')

@@ -111,14 +111,27 @@ void quorum_begin_request(struct quorum_call *call, enum wire_method method, str
     call->asked = call->good = call->failed = 0;
 }
 
+static unsigned timeout_ms_of(const struct core *core, const struct quorum_call *call)
+{
+    unsigned left_ms = until_ms(core, call->deadline_us, SYNC_TIMEOUT_MS);
+    if (call->durable)
+        return left_ms;
+    return call->waits_for_disk && left_ms > REPLICA_TIMEOUT_MS ? left_ms : REPLICA_TIMEOUT_MS;
+}
+
 void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
                      struct blob *params)
 {
-    unsigned timeout_ms =
-        call->durable ? until_ms(core, call->deadline_us, SYNC_TIMEOUT_MS) : REPLICA_TIMEOUT_MS;
     call->asked |= 1u << member;
-    rpc_call(core, call->tally.electorate.members[member], call->method, params, timeout_ms,
-             call->answered, call->op.handle, (uint64_t)call->question << 8 | member);
+    rpc_call(core, call->tally.electorate.members[member], call->method, params,
+             timeout_ms_of(core, call), call->answered, call->op.handle,
+             (uint64_t)call->question << 8 | member);
+}
+
+void quorum_send_outsider(struct core *core, struct quorum_call *call, node_id id)
+{
+    rpc_call(core, id, call->method, blob_ref(call->params), timeout_ms_of(core, call),
+             call->answered, call->op.handle, (uint64_t)call->question << 8 | QUORUM_OUTSIDER);
 }
 
 void quorum_send(struct core *core, struct quorum_call *call, uint32_t members)
@@ -206,18 +219,27 @@ static unsigned distance_class(const struct core *core, node_id id)
     return half_ms == 0 ? 0 : 64 - (unsigned)__builtin_clzll(half_ms);
 }
 
-uint32_t electorate_nearest(const struct core *core, const struct electorate *electorate,
-                            uint32_t mask)
+uint32_t electorate_equally_near(const struct core *core, const struct electorate *electorate,
+                                 uint32_t mask)
 {
     uint32_t nearest = 0;
     unsigned least = UINT_MAX;
     for (uint32_t left = mask; left != 0; left &= left - 1) {
         unsigned class = distance_class(core, electorate->members[__builtin_ctz(left)]);
         if (class < least)
-            nearest = left & -left;
+            nearest = 0;
+        if (class <= least)
+            nearest |= left & -left;
         least = class < least ? class : least;
     }
     return nearest;
+}
+
+uint32_t electorate_nearest(const struct core *core, const struct electorate *electorate,
+                            uint32_t mask)
+{
+    uint32_t nearest = electorate_equally_near(core, electorate, mask);
+    return nearest & -nearest;
 }
 
 bool quorum_is_reachable(const struct core *core, struct slice key)
@@ -261,14 +283,15 @@ void *quorum_on_reply(struct core *core, struct pool *pool, uint64_t handle, uin
                       const struct rpc_answer *answer, struct replica_reply *ret_reply)
 {
     struct quorum_call *call = pool_get(pool, handle);
-    if (!call || index >> 8 != call->question)
+    if (!call || !quorum_is_current(call, index))
         return NULL;
     decode_reply(call->method, answer, ret_reply);
     snapshot_clock_observe(core, ret_reply->view.marks);
+    uint32_t bit = quorum_member(index) == QUORUM_OUTSIDER ? 0 : 1u << quorum_member(index);
     if (ret_reply->status == TOYSTORE_OK)
-        call->good |= 1u << quorum_member(index);
+        call->good |= bit;
     else
-        call->failed |= 1u << quorum_member(index);
+        call->failed |= bit;
     if (ret_reply->status == TOYSTORE_MUTE)
         view_note_mute(core, call->partition, answer->from);
     if (ret_reply->status == TOYSTORE_STALE && may_adopt_view(&call->op)) {

@@ -1,6 +1,6 @@
 /* quorum_call: the common part of all operations that send requests to the replicas of a key
  * (PROTOCOL 3 to 6 and 8). Each operation's own file decides which members get which request, and
- * when the replies suffice. coord_fetch.c is the shortest example.
+ * when the replies suffice. coord_get.c is an example.
  *
  * An operation makes *attempts*, each under the view that this node has when the attempt begins. An
  * attempt sends a sequence of requests (*questions* in the identifiers). Each request goes to some
@@ -16,7 +16,10 @@
 #include "core/coord/coord_priv.h"
 #include "core/view/view.h"
 
-enum { QUORUM_FALLBACKS_MAX = 16 };
+enum {
+    QUORUM_FALLBACKS_MAX = 16,
+    QUORUM_OUTSIDER = 0xff /* quorum_member() of a reply to quorum_send_outsider() */
+};
 
 /* The first states of every operation; its own states follow. An attempt begins with ASK. */
 #define QUORUM_STATES(name) name##_NEW, name##_ASK, name##_PAUSE, name##_STALE, name##_DONE
@@ -43,6 +46,8 @@ struct quorum_call {
     uint32_t partition;
     unsigned r;   /* the caller's read quorum; 0: the layout's */
     bool durable; /* members reply after an fsync, and have until the deadline to do so */
+    bool waits_for_disk; /* members have that long too, since a repeated request would only
+                            lengthen their disk queues */
     struct timer timer, deadline;
     uint64_t begun_us, deadline_us;
 
@@ -91,6 +96,9 @@ void quorum_send(struct core *core, struct quorum_call *call, uint32_t members);
 /* Sends the current request to one member, with its own `params`. Takes their reference. */
 void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
                      struct blob *params);
+/* Sends the current request to a node that is not a member of the attempt. Its reply is counted in
+ * none of the masks. */
+void quorum_send_outsider(struct core *core, struct quorum_call *call, node_id id);
 /* Returns how long to wait for the pending members: the largest of their 95th-percentile latencies
  * and round-trip times. */
 unsigned quorum_expected_latency_ms(const struct core *core, const struct quorum_call *call);
@@ -110,6 +118,11 @@ static inline unsigned quorum_member(uint64_t index)
 {
     return index & 0xff;
 }
+/* Whether a reply belongs to the current request. */
+static inline bool quorum_is_current(const struct quorum_call *call, uint64_t index)
+{
+    return index >> 8 == call->question;
+}
 /* Counts a reply as failed whose status was OK but whose content cannot be decoded. */
 void quorum_unreadable(struct quorum_call *call, uint64_t index);
 /* Returns the members whose replies are pending. */
@@ -127,6 +140,9 @@ void quorum_hint(struct core *core, const struct quorum_call *call, uint32_t mem
 /* Returns the mask of the electorate's members that are reachable now. */
 uint32_t electorate_reachable(const struct core *core, uint32_t partition,
                               const struct electorate *electorate);
+/* Returns the members of `mask` that are about as near as the nearest one. */
+uint32_t electorate_equally_near(const struct core *core, const struct electorate *electorate,
+                                 uint32_t mask);
 /* Returns the bit of the nearest member in `mask`. Rank decides between similar distances. */
 uint32_t electorate_nearest(const struct core *core, const struct electorate *electorate,
                             uint32_t mask);

@@ -233,7 +233,7 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
                       struct blob *bytes)
 {
     core->rpc->answers++;
-    if (is_small(pending->method)) {
+    if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);
         p95_sample(&pending->peer->p95_us, core->now_us - pending->sent_us);
     }

@@ -163,7 +163,9 @@ enum toystore_status peer_send(struct core *core, struct peer *peer, struct pend
 {
     if (peer->state == PEER_BACKOFF)
         return TOYSTORE_UNAVAILABLE;
-    if (peer->queued_count >= RPC_PEER_QUEUE_MAX || peer->bytes > PEER_BYTES_MAX)
+    size_t bytes_max =
+        PEER_BYTES_MAX + (pending->params->size < RPC_LARGE_SIZE ? PEER_SMALL_BYTES : 0);
+    if (peer->queued_count >= RPC_PEER_QUEUE_MAX || peer->bytes > bytes_max)
         return TOYSTORE_BUSY;
     pending->peer = peer;
     pending->size = pending->params->size;

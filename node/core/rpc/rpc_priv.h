@@ -23,7 +23,9 @@ enum {
     MISMATCH_BACKOFF_MS = 5000,
     USED_LATELY_MS = 60000, /* a peer that was called so lately is connected to again */
     PEERS_MAX = 4 * MEMBERS_MAX,
-    PEER_BYTES_MAX = 64 << 20 /* in requests to one peer without an answer, beyond the first */
+    RPC_LARGE_SIZE = 32 << 10,  /* a message of this size may carry a chunk, and wait for a disk */
+    PEER_BYTES_MAX = 64 << 20,  /* in requests to one peer without an answer, beyond the first */
+    PEER_SMALL_BYTES = 16 << 20 /* more for small requests, so that chunks cannot crowd them out */
 };
 
 enum pending_state {

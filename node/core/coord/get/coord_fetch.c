@@ -1,11 +1,25 @@
-/* coord_fetch: reads an immutable key: any one owner's copy whose checksum fits; all others and
- * the hint holders when it is missing (PROTOCOL 8). A `good` answer is one of a member that has
- * nothing: a copy ends it.
+/* coord_fetch: reads an immutable key, such as a chunk (PROTOCOL 8). Any one intact copy will do.
  *
- * Enters from: ask.c. Leaves to: GET (replica_request.c). */
+ * Each read costs a disk seek, so a read goes to one replica and may wait in its queue until the
+ * deadline. The next replica is tried when that one has no copy, is busy or becomes unreachable. A
+ * read is hedged to one further replica if that one should have answered long ago. If no replica
+ * returns a copy, all other storage nodes are asked: they may be former replicas or hold a hint.
+ *
+ * In the masks of the quorum_call, `good` means that the replica has nothing for the key. */
+#include "core/coord/get/read_load.h"
 #include "core/coord/quorum_call.h"
+#include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/replica/replica.h"
+
+#include <stdlib.h>
+
+enum {
+    QUEUED_MAX = 2,   /* reachable replicas that work on one read */
+    HEDGE_FACTOR = 4, /* a read is hedged after this many times the latency of the other replica */
+    HEDGE_AFTER_MS = 4 * HEDGE_MS_MIN,
+    UNREADABLE_PASSES = 2 /* a body that moves between two nodes can escape one pass */
+};
 
 enum { QUORUM_STATES(FETCH), FETCH_ALL };
 
@@ -17,36 +31,49 @@ static void fetch_all(struct core *core, struct operation *operation);
 
 #define FETCH_ROWS(S)                                                                              \
     S(NEW, NULL, TO(ASK))                                                                          \
-    S(ASK, fetch_ask, TO(ALL) | TO(STALE) | TO(DONE))                                              \
+    S(ASK, fetch_ask, TO(ALL) | TO(PAUSE) | TO(STALE) | TO(DONE))                                  \
     S(ALL, fetch_all, TO(PAUSE) | TO(STALE) | TO(DONE))                                            \
     S(PAUSE, quorum_pause, TO(ASK) | TO(DONE))                                                     \
     S(STALE, quorum_stale, TO(ASK) | TO(DONE))                                                     \
     S(DONE, quorum_end, 0)
 
-/* Whoever counts was asked, and counts once. */
+/* A replica counts only if it was asked, and counts once. */
 static bool fetch_holds(struct operation *operation)
 {
-    const struct quorum_call *fetch = container_of(operation, struct quorum_call, op);
-    return ((fetch->good | fetch->failed) & ~fetch->asked) == 0 &&
-           (fetch->good & fetch->failed) == 0;
+    const struct quorum_call *call = container_of(operation, struct quorum_call, op);
+    return ((call->good | call->failed) & ~call->asked) == 0 && (call->good & call->failed) == 0;
 }
 
 OPERATION_TABLE_THAT(fetch_table, "fetch", FETCH_ROWS, fetch_holds)
 
+/* What the replies of one attempt have shown. */
+enum finding {
+    FOUND_BUSY = 1,       /* a node's disk queue is full */
+    FOUND_UNREADABLE = 2, /* a node has the key, but not an intact value */
+    FOUND_DELETED = 4,    /* a node has a tombstone */
+    FOUND_SILENT = 8      /* a node did not answer, or is recovering */
+};
+
 struct coord_fetch {
     struct quorum_call call;
     uint64_t offset, size; /* of the part that is wanted; size 0: all */
+    unsigned unreadable_passes;
+    /* the current attempt */
+    uint64_t sent_us[ELECTORATE_MAX];
+    uint64_t last_sent_us;
+    unsigned findings;
+    size_t outsiders_pending;
 };
 
-static struct quorum_call *fetch_of(struct operation *operation)
+static struct coord_fetch *fetch_of(struct operation *operation)
 {
-    return container_of(operation, struct quorum_call, op);
+    return container_of(operation, struct coord_fetch, call.op);
 }
 
-static void answer(struct core *core, struct quorum_call *fetch, struct toystore_result *result)
+static void answer(struct core *core, struct quorum_call *call, struct toystore_result *result)
 {
-    quorum_answer(core, fetch, result);
-    operation_move(core, &fetch->op, FETCH_DONE);
+    quorum_answer(core, call, result);
+    operation_move(core, &call->op, FETCH_DONE);
 }
 
 static void on_deadline(struct core *core, struct timer *deadline)
@@ -55,15 +82,102 @@ static void on_deadline(struct core *core, struct timer *deadline)
            &(struct toystore_result){.status = TOYSTORE_UNAVAILABLE});
 }
 
-/* An owner that does not know parts has given all of it. */
-static void cut(struct quorum_call *fetch, struct toystore_version *version)
+/* ---- choosing replicas ---- */
+
+/* Returns this node if it is in `candidates`, else the least busy of the nearest ones. Rank breaks
+ * ties, so that repeated reads of a chunk find it in the same page cache. */
+static unsigned choose_replica(const struct core *core, const struct electorate *electorate,
+                               uint32_t candidates)
 {
-    const struct coord_fetch *own = container_of(fetch, struct coord_fetch, call);
-    if (own->size == 0 || fetch->method == METHOD_PART)
+    int self = electorate_index(electorate, core->id);
+    if (self >= 0 && (candidates & 1u << self))
+        return (unsigned)self;
+    uint32_t nearest = electorate_equally_near(core, electorate, candidates);
+    unsigned best = (unsigned)__builtin_ctz(nearest);
+    for (uint32_t left = nearest; left != 0; left &= left - 1) {
+        unsigned member = (unsigned)__builtin_ctz(left);
+        if (read_load_pending(core, electorate->members[member]) <
+            read_load_pending(core, electorate->members[best]))
+            best = member;
+    }
+    return best;
+}
+
+static unsigned fastest_replica(const struct core *core, const struct electorate *electorate,
+                                uint32_t candidates)
+{
+    unsigned best = (unsigned)__builtin_ctz(candidates);
+    for (uint32_t left = candidates; left != 0; left &= left - 1) {
+        unsigned member = (unsigned)__builtin_ctz(left);
+        if (read_load_latency_us(core, electorate->members[member]) <
+            read_load_latency_us(core, electorate->members[best]))
+            best = member;
+    }
+    return best;
+}
+
+static void send_read(struct core *core, struct coord_fetch *fetch, unsigned member)
+{
+    fetch->sent_us[member] = fetch->last_sent_us = core->now_us;
+    read_load_begin(core, fetch->call.tally.electorate.members[member]);
+    quorum_send(core, &fetch->call, 1u << member);
+}
+
+/* Whether the last read has waited for much longer than `member` would need. */
+static bool is_overdue(const struct core *core, const struct coord_fetch *fetch, unsigned member,
+                       unsigned least_ms)
+{
+    uint64_t latency_us = read_load_latency_us(core, fetch->call.tally.electorate.members[member]);
+    latency_us = max_u64(latency_us, 1000ULL * quorum_expected_latency_ms(core, &fetch->call));
+    return core->now_us - fetch->last_sent_us >=
+           max_u64(1000ULL * least_ms, HEDGE_FACTOR * latency_us);
+}
+
+static void fetch_on_timer(struct core *core, struct timer *timer);
+
+/* State ASK: sends the read to one more replica if that is due. */
+static void ask_next(struct core *core, struct coord_fetch *fetch)
+{
+    struct quorum_call *call = &fetch->call;
+    const struct electorate *electorate = &call->tally.electorate;
+    uint32_t reachable = electorate_reachable(core, call->partition, electorate);
+    uint32_t queued = quorum_pending(call) & reachable, unasked = reachable & ~call->asked;
+    if (unasked == 0 && queued == 0) {
+        operation_move(core, &call->op, fetch->findings & FOUND_BUSY ? FETCH_PAUSE : FETCH_ALL);
         return;
-    uint64_t from = min_u64(own->offset, version->value.size);
+    }
+    if (queued == 0) {
+        send_read(core, fetch, choose_replica(core, electorate, unasked));
+    } else if (unasked != 0 && __builtin_popcount(queued) < QUEUED_MAX) {
+        unsigned fastest = fastest_replica(core, electorate, unasked);
+        if (is_overdue(core, fetch, fastest, HEDGE_AFTER_MS))
+            send_read(core, fetch, fastest);
+    } else if (unasked == 0 && (call->good | call->failed) != 0 &&
+               core->now_us - fetch->last_sent_us >= 1000ULL * REPLICA_TIMEOUT_MS &&
+               !(fetch->findings & FOUND_BUSY)) {
+        operation_move(core, &call->op, FETCH_ALL); /* the last replica's disk may hang */
+        return;
+    }
+    uint64_t waited_ms = (core->now_us - fetch->last_sent_us) / 1000;
+    timer_set_after_ms(core, &call->timer,
+                       min_u64(max_u64(waited_ms / 2, HEDGE_AFTER_MS), SILENT_MS), fetch_on_timer);
+}
+
+static void fetch_on_timer(struct core *core, struct timer *timer)
+{
+    ask_next(core, container_of(timer, struct coord_fetch, call.timer));
+}
+
+/* ---- replies ---- */
+
+/* A replica that predates the Part method has returned the whole value. */
+static void cut(const struct coord_fetch *fetch, struct toystore_version *version)
+{
+    if (fetch->size == 0 || fetch->call.method == METHOD_PART)
+        return;
+    uint64_t from = min_u64(fetch->offset, version->value.size);
     version->value.data = (const uint8_t *)version->value.data + from;
-    version->value.size = min_u64(own->size, version->value.size - from);
+    version->value.size = min_u64(fetch->size, version->value.size - from);
 }
 
 /* A replica that missed a chunk can have its tombstone while the others keep the chunk for a
@@ -79,13 +193,13 @@ static bool may_be_kept_elsewhere(const struct core *core, struct slice bytes)
     return deleted;
 }
 
-/* True: the reply had the value, and the fetch is over. */
-static bool take(struct core *core, struct quorum_call *fetch, const struct replica_reply *reply)
+/* Ends the fetch and returns true if the record is an intact value or a tombstone. */
+static bool take(struct core *core, struct coord_fetch *fetch, struct slice bytes)
 {
     struct arena arena = {0};
     struct record record = {0};
     struct toystore_result result = {.status = TOYSTORE_OK};
-    bool good = record_decode(&arena, reply->record, &record) == 0;
+    bool good = record_decode(&arena, bytes, &record) == 0 && record.chunk.body_size == 0;
     if (good) {
         result_versions(&arena, &record, &result);
         good = result.version_count == 1;
@@ -97,84 +211,129 @@ static bool take(struct core *core, struct quorum_call *fetch, const struct repl
     if (gone)
         result = (struct toystore_result){.status = TOYSTORE_NOT_FOUND};
     if (good || gone)
-        answer(core, fetch, &result);
+        answer(core, &fetch->call, &result);
     arena_free(&arena);
     return good || gone;
 }
 
-/* Nobody is left to be asked: the key is not there, or it could not be learnt. */
-static void check(struct core *core, struct quorum_call *fetch)
+/* State ALL: once every node has answered, decides between an error and another attempt. */
+static void conclude(struct core *core, struct coord_fetch *fetch)
 {
-    if (quorum_pending(fetch))
+    struct quorum_call *call = &fetch->call;
+    if (quorum_pending(call) != 0 || fetch->outsiders_pending != 0)
         return;
-    if (fetch->op.state == FETCH_ASK)
-        operation_move(core, &fetch->op, FETCH_ALL);
-    else if (electorate_has(&fetch->tally.electorate, fetch->good, QUORUM_READ))
-        answer(core, fetch, &(struct toystore_result){.status = TOYSTORE_NOT_FOUND});
+    bool exists = (fetch->findings & FOUND_BUSY) ||
+                  (fetch->findings & (FOUND_UNREADABLE | FOUND_DELETED)) == FOUND_UNREADABLE;
+    if (!exists && electorate_has(&call->tally.electorate, call->good, QUORUM_READ))
+        answer(core, call, &(struct toystore_result){.status = TOYSTORE_NOT_FOUND});
+    else if ((fetch->findings & ~(unsigned)FOUND_DELETED) == FOUND_UNREADABLE &&
+             ++fetch->unreadable_passes == UNREADABLE_PASSES)
+        answer(core, call,
+               &(struct toystore_result){
+                   .status = TOYSTORE_IO,
+                   .message = "no node can read a chunk of this file; see toystore status"});
     else
-        operation_move(core, &fetch->op, FETCH_PAUSE);
+        operation_move(core, &call->op, FETCH_PAUSE);
 }
 
-static void on_shown(struct core *core, uint64_t handle, uint64_t index,
-                     const struct rpc_answer *answer)
+static unsigned finding_of(const struct core *core, const struct rpc_answer *answer,
+                           const struct replica_reply *reply)
 {
+    if (answer->status == TOYSTORE_BUSY || reply->status == TOYSTORE_BUSY)
+        return FOUND_BUSY;
+    if (reply->status == TOYSTORE_UNKNOWN || reply->status == TOYSTORE_IO)
+        return FOUND_UNREADABLE;
+    if (reply->status != TOYSTORE_OK)
+        return gone_is(core, answer->from) ? 0 : FOUND_SILENT;
+    if (reply->record.size == 0)
+        return 0;
+    return may_be_kept_elsewhere(core, reply->record) ? FOUND_DELETED : FOUND_UNREADABLE;
+}
+
+/* Ends the read in the replica's load, also if the fetch has ended meanwhile. */
+static void note_latency(struct core *core, uint64_t handle, uint64_t index,
+                         const struct rpc_answer *answer)
+{
+    const struct coord_fetch *fetch = pool_get(&core->coord->fetches, handle);
     struct replica_reply reply;
-    struct quorum_call *fetch =
-        quorum_on_reply(core, &core->coord->fetches, handle, index, answer, &reply);
-    if (!fetch)
-        return;
-    if (reply.status == TOYSTORE_OK && reply.record.size > 0 &&
-        !may_be_kept_elsewhere(core, reply.record)) {
-        if (take(core, fetch, &reply))
-            return;
-        quorum_unreadable(fetch, index);
-    }
-    check(core, fetch);
+    bool has_data = fetch != NULL && quorum_is_current(&fetch->call, index) &&
+                    answer->status == TOYSTORE_OK && replica_reply_decode(answer->result, &reply) &&
+                    reply.record.size > 0;
+    read_load_end(core, answer->from,
+                  has_data ? max_u64(core->now_us - fetch->sent_us[quorum_member(index)], 1) : 0);
 }
 
-/* A slow owner: the others are asked too. */
-static void hedge(struct core *core, struct timer *timer)
+static void fetch_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                           const struct rpc_answer *answer)
 {
-    operation_move(core, &container_of(timer, struct quorum_call, timer)->op, FETCH_ALL);
+    bool outsider = quorum_member(index) == QUORUM_OUTSIDER;
+    if (!outsider)
+        note_latency(core, handle, index, answer);
+    struct replica_reply reply;
+    struct coord_fetch *fetch =
+        quorum_on_reply(core, &core->coord->fetches, handle, index, answer, &reply);
+    if (fetch == NULL)
+        return;
+    unsigned finding = finding_of(core, answer, &reply);
+    if (finding == FOUND_UNREADABLE && reply.status == TOYSTORE_OK) {
+        if (take(core, fetch, reply.record))
+            return;
+        if (!outsider)
+            quorum_unreadable(&fetch->call, index);
+    }
+    fetch->findings |= finding;
+    fetch->outsiders_pending -= outsider;
+    if (fetch->call.op.state == FETCH_ASK)
+        ask_next(core, fetch);
+    else
+        conclude(core, fetch);
 }
 
-/* This node's own copy, else that of the nearest owner that can be reached. */
+/* ---- states ---- */
+
 static void fetch_ask(struct core *core, struct operation *operation)
 {
-    struct quorum_call *fetch = fetch_of(operation);
-    const struct electorate *electorate = &fetch->tally.electorate;
-    quorum_begin(core, fetch);
-    const struct coord_fetch *own = container_of(fetch, struct coord_fetch, call);
-    if (own->size > 0 && protocol_allows(core, PROTOCOL_PARTS))
-        quorum_begin_request(
-            fetch, METHOD_PART,
-            RPC_PARAMS(
-                part_request,
-                {.view = fetch->view, .key = fetch->key, .offset = own->offset, .size = own->size}),
-            on_shown);
+    struct coord_fetch *fetch = fetch_of(operation);
+    struct quorum_call *call = &fetch->call;
+    quorum_begin(core, call);
+    fetch->findings = 0;
+    fetch->outsiders_pending = 0;
+    if (fetch->size > 0 && protocol_allows(core, PROTOCOL_PARTS))
+        quorum_begin_request(call, METHOD_PART,
+                             RPC_PARAMS(part_request, {.view = call->view,
+                                                       .key = call->key,
+                                                       .offset = fetch->offset,
+                                                       .size = fetch->size}),
+                             fetch_on_reply);
     else
-        quorum_begin_request(fetch, METHOD_GET,
-                        RPC_PARAMS(get_request, {.view = fetch->view, .key = fetch->key}),
-                        on_shown);
-    int self = electorate_index(electorate, core->id);
-    uint32_t reachable = electorate_reachable(core, fetch->partition, electorate);
-    if (self < 0 && reachable == 0) {
-        operation_move(core, &fetch->op, FETCH_ALL);
-        return;
-    }
-    quorum_send(core, fetch,
-               self >= 0 ? 1u << self : electorate_nearest(core, electorate, reachable));
-    timer_set_after_ms(core, &fetch->timer,
-                       max_size(4 * quorum_expected_latency_ms(core, fetch), 4 * HEDGE_MS_MIN), hedge);
+        quorum_begin_request(call, METHOD_GET,
+                             RPC_PARAMS(get_request, {.view = call->view, .key = call->key}),
+                             fetch_on_reply);
+    ask_next(core, fetch);
 }
 
 static void fetch_all(struct core *core, struct operation *operation)
 {
-    struct quorum_call *fetch = fetch_of(operation);
-    timer_cancel(core, &fetch->timer);
-    quorum_fallbacks(core, fetch);
-    quorum_send(core, fetch, electorate_all(&fetch->tally.electorate));
-    check(core, fetch); /* of a single owner there is nobody else */
+    struct coord_fetch *fetch = fetch_of(operation);
+    struct quorum_call *call = &fetch->call;
+    const struct electorate *electorate = &call->tally.electorate;
+    timer_cancel(core, &call->timer);
+    for (uint32_t left = electorate_all(electorate) & ~call->asked; left != 0; left &= left - 1)
+        send_read(core, fetch, (unsigned)__builtin_ctz(left));
+    size_t count;
+    node_id *nodes = view_everybody(core, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (electorate_index(electorate, nodes[i]) >= 0)
+            continue;
+        if (rpc_reachable(core, nodes[i])) {
+            quorum_send_outsider(core, call, nodes[i]);
+            fetch->outsiders_pending++;
+        } else {
+            fetch->findings |= FOUND_SILENT;
+        }
+    }
+    free(nodes);
+    conclude(core, fetch);
 }
 
 static void view_taken(struct core *core, uint64_t handle)
@@ -190,8 +349,9 @@ void coord_fetch(struct core *core, const struct toystore_request *request, ask_
 {
     struct coord_fetch *fetch =
         quorum_new_for_request(core, &core->coord->fetches, &fetch_kind, request, done, handle);
-    if (!fetch)
+    if (fetch == NULL)
         return;
+    fetch->call.waits_for_disk = true;
     fetch->offset = request->after;
     fetch->size = request->type == TOYSTORE_PART ? request->limit : 0;
     operation_move(core, &fetch->call.op, FETCH_ASK);
@@ -205,4 +365,5 @@ void coord_fetch_init(struct coord *coord)
 void coord_fetch_free_all(struct coord *coord)
 {
     quorum_free_all(&coord->fetches);
+    read_load_free(&coord->read_loads);
 }

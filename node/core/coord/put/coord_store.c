@@ -1,13 +1,17 @@
 /* coord_store: an immutable key (a chunk, a page) goes to all owners of every live layout at once
  * and is acknowledged at q in each; who misses it gets a hint (PROTOCOL 8).
  *
- * Enters from: ask.c. Leaves to: TRANSFER (replica_transfer.c), HINT_PUT where owners miss. */
+ * A reachable replica has until the deadline, because its disk may have a long queue. A replica
+ * whose queue is full is sent the chunk again after a growing pause, while it is needed for the
+ * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done. */
 #include "core/coord/get/coord_get.h"
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/rpc/transfer.h"
 
 #include "wire/pack.h"
+
+enum { BUSY_DOUBLINGS_MAX = 4 };
 
 struct coord_store {
     struct quorum_call call;
@@ -18,6 +22,8 @@ struct coord_store {
     unsigned w;
     bool strict, tombstone, no_space;
     uint32_t stored; /* owners that have it, while fallbacks are asked */
+    uint32_t busy;   /* replicas whose disk queue was full */
+    unsigned resends;
     unsigned hints_open;
 };
 
@@ -98,10 +104,9 @@ static void check(struct core *core, struct coord_store *store)
         answer(core, store, TOYSTORE_OK, STORE_BEHIND);
         return;
     }
-    if (open != 0 && electorate_can(&call->tally.electorate, call->good, open, QUORUM_ACCEPT)) {
-        quorum_wait(core, &store->call);
+    open |= store->busy;
+    if (open != 0 && electorate_can(&call->tally.electorate, call->good, open, QUORUM_ACCEPT))
         return;
-    }
     if (store->no_space)
         answer(core, store, TOYSTORE_NO_SPACE, STORE_DONE);
     else
@@ -147,6 +152,37 @@ static void leave_hints(struct core *core, struct coord_store *store, uint32_t m
         send_hint(core, store, (unsigned)__builtin_ctz(missing), slice_of(NULL, 0), on_hint);
 }
 
+/* Gives up on pending replicas that have become unreachable, unless the store is durable. While
+ * the quorum is incomplete, sends the chunk to the reachable replicas that have not taken it. */
+static void store_on_timer(struct core *core, struct timer *timer)
+{
+    struct coord_store *store = container_of(timer, struct coord_store, call.timer);
+    struct quorum_call *call = &store->call;
+    uint32_t reachable = electorate_reachable(core, call->partition, &call->tally.electorate);
+    uint32_t silent = call->durable ? 0 : quorum_pending(call) & ~reachable;
+    timer_set_after_ms(core, timer, REPLICA_TIMEOUT_MS, store_on_timer);
+    if (call->op.state == STORE_BEHIND) {
+        leave_hints(core, store, silent);
+    } else {
+        uint32_t again = reachable & ~call->good & ~quorum_pending(call);
+        call->asked &= ~again;
+        call->failed &= ~again;
+        quorum_send(core, call, again);
+        store->resends += store->busy != 0;
+        store->busy = 0;
+    }
+    call->failed |= silent;
+    check(core, store);
+}
+
+static void note_busy(struct core *core, struct coord_store *store, unsigned member)
+{
+    unsigned pause_ms = COORD_PAUSE_MS << min_size(store->resends, BUSY_DOUBLINGS_MAX);
+    if (store->busy == 0)
+        timer_set_after_ms(core, &store->call.timer, pause_ms, store_on_timer);
+    store->busy |= 1u << member;
+}
+
 static void on_stored(struct core *core, uint64_t handle, uint64_t index,
                       const struct rpc_answer *answer)
 {
@@ -158,6 +194,8 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
     store->no_space = store->no_space || reply.status == TOYSTORE_NO_SPACE;
     if (reply.status != TOYSTORE_OK && store->call.op.state == STORE_BEHIND)
         leave_hints(core, store, 1u << quorum_member(index));
+    else if (reply.status == TOYSTORE_BUSY || answer->status == TOYSTORE_BUSY)
+        note_busy(core, store, quorum_member(index));
     check(core, store);
 }
 
@@ -231,6 +269,7 @@ static void store_ask(struct core *core, struct operation *operation)
     struct quorum_call *call = &store->call;
     const struct electorate *electorate = &call->tally.electorate;
     store->no_space = false;
+    store->busy = 0;
     quorum_begin(core, call);
     bool first = call->question == 0;
     quorum_begin_request(call, METHOD_TRANSFER, first ? blob_ref(store->packed) : pack_again(store),
@@ -238,6 +277,7 @@ static void store_ask(struct core *core, struct operation *operation)
     uint32_t reachable = electorate_reachable(core, call->partition, electorate);
     bool few = !electorate_has(electorate, reachable, QUORUM_ACCEPT);
     quorum_send(core, call, few ? electorate_all(electorate) : reachable);
+    timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, store_on_timer);
 }
 
 static void store_behind(struct core *core, struct operation *operation)
@@ -245,7 +285,7 @@ static void store_behind(struct core *core, struct operation *operation)
     struct coord_store *store = store_of(operation);
     const struct quorum_call *call = &store->call;
     uint32_t unasked = electorate_all(&call->tally.electorate) & ~call->asked;
-    leave_hints(core, store, unasked | call->failed);
+    leave_hints(core, store, (unasked | call->failed) & ~call->good);
     check(core, store);
 }
 
@@ -282,6 +322,7 @@ static void store_sloppy(struct core *core, struct operation *operation)
     const struct electorate *electorate = &call->tally.electorate;
     uint32_t missing = electorate_all(electorate) & ~call->good;
     uint32_t fallbacks = quorum_fallbacks(core, call);
+    timer_cancel(core, &call->timer);
     store->stored = call->good;
     quorum_begin_request(call, METHOD_HINT_PUT, NULL, on_fallback);
     for (; missing && fallbacks; missing &= missing - 1, fallbacks &= fallbacks - 1)
@@ -333,6 +374,7 @@ void coord_store(struct core *core, const struct toystore_request *request, stru
     store->call.durable = request->durable;
     store->strict = request->exclusive || request_strict(core, request);
     store->tombstone = request->change == TOYSTORE_DELETE;
+    store->call.waits_for_disk = !store->tombstone;
     if (store->tombstone) {
         pack_tombstone(store);
     } else {
