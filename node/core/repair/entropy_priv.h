@@ -21,7 +21,9 @@ enum {
     SCRUB_ASKED_SCANS = 64,     /* scans in one tick of a pass that a person waits for */
     SCRUB_ASKED_BYTES = 64 << 20,
     SCRUB_SAVE_SCANS = 16, /* the cursor is kept after so many */
-    SCRUB_REST_TICKS = 60  /* between two passes */
+    SCRUB_REST_TICKS = 60, /* between two passes */
+    SCRUB_DAYS = 25 /* longest time from the end of a pass to the end of the next, with a margin
+                       for restarts and busy disks within 30 days */
 };
 
 #define META_SCRUB "scrub"
@@ -55,6 +57,7 @@ struct scrub {
     bool ends;           /* such a pass has its last keys still to read */
     unsigned rest, scans, unsaved;
     uint64_t bytes, keys_read, passes;
+    double keys_owed; /* still to read now, to end this pass within SCRUB_DAYS; negative: ahead */
     struct blob *keys[SCRUB_TICK_KEYS];
     size_t first, count;
 };

@@ -1,8 +1,9 @@
-/* The scrub: reads every record in turn, slowly, so that a copy that has gone bad is found while
- * others are good. Where it is, is kept over a restart. A pass that somebody asked for
- * goes faster. What is found damaged goes the way of any damaged record that is read
- * (replica.c): its digest leaves the hash tree, and the key is taken from others.
- * Enters from the tick of entropy.c; leaves to the disk and the keys' queues. */
+/* The scrub of records: reads every record in turn, so that a corrupt copy is found while the other
+ * replicas are intact. A corrupt record is repaired like one that a client's read finds
+ * (replica.c). The position survives a restart. The body store scrubs the bodies of chunks.
+ *
+ * A small store is read at a fixed low rate, a large one as fast as it takes to end a pass within
+ * SCRUB_DAYS. A pass that `toystore repair` has asked for goes faster still. */
 #include "core/repair/entropy_priv.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
@@ -20,7 +21,8 @@ static void scrub_work(struct core *core, struct replica_work *work)
 /* What could not be read was logged there. */
 static void scrub_done(struct core *core, struct replica_work *work)
 {
-    const struct scrub *scrub = &core->entropy->scrub;
+    struct scrub *scrub = &core->entropy->scrub;
+    scrub->keys_owed--;
     if (work->damaged && (scrub->asked || scrub->ends))
         entropy_ask(core, view_partition_of(core, work->key));
     scrub_next(core);
@@ -58,7 +60,10 @@ static void scan_over(struct core *core)
         return;
     if (++scrub->unsaved >= SCRUB_SAVE_SCANS || scrub->rest > 0)
         save_cursor(core);
-    if (scrub->asked && scrub->scans < SCRUB_ASKED_SCANS && scrub->bytes < SCRUB_ASKED_BYTES)
+    if (scrub->rest > 0)
+        scrub->keys_owed = 0;
+    if (scrub->keys_owed >= 1 ||
+        (scrub->asked && scrub->scans < SCRUB_ASKED_SCANS && scrub->bytes < SCRUB_ASKED_BYTES))
         scrub_scan(core);
 }
 
@@ -90,6 +95,7 @@ static void scrub_scanned(struct core *core, const struct core_event *event, str
     }
     if (event->status != 0) {
         scrub->scans = SCRUB_ASKED_SCANS; /* the next tick reads on from here */
+        scrub->keys_owed = 0;
     } else if (!event->more) {            /* a pass is done; the next begins after a rest */
         scrub->after = (struct hash128){{0}};
         scrub->rest = SCRUB_REST_TICKS;
@@ -106,6 +112,15 @@ static void scrub_scanned(struct core *core, const struct core_event *event, str
     scrub_next(core);
 }
 
+/* Returns the share of this node's keys that one tick must read. */
+static double keys_per_tick(const struct core *core)
+{
+    uint64_t keys = 0;
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        keys += tree_key_count(core, i);
+    return (double)keys * core->config.handoff_interval_ms / (SCRUB_DAYS * 86400000.0);
+}
+
 void scrub_tick(struct core *core)
 {
     struct scrub *scrub = &core->entropy->scrub;
@@ -113,9 +128,13 @@ void scrub_tick(struct core *core)
     scrub->scans = 0;
     if (scrub->rest > 0 && !scrub->asked)
         scrub->rest--;
-    if (scrub->running || (scrub->rest > 0 && !scrub->asked) || scrub->bytes > 0 || core->stopping)
-        return;
-    scrub_scan(core);
+    scrub->keys_owed += keys_per_tick(core);
+    bool behind = scrub->keys_owed >= SCRUB_TICK_KEYS;
+    if (behind)
+        scrub->rest = 0;
+    bool waits = (scrub->rest > 0 && !scrub->asked) || scrub->bytes > 0;
+    if (!scrub->running && !core->stopping && (behind || !waits))
+        scrub_scan(core);
 }
 
 void scrub_begin(struct core *core)
@@ -123,6 +142,7 @@ void scrub_begin(struct core *core)
     struct scrub *scrub = &core->entropy->scrub;
     scrub->asked = true;
     scrub->rest = 0;
+    scrub->bytes = 0;
     if (scrub->running)
         scrub->restart = true; /* the scan under way would move what is set here */
     else

@@ -18,7 +18,8 @@ enum {
     SWEEP_RETRY_PROBES = 60,      /* what could not be judged is looked at again after, ... */
     SWEEP_RETRY_DOUBLINGS = 6,    /* ... then after twice as long, so many times */
     SWEEP_AGAIN_PROBES = 3600,    /* for so long a session is swept again in a new layout */
-    SWEEP_SCAN = 1024,            /* keys looked at in one step */
+    SWEEP_SCAN = 16,              /* keys read after one seek */
+    SWEEP_STEP_SCANS = 64,        /* seeks in one step */
     SWEEP_PIECES_MAX = 16384      /* chunks and pages being judged together */
 };
 
@@ -85,7 +86,10 @@ struct sweep {
     bool more;           /* keys behind `after` */
     struct map sessions; /* being swept: session -> struct sweeping */
     struct sweeping *sweeping;
-    struct blob *after;
+    struct session *sorted; /* the same sessions, in the order of their keys */
+    struct blob *after;     /* the next scan starts at this key */
+    unsigned scans;         /* in this step */
+    uint64_t keys_read;     /* since the start */
     struct sweep_piece *pieces;
     size_t count, capacity;
     size_t first, last; /* those of the file being judged */

@@ -87,8 +87,8 @@ bool disk_again(struct core *core, int status, struct timer *again,
     return true;
 }
 
-void disk_scan(struct core *core, enum toystore_space space, struct slice from, struct slice to,
-               size_t limit, struct resume resume)
+static void scan(struct core *core, enum toystore_space space, struct slice from, struct slice to,
+                 size_t limit, bool keys_only, struct resume resume)
 {
     if (!core->config.storing) {
         answer_soon(core, EVENT_SCANNED, 0, resume);
@@ -100,6 +100,19 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
     action->key = blob_copy(from);
     action->end = blob_copy(to);
     action->limit = limit;
+    action->keys_only = keys_only;
+}
+
+void disk_scan(struct core *core, enum toystore_space space, struct slice from, struct slice to,
+               size_t limit, struct resume resume)
+{
+    scan(core, space, from, to, limit, false, resume);
+}
+
+void disk_scan_keys(struct core *core, enum toystore_space space, struct slice from,
+                    struct slice to, size_t limit, struct resume resume)
+{
+    scan(core, space, from, to, limit, true, resume);
 }
 
 void disk_room(struct core *core, struct resume resume)

@@ -22,6 +22,9 @@ bool disk_again(struct core *core, int status, struct timer *again,
                 void (*fire)(struct core *core, struct timer *timer));
 void disk_scan(struct core *core, enum toystore_space space, struct slice from, struct slice to,
                size_t limit, struct resume resume);
+/* Like disk_scan(), but the values may come empty, so that large ones are not read. */
+void disk_scan_keys(struct core *core, enum toystore_space space, struct slice from,
+                    struct slice to, size_t limit, struct resume resume);
 
 /* How large the store's disk is: EVENT_ROOM. */
 void disk_room(struct core *core, struct resume resume);

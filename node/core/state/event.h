@@ -174,6 +174,7 @@ struct action {
     struct batch batch;
     struct body_call body_call;
     bool durable;
+    bool keys_only; /* SCAN: the values are not needed */
     uint64_t call;
     struct call_result *result;
     const struct toystore_request *request; /* borrowed until it is answered */

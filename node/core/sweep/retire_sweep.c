@@ -1,17 +1,17 @@
-/* retire_sweep: chunks and pages of a retired session that no version of their file names leave the
- * disks: those of a client that was killed before it published them, or overwrote them
- * first. Some time after every member has noted the retirement, so that a client that was only
- * asleep can still store anew what it had not published, each node goes through its keys once,
- * slowly, and deletes what of its partitions (those for which it is the first owner)
- * retire_judge.c says that nobody can name any more. Where that is not to be had, a pass is made
- * again later; and in a new layout once more, since others are the first owners then, who may have
- * made theirs before: of sessions that were swept long ago everybody has. Enters from the timer of
- * retire_tell.c; leaves to the disk, retire_judge.c and ask.c. */
+/* retire_sweep: deletes orphaned chunks and extent pages: those of a retired session that no
+ * version of their file refers to, because the client was killed before it published them.
+ *
+ * A pass starts some time after every member has noted the retirement, so that a client that was
+ * only asleep can store its data again. Each node handles the partitions of which it is the first
+ * replica, and retire_judge.c decides for each file. Keys sort by file and then by session, so a
+ * pass seeks past the chunks of other sessions: it costs a seek per large file, not a read per key.
+ *
+ * A pass that cannot judge a file is repeated later. A new layout has other first replicas, so
+ * recently swept sessions are swept again. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/ask/ask.h"
-#include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/view/view.h"
@@ -23,6 +23,7 @@ void retire_sweep_free(struct retire *retire)
     retire_judge_free(sweep);
     map_free(&sweep->sessions);
     free(sweep->sweeping);
+    free(sweep->sorted);
     blob_unref(&sweep->after);
     free(sweep->pieces);
 }
@@ -131,6 +132,8 @@ static void pass_end(struct core *core)
     sweep->sessions = (struct map){0};
     free(sweep->sweeping);
     sweep->sweeping = NULL;
+    free(sweep->sorted);
+    sweep->sorted = NULL;
 }
 
 static void next_file(struct core *core);
@@ -269,28 +272,68 @@ static void take_key(struct core *core, struct slice key)
     sweep->pieces[sweep->count++] = piece;
 }
 
+static int by_session(const void *a, const void *b)
+{
+    return memcmp(a, b, SESSION_SIZE);
+}
+
+/* Returns the first session of this pass that does not sort before `session`, or NULL. */
+static const struct session *session_from(const struct sweep *sweep, const struct session *session)
+{
+    size_t low = 0, high = sweep->sessions.count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (by_session(&sweep->sorted[middle], session) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < sweep->sessions.count ? &sweep->sorted[low] : NULL;
+}
+
+/* Returns the least key after `key` that can belong to a session of this pass. */
+static struct blob *next_wanted(const struct sweep *sweep, struct slice key)
+{
+    struct buf next = {0};
+    struct sweep_piece piece;
+    const struct session *wanted = &piece.op.session;
+    if (read_piece(key, &piece))
+        wanted = session_from(sweep, &piece.op.session);
+    if (wanted != NULL && by_session(wanted, &piece.op.session) == 0) {
+        buf_append(&next, key.data, key.size);
+        buf_append(&next, "", 1);
+        return buf_take(&next);
+    }
+    char text[OP_TEXT_SIZE + 1] = "g"; /* sorts after all hexadecimal digits */
+    if (wanted != NULL)
+        op_text(text, &(struct op_id){.session = *wanted});
+    buf_append(&next, key.data, key.size - (OP_TEXT_SIZE + 1));
+    buf_append(&next, text, wanted != NULL ? 2 * SESSION_SIZE : 1);
+    return buf_take(&next);
+}
+
+static void scan(struct core *core);
+
 static void scanned(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct sweep *sweep = &core->retire->sweep;
     (void)resume;
+    bool in_chunks = key_has_prefix(blob_slice(sweep->after), KEY_CHUNKS);
     sweep->busy = false;
     sweep->failed = sweep->failed || event->status != 0;
-    sweep->more = event->status == 0 && event->more;
-    for (size_t i = 0; event->status == 0 && i < event->pair_count; i++) {
-        struct hash128 digest;
-        struct slice key;
-        if (token_decode(event->pairs[i].value, &digest, &key))
-            take_key(core, key);
-        if (i + 1 == event->pair_count) {
-            struct buf after = {0};
-            buf_append(&after, event->pairs[i].key.data, event->pairs[i].key.size);
-            buf_append(&after, "", 1); /* the least key behind it */
-            blob_unref(&sweep->after);
-            sweep->after = buf_take(&after);
-        }
+    sweep->more = event->status == 0 && (event->more || in_chunks);
+    for (size_t i = 0; event->status == 0 && i < event->pair_count; i++)
+        take_key(core, event->pairs[i].key);
+    sweep->keys_read += event->pair_count;
+    blob_unref(&sweep->after);
+    if (sweep->more)
+        sweep->after = event->more ? next_wanted(sweep, event->pairs[event->pair_count - 1].key)
+                                   : blob_copy(slice_str(KEY_PAGES));
+    if (sweep->more && sweep->count + SWEEP_SCAN < SWEEP_PIECES_MAX) {
+        if (sweep->scans < SWEEP_STEP_SCANS && !core->stopping)
+            scan(core);
+        return; /* otherwise the next step goes on */
     }
-    if (sweep->more && sweep->count + SWEEP_SCAN < SWEEP_PIECES_MAX)
-        return; /* goes on with the next step */
     if (sweep->count > 0)
         qsort(sweep->pieces, sweep->count, sizeof *sweep->pieces, by_file);
     sweep->busy = true;
@@ -300,9 +343,13 @@ static void scanned(struct core *core, const struct core_event *event, struct re
 static void scan(struct core *core)
 {
     struct sweep *sweep = &core->retire->sweep;
+    struct slice from = blob_slice(sweep->after);
     sweep->busy = true;
-    disk_scan(core, TOYSTORE_TOKENS, blob_slice(sweep->after), slice_of(NULL, 0), SWEEP_SCAN,
-              resume_to(scanned, 0, 0));
+    sweep->scans++;
+    disk_scan_keys(
+        core, TOYSTORE_RECORDS, from,
+        slice_str(key_has_prefix(from, KEY_CHUNKS) ? KEY_CHUNKS "\xff" : KEY_PAGES "\xff"),
+        SWEEP_SCAN, resume_to(scanned, 0, 0));
 }
 
 /* ---- when ---- */
@@ -353,12 +400,17 @@ static void begin(struct core *core)
     sweep->running = true;
     sweep->failed = sweep->left = false;
     sweep->sweeping = base_alloc(sweep->upto * sizeof *sweep->sweeping);
+    sweep->sorted = base_alloc(sweep->upto * sizeof *sweep->sorted);
     for (size_t i = 0; i < sweep->upto; i++) {
         sweep->sweeping[i] = (struct sweeping){.again = retire->again[i]};
-        if (!retire->swept[i])
-            map_put(&sweep->sessions, slice_of(retire->list[i].bytes, SESSION_SIZE),
-                    &sweep->sweeping[i]);
+        if (retire->swept[i])
+            continue;
+        sweep->sorted[sweep->sessions.count] = retire->list[i];
+        map_put(&sweep->sessions, slice_of(retire->list[i].bytes, SESSION_SIZE),
+                &sweep->sweeping[i]);
     }
+    qsort(sweep->sorted, sweep->sessions.count, sizeof *sweep->sorted, by_session);
+    sweep->after = blob_copy(slice_str(KEY_CHUNKS));
     scan(core);
 }
 
@@ -401,6 +453,7 @@ void retire_sweep(struct core *core)
     struct sweep *sweep = &retire->sweep;
     if (sweep->busy || !core->ready)
         return;
+    sweep->scans = 0;
     if (sweep->running) {
         scan(core);
         return;

@@ -401,10 +401,12 @@ void ledger_scan_action(struct ledger *ledger, const struct action *action)
     struct core_event event = {.type = EVENT_SCANNED, .resume = action->resume};
     ledger_flush_all(ledger); /* a scan sees what was committed before it */
     scan.pairs = base_alloc(scan.limit * sizeof *scan.pairs);
-    if (ledger->store != NULL)
-        event.status = ledger->store->ops->scan(
+    if (ledger->store != NULL) {
+        const struct toystore_store_ops *ops = ledger->store->ops;
+        event.status = (action->keys_only && ops->scan_keys != NULL ? ops->scan_keys : ops->scan)(
             ledger->store, action->space, (struct toystore_bytes){from.data, from.size},
             (struct toystore_bytes){to.data, to.size}, add_pair, &scan);
+    }
     if (event.status == -EUCLEAN && action->space == TOYSTORE_LISTING)
         ledger_names_unread(ledger);
     event.pairs = scan.pairs;
