@@ -234,26 +234,29 @@ static void publication_free(struct publication *publication)
     free(publication);
 }
 
-static void publication_parent_looked(void *arg, int error)
+static void publication_on_parent_checked(void *arg, int error)
 {
-    struct publication *publication = arg;
     (void)error;
-    publication->parent_there = true;
-    publish_next(publication, PUBLISH_END);
+    publish_next(arg, PUBLISH_DONE);
 }
 
 static void publication_end(struct publication *publication)
+{
+    struct fs *fs = publication->fs;
+    const struct content *content = publication->content;
+    if (publication->error == 0 && !publication->was_born && !content->unlinked)
+        fs->parent_check(fs, content->key, publication_on_parent_checked, publication);
+    else
+        publish_next(publication, PUBLISH_DONE);
+}
+
+static void publication_done(struct publication *publication)
 {
     struct content *content = publication->content;
     struct fs *fs = content->fs;
     uint64_t upto = publication->upto;
     int error = publication->error;
     bool over = true;
-    bool made = error == 0 && !publication->was_born && !content->unlinked;
-    if (made && !publication->parent_there) {
-        fs->parent_check(fs, content->key, publication_parent_looked, publication);
-        return;
-    }
     publication->others_record = publication->others_record || content->included;
     content->included = content->recorded = false;
     if (content->unlinked) {
@@ -286,30 +289,14 @@ static void publication_end(struct publication *publication)
     reclaim_unnamed(fs);
 }
 
-static publish_step_fn *const steps[] = {
-    [PUBLISH_PREPARE] = prepare,
-    [PUBLISH_CHUNKS] = publish_chunks,
-    [PUBLISH_PAGES] = publish_pages,
-    [PUBLISH_ANEW] = publish_anew,
-    [PUBLISH_FIRM] = publish_firm,
-    [PUBLISH_RECORD] = publish_record,
-    [PUBLISH_REFERENCE] = publish_reference,
-    [PUBLISH_NAME] = publish_name,
-    [PUBLISH_CONFLICT] = publish_conflict,
-    [PUBLISH_END] = publication_end,
-};
-
 /* ---- beginning ---- */
 
-static void begin_over(struct content *content)
+static void freeze_log(struct publication *publication)
 {
-    struct fs *fs = content->fs;
-    struct publication *publication = base_alloc(sizeof *publication);
-    *publication = (struct publication){.steps = steps,
-                                        .fs = fs,
-                                        .content = content_ref(content),
-                                        .upto = content->logged,
-                                        .was_born = content->base.born};
+    struct fs *fs = publication->fs;
+    struct content *content = publication->content;
+    publication->upto = content->logged;
+    publication->was_born = content->base.born;
     publication->from_ns = fs_now_ns(fs);
     publication->until_ns = publication->from_ns + (uint64_t)fs->config.timeout_ms * 1000000;
     content->frozen = content->log.count;
@@ -321,33 +308,57 @@ static void begin_over(struct content *content)
     publish_next(publication, PUBLISH_PREPARE);
 }
 
-static void begin_after(void *arg, int error);
-
-static void publication_look_again(void *arg)
+static void wait_on_timer(void *arg)
 {
-    struct content *content = arg;
-    begin_after(content, 0);
-    content_unref(content);
+    publish_next(arg, PUBLISH_WAIT);
 }
 
-/* While another version is being read, it would take that one's place unseen. A small file that is
- * being renamed stands at two names: other mounts may go on from the copy at the new one. A record
- * that is put again and again could not be deleted. */
-static void begin_after(void *arg, int error)
+static void wait_on_woken(void *arg, int error)
 {
-    struct content *content = arg;
+    (void)error; /* after a failed load, the previous version is the base */
+    publish_next(arg, PUBLISH_WAIT);
+}
+
+/* A version that is being loaded would replace the base unnoticed. An inline file that is being
+ * renamed has two names, and other mounts may continue from the copy at the new one. A record that
+ * is put again and again could not be deleted. */
+static void publication_wait(struct publication *publication)
+{
+    struct content *content = publication->content;
     struct store_face *face = &content->fs->face;
-    (void)error; /* then it is over the version from before */
     if (content_loading(content))
-        content_wait_loaded(content, begin_after, content);
+        content_wait_loaded(content, wait_on_woken, publication);
     else if ((content->moving && !content->base.reference) || content_doomed(content))
-        face->after(face->arg, MOVING_PAUSE_MS, publication_look_again, content_ref(content));
+        face->after(face->arg, MOVING_PAUSE_MS, wait_on_timer, publication);
     else
-        begin_over(content);
+        freeze_log(publication);
 }
 
 static void publication_begin(struct content *content)
 {
+    struct publication *publication = base_alloc(sizeof *publication);
+    *publication = (struct publication){.fs = content->fs, .content = content_ref(content)};
     content->publishing = true;
-    begin_after(content, 0);
+    publish_next(publication, PUBLISH_WAIT);
+}
+
+/* ---- the state machine ---- */
+
+/* No upload outlives its step, only a failed publication has an error, an inline file fits in its
+ * entry, and an entry refers only to a record that has been put. */
+static bool publication_invariant(const struct publication *publication)
+{
+    const struct content *content = publication->content;
+    unsigned state = publication->state;
+    return content->publishing && publication->upto <= content->logged &&
+           publication->pending == 0 && (publication->error == 0 || state >= PUBLISH_END) &&
+           (state != PUBLISH_NAME || publication->target.attributes.size <= INLINE_SIZE_MAX) &&
+           (state != PUBLISH_REFERENCE || !op_none(&publication->put_record));
+}
+
+FS_STATE_MACHINE(publication, PUBLISH_STATES, publication_invariant, content->key)
+
+void publish_next(struct publication *publication, enum publish_step step)
+{
+    publication_move(publication, step);
 }

@@ -11,23 +11,49 @@ enum { MOVING_PAUSE_MS = 10 }; /* between two looks at a file that is being rena
 struct publication;
 typedef void publish_step_fn(struct publication *publication);
 
-/* In the order in which a large file takes them; a small one goes from PREPARE to NAME. */
-enum publish_step {
-    PUBLISH_PREPARE,   /* what is it to be: a small file or a record? */
-    PUBLISH_CHUNKS,    /* bytes that no chunk holds are sent */
-    PUBLISH_PAGES,     /* the extents, when there are many */
-    PUBLISH_ANEW,      /* what was stored under a name that does not hold any more is stored anew */
-    PUBLISH_FIRM,      /* what takes the place of something becomes durable */
-    PUBLISH_RECORD,    /* the put of the file record */
-    PUBLISH_REFERENCE, /* the put of a name that leads to it */
-    PUBLISH_NAME,      /* the put of a small file */
-    PUBLISH_CONFLICT,  /* somebody was faster: over theirs */
-    PUBLISH_END
-};
+/* A large file takes the steps in this order; an inline file goes from PREPARE to NAME.
+ *
+ *   WAIT         for a load, a local rename or a pending delete; then freezes the log
+ *   PREPARE      chooses between an inline file and a file record
+ *   CHUNKS       uploads the data that no chunk holds
+ *   ANEW         uploads again what was stored for another FILEID or session
+ *   PAGES        uploads the extent pages, if there are many extents
+ *   SYNC_DATA    makes the new chunks durable, if the record replaces another
+ *   RECORD       puts the file record
+ *   RIVAL        reads the record that was there instead of the expected one
+ *   SYNC_RECORD  makes a new record durable, if it replaces inline data
+ *   REFERENCE    puts the entry that refers to a new record
+ *   NAME         puts an inline file
+ *   CONFLICT     reads the entry that was there instead, and follows a renamed file
+ *   REBASE       replays the log on the version that was loaded
+ *   RETIRED      waits to learn whether the file's locks have survived their session
+ *   END          checks the parent of a new file
+ *   DONE         updates the content, and wakes the waiters */
+#define STATE(name) PUBLISH_##name
+#define TO(name)    (1u << PUBLISH_##name)
+#define PUBLISH_STATES(S)                                                                          \
+    S(NEW, NULL, TO(WAIT))                                                                         \
+    S(WAIT, publication_wait, TO(WAIT) | TO(PREPARE))                                              \
+    S(PREPARE, prepare, TO(NAME) | TO(CHUNKS) | TO(END))                                           \
+    S(CHUNKS, publish_chunks, TO(ANEW) | TO(END))                                                  \
+    S(ANEW, publish_anew, TO(PAGES) | TO(END))                                                     \
+    S(PAGES, publish_pages, TO(SYNC_DATA) | TO(END))                                               \
+    S(SYNC_DATA, publish_sync_data, TO(RECORD))                                                    \
+    S(RECORD, publish_record, TO(SYNC_RECORD) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))    \
+    S(RIVAL, publish_rival, TO(RECORD) | TO(CHUNKS) | TO(CONFLICT) | TO(REBASE) | TO(END))         \
+    S(SYNC_RECORD, publish_sync_record, TO(REFERENCE))                                             \
+    S(REFERENCE, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                               \
+    S(NAME, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                                    \
+    S(CONFLICT, publish_conflict, TO(CONFLICT) | TO(REBASE) | TO(RECORD) | TO(PREPARE) | TO(END))  \
+    S(REBASE, publish_rebase, TO(PREPARE) | TO(END))                                               \
+    S(RETIRED, publish_retired, TO(PREPARE) | TO(END))                                             \
+    S(END, publication_end, TO(DONE))                                                              \
+    S(DONE, publication_done, 0)
+enum publish_step { PUBLISH_STATES(OPERATION_ENUM) };
 
 /* One publication: the log as it stood when it began, over the newest version. */
 struct publication {
-    publish_step_fn *const *steps;
+    uint8_t state; /* enum publish_step */
     struct fs *fs;
     struct content *content; /* a reference */
     struct image target;     /* what is to be published */
@@ -42,12 +68,10 @@ struct publication {
     const char *why; /* for the log, where the error does not say it */
     bool last_try;   /* another one would fail as well, or do it twice */
     bool was_born;
-    bool parent_there;               /* its directory was looked at, since this made the name */
     bool durable;                    /* the put under way is */
     struct toystore_op unsynced;     /* it, when nobody could sync it in time: */
     toystore_done_fn *put_done;      /* who is told whether it stands */
-    enum toystore_kind kind;         /* of the name that is being put, */
-    struct blob *extra;              /* and what it remembers */
+    struct blob *extra;              /* of the entry that is being put */
     bool replaces;                   /* the put of the record under way replaces the base's */
     bool firm;                       /* what it names is durable, or cannot be now */
     struct toystore_op made_from;    /* see chunks/file_record.h */
@@ -63,10 +87,8 @@ struct publication {
     bool named;             /* the published version's chunks are counted for the target */
 };
 
-static inline void publish_next(struct publication *publication, enum publish_step step)
-{
-    publication->steps[step](publication);
-}
+/* Checks and traces the transition, and runs the step, which may free the publication. */
+void publish_next(struct publication *publication, enum publish_step step);
 
 static inline void publish_end(struct publication *publication, int error)
 {
@@ -119,11 +141,9 @@ static inline void publish_end_put(struct publication *publication,
 }
 
 /* content/publish_name.c */
-publish_step_fn publish_name, publish_reference, publish_conflict;
-/* The file is locked under a session that is over: is it still? Then once more. */
-publish_step_fn publish_retired;
-/* The log over the version that was just loaded. */
-void publish_rebased(void *publication, int error);
+publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
+/* The callback of a load: continues with REBASE, or ends with the error. */
+void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
 publish_step_fn publish_chunks;
 /* content/publish_anew.c */
@@ -135,8 +155,8 @@ publish_step_fn publish_pages;
 /* Has the session changed since the chunks and pages got their names? */
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
 /* content/publish_firm.c */
-publish_step_fn publish_firm;
+publish_step_fn publish_sync_data, publish_sync_record;
 /* content/publish_record.c */
-publish_step_fn publish_record;
+publish_step_fn publish_record, publish_rival;
 
 #endif

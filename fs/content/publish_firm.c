@@ -52,30 +52,34 @@ bool publish_unsynced(struct publication *publication, struct slice key,
     return true;
 }
 
-static void firm_done(void *arg, int error)
+static void sync_on_done(void *arg, int error)
 {
     struct publication *publication = arg;
     (void)error;
-    publication->firm = true;
-    publish_next(publication, publication->record_put ? PUBLISH_REFERENCE : PUBLISH_RECORD);
+    publish_next(publication,
+                 publication->state == PUBLISH_SYNC_DATA ? PUBLISH_RECORD : PUBLISH_REFERENCE);
 }
 
-void publish_firm(struct publication *publication)
+void publish_sync_data(struct publication *publication)
 {
-    const struct content *content = publication->content;
-    const struct published *base = &content->base;
-    bool record_stands = publication->record_put;
-    bool replaces = record_stands
-                        ? base->born && !(content->fresh && base->image.attributes.size == 0)
-                        : base->reference;
-    if (publication->firm || !replaces) {
-        publish_next(publication, record_stands ? PUBLISH_REFERENCE : PUBLISH_RECORD);
+    if (!publication->content->base.reference) {
+        publish_next(publication, PUBLISH_RECORD);
         return;
     }
     struct firm *firm = firm_new(publication->fs);
-    if (record_stands)
-        firm_whole(firm, &content->file, base->record_op, &publication->target.extents);
-    else
-        add_new(firm, publication);
-    firm_try(firm, firm_done, publication);
+    add_new(firm, publication);
+    firm_try(firm, sync_on_done, publication);
+}
+
+void publish_sync_record(struct publication *publication)
+{
+    const struct content *content = publication->content;
+    const struct published *base = &content->base;
+    if (!base->born || (content->fresh && base->image.attributes.size == 0)) {
+        publish_next(publication, PUBLISH_REFERENCE);
+        return;
+    }
+    struct firm *firm = firm_new(publication->fs);
+    firm_whole(firm, &content->file, base->record_op, &publication->target.extents);
+    firm_try(firm, sync_on_done, publication);
 }

@@ -29,7 +29,7 @@ static void name_on_put(void *arg, const struct toystore_result *result)
         return;
     }
     if (result->status == TOYSTORE_RETIRED) {
-        publish_retired(publication);
+        publish_next(publication, PUBLISH_RETIRED);
         return;
     }
     if (result->status != TOYSTORE_OK) {
@@ -44,7 +44,7 @@ static void name_on_put(void *arg, const struct toystore_result *result)
     blob_unref(&base->equal); /* the put has replaced these versions too */
     base->born = true;
     base->file = publication->content->file;
-    base->reference = publication->kind == TOYSTORE_REFERENCE;
+    base->reference = publication->state == PUBLISH_REFERENCE;
     base->name_pending = false;
     if (base->reference) /* a rename now keeps the file record */
         publication->content->unsure = false;
@@ -65,8 +65,10 @@ static struct blob *next_extra(const struct published *base)
                : blob_ref(base->extra);
 }
 
-static void put_name(struct publication *publication, enum toystore_kind kind)
+void publish_name(struct publication *publication)
 {
+    enum toystore_kind kind =
+        publication->state == PUBLISH_NAME ? TOYSTORE_FILE : TOYSTORE_REFERENCE;
     const struct content *content = publication->content;
     const struct image *target = &publication->target;
     uint8_t bytes[INLINE_SIZE_MAX];
@@ -97,18 +99,7 @@ static void put_name(struct publication *publication, enum toystore_kind kind)
     };
     request.attributes.file = content->file;
     publish_durably(publication, &request);
-    publication->kind = kind;
     fs_submit(publication->fs, &request, name_on_put, publication);
-}
-
-void publish_name(struct publication *publication)
-{
-    put_name(publication, TOYSTORE_FILE);
-}
-
-void publish_reference(struct publication *publication)
-{
-    put_name(publication, TOYSTORE_REFERENCE);
 }
 
 /* ---- the session was retired while the file was locked ---- */
@@ -128,18 +119,23 @@ void publish_retired(struct publication *publication)
 
 /* ---- conflicts at the name ---- */
 
-void publish_rebased(void *arg, int error)
+void publish_on_loaded(void *arg, int error)
 {
     struct publication *publication = arg;
-    struct content *content = publication->content;
+    const struct content *content = publication->content;
     bool other =
         (!op_none(&content->only_over) && !op_equal(&content->only_over, content_op(content))) ||
         (content->only_marked &&
          !xattr_has(blob_slice(content->base.image.xattrs), content->only_marked));
-    if (error < 0 || other) {
+    if (error < 0 || other)
         publish_end(publication, other ? -ESTALE : error);
-        return;
-    }
+    else
+        publish_next(publication, PUBLISH_REBASE);
+}
+
+void publish_rebase(struct publication *publication)
+{
+    struct content *content = publication->content;
     if (content->included && !content->base.name_pending) { /* another mount has put the entry */
         image_copy(&publication->target, &content->base.image);
         publish_end(publication, 0);
@@ -153,11 +149,6 @@ void publish_rebased(void *arg, int error)
     if (!content->included)
         image_replay(&publication->target, &content->log, 0, content->frozen);
     publish_next(publication, PUBLISH_PREPARE);
-}
-
-static void rebase_on(struct publication *publication, const struct seen *seen)
-{
-    content_load(publication->content, seen, publish_rebased, publication);
 }
 
 /* Returns true if the file was opened but not changed, as a lock file is. */
@@ -205,19 +196,11 @@ static void handle_create_conflict(struct publication *publication, const struct
         content->recorded = false;
         content->as_record = true;
         content->unsure = seen->kind != TOYSTORE_REFERENCE; /* its creator may rename it */
-        rebase_on(publication, seen);
+        content_load(content, seen, publish_on_loaded, publication);
     }
 }
 
 /* ---- the file is no longer at its name ---- */
-
-static void continue_in_record(struct publication *publication,
-                               const struct toystore_version *version)
-{
-    struct content *content = publication->content;
-    content->base.name_pending = false; /* the renaming mount has put the entry */
-    content_load_record(content, version, publish_rebased, publication);
-}
 
 /* Retries after a pause in which a local rename can finish. */
 static void conflict_on_timer(void *arg)
@@ -265,6 +248,7 @@ static void conflict_on_links_counted(void *arg, int error, unsigned count)
 static void conflict_on_record_read(void *arg, const struct toystore_result *result)
 {
     struct publication *publication = arg;
+    struct content *content = publication->content;
     bool none = result->status == TOYSTORE_NOT_FOUND ||
                 (result->status == TOYSTORE_OK && result->version_count == 0);
     if (!none && result->status != TOYSTORE_OK)
@@ -273,12 +257,13 @@ static void conflict_on_record_read(void *arg, const struct toystore_result *res
         return;
     else if (none || is_orphan_record(publication, &result->versions[0].op))
         end_as_unlinked(publication);
-    else if (!publication->is_named &&
-             (publication->content->base.name_pending || !publication->content->base.reference))
-        links_settle(publication->fs, &publication->content->base.file, slice_of(NULL, 0),
+    else if (!publication->is_named && (content->base.name_pending || !content->base.reference))
+        links_settle(publication->fs, &content->base.file, slice_of(NULL, 0),
                      conflict_on_links_counted, publication);
-    else
-        continue_in_record(publication, &result->versions[0]);
+    else {
+        content->base.name_pending = false; /* the renaming mount has put the entry */
+        content_load_record(content, &result->versions[0], publish_on_loaded, publication);
+    }
 }
 
 /* Reads the file record of a file that is missing at its name. A mount that renames the file
@@ -320,7 +305,7 @@ static void same_file(struct publication *publication, const struct seen *seen)
         content->base.record_op = stale;
         publish_next(publication, PUBLISH_RECORD);
     } else {
-        rebase_on(publication, seen);
+        content_load(content, seen, publish_on_loaded, publication);
     }
 }
 

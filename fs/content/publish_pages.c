@@ -52,7 +52,7 @@ static void pages_on_uploaded(void *arg, int error)
     if (publication->error < 0)
         publish_end(publication, publication->error);
     else
-        publish_next(publication, PUBLISH_FIRM);
+        publish_next(publication, PUBLISH_SYNC_DATA);
 }
 
 /* Returns true if the page was already sent for this file in the current session. A failed attempt

@@ -19,12 +19,6 @@
 
 /* ---- another record stands there ---- */
 
-static void rebase_on_record(struct publication *publication,
-                             const struct toystore_version *version)
-{
-    content_load_record(publication->content, version, publish_rebased, publication);
-}
-
 /* The names of the other record, one after the other: does one of them still show this FILEID? */
 struct sharing {
     struct publication *publication;
@@ -127,7 +121,7 @@ static void rival_of_name(struct publication *publication, const struct toystore
         return;
     }
     content->base.name_pending = true;
-    rebase_on_record(publication, version);
+    content_load_record(content, version, publish_on_loaded, publication);
 }
 
 static void got_rival(void *arg, const struct toystore_result *result)
@@ -144,13 +138,14 @@ static void got_rival(void *arg, const struct toystore_result *result)
     } else if (result->status != TOYSTORE_OK) {
         publish_end(publication, error_of(result));
     } else if (base->reference) {
-        rebase_on_record(publication, &result->versions[0]);
+        content_load_record(publication->content, &result->versions[0], publish_on_loaded,
+                            publication);
     } else {
         rival_of_name(publication, &result->versions[0]);
     }
 }
 
-static void look_at_rival(struct publication *publication)
+void publish_rival(struct publication *publication)
 {
     struct file_key key;
     file_record_key(&key, &publication->content->file);
@@ -187,12 +182,12 @@ static void record_put(void *arg, const struct toystore_result *result)
     if (publish_unsynced(publication, file_key_slice(&key), result, record_put))
         return;
     if (result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_TOO_LATE) {
-        look_at_rival(publication);
+        publish_next(publication, PUBLISH_RIVAL);
         return;
     }
     /* Taken for dead meanwhile: what the record names must have names of the new session. */
     if (result->status == TOYSTORE_RETIRED && !session_none(&content->locked_by)) {
-        publish_retired(publication);
+        publish_next(publication, PUBLISH_RETIRED);
         return;
     }
     if (result->status == TOYSTORE_RETIRED && fs_now_ns(publication->fs) <= publication->until_ns) {
@@ -212,14 +207,12 @@ static void record_put(void *arg, const struct toystore_result *result)
         publish_end(publication, 0);
         return;
     }
-    publication->record_put = true;
     if (!op_none(&old) && !op_equal(&old, &publication->put_record))
         publication->others_record = true;
     publication->put_record = result->op;
     content->recorded = true;
     content->recorded_from = publication->made_from;
-    publication->firm = false;
-    publish_next(publication, PUBLISH_FIRM);
+    publish_next(publication, PUBLISH_SYNC_RECORD);
 }
 
 /* From now on others may read of them, whatever becomes of the put. */
@@ -294,7 +287,7 @@ void publish_record(struct publication *publication)
     const struct published *base = &content->base;
     struct toystore_op now = fs_session(fs), locked_by = content->locked_by;
     if (!session_none(&locked_by) && !session_equal(&locked_by, &now)) {
-        publish_retired(publication);
+        publish_next(publication, PUBLISH_RETIRED);
         return;
     }
     if (publish_is_stale(publication, &now)) {

@@ -160,6 +160,14 @@ void fs_log(struct fs *fs, int level, const char *format, ...)
 /* Logs a transition of an operation on `key`, if tracing is on (base/state_table.h). */
 void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,
               const char *to);
+/* STATE_MACHINE() for a struct with the member `fs`. Its traces show the member `key`. */
+#define FS_STATE_MACHINE(type, STATES, invariant, key)                                             \
+    static void type##_trace(const struct type *op, const char *name, const char *from,            \
+                             const char *to)                                                       \
+    {                                                                                              \
+        fs_trace(op->fs, op->key, name, from, to);                                                 \
+    }                                                                                              \
+    STATE_MACHINE(type, STATES, invariant, type##_trace)
 /* Changes whenever a put of a key in the directory begins or ends here: what was listed before does
  * not hold any more. */
 uint32_t *directory_mark(struct fs *fs, struct slice directory);
