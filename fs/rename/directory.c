@@ -286,8 +286,10 @@ static void move_prepare(struct fs_move *move)
         bool first = move->listed == 0;
         const struct seen *seen = first ? &move->source : &move->target;
         struct slice here = first ? move->from : move->to, there = first ? move->to : move->from;
-        if (promote_before_rename(move->fs, here, seen, move_on_prepared, move))
+        if (rename_needs_promotion(move->fs, seen)) {
+            promote_for_rename(move->fs, here, seen, move_on_prepared, move);
             return;
+        }
         if (seen->kind == TOYSTORE_REFERENCE) {
             links_add(move->fs, seen, there, here, move_on_link_added, move);
             return;

@@ -21,37 +21,73 @@
 
 enum { SAME_TRIES = 20, SAME_PAUSE_MS = 50 };
 
+/* How far the version that was read at the old name has been prepared. */
+enum source_state {
+    SOURCE_READ,
+    SOURCE_LISTED, /* its file record lists the new name */
+    SOURCE_SYNCED  /* and its data has been synced, or the sync has failed */
+};
+
 struct relink {
+    uint8_t state;
     struct fs *fs;
     struct slice from, to;
     unsigned flags;             /* FS_RENAME_ */
     struct seen source, target; /* target.kind TOMBSTONE: no entry */
-    struct toystore_op linked;  /* version at the new name, once it has been put */
-    struct blob *extra;         /* the `extra` of that version */
-    bool durable;               /* the put of the new name is durable */
-    bool listed;                /* the file record lists the new name */
-    bool data_synced;           /* the file's data has been synced, or the sync failed */
-    bool sync_failed;           /* the sync failed, so the replaced file is not freed */
-    bool target_marked;         /* the replaced file's record marks the name as unsure */
-    bool replaced;              /* another file now has the old name */
-    bool shared;                /* another rename put the new name, so this one must not undo it */
+    enum source_state prepared;
+    struct toystore_op linked; /* version at the new name, once it has been put */
+    struct blob *extra;        /* the `extra` of that version */
+    bool durable;              /* the put of the new name is durable */
+    bool sync_failed;          /* the sync failed, so the replaced file is not freed */
+    bool target_marked;        /* the replaced file's record marks the name as unsure */
+    bool shared;               /* another rename put the new name, so this one must not undo it */
     unsigned tries, same_tries;
+    int error;
     struct inode *held; /* see rename_pin() */
     void (*done)(void *arg, int error);
     void *arg;
 };
 
-/* The steps, in order. After a concurrent change, the rename returns to one of the first three. */
-static void relink_read_source(struct relink *relink);
-static void relink_read_target(struct relink *relink);
-static void relink_prepare(struct relink *relink);
-static void relink_put(struct relink *relink); /* the new name */
-static void relink_sync_name(struct relink *relink, const struct links_record *record);
-static void relink_delete_source(struct relink *relink);
-static void relink_update_local_state(struct relink *relink);
-static void relink_undo(struct relink *relink); /* only if the old name was lost meanwhile */
+/* PREPARE picks the next precondition that PUT still lacks. After a concurrent change, the rename
+ * reads a name again. UNDO restores the new name if the old one was lost meanwhile. */
+#define STATE(name) RELINK_##name
+#define TO(name)    (1u << RELINK_##name)
+#define RELINK_STATES(S)                                                                           \
+    S(NEW, NULL, TO(READ_TARGET) | TO(PREPARE))                                                    \
+    S(READ_SOURCE, relink_read_source, TO(READ_TARGET) | TO(PREPARE) | TO(UNDO) | TO(END))         \
+    S(READ_TARGET, relink_read_target, TO(READ_SOURCE) | TO(PREPARE) | TO(END))                    \
+    S(PREPARE, relink_prepare, TO(PROMOTE) | TO(LIST) | TO(SYNC_DATA) | TO(MARK) | TO(PUT))        \
+    S(PROMOTE, relink_promote, TO(READ_SOURCE) | TO(END))                                          \
+    S(LIST, relink_list_name, TO(PREPARE) | TO(READ_SOURCE) | TO(END))                             \
+    S(SYNC_DATA, relink_sync_data, TO(PREPARE))                                                    \
+    S(MARK, relink_mark_target, TO(PREPARE) | TO(END))                                             \
+    S(PUT, relink_put, TO(SYNC_NAME) | TO(READ_SOURCE) | TO(READ_TARGET) | TO(END))                \
+    S(SYNC_NAME, relink_sync_name, TO(DELETE) | TO(END))                                           \
+    S(DELETE, relink_delete_source, TO(UPDATE) | TO(READ_SOURCE) | TO(END))                        \
+    S(UPDATE, relink_update_local_state, TO(END))                                                  \
+    S(UNDO, relink_undo, TO(END))                                                                  \
+    S(END, relink_finish, 0)
+enum { RELINK_STATES(OPERATION_ENUM) };
 
-static void relink_end(struct relink *relink, int error)
+typedef void relink_step_fn(struct relink *relink);
+static relink_step_fn relink_read_source, relink_read_target, relink_prepare, relink_promote,
+    relink_list_name, relink_sync_data, relink_mark_target, relink_put, relink_sync_name,
+    relink_delete_source, relink_update_local_state, relink_undo, relink_finish;
+
+/* A crash leaves at least one name: the old one is deleted only after the new one was put, and a
+ * reference is put only after its record lists it. Another rename's put is never undone. */
+static bool relink_invariant(const struct relink *relink)
+{
+    bool needs_new_name = (1u << relink->state) & (TO(DELETE) | TO(UPDATE) | TO(UNDO));
+    bool listed = relink->source.kind != TOYSTORE_REFERENCE || relink->prepared != SOURCE_READ;
+    return (!needs_new_name || !op_none(&relink->linked)) &&
+           (relink->state != RELINK_PUT || listed) &&
+           (relink->state != RELINK_UNDO || !relink->shared);
+}
+
+FS_STATE_MACHINE(relink, RELINK_STATES, relink_invariant, from)
+
+static void relink_finish(struct relink *relink)
 {
     struct relink ended = *relink;
     rename_unpin(&ended.held);
@@ -59,15 +95,22 @@ static void relink_end(struct relink *relink, int error)
     seen_free(&ended.target);
     blob_unref(&ended.extra);
     free(relink);
-    ended.done(ended.arg, error);
+    ended.done(ended.arg, ended.error);
 }
 
-static bool relink_may_retry(struct relink *relink)
+static void relink_end(void *arg, int error)
+{
+    struct relink *relink = arg;
+    relink->error = error;
+    relink_move(relink, RELINK_END);
+}
+
+static void relink_retry(struct relink *relink, unsigned state)
 {
     if (++relink->tries < CONFLICTS_MAX)
-        return true;
-    relink_end(relink, -ETIMEDOUT);
-    return false;
+        relink_move(relink, state);
+    else
+        relink_end(relink, -ETIMEDOUT);
 }
 
 void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned flags,
@@ -79,12 +122,9 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
         (struct relink){.fs = fs, .from = from, .to = to, .flags = flags, .done = done, .arg = arg};
     rename_pin(&relink->held, inode_at(fs, from));
     seen_take(&relink->source, source);
-    if (target) {
+    if (target)
         seen_take(&relink->target, target);
-        relink_prepare(relink);
-    } else {
-        relink_read_target(relink);
-    }
+    relink_move(relink, target ? RELINK_PREPARE : RELINK_READ_TARGET);
 }
 
 /* ---- rereading the old name ---- */
@@ -97,17 +137,14 @@ static void relink_on_source_read(void *arg, int error, const struct seen *seen)
     bool linked = !op_none(&relink->linked);
     bool other = error == 0 && !op_equal(&seen->file, &relink->source.file);
     if (linked && (other || error == -ENOENT) && !relink->shared) {
-        relink->replaced = other;
-        relink_undo(relink);
+        relink->error = other ? -EAGAIN : -ENOENT;
+        relink_move(relink, RELINK_UNDO);
     } else if (error < 0 || other) {
         relink_end(relink, error < 0 ? error : linked ? -ENOENT : -EAGAIN);
     } else {
         seen_take(&relink->source, seen);
-        relink->data_synced = relink->listed = false;
-        if (linked)
-            relink_prepare(relink);
-        else
-            relink_read_target(relink);
+        relink->prepared = SOURCE_READ;
+        relink_move(relink, linked ? RELINK_PREPARE : RELINK_READ_TARGET);
     }
 }
 
@@ -123,12 +160,12 @@ static void relink_replace_target(struct relink *relink, const struct seen *seen
     relink->linked = (struct toystore_op){0};
     relink->shared = relink->target_marked = false;
     seen_take(&relink->target, seen);
-    relink_prepare(relink);
+    relink_move(relink, RELINK_PREPARE);
 }
 
 static void relink_on_timer(void *arg)
 {
-    relink_read_source(arg);
+    relink_move(arg, RELINK_READ_SOURCE);
 }
 
 /* Handles another version of the same file at the new name. A concurrent rename may be in progress,
@@ -152,7 +189,7 @@ static void relink_same_file(struct relink *relink, const struct seen *seen)
 {
     const struct seen *source = &relink->source;
     if (op_equal(&seen->op, &relink->linked)) {
-        relink_prepare(relink);
+        relink_move(relink, RELINK_PREPARE);
         return;
     }
     bool same = seen->kind == source->kind &&
@@ -166,7 +203,7 @@ static void relink_same_file(struct relink *relink, const struct seen *seen)
         relink->target.kind = TOYSTORE_TOMBSTONE;
     relink->shared = true;
     relink->linked = seen->op;
-    relink_prepare(relink);
+    relink_move(relink, RELINK_PREPARE);
 }
 
 static void relink_on_target_read(void *arg, int error, const struct seen *seen)
@@ -177,7 +214,7 @@ static void relink_on_target_read(void *arg, int error, const struct seen *seen)
         relink->target.kind = TOYSTORE_TOMBSTONE;
         relink->linked = (struct toystore_op){0};
         relink->shared = false;
-        relink_prepare(relink);
+        relink_move(relink, RELINK_PREPARE);
         return;
     }
     if (error == 0 && op_equal(&seen->file, &relink->source.file)) {
@@ -203,11 +240,15 @@ static void relink_read_target(struct relink *relink)
 
 static void relink_on_promoted(void *arg, int error)
 {
-    struct relink *relink = arg;
     if (error < 0)
-        relink_end(relink, error);
-    else if (relink_may_retry(relink))
-        relink_read_source(relink);
+        relink_end(arg, error);
+    else
+        relink_retry(arg, RELINK_READ_SOURCE);
+}
+
+static void relink_promote(struct relink *relink)
+{
+    promote_for_rename(relink->fs, relink->from, &relink->source, relink_on_promoted, relink);
 }
 
 /* From here on the file record lists both names, whatever happens next. */
@@ -215,26 +256,33 @@ static void relink_on_link_added(void *arg, int error, const struct links_record
 {
     struct relink *relink = arg;
     if (error == -ENOENT) { /* deleted, or made inline, since it was read */
-        if (relink_may_retry(relink))
-            relink_read_source(relink);
-        return;
-    }
-    if (error < 0) {
+        relink_retry(relink, RELINK_READ_SOURCE);
+    } else if (error < 0) {
         relink_end(relink, error);
-        return;
+    } else {
+        relink->prepared = SOURCE_LISTED;
+        if (record)
+            seen_take_links(&relink->source, record);
+        relink_move(relink, RELINK_PREPARE);
     }
-    relink->listed = true;
-    if (record)
-        seen_take_links(&relink->source, record);
-    relink_prepare(relink);
+}
+
+static void relink_list_name(struct relink *relink)
+{
+    links_add(relink->fs, &relink->source, relink->to, relink->from, relink_on_link_added, relink);
 }
 
 static void relink_on_data_synced(void *arg, int error)
 {
     struct relink *relink = arg;
-    relink->data_synced = true;
+    relink->prepared = SOURCE_SYNCED;
     relink->sync_failed = relink->sync_failed || error < 0;
-    relink_prepare(relink);
+    relink_move(relink, RELINK_PREPARE);
+}
+
+static void relink_sync_data(struct relink *relink)
+{
+    firm_file(relink->fs, &relink->source, relink_on_data_synced, relink);
 }
 
 static void relink_on_target_marked(void *arg, int error, const struct links_record *record)
@@ -245,7 +293,12 @@ static void relink_on_target_marked(void *arg, int error, const struct links_rec
     if (error < 0)
         relink_end(relink, error);
     else
-        relink_prepare(relink);
+        relink_move(relink, RELINK_PREPARE);
+}
+
+static void relink_mark_target(struct relink *relink)
+{
+    links_mark_in_doubt(relink->fs, &relink->target, relink->to, relink_on_target_marked, relink);
 }
 
 static void relink_prepare(struct relink *relink)
@@ -255,68 +308,41 @@ static void relink_prepare(struct relink *relink)
     bool has_record = source->kind == TOYSTORE_REFERENCE;
     if (source->kind == TOYSTORE_FILE && !created_by_this_session(fs, &source->file))
         rename_unpin(&relink->held); /* it is about to be published */
-    if (promote_before_rename(fs, relink->from, source, relink_on_promoted, relink))
-        return;
-    if (has_record && !relink->listed)
-        links_add(fs, source, relink->to, relink->from, relink_on_link_added, relink);
-    else if (has_record && !relink->data_synced && target->kind != TOYSTORE_TOMBSTONE)
-        firm_file(fs, source, relink_on_data_synced, relink); /* before it replaces the target */
+    if (rename_needs_promotion(fs, source))
+        relink_move(relink, RELINK_PROMOTE);
+    else if (has_record && relink->prepared == SOURCE_READ)
+        relink_move(relink, RELINK_LIST);
+    else if (relink->prepared == SOURCE_LISTED && target->kind != TOYSTORE_TOMBSTONE)
+        relink_move(relink, RELINK_SYNC_DATA); /* before it replaces the target */
     else if (target->kind == TOYSTORE_REFERENCE && !relink->target_marked && !seen_lost(target))
-        links_mark_in_doubt(fs, target, relink->to, relink_on_target_marked, relink);
+        relink_move(relink, RELINK_MARK);
     else
-        relink_put(relink);
+        relink_move(relink, RELINK_PUT);
 }
 
 /* ---- the new name ---- */
 
-static void relink_on_link_confirmed(void *arg, int error, const struct links_record *record)
-{
-    if (error < 0)
-        relink_end(arg, error);
-    else
-        relink_sync_name(arg, record);
-}
-
-/* Handles a durable put with an unknown outcome: too few replicas can sync now. The put has been or
- * will be applied, so the rename continues without durability. Returns false for any other
- * result. */
-static bool relink_not_durable(struct relink *relink, const struct toystore_result *result)
-{
-    if (!relink->durable || result->status != TOYSTORE_INDETERMINATE)
-        return false;
-    firm_pause(relink->fs);
-    relink->linked = result->op;
-    if (relink_may_retry(relink))
-        relink_read_target(relink);
-    return true;
-}
-
 static void relink_on_target_put(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
-    if (relink_not_durable(relink, result))
-        return;
-    if (result->status == TOYSTORE_CONFLICT) {
-        if (relink_may_retry(relink))
-            relink_read_target(relink);
-        return;
-    }
-    if (result->status == TOYSTORE_RETIRED) { /* the creating session has ended */
-        if (relink_may_retry(relink))
-            relink_read_source(relink);
-        return;
-    }
-    if (result->status != TOYSTORE_OK) {
+    if (relink->durable && result->status == TOYSTORE_INDETERMINATE) {
+        /* Too few replicas can sync now. The put has been or will be applied, so the rename
+         * continues without durability. */
+        firm_pause(relink->fs);
+        relink->linked = result->op;
+        relink_retry(relink, RELINK_READ_TARGET);
+    } else if (result->status == TOYSTORE_CONFLICT) {
+        relink_retry(relink, RELINK_READ_TARGET);
+    } else if (result->status == TOYSTORE_RETIRED) { /* the creating session has ended */
+        relink_retry(relink, RELINK_READ_SOURCE);
+    } else if (result->status != TOYSTORE_OK) {
         relink_end(relink, error_of(result));
-        return;
+    } else {
+        relink->linked = result->op;
+        if (relink->durable)
+            firm_stands(relink->fs, relink->to, result->op);
+        relink_move(relink, RELINK_SYNC_NAME);
     }
-    relink->linked = result->op;
-    if (relink->durable)
-        firm_stands(relink->fs, relink->to, result->op);
-    if (relink->source.kind == TOYSTORE_REFERENCE)
-        links_confirm(relink->fs, &relink->source, relink->to, relink_on_link_confirmed, relink);
-    else
-        relink_sync_name(relink, NULL);
 }
 
 /* Returns the session to which the puts are tied: the creating session of an inline file, or
@@ -382,12 +408,17 @@ static void relink_put(struct relink *relink)
 static void relink_on_name_synced(void *arg, int error)
 {
     (void)error;
-    relink_delete_source(arg);
+    relink_move(arg, RELINK_DELETE);
 }
 
 /* Syncs the new name. `record` is the version of the file record that lists it, or NULL. */
-static void relink_sync_name(struct relink *relink, const struct links_record *record)
+static void relink_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
+    struct relink *relink = arg;
+    if (error < 0) {
+        relink_end(relink, error);
+        return;
+    }
     struct firm *firm = firm_new(relink->fs);
     firm_name(firm, relink->to, relink->linked);
     struct toystore_op bucket;
@@ -399,27 +430,32 @@ static void relink_sync_name(struct relink *relink, const struct links_record *r
     firm_try(firm, relink_on_name_synced, relink);
 }
 
+static void relink_sync_name(struct relink *relink)
+{
+    if (relink->source.kind == TOYSTORE_REFERENCE)
+        links_confirm(relink->fs, &relink->source, relink->to, relink_on_link_confirmed, relink);
+    else
+        relink_on_link_confirmed(relink, 0, NULL);
+}
+
 /* ---- deleting the old name ---- */
 
 static void relink_on_source_deleted(void *arg, const struct toystore_result *result)
 {
     struct relink *relink = arg;
-    if (result->status == TOYSTORE_RETIRED) { /* declared dead: both names remain */
+    if (result->status == TOYSTORE_RETIRED) /* declared dead: both names remain */
         relink_end(relink, -EIO);
-    } else if (result->status == TOYSTORE_CONFLICT) { /* copy the newly published version */
-        if (relink_may_retry(relink))
-            relink_read_source(relink);
-    } else if (result->status != TOYSTORE_OK) {
+    else if (result->status == TOYSTORE_CONFLICT) /* copy the newly published version */
+        relink_retry(relink, RELINK_READ_SOURCE);
+    else if (result->status != TOYSTORE_OK)
         relink_end(relink, error_of(result));
-    } else {
-        relink_update_local_state(relink);
-    }
+    else
+        relink_move(relink, RELINK_UPDATE);
 }
 
 static void relink_delete_source(struct relink *relink)
 {
     struct seen *source = &relink->source;
-    assert(!op_none(&relink->linked)); /* never neither name */
     bool whiteout = relink->flags & FS_RENAME_WHITEOUT;
     struct blob *moves = moves_add(source->extra, &source->file, relink->to);
     struct match match;
@@ -435,11 +471,6 @@ static void relink_delete_source(struct relink *relink)
 }
 
 /* ---- updating local state ---- */
-
-static void relink_on_parent_checked(void *arg, int error)
-{
-    relink_end(arg, error);
-}
 
 static void relink_update_local_state(struct relink *relink)
 {
@@ -475,7 +506,7 @@ static void relink_update_local_state(struct relink *relink)
         links_settle(fs, &source->file, relink->from, NULL, NULL);
     parent_changed(fs, relink->from, now_ns);
     parent_changed(fs, relink->to, now_ns);
-    parent_check(fs, relink->to, relink_on_parent_checked, relink);
+    parent_check(fs, relink->to, relink_end, relink);
 }
 
 /* ---- undo ----
@@ -490,7 +521,7 @@ static void relink_on_undone(void *arg, const struct toystore_result *result)
     /* Otherwise the file record would count that name for ever. */
     if (relink->source.kind == TOYSTORE_REFERENCE)
         links_settle(relink->fs, &relink->source.file, relink->to, NULL, NULL);
-    relink_end(relink, relink->replaced ? -EAGAIN : -ENOENT);
+    relink_end(relink, relink->error);
 }
 
 static void relink_undo(struct relink *relink)

@@ -122,14 +122,17 @@ static void promote_on_loaded(void *arg, int error)
         content_to_record(op->content, promote_end, op);
 }
 
-bool promote_before_rename(struct fs *fs, struct slice key, const struct seen *seen,
-                           void (*done)(void *arg, int error), void *arg)
+bool rename_needs_promotion(struct fs *fs, const struct seen *seen)
 {
-    if (seen->kind != TOYSTORE_FILE || seen->sibling || created_by_this_session(fs, &seen->file))
-        return false;
+    return seen->kind == TOYSTORE_FILE && !seen->sibling &&
+           !created_by_this_session(fs, &seen->file);
+}
+
+void promote_for_rename(struct fs *fs, struct slice key, const struct seen *seen,
+                        void (*done)(void *arg, int error), void *arg)
+{
     struct inode *inode = inode_for(fs, 0, key, seen);
     struct promote_op *op = promote_new(inode, done, arg);
     inode_release(inode);
     content_revalidate(op->content, seen, false, promote_on_loaded, op);
-    return true;
 }

@@ -13,9 +13,10 @@ bool created_by_this_session(struct fs *fs, const struct toystore_op *file);
  * afterwards, possibly before returning. */
 void promote_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg);
 
-/* Prepares the entry `seen` at `key` for a rename. Returns false if it can be renamed as it is.
- * Otherwise promotes it and calls `done`, which must read the entry again. */
-bool promote_before_rename(struct fs *fs, struct slice key, const struct seen *seen,
-                           void (*done)(void *arg, int error), void *arg);
+/* Returns true if this mount must promote the entry before renaming it. */
+bool rename_needs_promotion(struct fs *fs, const struct seen *seen);
+/* Promotes the entry `seen` at `key`, and calls `done`, which must read the entry again. */
+void promote_for_rename(struct fs *fs, struct slice key, const struct seen *seen,
+                        void (*done)(void *arg, int error), void *arg);
 
 #endif
