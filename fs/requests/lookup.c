@@ -15,11 +15,13 @@
 enum { RENAME_POLL_MS = 5, RENAME_WAIT_MS = 1000 };
 
 struct lookup {
+    uint8_t state;
     struct fs *fs;
-    struct slice key;     /* owned */
-    struct inode *inode;  /* held while it is updated to the version that was read */
+    struct slice key;    /* owned */
+    struct inode *inode; /* held: the result */
+    int error;
     struct inode *parent; /* held */
-    struct seen seen;     /* the entry, kept while another name of the file is checked */
+    struct seen seen;     /* the entry that was found */
     uint64_t started_ns;
     uint32_t thread;        /* the calling thread */
     bool whole;             /* reads the whole file, for a retried open: see open_retry_of() */
@@ -30,7 +32,74 @@ struct lookup {
     void *arg;
 };
 
-static void lookup_read(void *arg);
+/* Most lookups go from READ to FOUND or ABSENT. The other states settle a race:
+ *
+ *   COMMITTED   this mount has just renamed a directory from or to this name
+ *   PINNED      this mount is renaming the file; the name is read again afterwards
+ *   PUBLISH     a new local file and a stored entry have the same name
+ *   FIRST_NAME  this thread has just found the file at another name, which is read again
+ *   OLD_NAME    this mount knows the inline file under another name, which is read again
+ *   PARENT      the name is missing, so its directory may have been removed
+ *   FAILED      the store could not answer */
+#define STATE(name) LOOKUP_##name
+#define TO(name)    (1u << LOOKUP_##name)
+#define LOOKUP_STATES(S)                                                                           \
+    S(NEW, NULL, TO(READ) | TO(COMMITTED) | TO(END))                                               \
+    S(COMMITTED, NULL, TO(READ) | TO(ABSENT) | TO(END))                                            \
+    S(READ, lookup_read,                                                                           \
+      TO(FOUND) | TO(ABSENT) | TO(READ) | TO(PINNED) | TO(PUBLISH) | TO(FIRST_NAME) |              \
+          TO(OLD_NAME) | TO(PARENT) | TO(FAILED) | TO(END))                                        \
+    S(PINNED, NULL, TO(READ))                                                                      \
+    S(PUBLISH, NULL, TO(READ))                                                                     \
+    S(FIRST_NAME, NULL, TO(READ) | TO(END))                                                        \
+    S(OLD_NAME, NULL, TO(FOUND) | TO(PINNED) | TO(END))                                            \
+    S(PARENT, NULL, TO(ABSENT))                                                                    \
+    S(FOUND, lookup_found, TO(END))                                                                \
+    S(ABSENT, lookup_absent, TO(ABSENT) | TO(END))                                                 \
+    S(FAILED, lookup_failed, TO(END))                                                              \
+    S(END, lookup_reply, 0)
+enum { LOOKUP_STATES(OPERATION_ENUM) };
+
+typedef void lookup_step_fn(struct lookup *lookup);
+static lookup_step_fn lookup_read, lookup_found, lookup_absent, lookup_failed, lookup_reply;
+
+/* The reply has an inode or an error, and no inode is held before. A first name that is known to
+ * exist is not read again, so a lookup cannot alternate between two names for ever. */
+static bool lookup_invariant(const struct lookup *lookup)
+{
+    return (lookup->inode != NULL) == (lookup->state == LOOKUP_END && lookup->error == 0) &&
+           (lookup->state != LOOKUP_FIRST_NAME || !lookup->first_name_exists);
+}
+
+FS_STATE_MACHINE(lookup, LOOKUP_STATES, lookup_invariant, key)
+
+/* Takes over a hold on `inode`, which is NULL if there is an error. */
+static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
+{
+    lookup->inode = inode;
+    lookup->error = error;
+    lookup_move(lookup, LOOKUP_END);
+}
+
+static void lookup_on_timer(void *arg)
+{
+    lookup_move(arg, LOOKUP_READ);
+}
+
+static void lookup_on_woken(void *arg, int error)
+{
+    (void)error; /* of a publication, which is reported through the file's handles */
+    lookup_move(arg, LOOKUP_READ);
+}
+
+/* Returns true if this mount is renaming `inode`, which may be NULL. The lookup then waits. */
+static bool lookup_wait_if_pinned(struct lookup *lookup, struct inode *inode)
+{
+    if (!rename_pin_wait(inode, lookup_on_timer, lookup))
+        return false;
+    lookup_move(lookup, LOOKUP_PINNED);
+    return true;
+}
 
 static void lookup_free(struct lookup *lookup)
 {
@@ -40,8 +109,9 @@ static void lookup_free(struct lookup *lookup)
     free(lookup);
 }
 
-static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
+static void lookup_reply(struct lookup *lookup)
 {
+    struct inode *inode = lookup->inode;
     dir_dentry_note_lookup(lookup->fs, lookup->parent->id, lookup->key, inode);
     path_prefetch_record(lookup->parent, inode);
     struct open_retry *retry = lookup->whole ? open_retry_of(lookup->fs, lookup->thread) : NULL;
@@ -58,7 +128,7 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
         lookup->done(lookup->arg, &answer);
         inode_release(inode);
     } else {
-        answer_error(error, lookup->done, lookup->arg);
+        answer_error(lookup->error, lookup->done, lookup->arg);
     }
     lookup_free(lookup);
 }
@@ -68,14 +138,14 @@ static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
  * from the cached inode, like the root. The attributes of a covered file are invisible. Because a
  * file may merely share a mount point's name, its reply is marked `unsure`, so that its attributes
  * are requested again. */
-static void lookup_failed(struct lookup *lookup, int error)
+static void lookup_failed(struct lookup *lookup)
 {
     struct fs *fs = lookup->fs;
     struct inode *inode = dir_dentry_get(fs, lookup->parent->id, lookup->key);
     if (inode == NULL)
         inode = inode_at(fs, lookup->key);
     if (inode == NULL || inode->lookups == 0 || !name_mounted(fs, key_last_of(lookup->key))) {
-        lookup_end(lookup, NULL, error);
+        lookup_move(lookup, LOOKUP_END);
         return;
     }
     struct fs_answer answer = {.node = inode->id, .unsure = inode->seen.kind != TOYSTORE_DIRECTORY};
@@ -87,13 +157,13 @@ static void lookup_failed(struct lookup *lookup, int error)
 
 static void lookup_on_updated(void *arg, int error)
 {
-    struct lookup *lookup = arg;
     (void)error; /* the inode keeps its current version */
-    lookup_end(lookup, lookup->inode, 0);
+    lookup_move(arg, LOOKUP_END);
 }
 
-static void lookup_found(struct lookup *lookup, const struct seen *seen)
+static void lookup_found(struct lookup *lookup)
 {
+    const struct seen *seen = &lookup->seen;
     lookup->inode = inode_for(lookup->fs, lookup->parent->id, lookup->key, seen);
     struct inode *inode = lookup->inode;
     if (lookup->is_second && inode->number == 0) {
@@ -137,7 +207,7 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
 {
     struct lookup *lookup = arg;
     struct inode *inode = inode_under_other_name(lookup, &lookup->seen);
-    if (rename_pin_wait(inode, lookup_read, lookup))
+    if (lookup_wait_if_pinned(lookup, inode))
         return;
     bool moved = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file));
     if (moved && lookup->first_name_exists) {
@@ -151,17 +221,21 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
             content_rename(inode->content, lookup->key);
     }
     lookup->is_second = error == 0 && !moved;
-    lookup_found(lookup, &lookup->seen);
+    lookup_move(lookup, LOOKUP_FOUND);
+}
+
+static void lookup_on_quotas_known(void *arg, int error)
+{
+    (void)error;
+    lookup_move(arg, LOOKUP_ABSENT);
 }
 
 /* Replies ENOENT once the quota usage is known. A create may follow, and cannot wait for the usage
  * itself. */
-static void lookup_absent(void *arg, int error)
+static void lookup_absent(struct lookup *lookup)
 {
-    struct lookup *lookup = arg;
-    (void)error;
-    if (lookup->quota_waits++ >= 2 ||
-        !quotas_wait_to_create(lookup->fs, key_parent_of(lookup->key), lookup_absent, lookup))
+    if (lookup->quota_waits++ >= 2 || !quotas_wait_to_create(lookup->fs, key_parent_of(lookup->key),
+                                                             lookup_on_quotas_known, lookup))
         lookup_end(lookup, NULL, -ENOENT);
 }
 
@@ -173,13 +247,7 @@ static void lookup_on_parent_read(void *arg, int error, const struct seen *seen)
     if (error == 0)
         inode_cache_reply(lookup->parent, seen);
     lookup->parent->removed = error == -ENOENT || error == -ESTALE;
-    lookup_absent(lookup, 0);
-}
-
-static void lookup_on_published(void *arg, int error)
-{
-    (void)error; /* reported through the file's handles */
-    lookup_read(arg);
+    lookup_move(lookup, LOOKUP_ABSENT);
 }
 
 /* Handles an entry that is missing, or belongs to another file than the local `inode`. If another
@@ -192,12 +260,13 @@ static bool reconcile_name(struct lookup *lookup, struct inode *inode, int error
     struct content *content = inode->content;
     bool is_new = inode_has_local_state(inode) && !content->base.born;
     if (seen->at_ns <= inode->named_ns) {
-        lookup_read(lookup);
+        lookup_move(lookup, LOOKUP_READ);
     } else if (is_new && error < 0) {
         inode_hold(inode);
         lookup_end(lookup, inode, 0);
     } else if (is_new) { /* the two files merge, or the local one was replaced */
-        content_publish(content, lookup_on_published, lookup);
+        lookup_move(lookup, LOOKUP_PUBLISH);
+        content_publish(content, lookup_on_woken, lookup);
     } else {
         inode_remove_name(inode, lookup->key);
         return true;
@@ -246,11 +315,11 @@ static void lookup_on_first_name_read(void *arg, int error, const struct seen *s
                          moves_came(blob_slice(lookup->seen.extra), &came) &&
                          op_equal(&came.copy_of, &seen->op);
     if (being_renamed && fs_now_ns(fs) - lookup->started_ns < RENAME_WAIT_MS * 1000000ull) {
-        fs->face.after(fs->face.arg, RENAME_POLL_MS, lookup_read, lookup);
+        fs->face.after(fs->face.arg, RENAME_POLL_MS, lookup_on_timer, lookup);
         return;
     }
     lookup->first_name_exists = true;
-    lookup_read(lookup);
+    lookup_move(lookup, LOOKUP_READ);
 }
 
 static void lookup_on_read(void *arg, int error, const struct seen *seen)
@@ -268,42 +337,42 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
         lookup_end(lookup, inode, 0);
         return;
     }
-    const struct inode *found = error == 0 ? inode_of_file(fs, &seen->file) : NULL;
+    struct inode *found = error == 0 ? inode_of_file(fs, &seen->file) : NULL;
     if (answered && !matches &&
-        (rename_pin_wait(inode, lookup_read, lookup) ||
-         rename_pin_wait(found, lookup_read, lookup)))
+        (lookup_wait_if_pinned(lookup, inode) || lookup_wait_if_pinned(lookup, found)))
         return;
     if (inode && answered && !matches && !reconcile_name(lookup, inode, error, seen))
         return;
     if (!answered) {
-        lookup_failed(lookup, error);
+        lookup->error = error;
+        lookup_move(lookup, LOOKUP_FAILED);
+        return;
+    }
+    if (error < 0 && lookup->parent != fs->root && !inode_fresh(lookup->parent)) {
+        lookup_move(lookup, LOOKUP_PARENT);
+        inode_revalidate_attr(lookup->parent, 0, lookup_on_parent_read, lookup);
         return;
     }
     if (error < 0) {
-        if (lookup->parent != fs->root && !inode_fresh(lookup->parent))
-            inode_revalidate_attr(lookup->parent, 0, lookup_on_parent_read, lookup);
-        else
-            lookup_absent(lookup, 0);
+        lookup_move(lookup, LOOKUP_ABSENT);
         return;
     }
+    seen_take(&lookup->seen, seen);
     const struct name *first = name_found_before(lookup, seen);
-    if (first) {
-        seen_take(&lookup->seen, seen);
-        dentry_stat(fs, first->key, 0, lookup_on_first_name_read, lookup);
-        return;
-    }
     const struct inode *known = inode_under_other_name(lookup, seen);
-    if (known) {
-        seen_take(&lookup->seen, seen);
+    if (first) {
+        lookup_move(lookup, LOOKUP_FIRST_NAME);
+        dentry_stat(fs, first->key, 0, lookup_on_first_name_read, lookup);
+    } else if (known) {
+        lookup_move(lookup, LOOKUP_OLD_NAME);
         dentry_stat(fs, inode_key(known), 0, lookup_on_old_name_read, lookup);
-        return;
+    } else {
+        lookup_move(lookup, LOOKUP_FOUND);
     }
-    lookup_found(lookup, seen);
 }
 
-static void lookup_read(void *arg)
+static void lookup_read(struct lookup *lookup)
 {
-    struct lookup *lookup = arg;
     if (lookup->whole)
         dentry_read(lookup->fs, lookup->key, lookup_on_read, lookup);
     else
@@ -332,14 +401,14 @@ static void lookup_on_rename_checked(void *arg, bool matches)
     struct inode *inode = inode_at(lookup->fs, lookup->key);
     const struct committed_name *decided = matches ? cached_committed_rename(lookup) : NULL;
     if (decided == NULL) {
-        lookup_read(lookup);
+        lookup_move(lookup, LOOKUP_READ);
     } else if (inode) {
         rename_committed_entry(decided, &lookup->seen);
         inode_cache_version(inode, &lookup->seen);
         inode_hold(inode);
         lookup_end(lookup, inode, 0);
     } else {
-        lookup_absent(lookup, 0);
+        lookup_move(lookup, LOOKUP_ABSENT);
     }
 }
 
@@ -382,12 +451,14 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     lookup->whole = open_retry_of(fs, caller.pid) != NULL;
     inode = lookup->whole ? NULL : dirs_lookup(parent, key, caller.pid);
     const struct committed_name *decided = cached_committed_rename(lookup);
-    if (inode)
+    if (inode) {
         lookup_end(lookup, inode, 0);
-    else if (decided)
+    } else if (decided) {
+        lookup_move(lookup, LOOKUP_COMMITTED);
         rename_committed_check(fs, decided, lookup_on_rename_checked, lookup);
-    else
-        lookup_read(lookup);
+    } else {
+        lookup_move(lookup, LOOKUP_READ);
+    }
 }
 
 void fs_forget(struct fs *fs, uint64_t id, uint64_t count)
