@@ -1,9 +1,9 @@
 /* revalidate: revalidates an inode against the store, under any name that still leads to it. A
  * directory that another mount has renamed is found through its location record
- * (entries/rename_intent.h). An open file is searched for by FILEID (entries/find_by_id.h), because
+ * (entries/rename_intent.h). An open file is searched for by FILEID (identity/find_by_id.h), because
  * its readers must keep seeing what other mounts write. */
 #include "entries/rename_intent.h"
-#include "entries/find_by_id.h"
+#include "identity/find_by_id.h"
 #include "inodes/inode.h"
 
 #include "base/hash.h"

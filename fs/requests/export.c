@@ -5,7 +5,7 @@
  *
  * The record is put before the node is returned to the kernel, so that every handle can be
  * resolved. */
-#include "entries/find_by_id.h"
+#include "identity/find_by_id.h"
 #include "requests/promote.h"
 #include "requests/requests.h"
 

@@ -180,7 +180,7 @@ bool fs_allows(const struct fs *fs, enum protocol_allows what);
 void answer_error(int error, fs_done_fn *done, void *arg);
 void answer_ok(fs_done_fn *done, void *arg);
 
-/* ---- store/memory_of_names.c: what a name remembers of its files ---- */
+/* ---- identity/memory_of_names.c: what a name remembers of its files ---- */
 struct blob *moves_add(const struct blob *moves, const struct toystore_op *file, struct slice to);
 /* The entries of all other files: this one has returned to the name. */
 struct blob *moves_without(struct slice moves, const struct toystore_op *file);

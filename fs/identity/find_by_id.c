@@ -1,4 +1,4 @@
-/* find_by_id: finds a file or directory by its FILEID (see entries/find_by_id.h). It tries, in
+/* find_by_id: finds a file or directory by its FILEID (see identity/find_by_id.h). It tries, in
  * order:
  *
  *   1. The old name, and the forwarding pointers that start there.
@@ -8,7 +8,7 @@
  *   4. The other entries in the same directory. An inline file that its creating session renamed
  *      has no record, and a new file at its old name has no forwarding pointer. Usually the file
  *      stays in its directory, as a rotated log does. */
-#include "entries/find_by_id.h"
+#include "identity/find_by_id.h"
 #include "chunks/links.h"
 #include "entries/rename_intent.h"
 

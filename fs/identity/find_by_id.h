@@ -1,6 +1,6 @@
 /* find_by_id: finds the current name of a file or directory, given its FILEID and an old name. */
-#ifndef TOYSTORE_FS_ENTRIES_FIND_BY_ID_H
-#define TOYSTORE_FS_ENTRIES_FIND_BY_ID_H
+#ifndef TOYSTORE_FS_IDENTITY_FIND_BY_ID_H
+#define TOYSTORE_FS_IDENTITY_FIND_BY_ID_H
 
 #include "entries/look.h"
 
