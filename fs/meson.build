@@ -18,6 +18,7 @@ fs_names = [
   'entries/rename_committed.c',
   'entries/rename_intent.c',
   'identity/find_by_id.c',
+  'identity/identity.c',
   'identity/memory_of_names.c',
   'inodes/compat.c',
   'inodes/dir_dentry.c',

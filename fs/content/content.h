@@ -11,6 +11,7 @@
 #include "chunks/segments.h"
 #include "chunks/chunk_refs.h"
 #include "content/log.h"
+#include "identity/identity.h"
 
 /* A version of a file as the store has it. */
 struct published {

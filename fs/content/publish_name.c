@@ -55,16 +55,6 @@ static void name_on_put(void *arg, const struct toystore_result *result)
         publish_end(publication, 0);
 }
 
-/* Returns the `extra` for the next version of the entry. It keeps the rename history, but no longer
- * marks the entry as a copy of the version at the file's old name. */
-static struct blob *next_extra(const struct published *base)
-{
-    struct came came;
-    return moves_came(blob_slice(base->extra), &came)
-               ? moves_with_came(blob_slice(base->extra), (struct came){.replaces = came.replaces})
-               : blob_ref(base->extra);
-}
-
 void publish_name(struct publication *publication)
 {
     enum toystore_kind kind =
@@ -78,7 +68,7 @@ void publish_name(struct publication *publication)
         extent_map_copy_bytes(&target->extents, 0, bytes, size);
     }
     blob_unref(&publication->extra);
-    publication->extra = next_extra(&content->base);
+    publication->extra = changed_extra(content->base.extra);
     struct match match;
     match_of(&match, &content->base.name_op, content->base.equal);
     struct toystore_request request = {
@@ -174,21 +164,18 @@ static void end_as_unlinked(struct publication *publication)
     publish_end(publication, 0);
 }
 
-/* Handles a new file that finds another entry at its name. If that entry came from a rename that
- * may replace files, the new file counts as replaced. After any other rename, or a link, the create
- * fails. A file that was created there concurrently becomes the same file: this content continues
- * as that file, promoted to a file record because its creator has it open too. */
+/* Handles a new file that finds another entry at its name. If the two merge, this content continues
+ * as the other file, promoted to a file record because its creator has it open too. */
 static void handle_create_conflict(struct publication *publication, const struct seen *seen)
 {
     struct content *content = publication->content;
-    struct came came;
-    bool was_moved_here = moves_came(blob_slice(seen->extra), &came);
-    if (content->exclusive || (was_moved_here && !came.replaces)) {
+    enum create_outcome outcome = create_outcome(seen);
+    if (content->exclusive || outcome == CREATE_FAILS) {
         publish_end(publication, -EEXIST);
-    } else if (was_moved_here) {
+    } else if (outcome == CREATE_FINDS_DIRECTORY) {
+        publish_end(publication, -EISDIR);
+    } else if (outcome == CREATE_REPLACED) {
         end_as_unlinked(publication);
-    } else if (!kind_is_file(seen->kind)) {
-        publish_end(publication, seen->kind == TOYSTORE_DIRECTORY ? -EISDIR : -EEXIST);
     } else {
         if (!op_none(&publication->put_record))
             publication->abandoned = content->file;

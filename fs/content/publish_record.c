@@ -264,13 +264,12 @@ static void encode_target(struct publication *publication, struct buf *out)
 /* A record that was made from the file's old name holds what a copy of that version does. */
 static struct toystore_op made_from(const struct published *base)
 {
-    struct came came;
     if (base->reference)
         return base->made_from;
     if (!base->born)
         return (struct toystore_op){0};
-    bool copy = moves_came(blob_slice(base->extra), &came) && !op_none(&came.copy_of);
-    return copy ? came.copy_of : base->name_op;
+    struct toystore_op original = copied_from(base->extra);
+    return op_none(&original) ? base->name_op : original;
 }
 
 /* For who counts what files take: the index of the records has their attributes, and no more. */

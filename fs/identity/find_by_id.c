@@ -11,6 +11,7 @@
 #include "identity/find_by_id.h"
 #include "chunks/links.h"
 #include "entries/rename_intent.h"
+#include "identity/identity.h"
 
 #include <stdlib.h>
 

@@ -1,12 +1,12 @@
 /* memory_of_names: what a name remembers of its files, in the `extra` of its version, its tombstone
  * included:
  *
- * - where they went, for a mount of an earlier version that publishes behind a rename: u8 format
+ * - where they went, for any mount that has one of them open and misses it here: u8 format
  *   (1), then entries, newest last: 12+8 bytes FILEID, u16 size, the new key;
  * - that the present one has come here by a rename or link, and of which version it is a copy still
  *   (none: it was changed since), 12+8 bytes; u8 1 if it would have replaced what stood here.
  *   Earlier versions pass over that, since it is shorter than an entry. */
-#include "store/fs_priv.h"
+#include "identity/identity.h"
 
 enum { MOVES_FORMAT = 1, MOVE_HEAD = 22, CAME_SIZE = 21 };
 

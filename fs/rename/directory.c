@@ -319,7 +319,7 @@ static bool tie_to_creating_session(struct fs_move *move)
                                                                           : NULL;
     if (inline_file == NULL || !move->exchange)
         return false;
-    memcpy(move->session.session, inline_file->file.session, sizeof move->session.session);
+    move->session = rename_session(inline_file);
     return true;
 }
 

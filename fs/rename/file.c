@@ -2,8 +2,8 @@
  * conditional on the version that was read. A crash can leave both names, but never neither.
  *
  * Only the creating session renames an inline file without promoting it (requests/promote.c), and
- * both puts are tied to that session. For mounts of earlier versions, the old name's tombstone
- * holds a forwarding pointer.
+ * both puts are tied to that session. The old name's tombstone holds a forwarding pointer, for
+ * mounts that have the file open.
  *
  * A file is made durable before it replaces another, and the new name before the old one is
  * deleted, so that a power cut leaves one of the two. */
@@ -15,7 +15,6 @@
 #include "quotas/quotas.h"
 #include "requests/promote.h"
 #include "requests/requests.h"
-#include "store/xattr_list.h"
 
 #include <stdlib.h>
 
@@ -345,33 +344,6 @@ static void relink_on_target_put(void *arg, const struct toystore_result *result
     }
 }
 
-/* Returns the session to which the puts are tied: the creating session of an inline file, or
- * none. */
-static struct toystore_op relink_session(const struct relink *relink)
-{
-    struct toystore_op tie = {.sequence = 0};
-    if (relink->source.kind == TOYSTORE_FILE)
-        memcpy(tie.session, relink->source.file.session, sizeof tie.session);
-    return tie;
-}
-
-/* Builds the `extra` of the new name. The name keeps its forwarding pointers, and records that it
- * came from a rename. An entry that is not a regular file keeps its extended attributes there
- * instead. */
-static struct blob *relink_extra(const struct relink *relink)
-{
-    const struct seen *source = &relink->source;
-    if (!kind_is_file(source->kind) && xattr_of_extra(blob_slice(source->extra)).size > 0)
-        return blob_ref(source->extra);
-    struct came came = {.replaces = !(relink->flags & FS_RENAME_NOREPLACE)};
-    if (kind_is_file(source->kind))
-        came.copy_of = source->op;
-    struct blob *moves = moves_without(blob_slice(relink->target.extra), &source->file);
-    struct blob *extra = moves_with_came(blob_slice(moves), came);
-    blob_unref(&moves);
-    return extra;
-}
-
 static void relink_put(struct relink *relink)
 {
     struct fs *fs = relink->fs;
@@ -385,10 +357,10 @@ static void relink_put(struct relink *relink)
     else
         match_of(&match, &relink->target.op, relink->target.equal);
     struct toystore_request request = put_over(relink->to, source->kind, absent ? NULL : &match);
-    request.op = relink_session(relink);
+    request.op = rename_session(source);
     request.attributes = source->attributes;
     blob_unref(&relink->extra);
-    relink->extra = relink_extra(relink);
+    relink->extra = renamed_extra(source, &relink->target, !(relink->flags & FS_RENAME_NOREPLACE));
     request.extra = bytes_of(blob_slice(relink->extra));
     if (source->kind != TOYSTORE_REFERENCE)
         request.value = bytes_of(blob_slice(source->value));
@@ -462,7 +434,7 @@ static void relink_delete_source(struct relink *relink)
     match_of(&match, &source->op, source->equal);
     struct toystore_request request =
         put_over(relink->from, whiteout ? TOYSTORE_SPECIAL : TOYSTORE_TOMBSTONE, &match);
-    request.op = relink_session(relink);
+    request.op = rename_session(source);
     request.extra = bytes_of(blob_slice(moves));
     if (whiteout)
         request.attributes = rename_whiteout(relink->fs);

@@ -6,7 +6,6 @@
  * The record is put before the node is returned to the kernel, so that every handle can be
  * resolved. */
 #include "identity/find_by_id.h"
-#include "requests/promote.h"
 #include "requests/requests.h"
 
 #include "base/hash.h"

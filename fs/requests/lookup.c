@@ -285,11 +285,10 @@ static bool reconcile_name(struct lookup *lookup, struct inode *inode, int error
 static const struct name *name_found_before(const struct lookup *lookup, const struct seen *seen)
 {
     const struct inode *inode = inode_of_file(lookup->fs, &seen->file);
-    struct came came;
     if (inode == NULL || lookup->whole || lookup->first_name_exists || lookup->fs->config.exports ||
         inode->found_by.thread != lookup->thread || inode->found_by.key == hash64(lookup->key) ||
         lookup->started_ns > inode->found_by.at_ns + FRESH_MS * 1000000ull ||
-        !moves_came(blob_slice(seen->extra), &came) || !came.replaces)
+        !came_by_replacing(seen))
         return NULL;
     LIST_EACH(link, &inode->names)
     {
@@ -304,16 +303,15 @@ static void lookup_on_first_name_read(void *arg, int error, const struct seen *s
 {
     struct lookup *lookup = arg;
     struct fs *fs = lookup->fs;
-    struct came came;
     if (error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file))) {
         lookup_restart_call(lookup);
         return;
     }
     /* Wait for the rename to remove the old name, but not for ever: it may have been interrupted.
      * An inline file needs no wait, because it counts as two files meanwhile. */
-    bool being_renamed = error == 0 && seen->kind == TOYSTORE_REFERENCE &&
-                         moves_came(blob_slice(lookup->seen.extra), &came) &&
-                         op_equal(&came.copy_of, &seen->op);
+    struct toystore_op original = copied_from(lookup->seen.extra);
+    bool being_renamed =
+        error == 0 && seen->kind == TOYSTORE_REFERENCE && op_equal(&original, &seen->op);
     if (being_renamed && fs_now_ns(fs) - lookup->started_ns < RENAME_WAIT_MS * 1000000ull) {
         fs->face.after(fs->face.arg, RENAME_POLL_MS, lookup_on_timer, lookup);
         return;

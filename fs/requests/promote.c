@@ -14,12 +14,6 @@
 
 #include <stdlib.h>
 
-bool created_by_this_session(struct fs *fs, const struct toystore_op *file)
-{
-    struct toystore_op now = fs_session(fs);
-    return !fs->config.guest && session_equal(&now, file);
-}
-
 struct promote_op {
     struct inode *inode;     /* held */
     struct content *content; /* a reference */
@@ -120,12 +114,6 @@ static void promote_on_loaded(void *arg, int error)
         promote_end(op, error);
     else
         content_to_record(op->content, promote_end, op);
-}
-
-bool rename_needs_promotion(struct fs *fs, const struct seen *seen)
-{
-    return seen->kind == TOYSTORE_FILE && !seen->sibling &&
-           !created_by_this_session(fs, &seen->file);
 }
 
 void promote_for_rename(struct fs *fs, struct slice key, const struct seen *seen,

@@ -6,15 +6,10 @@
 
 #include "inodes/inode.h"
 
-/* Returns true if this mount created the file in its current session, and is not a guest in it. */
-bool created_by_this_session(struct fs *fs, const struct toystore_op *file);
-
 /* Promotes a loaded file that is about to be changed, if it needs a file record. Calls `done`
  * afterwards, possibly before returning. */
 void promote_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg);
 
-/* Returns true if this mount must promote the entry before renaming it. */
-bool rename_needs_promotion(struct fs *fs, const struct seen *seen);
 /* Promotes the entry `seen` at `key`, and calls `done`, which must read the entry again. */
 void promote_for_rename(struct fs *fs, struct slice key, const struct seen *seen,
                         void (*done)(void *arg, int error), void *arg);

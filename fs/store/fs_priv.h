@@ -180,27 +180,4 @@ bool fs_allows(const struct fs *fs, enum protocol_allows what);
 void answer_error(int error, fs_done_fn *done, void *arg);
 void answer_ok(fs_done_fn *done, void *arg);
 
-/* ---- identity/memory_of_names.c: what a name remembers of its files ---- */
-struct blob *moves_add(const struct blob *moves, const struct toystore_op *file, struct slice to);
-/* The entries of all other files: this one has returned to the name. */
-struct blob *moves_without(struct slice moves, const struct toystore_op *file);
-bool moves_find(struct slice moves, const struct toystore_op *file, struct slice *ret_to);
-/* The way of a file from name to name; all zero at its beginning. */
-struct trail {
-    unsigned steps;
-    struct toystore_op passed; /* a version of a name on it */
-};
-/* As moves_find(), at a name that was `seen`; false too where the names lead in a circle, as they
- * do behind a rename there and back. */
-bool moves_follow(struct trail *trail, const struct seen *seen, const struct toystore_op *file,
-                  struct slice *ret_to);
-/* What has come where it stands by a rename, exchange or link. */
-struct came {
-    struct toystore_op copy_of; /* the version at its old name that it is still a copy of; none: it
-                                   was changed since, or is in a file record */
-    bool replaces;              /* whatever would have stood there */
-};
-bool moves_came(struct slice extra, struct came *ret);
-struct blob *moves_with_came(struct slice extra, struct came came);
-
 #endif

@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "chunks/file_record.h"
-#include "store/fs_priv.h"
+#include "identity/identity.h"
 
 #include "wire/file_names.h"
 
