@@ -1,8 +1,8 @@
 /* content: a version of a file, and the log of changes on top of it.
  *
  * Enters from the requests on open files and from publications; leaves to chunks/segments.c. */
-#include "content/content.h"
 #include "content/pack.h"
+#include "content/publish.h"
 #include "store/xattr_list.h"
 
 #include "base/hash.h"
@@ -17,6 +17,7 @@ struct content *content_new(struct fs *fs, struct inode *inode, struct slice key
     content->key = slice_of(base_string(key), key.size);
     content->outbox = outbox_new();
     list_push_back(&fs->contents->all, &content->link);
+    list_init(&content->requests);
     return content;
 }
 
@@ -25,7 +26,8 @@ struct content *content_new_unpublished(struct fs *fs, struct inode *inode, stru
                                         struct blob *xattrs)
 {
     struct content *content = content_new(fs, inode, key, &attributes->file);
-    content->loaded = content->fresh = true;
+    content->loaded = true;
+    content->origin = ORIGIN_CREATED;
     content->base.file = attributes->file;
     content->base.image.attributes = content->view.attributes = *attributes;
     content->base.image.xattrs = xattrs;
@@ -68,6 +70,7 @@ void published_free(struct published *published)
 void content_unref(struct content *content)
 {
     assert(content->refs > 0);
+    content_check(content);
     if (--content->refs > 0)
         return;
     struct fs *fs = content->fs;
@@ -87,14 +90,42 @@ void content_unref(struct content *content)
     free(content);
 }
 
+void content_count_handles(struct content *content, int writers, int readers)
+{
+    content->writers += (unsigned)writers;
+    content->readers += (unsigned)readers;
+}
+
+void content_note_read(struct content *content)
+{
+    content->read_ns = fs_now_ns(content->fs);
+}
+
+bool content_invariant(const struct content *content)
+{
+    const struct published *base = &content->base;
+    bool idle = content->publication == NULL;
+    /* Only a publication freezes changes, and none is published or lost before it is logged. */
+    return content->frozen <= (idle ? 0 : content->log.count) &&
+           content->published <= content->logged && content->lost <= content->logged &&
+           /* Changes need a version to apply to, and a name under which to be published. */
+           (content->loaded || (idle && content->logged == 0 && !base->born)) &&
+           (!idle || !content_nameless(content) || content->log.count == 0) &&
+           /* A file that is not in the store was created here, and has no file record yet. */
+           (base->born || !content->loaded || content->origin != ORIGIN_STORED) &&
+           (base->born || !base->reference) &&
+           (content->name != NAME_DELETE_PENDING || content->doomed_ns != 0) &&
+           (!content->held || content->timer == 0);
+}
+
 bool content_nameless(const struct content *content)
 {
-    return content->unlinked || content->key.size == 0;
+    return content_is_unlinked(content) || content->key.size == 0;
 }
 
 bool content_doomed(const struct content *content)
 {
-    return content->doomed_ns != 0 && !content->unlinked &&
+    return content->name == NAME_DELETE_PENDING &&
            fs_now_ns(content->fs) - content->doomed_ns < DOOMED_MS * 1000000ull;
 }
 
@@ -128,8 +159,8 @@ bool content_dirty(const struct content *content)
 {
     if (content_nameless(content))
         return false;
-    bool waits =
-        content->base.born ? content->as_record && !content->base.reference : !content->given_up;
+    bool waits = content->base.born ? content->as_record && !content->base.reference
+                                    : content->origin != ORIGIN_ABANDONED;
     return content->log.count > 0 || waits;
 }
 
@@ -158,9 +189,9 @@ bool content_small(const struct content *content)
 
 void content_rebase(struct content *content)
 {
+    bool included = content->publication && content->publication->included;
     image_copy(&content->view, &content->base.image);
-    image_replay(&content->view, &content->log, content->included ? content->frozen : 0,
-                 content->log.count);
+    image_replay(&content->view, &content->log, included ? content->frozen : 0, content->log.count);
 }
 
 /* ---- changing ---- */
@@ -171,9 +202,10 @@ void content_change(struct content *content, struct change change)
     if (change.time_ns == 0)
         change.time_ns = fs_wall_ns(content->fs);
     image_apply(&content->view, &change);
-    content->given_up = false;
-    change.awaited = content->awaited;
-    content->mixed = content->mixed || change.type != CHANGE_WRITE || change.awaited;
+    if (content->origin == ORIGIN_ABANDONED)
+        content->origin = ORIGIN_CREATED;
+    if (change.type != CHANGE_WRITE || change.awaited)
+        content->packing = PACK_NOTHING;
     content->logged++;
     if (content_nameless(content)) { /* the view is all there is */
         change_free(&change);
@@ -181,6 +213,7 @@ void content_change(struct content *content, struct change change)
     } else {
         changes_add(&content->log, change, content->frozen);
     }
+    content_check(content);
 }
 
 static void grow(struct segment *segment, size_t size)
@@ -200,14 +233,15 @@ static void close_tail(struct content *content)
     bool later = pack_later(content, tail);
     content->tail = NULL;
     content->tail_pieces = 0;
-    content->tail_frozen = false;
+    if (content->packing == PACK_NEXT_TAIL)
+        content->packing = PACK_TAIL;
     if (!later)
         segment_send(content->fs, content->outbox, &content->file, tail);
     segment_unref(tail);
 }
 
 /* Bytes go to the end of the file's open segment, wherever in the file they belong. */
-void content_write(struct content *content, uint64_t offset, struct slice data, bool append)
+void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how)
 {
     struct fs *fs = content->fs;
     while (data.size > 0) {
@@ -217,7 +251,8 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
         size_t size = min_size(data.size, CHUNK_SIZE_MAX - tail->size);
         grow(tail, tail->size + size);
         memcpy(tail->data + tail->size, data.data, size);
-        struct change change = {.type = append ? CHANGE_APPEND : CHANGE_WRITE,
+        struct change change = {.type = how & WRITE_APPEND ? CHANGE_APPEND : CHANGE_WRITE,
+                                .awaited = how & WRITE_AWAITED,
                                 .offset = offset,
                                 .size = (uint32_t)size,
                                 .start = tail->size,
@@ -234,29 +269,52 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
     }
 }
 
-void content_lose_privileges(struct content *content, bool set_id)
+static void lose_privileges(struct content *content, bool set_id, bool awaited)
 {
     static const char capability[] = "security.capability";
     struct slice value;
     if (set_id && (content->view.attributes.mode & (S_ISUID | S_ISGID)))
-        content_change(content, (struct change){.type = CHANGE_SET, .set = CLEAR_SET_ID});
+        content_change(
+            content, (struct change){.type = CHANGE_SET, .set = CLEAR_SET_ID, .awaited = awaited});
     if (content->view.xattrs &&
         xattr_get(blob_slice(content->view.xattrs), slice_str(capability), &value) == 0)
         content_change(content, (struct change){.type = CHANGE_XATTR,
-                                                .name = blob_copy(slice_str(capability))});
+                                                .name = blob_copy(slice_str(capability)),
+                                                .awaited = awaited});
+}
+
+void content_lose_privileges(struct content *content, bool set_id)
+{
+    lose_privileges(content, set_id, false);
 }
 
 /* Who makes a file longer cuts nothing off, whatever another mount has appended by the time when
  * this is published. */
-void content_truncate(struct content *content, uint64_t size)
+static void truncate_to(struct content *content, uint64_t size, bool awaited)
 {
     bool grows = size > content->view.attributes.size;
     if (!grows)
         content->had_bytes = max_u64(content->had_bytes, content->view.extents.bytes);
     if (size == 0)
         content->replacing = content->base.image.attributes.size > 0;
-    content_change(content,
-                   (struct change){.type = grows ? CHANGE_GROW : CHANGE_TRUNCATE, .offset = size});
+    content_change(content, (struct change){.type = grows ? CHANGE_GROW : CHANGE_TRUNCATE,
+                                            .offset = size,
+                                            .awaited = awaited});
+}
+
+void content_truncate(struct content *content, uint64_t size)
+{
+    truncate_to(content, size, false);
+}
+
+void content_setattr(struct content *content, struct change change)
+{
+    if (change.type == CHANGE_TRUNCATE)
+        truncate_to(content, change.offset, change.awaited);
+    else
+        content_change(content, change);
+    if (change.type == CHANGE_TRUNCATE || (change.set & (SET_UID | SET_GID)))
+        lose_privileges(content, false, change.awaited);
 }
 
 /* The range reaches only as far as the file does now: behind that it has nothing to hide. */
@@ -266,6 +324,20 @@ void content_punch(struct content *content, uint64_t offset, uint64_t size)
     content_change(content, (struct change){.type = CHANGE_PUNCH,
                                             .offset = offset,
                                             .length = end > offset ? end - offset : 0});
+}
+
+void content_set_ctime(struct content *content, int64_t ctime_ns)
+{
+    if (content->log.count > 0) /* otherwise the logged changes would restore their ctime */
+        content_change(content, (struct change){.type = CHANGE_SET});
+    else
+        content->view.attributes.ctime_ns = content->base.image.attributes.ctime_ns = ctime_ns;
+}
+
+void content_note_synced(struct content *content)
+{
+    if (content->base.born)
+        content->origin = ORIGIN_STORED;
 }
 
 void content_drop_log(struct content *content, size_t count)
@@ -289,6 +361,11 @@ void content_unlock(struct content *content)
     content->unlocking = content_dirty(content);
 }
 
+void content_note_lock(struct content *content)
+{
+    content->never_sloppy = true;
+}
+
 void content_set_lock_session(struct content *content, struct toystore_op session)
 {
     content->locked_by = session;
@@ -299,13 +376,14 @@ void content_lose_locks(struct content *content)
     if (!content->loaded)
         return;
     content->lock_lost = true;
-    if (!content->publishing)
+    if (!content->publication)
         content_lose(content, -EIO);
 }
 
 void content_drop_all(struct content *content)
 {
-    content->given_up = !content->base.born; /* not made later, behind the back of who was told */
+    if (!content->base.born) /* the writer gets an error, so the file must not appear later */
+        content->origin = ORIGIN_ABANDONED;
     content->lost_from = content->published;
     content->lost = content->published = content->logged;
     content_drop_log(content, content->log.count);
@@ -326,7 +404,7 @@ void content_lose(struct content *content, int error)
 
 int content_lose_failed(struct content *content)
 {
-    int failed = content->publishing || content_keeps(content) ? 0 : content->outbox->failed;
+    int failed = content->publication || content_keeps(content) ? 0 : content->outbox->failed;
     if (failed != 0)
         content_lose(content, failed);
     return failed;
@@ -374,16 +452,28 @@ void content_unname(struct content *content)
     content_rename(content, slice_of(NULL, 0));
 }
 
-/* Whoever has it open keeps it, as it is for them now. */
-void content_unlink(struct content *content)
+void content_name_event(struct content *content, enum name_event event)
 {
-    if (content->unlinked)
-        return;
-    content->unlinked = true;
-    if (!content->publishing && content->loaded) {
+    bool was_unlinked = content_is_unlinked(content);
+    content->removed = content->removed || event == NAME_ON_REMOVED;
+    content->name = name_state_after(content->name, event, content->removed);
+    if (event == NAME_ON_LAST_REMOVED || event == NAME_ON_ADDED)
+        content->doomed_ns = event == NAME_ON_ADDED ? 0 : fs_now_ns(content->fs);
+    if (!was_unlinked && content_is_unlinked(content) && !content->publication && content->loaded) {
         content_drop_log(content, content->log.count);
         content->published = content->logged;
     }
+    content_check(content);
+}
+
+void content_note_promotion(struct content *content, int error)
+{
+    if (error < 0)
+        content->as_record = false;
+    if (content_is_unlinked(content))
+        content_name_event(content, NAME_ON_UNTRACEABLE);
+    else
+        content_name_event(content, error < 0 ? NAME_ON_SHARED : NAME_ON_PROMOTED);
 }
 
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns)

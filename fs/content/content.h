@@ -46,66 +46,83 @@ struct changers {
     bool anybody; /* an unknown thread, or too many: every process counts as a changer */
 };
 
+/* Where a content comes from. */
+enum content_origin {
+    ORIGIN_STORED,   /* it was loaded from the store, or has been synced */
+    ORIGIN_CREATED,  /* it was created through this content, and never synced */
+    ORIGIN_ABANDONED /* the same, but its creation failed; only a new change tries again */
+};
+
+/* Whether the tail segment may be packed when it is full (content/pack.h). */
+enum packing {
+    PACK_TAIL,      /* it may */
+    PACK_NEXT_TAIL, /* part of it is being published, so only the next one may */
+    PACK_NOTHING    /* the log after `frozen` has more than writes at fixed offsets */
+};
+
+/* Only this module assigns to the members. content_invariant() relates them. */
 struct content {
     struct fs *fs;
     struct list link;    /* in fs->contents->all */
     struct inode *inode; /* its owner */
     unsigned refs;
+
+    /* Its identity. */
     struct slice key;        /* owned: the name under which it is published; empty: none */
     struct toystore_op file; /* FILEID; differs from the base's if another file shares that */
+    enum name_state name;    /* changed only by content_name_event() */
+    bool removed;            /* this mount has removed one of its names */
+    uint64_t doomed_ns;      /* file with a record: when its last known name was removed; or 0 */
+    bool moving;             /* this mount is renaming it */
+    enum content_origin origin;
+    int64_t made_ns; /* when this mount created it */
+
+    /* The published version. */
     bool loaded;
     struct waitq load_waiters; /* not empty exactly while a version is being loaded */
     uint64_t known_ns;         /* a read that started before this has no newer version */
     uint64_t put_ns;           /* a read that started before this may predate our last put */
     struct published base;
+
+    /* Local changes. */
     struct image view; /* the base with the log applied */
     struct changes log;
-    size_t frozen;                    /* leading log entries that are being published */
-    bool included;                    /* the base already contains the frozen entries */
-    bool recorded;                    /* this publication has put a file record */
-    struct toystore_op recorded_from; /* the version of the entry that record was made from */
-    uint64_t logged, published;       /* changes so far; those that no longer await publication */
-    uint64_t lost_from, lost; /* the changes in (lost_from, lost] were the last to be lost */
-    bool awaited;             /* new changes are marked as awaited; see content/log.h */
-    struct segment *tail;     /* the in-memory segment that takes new writes */
-    uint64_t tail_end;        /* file offset at which its last piece ends */
-    unsigned tail_pieces;     /* its pieces that do not continue the previous piece */
-    bool tail_frozen;         /* part of it is being published */
-    bool mixed;               /* the log after `frozen` has more than writes at fixed offsets */
-    size_t packed_bytes;      /* of full segments that wait to be packed (content/pack.h) */
+    size_t frozen;              /* leading log entries that are being published */
+    uint64_t logged, published; /* changes so far; those that no longer await publication */
+    uint64_t lost_from, lost;   /* the changes in (lost_from, lost] were the last to be lost */
+    struct changers changers;
+    uint64_t had_bytes;   /* its largest stored size before a local truncation */
+    bool replacing;       /* the log begins by truncating a non-empty file */
+    struct segment *tail; /* the in-memory segment that takes new writes */
+    uint64_t tail_end;    /* file offset at which its last piece ends */
+    unsigned tail_pieces; /* its pieces that do not continue the previous piece */
+    enum packing packing;
+    size_t packed_bytes; /* of full segments that wait to be packed */
     struct outbox *outbox;
-    bool fresh;                /* created through this content, and never synced */
-    bool given_up;             /* its creation failed, which was reported; no changes since */
-    bool unlinked;             /* it has no name, so writes are not published */
-    bool as_record;            /* its next version gets a file record, however small it is */
-    bool moving;               /* this mount is renaming it */
-    struct toystore_op orphan; /* a record put for an inline file, whose entry was not updated */
-    bool unsure;               /* another mount may rename it without knowing that it is open */
-    bool astray;        /* unlinked, or perhaps renamed: refuses changes, which would be lost */
-    bool removed;       /* this mount has removed one of its names */
-    uint64_t doomed_ns; /* file with a record: when its last known name was removed; or 0 */
-    bool exclusive;     /* its first version is put only if the name is free */
+
+    /* Their publication. */
+    struct publication *publication; /* in progress; NULL: none */
+    struct waitq waiters;            /* callers waiting for a publication */
+    struct list requests;            /* those among them that have passed options */
+    uint64_t timer, timer_ns;
+    bool as_record;               /* its versions get a file record, however small they are */
+    bool held;                    /* published only when it is flushed */
     struct toystore_op only_over; /* publish only over this version; none: over any */
     const char *only_marked;      /* publish only over a version with this extended attribute */
-    bool one_version;             /* it is being promoted, which requires a majority */
+    struct toystore_op orphan;    /* a record put for an inline file, whose entry was not updated */
+    uint64_t failures;            /* failed publications that lost their changes */
+    int failure;                  /* the last such error, reported once to each handle */
+
+    /* Locks. A lost lock and a release can coincide. */
     bool never_sloppy;            /* it has been locked, so its puts must not create siblings */
     bool lock_lost;               /* another mount may have locked it: do not publish the log */
     bool unlocking;               /* a lock is being released: the log is published now, or lost */
     struct toystore_op locked_by; /* the session that holds its locks; puts are tied to it */
-    struct changers changers;
-    bool held;          /* published only when it is flushed */
-    uint64_t had_bytes; /* its largest stored size before a local truncation */
-    bool replacing;     /* the log begins by truncating a non-empty file */
-    bool publishing;
-    unsigned syncing; /* callers waiting for durability; puts are durable meanwhile */
-    int64_t made_ns;  /* when this mount created it */
-    unsigned writers; /* handles that may change it */
-    uint64_t timer, timer_ns;
-    unsigned readers;     /* handles that have begun to read it, and have not reached its end */
-    uint64_t read_ns;     /* time of their last read */
-    uint64_t failures;    /* failed publications that lost their changes */
-    int failure;          /* the last such error, reported once to each handle */
-    struct waitq waiters; /* callers waiting for a publication */
+
+    /* Its handles. */
+    unsigned writers; /* those that may change it */
+    unsigned readers; /* those that have begun to read it, and have not reached its end */
+    uint64_t read_ns; /* time of their last read */
 };
 
 /* Creates the content of an existing file, not yet loaded. Takes over a hold on the inode, until
@@ -118,6 +135,16 @@ struct content *content_new_unpublished(struct fs *fs, struct inode *inode, stru
                                         struct blob *xattrs);
 struct content *content_ref(struct content *content);
 void content_unref(struct content *content);
+/* Counts the handles that begin (+1) or cease (-1) to be writers or readers. */
+void content_count_handles(struct content *content, int writers, int readers);
+void content_note_read(struct content *content);
+/* Returns true if the members are consistent with each other. */
+bool content_invariant(const struct content *content);
+/* Asserts the invariant if the backend asks for such checks, as those of the tests do. */
+static inline void content_check(const struct content *content)
+{
+    assert(!content->fs->face.checks_invariants || content_invariant(content));
+}
 
 /* ---- content/load.c ---- */
 /* Loads the version `seen`. The previous version stays in use until the load is complete. May call
@@ -143,12 +170,12 @@ void content_wait_loaded(struct content *content, void (*done)(void *arg, int er
 /* Returns true if the file has lost its last name, so that changes are no longer published. */
 static inline bool content_is_unlinked(const struct content *content)
 {
-    return content->unlinked;
+    return content->name == NAME_UNLINKED || content->name == NAME_LOST;
 }
 /* Returns true if the file was not found, but may only have been renamed. It refuses changes. */
 static inline bool content_is_lost(const struct content *content)
 {
-    return content->astray;
+    return content->name == NAME_LOST;
 }
 bool content_nameless(const struct content *content); /* the view is its only copy */
 bool content_dirty(const struct content *content);    /* it has something to publish */
@@ -170,10 +197,19 @@ bool content_small(const struct content *content);       /* it fits in an inline
 void content_note_changer(struct content *content, uint32_t thread);
 /* Adds to the log and to the view. A `time_ns` of 0 means now. */
 void content_change(struct content *content, struct change change);
-void content_write(struct content *content, uint64_t offset, struct slice data, bool append);
+/* `how` has these bits. An awaited change is taken back if its publication fails (content/log.h).
+ */
+enum { WRITE_APPEND = 1, WRITE_AWAITED = 2 };
+void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how);
+void content_truncate(struct content *content, uint64_t size);
 /* After a write, truncation or chown, drops the file's capabilities and (`set_id`) set-id bits. */
 void content_lose_privileges(struct content *content, bool set_id);
-void content_truncate(struct content *content, uint64_t size);
+/* Like content_change(), for a truncation, chmod, chown, utimes or setxattr with its side effects.
+ */
+void content_setattr(struct content *content, struct change change);
+/* Sets the ctime after a change of the file's names, which publishes no version by itself. */
+void content_set_ctime(struct content *content, int64_t ctime_ns);
+void content_note_synced(struct content *content); /* call before its version is made durable */
 /* Punches a hole. The file's times change even if the range is empty. */
 void content_punch(struct content *content, uint64_t offset, uint64_t size);
 /* Rebuilds the view from the base and the log. */
@@ -187,6 +223,7 @@ bool content_keeps(const struct content *content);
 /* Call before a lock is released. Ensures that writes made under the lock are not published after
  * the next holder's writes. */
 void content_unlock(struct content *content);
+void content_note_lock(struct content *content); /* call before the file is locked */
 /* Ties the file's puts to the session that holds its locks; none: it is not locked. */
 void content_set_lock_session(struct content *content, struct toystore_op session);
 /* Call when this mount has lost the file's locks. The unpublished changes fail with -EIO. */
@@ -211,7 +248,14 @@ void content_unname(struct content *content);
 /* Makes the next publication of a nameless file put a file record that lists `key`, but no entry.
  * The caller puts the reference, or calls reclaim_file(). A change must follow. */
 void content_name_record(struct content *content, struct slice key);
-void content_unlink(struct content *content);
+/* Changes the name state. When the file becomes unlinked, its handles keep the view. */
+void content_name_event(struct content *content, enum name_event event);
+static inline void content_unlink(struct content *content)
+{
+    content_name_event(content, NAME_ON_DELETED);
+}
+/* Records the result of a promotion before a change. After an error, the file is changed inline. */
+void content_note_promotion(struct content *content, int error);
 void published_free(struct published *published);
 void content_notify(struct content *content, enum content_event event);
 
@@ -219,8 +263,15 @@ void content_notify(struct content *content, enum content_event event);
 /* Publishes the current log. Calls `done` (may be NULL) when a quorum has it, possibly before
  * returning. */
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg);
-/* Like content_publish(), and also promotes the file to a file record. */
-void content_to_record(struct content *content, void (*done)(void *arg, int error), void *arg);
+struct publish_options {
+    bool as_record; /* promote the file to a file record */
+    bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */
+    bool majority;  /* fail rather than make a sloppy put */
+    bool durable;   /* make the puts durable, which saves a separate sync */
+};
+/* Like content_publish(). The options apply to all puts of the file until `done` is called. */
+void content_publish_with(struct content *content, struct publish_options options, waitq_fn *done,
+                          void *arg);
 /* Stops all timed publications of this content. Unless `only_over` is none, a publication fails
  * with -ESTALE instead of replacing any other version. */
 void content_hold(struct content *content, struct toystore_op only_over);

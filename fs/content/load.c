@@ -4,7 +4,7 @@
  * known may return an older one, which must not replace it. */
 #include "chunks/firm.h"
 #include "chunks/record_load.h"
-#include "content/content.h"
+#include "content/publish.h"
 #include "entries/look.h"
 #include "store/xattr_list.h"
 
@@ -24,11 +24,11 @@ struct loading {
 
 /* Returns true if the base already contains the frozen changes. A record that was made from the
  * same version as the one we have put is built on ours. */
-static bool includes_frozen(const struct content *content)
+static bool includes_frozen(const struct publication *publication)
 {
-    const struct published *base = &content->base;
-    return content->recorded && base->reference &&
-           op_equal(&base->made_from, &content->recorded_from);
+    const struct published *base = &publication->content->base;
+    return !op_none(&publication->put_record) && base->reference &&
+           op_equal(&base->made_from, &publication->put_record_from);
 }
 
 static void install_version(struct loading *loading)
@@ -42,8 +42,9 @@ static void install_version(struct loading *loading)
     content->known_ns = max_u64(content->known_ns, content->base.at_ns);
     content->file = loading->file;
     content->loaded = true;
-    content->fresh = content->given_up = false;
-    content->included = includes_frozen(content);
+    content->origin = ORIGIN_STORED;
+    if (content->publication)
+        content->publication->included = includes_frozen(content->publication);
     content_rebase(content);
     content_notify(content, CONTENT_LOADED);
 }
@@ -213,7 +214,7 @@ static void revalidate_step(struct revalidation *revalidation)
     else if (content->loaded &&
              (content_nameless(content) || older || content_matches(content, seen)))
         revalidate_end(revalidation, 0);
-    else if (content->publishing)
+    else if (content->publication)
         content_publish(content, revalidate_on_base_changed, revalidation);
     else if (seen->at_ns < content->put_ns) /* the read may predate our put */
         dentry_read(content->fs, content->key, revalidate_on_entry_read, revalidation);

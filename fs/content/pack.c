@@ -81,7 +81,7 @@ static void pack_log(struct content *content)
 
 bool pack_later(struct content *content, struct segment *segment)
 {
-    if (content->tail_pieces < PACKED_PIECES || content->tail_frozen || content->mixed ||
+    if (content->tail_pieces < PACKED_PIECES || content->packing != PACK_TAIL ||
         content->log.count == content->frozen)
         return false;
     segment->packed = true;
@@ -99,6 +99,5 @@ void pack_frozen(struct content *content)
         if (content->log.items[i].segment)
             content->log.items[i].segment->packed = false;
     content->packed_bytes = 0;
-    content->mixed = false;
-    content->tail_frozen = content->tail != NULL;
+    content->packing = content->tail ? PACK_NEXT_TAIL : PACK_TAIL;
 }

@@ -18,23 +18,56 @@ static void publication_begin(struct content *content);
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg)
 {
     bool settled = content->published >= content->logged || !content_dirty(content);
-    if (settled && !content->publishing) {
+    if (settled && !content->publication) {
         if (done)
             done(arg, 0);
         return;
     }
     waitq_add_upto(&content->waiters, content->logged, done, arg);
-    if (!content->publishing)
+    if (!content->publication)
         publication_begin(content);
 }
 
-void content_to_record(struct content *content, void (*done)(void *arg, int error), void *arg)
+/* A call of content_publish_with() that has not ended. */
+struct publish_request {
+    struct list link; /* in content->requests */
+    struct publish_options options;
+    waitq_fn *done;
+    void *arg;
+};
+
+static void request_on_published(void *arg, int error)
 {
-    if (!content->base.reference && !content->as_record) {
+    struct publish_request *request = arg;
+    list_remove(&request->link);
+    request->done(request->arg, error);
+    free(request);
+}
+
+void content_publish_with(struct content *content, struct publish_options options, waitq_fn *done,
+                          void *arg)
+{
+    struct publish_request *request = base_alloc(sizeof *request);
+    *request = (struct publish_request){.options = options, .done = done, .arg = arg};
+    list_push_back(&content->requests, &request->link);
+    if (options.as_record && !content->base.reference && !content->as_record) {
         content->as_record = true;
         content->logged++;
     }
-    content_publish(content, done, arg);
+    content_publish(content, request_on_published, request);
+}
+
+struct publish_options publish_options_of(const struct content *content)
+{
+    struct publish_options all = {0};
+    LIST_EACH(link, &content->requests)
+    {
+        const struct publish_request *request = container_of(link, struct publish_request, link);
+        all.exclusive = all.exclusive || request->options.exclusive;
+        all.majority = all.majority || request->options.majority;
+        all.durable = all.durable || request->options.durable;
+    }
+    return all;
 }
 
 static void stop_timer(struct content *content)
@@ -69,11 +102,9 @@ void content_publish_later(struct content *content, unsigned ms)
 {
     struct store_face *face = &content->fs->face;
     uint64_t due_ns = fs_now_ns(content->fs) + (uint64_t)ms * 1000000;
-    if (content->timer && content->timer_ns <= due_ns && !content->held)
+    if (content->held || (content->timer && content->timer_ns <= due_ns))
         return;
     stop_timer(content);
-    if (content->held)
-        return;
     content->timer_ns = due_ns;
     content->timer = face->after(face->arg, ms, publish_due, content);
 }
@@ -86,7 +117,7 @@ static void prepare(struct publication *publication)
     const struct image *target = &publication->target;
     bool small = !content->base.reference && !content->as_record &&
                  blob_slice(target->xattrs).size == 0 && target->attributes.size <= INLINE_SIZE_MAX;
-    if (content->unlinked)
+    if (content_is_unlinked(content))
         publish_end(publication, 0);
     else if (content->lock_lost)
         publish_end(publication, -EIO);
@@ -177,7 +208,7 @@ static void give_up(struct publication *publication, int error)
     content->failures++;
     content->failure = error;
     if (!content->base.born && content->log.count == content->frozen)
-        content->given_up = true; /* do not make it later, behind the back of who was told */
+        content->origin = ORIGIN_ABANDONED; /* the writer gets an error, so it must not appear */
     content->lost_from = content->published;
     content->lost = publication->upto;
     content_drop_log(content, content->frozen);
@@ -244,7 +275,7 @@ static void publication_end(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
-    if (publication->error == 0 && !publication->was_born && !content->unlinked)
+    if (publication->error == 0 && !publication->was_born && !content_is_unlinked(content))
         fs->parent_check(fs, content->key, publication_on_parent_checked, publication);
     else
         publish_next(publication, PUBLISH_DONE);
@@ -257,22 +288,22 @@ static void publication_done(struct publication *publication)
     uint64_t upto = publication->upto;
     int error = publication->error;
     bool over = true;
-    publication->others_record = publication->others_record || content->included;
-    content->included = content->recorded = false;
-    if (content->unlinked) {
+    publication->others_record = publication->others_record || publication->included;
+    publication->included = false;
+    if (content_is_unlinked(content)) {
         keep_view(content);
         if (!op_none(&publication->put_record) && !publication->others_record &&
             !content->base.reference) /* no name will show it */
             reclaim_file(fs, &content->file);
-    } else if (error < 0 && content->exclusive) { /* it has no name still, and nothing is lost */
-        content->frozen = 0;
+    } else if (error < 0 && publish_options_of(content).exclusive) {
+        content->frozen = 0; /* it still has no name, and nothing is lost */
     } else if (error < 0) {
         over = end_failed(publication, error);
     } else if (content->frozen > 0 || content->published < upto) {
         take_over(publication);
     }
-    content->publishing = false; /* who was woken by then has waited for the next one */
-    if (error == 0 && !content->unlinked)
+    content->publication = NULL; /* who was woken by then has waited for the next one */
+    if (error == 0 && !content_is_unlinked(content))
         content_notify(content, publication->was_born ? CONTENT_PUBLISHED : CONTENT_MADE);
     if (over)
         content->published = max_u64(content->published, upto);
@@ -281,9 +312,9 @@ static void publication_done(struct publication *publication)
     publication_free(publication);
     waitq_wake_upto(&content->waiters, upto, error);
     content->unlocking = content->unlocking && !waitq_empty(&content->waiters);
-    if (!content->publishing && !waitq_empty(&content->waiters))
+    if (!content->publication && !waitq_empty(&content->waiters))
         publication_begin(content);
-    else if (!content->publishing && content_dirty(content) && content->writers > 0)
+    else if (!content->publication && content_dirty(content) && content->writers > 0)
         content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     content_unref(content);
     reclaim_unnamed(fs);
@@ -338,7 +369,7 @@ static void publication_begin(struct content *content)
 {
     struct publication *publication = base_alloc(sizeof *publication);
     *publication = (struct publication){.fs = content->fs, .content = content_ref(content)};
-    content->publishing = true;
+    content->publication = publication;
     publish_next(publication, PUBLISH_WAIT);
 }
 
@@ -350,7 +381,7 @@ static bool publication_invariant(const struct publication *publication)
 {
     const struct content *content = publication->content;
     unsigned state = publication->state;
-    return content->publishing && publication->upto <= content->logged &&
+    return content->publication == publication && publication->upto <= content->logged &&
            publication->pending == 0 && (publication->error == 0 || state >= PUBLISH_END) &&
            (state != PUBLISH_NAME || publication->target.attributes.size <= INLINE_SIZE_MAX) &&
            (state != PUBLISH_REFERENCE || !op_none(&publication->put_record));
@@ -360,5 +391,6 @@ FS_STATE_MACHINE(publication, PUBLISH_STATES, publication_invariant, content->ke
 
 void publish_next(struct publication *publication, enum publish_step step)
 {
+    content_check(publication->content);
     publication_move(publication, step);
 }

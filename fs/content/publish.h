@@ -77,6 +77,8 @@ struct publication {
     struct toystore_op made_from;    /* see chunks/file_record.h */
     bool record_put;                 /* its name is next */
     struct toystore_op put_record;   /* a record that this publication has put for a small file */
+    struct toystore_op put_record_from; /* the version of the entry that it was made from */
+    bool included;                      /* the base already contains the frozen changes */
     bool others_record;              /* it stands in the place of one that another mount has put */
     bool is_named;                   /* a name refers to the record */
     struct toystore_op stale_record; /* a record that is ours to replace, if the name agrees */
@@ -89,6 +91,9 @@ struct publication {
 
 /* Checks and traces the transition, and runs the step, which may free the publication. */
 void publish_next(struct publication *publication, enum publish_step step);
+
+/* Returns the options of all callers that are waiting for a publication, combined. */
+struct publish_options publish_options_of(const struct content *content);
 
 static inline void publish_end(struct publication *publication, int error)
 {
@@ -114,7 +119,7 @@ static inline bool publish_again(struct publication *publication)
 static inline void publish_durably(struct publication *publication,
                                    struct toystore_request *request)
 {
-    publication->durable = request->durable = publication->content->syncing > 0;
+    publication->durable = request->durable = publish_options_of(publication->content).durable;
 }
 
 /* A durable put of `key` may stand, and only its sync has failed: whoever has asked for that is

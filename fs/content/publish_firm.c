@@ -75,7 +75,7 @@ void publish_sync_record(struct publication *publication)
 {
     const struct content *content = publication->content;
     const struct published *base = &content->base;
-    if (!base->born || (content->fresh && base->image.attributes.size == 0)) {
+    if (!base->born || (content->origin != ORIGIN_STORED && base->image.attributes.size == 0)) {
         publish_next(publication, PUBLISH_REFERENCE);
         return;
     }

@@ -47,7 +47,7 @@ static void name_on_put(void *arg, const struct toystore_result *result)
     base->reference = publication->state == PUBLISH_REFERENCE;
     base->name_pending = false;
     if (base->reference) /* a rename now keeps the file record */
-        publication->content->unsure = false;
+        content_name_event(publication->content, NAME_ON_PROMOTED);
     if (base->reference && base->name_count > 0)
         links_confirm(publication->fs, &(struct seen){.file = base->file},
                       publication->content->key, name_on_link_confirmed, publication);
@@ -69,6 +69,7 @@ void publish_name(struct publication *publication)
     }
     blob_unref(&publication->extra);
     publication->extra = changed_extra(content->base.extra);
+    struct publish_options options = publish_options_of(content);
     struct match match;
     match_of(&match, &content->base.name_op, content->base.equal);
     struct toystore_request request = {
@@ -76,8 +77,8 @@ void publish_name(struct publication *publication)
         .key = bytes_of(content->key),
         /* A new file uses IF_MATCH with no versions, because that can become a sloppy put during a
          * network partition, like any publication. IF_ABSENT cannot. */
-        .condition = content->exclusive ? TOYSTORE_IF_ABSENT : TOYSTORE_IF_MATCH,
-        .exclusive = content->exclusive || content->never_sloppy || content->one_version,
+        .condition = options.exclusive ? TOYSTORE_IF_ABSENT : TOYSTORE_IF_MATCH,
+        .exclusive = options.exclusive || content->never_sloppy || options.majority,
         .op = content->locked_by,
         .match = match.ops,
         .match_count = content->base.born ? match.count : 0,
@@ -126,7 +127,8 @@ void publish_on_loaded(void *arg, int error)
 void publish_rebase(struct publication *publication)
 {
     struct content *content = publication->content;
-    if (content->included && !content->base.name_pending) { /* another mount has put the entry */
+    if (publication->included &&
+        !content->base.name_pending) { /* another mount has put the entry */
         image_copy(&publication->target, &content->base.image);
         publish_end(publication, 0);
         return;
@@ -136,7 +138,7 @@ void publish_rebase(struct publication *publication)
         changes_restamp(&content->log, content->frozen, fs_wall_ns(publication->fs));
     publication->mtime_ns = content->base.image.attributes.mtime_ns;
     image_copy(&publication->target, &content->base.image);
-    if (!content->included)
+    if (!publication->included)
         image_replay(&publication->target, &content->log, 0, content->frozen);
     publish_next(publication, PUBLISH_PREPARE);
 }
@@ -148,18 +150,17 @@ static bool is_unchanged(const struct content *content)
            (changes_only_empty(&content->log) && content->base.image.attributes.size == 0);
 }
 
-/* Ends the publication of a file that has lost its name. If content->unsure is set, another mount
+/* Ends the publication of a file that has lost its name. If it is NAME_UNVERIFIED, another mount
  * may have renamed it without knowing that it is open, so any changes fail with -EIO. */
 static void end_as_unlinked(struct publication *publication)
 {
     struct content *content = publication->content;
-    if (content->unsure && !is_unchanged(content)) {
+    if (content->name == NAME_UNVERIFIED && !is_unchanged(content)) {
         publication->why = "another mount removed or renamed it at the same time";
         publish_end(publication, -EIO);
         return;
     }
-    content->astray = content->unsure;
-    content_unlink(content);
+    content_name_event(content, NAME_ON_NOT_FOUND);
     content_notify(content, CONTENT_GONE);
     publish_end(publication, 0);
 }
@@ -170,7 +171,7 @@ static void handle_create_conflict(struct publication *publication, const struct
 {
     struct content *content = publication->content;
     enum create_outcome outcome = create_outcome(seen);
-    if (content->exclusive || outcome == CREATE_FAILS) {
+    if (publish_options_of(content).exclusive || outcome == CREATE_FAILS) {
         publish_end(publication, -EEXIST);
     } else if (outcome == CREATE_FINDS_DIRECTORY) {
         publish_end(publication, -EISDIR);
@@ -180,9 +181,9 @@ static void handle_create_conflict(struct publication *publication, const struct
         if (!op_none(&publication->put_record))
             publication->abandoned = content->file;
         publication->put_record = (struct toystore_op){0};
-        content->recorded = false;
         content->as_record = true;
-        content->unsure = seen->kind != TOYSTORE_REFERENCE; /* its creator may rename it */
+        content_name_event(content,
+                           seen->kind == TOYSTORE_REFERENCE ? NAME_ON_PROMOTED : NAME_ON_SHARED);
         content_load(content, seen, publish_on_loaded, publication);
     }
 }
@@ -224,7 +225,7 @@ static void conflict_on_links_counted(void *arg, int error, unsigned count)
     if (error < 0) {
         publish_end(publication, error);
     } else if (count == 0) {
-        publication->content->unsure = !publication->content->removed;
+        content_name_event(publication->content, NAME_ON_UNTRACEABLE);
         end_as_unlinked(publication);
     } else {
         publication->is_named = true;

@@ -210,8 +210,7 @@ static void record_put(void *arg, const struct toystore_result *result)
     if (!op_none(&old) && !op_equal(&old, &publication->put_record))
         publication->others_record = true;
     publication->put_record = result->op;
-    content->recorded = true;
-    content->recorded_from = publication->made_from;
+    publication->put_record_from = publication->made_from;
     publish_next(publication, PUBLISH_SYNC_RECORD);
 }
 
@@ -310,7 +309,7 @@ void publish_record(struct publication *publication)
         .match_count = known ? 1 : 0,
         /* A version is replaced for everybody or not at all, so that its chunks can go: also by who
          * does not know which one stands there. */
-        .exclusive = known || base->reference || content->one_version,
+        .exclusive = known || base->reference || publish_options_of(content).majority,
         .strict = *locked_beside(fs, content->key) > 0,
         .change = TOYSTORE_SET,
         .kind = TOYSTORE_INTERNAL,

@@ -25,8 +25,7 @@ void handle_free(struct fs *fs, struct handle *handle)
     struct inode *inode = handle->inode;
     struct content *content = handle->content;
     if (content) {
-        content->writers -= handle_writable(handle);
-        content->readers -= handle->reading;
+        content_count_handles(content, -handle_writable(handle), -handle->reading);
         inode->paged_opens -= !handle->direct;
         content_unref(content);
     }

@@ -26,7 +26,7 @@ struct inode *inode_at(struct fs *fs, struct slice key)
  * turns up again, it gets a new inode. */
 static bool is_astray(const struct inode *inode)
 {
-    return inode->content && inode->content->astray;
+    return inode->content && content_is_lost(inode->content);
 }
 
 struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file)
@@ -124,7 +124,7 @@ void inode_add_name(struct inode *inode, struct slice key)
     list_push_back(&inode->names, &name->link);
     inode->gone = inode->removed = false;
     if (inode->content)
-        inode->content->doomed_ns = 0;
+        content_name_event(inode->content, NAME_ON_ADDED);
     inode->named_ns = fs_now_ns(inode->fs);
     map_put(&inode->fs->inodes->by_key, name->key, inode);
 }

@@ -90,8 +90,6 @@ struct inode {
     struct file_locks *locked;     /* locks/locks.h; NULL: not locked recently */
     struct lock_hints *lock_hints; /* fs/locks allocates it; freed with the inode; may be NULL */
     bool has_mutexes;              /* an LMDB lock file, which processes use as shared memory */
-    bool lock_foreseen;            /* the last read of its lock record found the expected version */
-    uint8_t brief_takes; /* contended: so many more lock delegations are returned at once */
 };
 
 /* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
@@ -236,7 +234,7 @@ void page_diff_note_read(struct inode *inode, uint64_t offset, const struct iove
 void page_diff_note_write(struct inode *inode, uint64_t offset, struct slice bytes);
 void page_diff_note_zeroed(struct inode *inode, uint64_t first, uint64_t end);
 /* Like content_write(), but skips the bytes that equal the page's copy. */
-void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes);
+void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes, unsigned how);
 
 /* ---- inodes/revalidate.c ---- */
 /* Reads the inode from the store, under any name that still leads to it: another mount may have

@@ -10,8 +10,8 @@ bool inode_has_local_state(const struct inode *inode)
 {
     const struct content *content = inode->content;
     return content && content->loaded &&
-           (content_dirty(content) || content->publishing || content->unlinked ||
-            content->key.size == 0 || content_doomed(content));
+           (content_dirty(content) || content->publication || content_nameless(content) ||
+            content_doomed(content));
 }
 
 struct follow_op {
@@ -93,11 +93,7 @@ void inode_published(struct inode *inode)
 
 void inode_names_changed(struct inode *inode, int64_t ctime_ns)
 {
-    struct content *content = inode->content;
     inode->seen.attributes.ctime_ns = ctime_ns;
-    if (content &&
-        content->log.count > 0) /* otherwise the earlier logged changes would restore their ctime */
-        content_change(content, (struct change){.type = CHANGE_SET});
-    else if (content)
-        content->view.attributes.ctime_ns = content->base.image.attributes.ctime_ns = ctime_ns;
+    if (inode->content)
+        content_set_ctime(inode->content, ctime_ns);
 }

@@ -165,7 +165,7 @@ static size_t count_runs(struct slice part, const uint8_t *before)
  * So a page with very many runs, such as an array of counters, is assumed to belong to the writer,
  * and short gaps are written too. */
 static void write_differences(struct content *content, uint64_t offset, struct slice part,
-                              const uint8_t *before)
+                              const uint8_t *before, unsigned how)
 {
     size_t gap = count_runs(part, before) > RUNS_MAX ? GAP_MAX : 0;
     for (size_t first = 0; first < part.size; first++) {
@@ -174,21 +174,20 @@ static void write_differences(struct content *content, uint64_t offset, struct s
         size_t last = first;
         for (size_t at = first + 1; at < part.size && at <= last + gap + 1; at++)
             last = part.data[at] != before[at] ? at : last;
-        content_write(content, offset + first, slice_of(part.data + first, last + 1 - first),
-                      false);
+        content_write(content, offset + first, slice_of(part.data + first, last + 1 - first), how);
         first = last;
     }
 }
 
-void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes)
+void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes, unsigned how)
 {
     while (bytes.size > 0) {
         struct slice part = inode->twins ? in_one_page(offset, bytes) : bytes;
         const uint8_t *twin = inode->twins ? twin_of(inode->twins, offset / TWIN_SIZE) : NULL;
         if (twin)
-            write_differences(inode->content, offset, part, twin + offset % TWIN_SIZE);
+            write_differences(inode->content, offset, part, twin + offset % TWIN_SIZE, how);
         else
-            content_write(inode->content, offset, part, false);
+            content_write(inode->content, offset, part, how);
         offset += part.size;
         bytes = slice_after(bytes, part);
     }

@@ -71,21 +71,15 @@ static void log_changes(struct change_op *op, bool awaited)
     struct content *content = op->content;
     uint64_t before = content->view.extents.bytes;
     content_note_changer(content, op->thread);
-    content->awaited = awaited;
     for (size_t i = 0; i < op->count; i++) {
         struct change change = op->changes[i];
+        change.awaited = awaited;
         blob_ref(change.name);
         blob_ref(change.value);
-        if (change.type == CHANGE_TRUNCATE) {
-            content_truncate(content, change.offset);
+        content_setattr(content, change);
+        if (change.type == CHANGE_TRUNCATE)
             page_diff_note_zeroed(op->inode, change.offset, UINT64_MAX);
-        } else {
-            content_change(content, change);
-        }
-        if (change.type == CHANGE_TRUNCATE || (change.set & (SET_UID | SET_GID)))
-            content_lose_privileges(content, false);
     }
-    content->awaited = false;
     quotas_count_resize(content, before);
 }
 
@@ -96,7 +90,7 @@ static void change_on_published(void *arg, int error)
     const struct change_op *op = arg;
     const struct content *content = op->content;
     bool open = op->inode->paged_opens > 0 || content->writers > 0;
-    change_end(arg, error == 0 && content->unlinked && !open ? -ESTALE : error);
+    change_end(arg, error == 0 && content_is_unlinked(content) && !open ? -ESTALE : error);
 }
 
 /* If a writer has unpublished changes, this change is published with them, and a failure is
@@ -106,7 +100,7 @@ static void change_on_loaded(void *arg, int error)
     struct change_op *op = arg;
     struct content *content = op->content;
     if (error == 0)
-        error = content->astray ? -ESTALE : change_check(op, &content->view);
+        error = content_is_lost(content) ? -ESTALE : change_check(op, &content->view);
     if (error < 0) {
         change_end(op, error);
         return;
@@ -114,7 +108,7 @@ static void change_on_loaded(void *arg, int error)
     const struct change *change = &op->changes[0];
     bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
     bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
-    bool deferred = content->writers > 0 && content_dirty(content) && !content->publishing;
+    bool deferred = content->writers > 0 && content_dirty(content) && !content->publication;
     bool awaited = !deferred && !(op->by_handle && replaces);
     log_changes(op, awaited);
     if (awaited) {

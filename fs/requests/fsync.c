@@ -75,18 +75,18 @@ static void add_bucket(struct firm *firm, const struct content *content)
 static void all_synced(void *arg, int error)
 {
     const struct syncing *syncing = arg;
-    sync_end(arg, syncing->content->unlinked ? 0 : error);
+    sync_end(arg, content_is_unlinked(syncing->content) ? 0 : error);
 }
 
 static void sync_all(struct syncing *syncing)
 {
     struct content *content = syncing->content;
     const struct published *base = &content->base;
-    if (syncing->error < 0 || content->unlinked || content->key.size == 0) {
+    if (syncing->error < 0 || content_nameless(content)) {
         sync_end(syncing, syncing->error);
         return;
     }
-    content->fresh = false;
+    content_note_synced(content);
     struct firm *firm = firm_new(content->fs);
     add_name(firm, content);
     add_bucket(firm, content);
@@ -104,25 +104,18 @@ static void sync_part_ended(void *arg, int error)
         sync_all(syncing);
 }
 
-static void sync_published(void *arg, int error)
-{
-    const struct syncing *syncing = arg;
-    syncing->content->syncing--;
-    sync_part_ended(arg, error);
-}
-
 void content_sync(struct content *content, void (*done)(void *arg, int error), void *arg)
 {
     struct syncing *syncing = base_alloc(sizeof *syncing);
     *syncing = (struct syncing){content_ref(content), 1, 0, done, arg};
-    content->syncing++;
-    if (content_dirty(content) && !content->unlinked && content->key.size > 0) {
+    if (content_dirty(content)) {
         struct firm *firm = firm_new(content->fs);
         add_directories(content->fs, firm, key_parent_of(content->key));
         syncing->under_way++;
         firm_sync(firm, sync_part_ended, syncing);
     }
-    content_publish(content, sync_published, syncing);
+    content_publish_with(content, (struct publish_options){.durable = true}, sync_part_ended,
+                         syncing);
 }
 
 struct fsync {

@@ -37,7 +37,7 @@ static void allocate(const struct allocate_op *op)
     struct handle *handle = handle_get(op->fs, op->handle);
     int error = allocate_check(handle, op); /* it may have been closed meanwhile */
     if (error == 0)
-        error = handle->content->astray ? -ESTALE : handle_failure(handle);
+        error = content_is_lost(handle->content) ? -ESTALE : handle_failure(handle);
     if (error < 0) {
         answer_error(error, op->done, op->arg);
         return;

@@ -60,7 +60,6 @@ static void link_on_named(void *arg, int error)
 {
     struct link_op *op = arg;
     struct content *content = op->content;
-    content->exclusive = false;
     if (error < 0) {
         content_unname(content);
         link_end(op, error);
@@ -74,9 +73,8 @@ static void link_on_named(void *arg, int error)
 static void link_first_name(struct link_op *op)
 {
     struct content *content = op->content = content_ref(op->inode->content);
-    content->exclusive = true;
     content_name(content, op->key);
-    content_publish(content, link_on_named, op);
+    content_publish_with(content, (struct publish_options){.exclusive = true}, link_on_named, op);
 }
 
 /* ---- an additional name ---- */
@@ -160,9 +158,8 @@ static void link_on_loaded(void *arg, int error)
         link_end(op, error);
         return;
     }
-    content->as_record = true;
     content_change(content, (struct change){.type = CHANGE_SET});
-    content_publish(content, link_retry, op);
+    content_publish_with(content, (struct publish_options){.as_record = true}, link_retry, op);
 }
 
 static void link_on_source_read(void *arg, int error, const struct seen *seen)

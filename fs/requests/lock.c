@@ -100,7 +100,7 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
     op->asked = lock->type == FS_UNLOCK ? LOCK_OP_UNLOCK : LOCK_OP_LOCK;
     struct content *content = inode->content;
     if (content && lock->type != FS_UNLOCK)
-        content->never_sloppy = true;
+        content_note_lock(content);
     if (inode->locked && lock->type != FS_LOCK_EXCLUSIVE) /* others may read from now on */
         lock_flush(inode, lock, lock_on_published, op);
     else if (content && !content->base.born && content_dirty(content))

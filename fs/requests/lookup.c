@@ -185,7 +185,7 @@ static struct inode *inode_under_other_name(struct lookup *lookup, const struct 
     if (inode == NULL || seen->kind != TOYSTORE_FILE || seen->sibling ||
         inode_at(lookup->fs, lookup->key) == inode)
         return NULL;
-    bool gone = inode->content ? inode->content->unlinked : inode->gone;
+    bool gone = inode->content ? content_is_unlinked(inode->content) : inode->gone;
     return gone ? NULL : inode;
 }
 

@@ -312,11 +312,11 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
     if (content && inode->gone && others == 0 && !linkable)
         content_unlink(content);
     else if (content && inode->gone && others == 0)
-        content->doomed_ns = fs_now_ns(fs);
+        content_name_event(content, NAME_ON_LAST_REMOVED);
     else if (content && !inode->gone && slice_equal(content->key, key))
         content_rename(content, inode_key(inode));
     if (content)
-        content->removed = true;
+        content_name_event(content, NAME_ON_REMOVED);
     if (inode->gone && others == 0)
         export_record_delete(inode);
 }
@@ -430,7 +430,7 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
         inode->unlinked_ns = UINT64_MAX;
         burying->inode = inode;
     }
-    if (content && !content->base.born && !content->publishing) { /* never left this mount */
+    if (content && !content->base.born && !content->publication) { /* never left this mount */
         fs_name_removed(fs, burying->key, &inode->seen);
         parent_changed(fs, burying->key, fs_wall_ns(fs));
         bury_end(burying, 0);

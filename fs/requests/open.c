@@ -81,7 +81,7 @@ static unsigned how_to_read(struct handle *handle)
         return open | FS_OPEN_DIRECT;
     inode->paged_opens++;
     if (inode->pages == version) {
-        handle->content->read_ns = fs_now_ns(inode->fs); /* what is read there nobody tells */
+        content_note_read(handle->content); /* what is read there nobody tells */
         return open | FS_OPEN_KEEP_CACHE;
     }
     inode->pages = version;
@@ -102,7 +102,7 @@ static void answer_open(struct opening *opening)
     handle->made = opening->made;
     handle->truncates = (opening->flags & O_TRUNC) != 0;
     handle->truncated = content->logged;
-    content->writers += handle_writable(handle);
+    content_count_handles(content, handle_writable(handle), 0);
     if (opening->made)
         inode_count_lookup(inode);
     else
@@ -139,10 +139,10 @@ static void owned(void *arg, int error)
         inode_revalidate_attr(opening->inode, 0, same_still, opening);
         return;
     }
-    if (error == 0 && content->astray && is_to_change(opening))
+    if (error == 0 && content_is_lost(content) && is_to_change(opening))
         error = -ESTALE;
     bool empties = (opening->flags & O_TRUNC) && content->view.attributes.size > 0;
-    if (error == -ESTALE && opening->last_try && content->astray && !empties)
+    if (error == -ESTALE && opening->last_try && content_is_lost(content) && !empties)
         error = 0; /* it was there a moment ago */
     if (error < 0) {
         open_fail(opening, error);
@@ -298,7 +298,6 @@ static void created(void *arg, int error)
 {
     struct opening *opening = arg;
     struct content *content = opening->content;
-    content->exclusive = false;
     if (error < 0) {
         inode_remove_name(opening->inode, content->key);
         content_unlink(content);
@@ -337,8 +336,8 @@ static struct opening *open_new(struct inode *parent, struct slice key, mode_t m
 /* There must be nothing at its name, and it is there when this is answered. */
 static void make_exclusive(struct opening *opening)
 {
-    opening->content->exclusive = true;
-    content_publish(opening->content, created, opening);
+    content_publish_with(opening->content, (struct publish_options){.exclusive = true}, created,
+                         opening);
 }
 
 static struct opening *make_in(struct inode *parent, const char *name, mode_t mode, int flags,

@@ -53,12 +53,8 @@ static bool stands_in_its_name(const struct content *content)
 static void promote_on_published(void *arg, int error)
 {
     struct promote_op *op = arg;
-    op->content->unsure = error < 0;
-    op->content->one_version = false;
-    if (error < 0)
-        op->content->as_record = false;
-    op->content->astray = op->content->unlinked && !op->content->removed;
-    promote_end(op, op->content->unlinked ? -ESTALE : 0);
+    content_note_promotion(op->content, error);
+    promote_end(op, content_is_unlinked(op->content) ? -ESTALE : 0);
 }
 
 static void promote_on_renewed(void *arg, int error)
@@ -88,10 +84,10 @@ static void promote_on_session_state(void *arg, int error)
         inode_revalidate(op->inode, promote_on_read, op);
     else if (fs->face.majority && !fs->face.majority(fs->face.arg))
         promote_on_published(op, -EIO);
-    else {
-        op->content->one_version = true;
-        content_to_record(op->content, promote_on_published, op);
-    }
+    else
+        content_publish_with(op->content,
+                             (struct publish_options){.as_record = true, .majority = true},
+                             promote_on_published, op);
 }
 
 void promote_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg)
@@ -113,7 +109,8 @@ static void promote_on_loaded(void *arg, int error)
     if (error < 0)
         promote_end(op, error);
     else
-        content_to_record(op->content, promote_end, op);
+        content_publish_with(op->content, (struct publish_options){.as_record = true}, promote_end,
+                             op);
 }
 
 void promote_for_rename(struct fs *fs, struct slice key, const struct seen *seen,

@@ -122,7 +122,7 @@ static void read_renew(void *arg);
 static bool waits_for_publication(struct reading *reading)
 {
     struct store_face *face = &reading->fs->face;
-    if (!reading->content->publishing)
+    if (!reading->content->publication)
         return false;
     face->after(face->arg, RENEWAL_PAUSE_MS, read_renew, reading);
     return true;
@@ -283,9 +283,9 @@ static bool read_part(struct reading *reading)
 static void note_reader(struct handle *handle, uint64_t end)
 {
     bool reading = end < handle->content->view.attributes.size;
-    handle->content->readers += reading - handle->reading;
+    content_count_handles(handle->content, 0, reading - handle->reading);
     handle->reading = reading;
-    handle->content->read_ns = fs_now_ns(handle->content->fs);
+    content_note_read(handle->content);
 }
 
 /* Does somebody read one piece after the other? */

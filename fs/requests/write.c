@@ -85,7 +85,7 @@ static void refuse_over_quota(struct writing *writing, const struct handle *hand
 {
     struct content *content = handle->content;
     uint64_t before = content->view.extents.bytes;
-    if (handle->truncates && content->replacing && !content->publishing &&
+    if (handle->truncates && content->replacing && !content->publication &&
         changes_only_empty(&content->log)) {
         content_drop_all(content);
         quotas_count_resize(content, before);
@@ -107,7 +107,7 @@ static void write_now(struct writing *writing, struct slice data)
         write_end(writing, failed);
         return;
     }
-    if (content->astray) {
+    if (content_is_lost(content)) {
         write_end(writing, -ESTALE);
         return;
     }
@@ -138,14 +138,13 @@ static void write_now(struct writing *writing, struct slice data)
         writing->offset = content->view.attributes.size;
     bool durable = (writing->flags & (O_SYNC | O_DSYNC)) != 0;
     bool awaited = durable || compat_write_is_awaited(handle, writing->offset, writing->size);
-    content->awaited = awaited;
+    unsigned how = (awaited ? WRITE_AWAITED : 0u) | (append ? WRITE_APPEND : 0u);
     if (writing->writes_back && !append)
-        page_diff_write_back(handle->inode, writing->offset, data);
+        page_diff_write_back(handle->inode, writing->offset, data, how);
     else
-        content_write(content, writing->offset, data, append);
+        content_write(content, writing->offset, data, how);
     if (!handle->direct)
         page_diff_note_write(handle->inode, writing->offset, data);
-    content->awaited = false;
     quotas_count_resize(content, before);
     compat_detect_lmdb(handle->inode, writing->offset, data);
     content_lose_privileges(content, writing->set_id_goes);
@@ -182,7 +181,7 @@ static void press(struct fs *fs)
     {
         struct content *content = container_of(link, struct content, link);
         if (content->outbox->unsent > INLINE_SIZE_MAX && !content->replacing &&
-            !content->publishing && !content->outbox->failed)
+            !content->publication && !content->outbox->failed)
             content_publish_later(content, 0);
     }
 }

@@ -24,6 +24,7 @@ struct store_face {
     int64_t (*wall_ns)(void *arg); /* since the epoch */
     unsigned (*protocol)(void *arg); /* that holds for the whole cluster */
     bool (*majority)(void *arg); /* toystore_majority; NULL: it is always there */
+    bool checks_invariants;      /* for tests: the file layer asserts content_invariant() */
     /* Shared by all file systems on this face; NULL: each has its own. */
     struct fs_memory *memory;
 };

@@ -91,6 +91,7 @@ struct mounted *mounted_new(unsigned node)
     config.face = (struct store_face){.arg = mounted,
                                       .submit = face_submit,
                                       .op_new = face_op_new,
+                                      .checks_invariants = true,
                                       .after = face_after,
                                       .cancel = face_cancel,
                                       .now_ns = face_now_ns,

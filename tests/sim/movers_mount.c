@@ -238,7 +238,8 @@ struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
                                            .cancel = cancel,
                                            .now_ns = now_ns,
                                            .wall_ns = wall_ns,
-                                           .protocol = protocol};
+                                           .protocol = protocol,
+                                           .checks_invariants = true};
     struct mover_mount *mount = base_alloc(sizeof *mount);
     *mount = (struct mover_mount){.sim = sim, .node = node, .id = ++sim->movers->ids};
     list_init(&mount->calls);

@@ -532,6 +532,7 @@ static const struct store_face double_face = {
     .now_ns = double_now_ns,
     .wall_ns = double_wall_ns,
     .protocol = double_protocol,
+    .checks_invariants = true,
 };
 
 /* What no SYNC has covered stays or goes, each key for itself. */
