@@ -355,7 +355,8 @@ void old_versions_stamp_sloppy(const struct old_version_rules *rules, const stru
     sloppy->since_us = sloppy->first_us = stamp(rules, base, 0);
     for (size_t i = 0; i < base->sloppy_count; i++) {
         const struct sloppy *other = &base->sloppy[i];
-        if (version_covers(&sloppy->version, &other->version.op) && !is_absorbed(base, other))
+        /* Also if the register of `base` has absorbed it: that register may still lose. */
+        if (version_covers(&sloppy->version, &other->version.op))
             sloppy->first_us = min_u64(sloppy->first_us, sloppy_first_us(other));
     }
 }

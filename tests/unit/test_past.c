@@ -236,6 +236,23 @@ static void a_sloppy_delete_changes_no_earlier_snapshot(void **state)
     }
 }
 
+/* The second sloppy put is made over a register that has absorbed the first, and then loses. */
+static void a_register_that_loses_hides_no_replaced_sloppy_put(void **state)
+{
+    (void)state;
+    put(noon + 1, "one");
+    put_sloppy(noon + MINUTE + 1, "two");
+    struct record chosen = record;
+    put(noon + 2 * MINUTE + 1, "never chosen");
+    record.sloppy = chosen.sloppy;
+    record.sloppy_count = 1;
+    put_sloppy(noon + 2 * MINUTE + 2, "three");
+    record.reg = chosen.reg;
+    assert_true(shows_at(noon + MINUTE, "one"));
+    assert_int_equal(sight_at(noon + 2 * MINUTE), OLD_VERSION_LOST);
+    assert_true(shows_at(noon + 3 * MINUTE, "three"));
+}
+
 static void a_replaced_sloppy_put_is_an_error(void **state)
 {
     (void)state;
@@ -282,6 +299,7 @@ int main(void)
         TEST(an_overflow_spares_the_oldest_versions),
         TEST(a_sloppy_delete_changes_no_earlier_snapshot),
         TEST(a_replaced_sloppy_put_is_an_error),
+        TEST(a_register_that_loses_hides_no_replaced_sloppy_put),
         TEST(a_forgotten_file_keeps_only_its_current_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
