@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "directory.h"
 #include "host.h"
+#include "io/store/rocks.h"
 #include "options.h"
 
 #include <limits.h>
@@ -92,14 +93,15 @@ static int fill_core(const struct toystore_config *config, struct driver_options
     return -EIO;
 }
 
-int node_open(const struct toystore_config *config, const struct options_more *more,
-              const struct driver_options *callbacks, struct driver **ret_driver, char *error,
-              size_t error_size)
+static int open_once(const struct toystore_config *config, const struct options_more *more,
+                     const struct driver_options *callbacks, struct driver **ret_driver,
+                     char *error, size_t error_size)
 {
     struct driver_options options = *callbacks;
     struct opened_store opened;
     struct host_found found = {.host = ""};
     options.data = config->data;
+    options.disks = (const char *const *)more->disks;
     options.host_given = config->host;
     options.rpc_port = (uint16_t)config->rpc_port;
     options.gossip_port = (uint16_t)config->gossip_port;
@@ -114,6 +116,10 @@ int node_open(const struct toystore_config *config, const struct options_more *m
         picks && !option_given(config, OPTION_gossip_port) && more->advertise_gossip_port == 0;
     options.core.expect = more->expect;
     int status = toystore_config_check(config, error, error_size);
+    if (status == 0 && more->disks != NULL && (config->data == NULL || config->store_ops != NULL)) {
+        snprintf(error, error_size, "--disk needs --data, for the metadata, and the rocksdb store");
+        return -EINVAL;
+    }
     if (status == 0)
         status = host_find(config, more, &found, error, error_size);
     memcpy(options.host, found.listen, sizeof options.host);
@@ -136,4 +142,15 @@ int node_open(const struct toystore_config *config, const struct options_more *m
     if (options.core.on_disk)
         add_place(options.core.boot_id, config->data);
     return driver_new(&options, ret_driver, error, error_size);
+}
+
+int node_open(const struct toystore_config *config, const struct options_more *more,
+              const struct driver_options *callbacks, struct driver **ret_driver, char *error,
+              size_t error_size)
+{
+    int status = open_once(config, more, callbacks, ret_driver, error, error_size);
+    /* The index of bodies is read after the store has opened. Opening it again repairs it. */
+    if (status == -EUCLEAN && config->data != NULL && rocks_is_marked(config->data))
+        status = open_once(config, more, callbacks, ret_driver, error, error_size);
+    return status;
 }

@@ -209,7 +209,13 @@ int toystore_config_set(struct toystore_config *config, const char *option, cons
 
 /* ---- what has no place in the config ---- */
 
-enum more_type { MORE_TEXT, MORE_FILE /* made absolute */, MORE_NUMBER /* 1 to `high` */ };
+enum more_type {
+    MORE_TEXT,
+    MORE_FILE,   /* made absolute */
+    MORE_NUMBER, /* 1 to `high` */
+    MORE_DIRS    /* up to `high` absolute paths */
+};
+enum { DIR_SIZE_MAX = 255 };
 
 static const struct more_line {
     const char *name, *argument, *help;
@@ -233,17 +239,31 @@ static unsigned *more_number(struct options_more *more, const struct more_line *
     return (unsigned *)(void *)((char *)more + line->offset);
 }
 
+static char ***more_dirs(struct options_more *more, const struct more_line *line)
+{
+    return (char ***)(void *)((char *)more + line->offset);
+}
+
 static bool more_given(struct options_more *more, const struct more_line *line)
 {
+    if (line->type == MORE_DIRS)
+        return *more_dirs(more, line) != NULL;
     return line->type == MORE_NUMBER ? *more_number(more, line) != 0
                                      : *more_text(more, line) != NULL;
 }
 
 void options_more_free(struct options_more *more)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(more_lines); i++)
-        if (more_lines[i].type != MORE_NUMBER)
+    for (size_t i = 0; i < ARRAY_COUNT(more_lines); i++) {
+        if (more_lines[i].type == MORE_DIRS) {
+            char **dirs = *more_dirs(more, &more_lines[i]);
+            for (size_t j = 0; dirs != NULL && dirs[j] != NULL; j++)
+                free(dirs[j]);
+            free(dirs);
+        } else if (more_lines[i].type != MORE_NUMBER) {
             free(*more_text(more, &more_lines[i]));
+        }
+    }
     *more = (struct options_more){0};
 }
 
@@ -255,6 +275,32 @@ static const struct more_line *more_find(struct slice name)
     return NULL;
 }
 
+static int add_dir(char ***dirs, const struct more_line *line, const char *value, char *error,
+                   size_t error_size)
+{
+    char *path = text_path(value);
+    size_t count = 0;
+    int status = 0;
+    for (size_t end = strlen(path); end > 1 && path[end - 1] == '/'; end--)
+        path[end - 1] = '\0';
+    for (; *dirs != NULL && (*dirs)[count] != NULL; count++)
+        if (strcmp((*dirs)[count], path) == 0)
+            status = refuse(error, error_size, "--%s %.100s: is given twice", line->name, value);
+    if (count == line->high)
+        status = refuse(error, error_size, "--%s: at most %u of them", line->name, line->high);
+    if (strlen(path) > DIR_SIZE_MAX)
+        status = refuse(error, error_size, "--%s %.60s: the path has more than %d bytes",
+                        line->name, value, DIR_SIZE_MAX);
+    if (status < 0) {
+        free(path);
+        return status;
+    }
+    *dirs = base_realloc(*dirs, (count + 2) * sizeof **dirs);
+    (*dirs)[count] = path;
+    (*dirs)[count + 1] = NULL;
+    return 0;
+}
+
 static int set_more(struct options_more *more, const struct more_line *line, const char *value,
                     char *error, size_t error_size)
 {
@@ -263,6 +309,8 @@ static int set_more(struct options_more *more, const struct more_line *line, con
                             error_size);
     if (*value == '\0')
         return refuse(error, error_size, "--%s: must not be empty", line->name);
+    if (line->type == MORE_DIRS)
+        return add_dir(more_dirs(more, line), line, value, error, error_size);
     char *here = line->type == MORE_FILE && value[0] != '/' ? getcwd(NULL, 0) : NULL, *text = NULL;
     if (asprintf(&text, "%s%s%s", here ? here : "", here ? "/" : "", value) < 0)
         text = NULL;
@@ -310,7 +358,7 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
 /* ---- the file ---- */
 
 static int take_line(struct toystore_config *config, struct options_more *more, uint32_t given,
-                     char *text, char *error, size_t error_size)
+                     struct options_more *before, char *text, char *error, size_t error_size)
 {
     if (*text == '\0' || *text == '#')
         return 0;
@@ -322,7 +370,9 @@ static int take_line(struct toystore_config *config, struct options_more *more, 
     const struct option_line *line = line_find(slice_str(name));
     const struct more_line *other = more_find(slice_str(name));
     if (other && more) /* the command line wins, here and below */
-        return more_given(more, other) ? 0 : set_more(more, other, value, error, error_size);
+        return more_given(other->type == MORE_DIRS ? before : more, other)
+                   ? 0
+                   : set_more(more, other, value, error, error_size);
     if (line == NULL)
         return refuse(error, error_size, "%.60s: no such option%s", name,
                       other ? " of toystore_config_file(): it is for the programs" : "");
@@ -341,9 +391,10 @@ static int take_file(struct toystore_config *config, struct options_more *more, 
         return status;
     }
     uint32_t given = config->given;
+    struct options_more before = more != NULL ? *more : (struct options_more){0};
     char *rest = text, *line;
     for (unsigned number = 1; status == 0 && (line = text_line(&rest)) != NULL; number++) {
-        status = take_line(config, more, given, line, reason, sizeof reason);
+        status = take_line(config, more, given, &before, line, reason, sizeof reason);
         if (status != 0)
             snprintf(error, error_size, "%s:%u: %s", path, number, reason);
     }
@@ -391,6 +442,9 @@ int options_finish(struct toystore_config *config, struct options_more *more, ch
     int status = more->file ? take_file(config, more, more->file, error, error_size) : 0;
     if (status != 0)
         return status;
+    if (more->disks != NULL && strcmp(config->store, "memory") == 0)
+        return refuse(error, error_size,
+                      "--store memory keeps nothing on disk: it does not go with --disk");
     fit_defaults(config);
     return toystore_config_check(config, error, error_size);
 }

@@ -24,6 +24,7 @@ struct options_more {
     char *secret_file, *http_cert;
     char *http; /* [ADDR:]PORT */
     char *advertise;
+    char **disks; /* absolute paths, then NULL; NULL: none */
     unsigned advertise_rpc_port, advertise_gossip_port, expect; /* 0: not given */
 };
 

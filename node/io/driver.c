@@ -114,7 +114,8 @@ static void carry_out(struct driver *driver, struct action *action)
     case ACTION_PURGE:
         ledger_purge_action(&driver->ledger, action);
         break;
-    case ACTION_BODY: /* the core asks for none yet */
+    case ACTION_BODY:
+        ledger_body_action(&driver->ledger, action);
         break;
     case ACTION_REPLY:
         embed_reply(&driver->embed, action);
@@ -319,7 +320,7 @@ static void on_walk_close(uv_handle_t *handle, void *arg)
 /* Closes what is still open, and runs the loop until every close has been seen. */
 static void end_loop(struct driver *driver)
 {
-    workers_stop(driver->ledger.workers);
+    ledger_stop_workers(&driver->ledger);
     tcp_close_all(&driver->tcp);
     embed_close(&driver->embed);
     uv_walk(&driver->loop, on_walk_close, NULL);
@@ -400,6 +401,9 @@ int driver_new(const struct driver_options *options, struct driver **ret_driver,
     if (status < 0)
         goto end_loop;
     set_addresses(driver);
+    status = ledger_bodies_open(&driver->ledger, error, error_size);
+    if (status < 0)
+        goto end_loop;
     driver->options.core.takes_parts = true;
     driver->options.core.start = driver->ledger.start.pairs;
     driver->options.core.start_count = driver->ledger.start.pair_count;

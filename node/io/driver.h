@@ -16,6 +16,8 @@ struct driver_options {
     struct core_config core;      /* rpc and gossip are filled in from what was bound */
     struct toystore_store *store; /* NULL: a client; closed by driver_free */
     const char *data;             /* the data directory for the full-disk check; NULL: none */
+    const char *const *disks;     /* the paths of --disk, then NULL; NULL: none. Only driver_new()
+                                     reads them */
     char host[HOST_SIZE_MAX];     /* numeric address to bind; may be a wildcard */
     char host_here[HOST_SIZE_MAX]; /* to listen on as well, where that can be done; "": none */
     const char *host_given;       /* as in the seeds, perhaps: a name; may be NULL */

@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "io/disks/workers.h"
+#include "io/disks/bodies.h"
 #include "io/driver.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/start_file.h"
@@ -60,6 +60,8 @@ struct ledger_group {
     struct toystore_write *writes;
     struct batch *batches; /* that own what the writes point to */
     size_t write_count, write_capacity, batch_count, batch_capacity, bytes;
+    struct body_change *changes; /* their keys belong to the batches */
+    size_t change_count, change_capacity;
     struct map pending; /* space and key -> index + 1 of its last write */
     struct ledger_waiters waiters;
     struct list jobs; /* large values, written beforehand on the thread pool */
@@ -77,6 +79,14 @@ struct ledger_names {
     bool syncing; /* all of them, by the sync that runs */
     struct reindex_names walk;
     uv_timer_t timer;
+};
+
+struct ledger_bodies {
+    struct bodies *store; /* NULL: a client */
+    struct bodies *packs; /* the same, if it uses pack files; else NULL */
+    uv_timer_t tick_timer, report_timer;
+    uint64_t syncing, synced; /* see packs_sync_begins() */
+    unsigned old_protocol_ticks;
 };
 
 struct ledger {
@@ -99,6 +109,7 @@ struct ledger {
     uv_work_t work;
     uv_timer_t sync_timer;
     struct ledger_names names;
+    struct ledger_bodies bodies;
     struct list purges; /* unfinished ACTION_PURGE requests, oldest first */
     uint64_t table_bytes;    /* of the database, as last measured */
     uint64_t reclaim_at_ms;  /* the earliest time to look for garbage again */
@@ -113,6 +124,8 @@ struct ledger {
 
 void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_store *store,
                  const char *data);
+int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size);
+void ledger_body_action(struct ledger *ledger, const struct action *action);
 void ledger_commit_action(struct ledger *ledger, struct action *action);
 void ledger_load_action(struct ledger *ledger, const struct action *action);
 void ledger_scan_action(struct ledger *ledger, const struct action *action);
@@ -124,6 +137,7 @@ void ledger_flush_all(struct ledger *ledger);
 bool ledger_deliver(struct ledger *ledger); /* results of commits; false: there was none */
 bool ledger_busy(const struct ledger *ledger);
 void ledger_close(struct ledger *ledger); /* the last sync */
+void ledger_stop_workers(struct ledger *ledger); /* before the loop ends */
 void ledger_free(struct ledger *ledger);  /* closes the store */
 
 /* ---- tcp.c: connections ---- */

@@ -112,6 +112,7 @@ static void group_free(struct ledger_group *group)
 {
     free(group->writes);
     free(group->batches);
+    free(group->changes);
     free(group->waiters.items);
     free(group);
 }
@@ -123,7 +124,7 @@ static void group_end(struct ledger *ledger, struct ledger_group *group)
     map_free(&group->pending);
     group->pending = (struct map){0};
     ledger->bytes -= group->bytes;
-    group->write_count = group->batch_count = group->bytes = 0;
+    group->write_count = group->batch_count = group->change_count = group->bytes = 0;
     list_remove(&group->link);
     if (ledger->spare == NULL)
         ledger->spare = group;
@@ -216,7 +217,9 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
         ledger_waiters_add(&ledger->done, waiter);
         return;
     }
+    ledger_bodies_before_commit(ledger, action);
     if (too_much(ledger, &action->batch)) {
+        ledger_body_refused(ledger, &action->batch.body);
         waiter.status = -ENOSPC;
         ledger_waiters_add(&ledger->done, waiter);
         return;
@@ -233,6 +236,7 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
         group->batches =
             base_realloc(group->batches, group->batch_capacity * sizeof *group->batches);
     }
+    ledger_body_changes(group, &action->batch);
     group->batches[group->batch_count++] = action->batch;
     action->batch = (struct batch){0};
     ledger_waiters_add(&group->waiters, waiter);
@@ -267,8 +271,12 @@ static int group_write(struct ledger *ledger, struct ledger_group *group)
     if (ledger->store->ops == &store_rocksdb)
         rocksdb_use_deltas(ledger->store, space_is_short(ledger) &&
                                               core_protocol(ledger->driver->core) >= DELTAS_PROTOCOL);
+    struct bodies *bodies = ledger->bodies.store;
+    for (size_t i = 0; i < group->change_count && status < 0; i++)
+        ledger_body_refused(ledger, &group->changes[i]);
     if (status == 0)
-        status = ledger->store->ops->write(ledger->store, group->writes, group->write_count);
+        status = bodies->ops->write(bodies, group->writes, group->write_count, group->changes,
+                                    group->change_count);
     ledger_stage_end(ledger, group, status == 0);
     if (status < 0) {
         ledger_complain(ledger, "the store could not write", status);
@@ -425,6 +433,7 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
     char aside[PATH_MAX];
     struct statvfs disk_now;
     struct sysinfo memory;
+    struct body_report report = {0};
     ledger_reclaim_if_due(ledger);
     if (ledger->data != NULL && quarantine_find(ledger->data, aside, sizeof aside))
         event.aside = aside;
@@ -442,6 +451,7 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
     } else {
         event.status = -errno;
     }
+    ledger_bodies_report(ledger, &event, &report);
     driver_event(ledger->driver, &event);
 }
 
@@ -451,6 +461,8 @@ void ledger_free(struct ledger *ledger)
         group_end(ledger, container_of(ledger->groups.next, struct ledger_group, link));
     if (ledger->spare != NULL)
         group_free(ledger->spare);
+    if (ledger->bodies.store != NULL)
+        ledger->bodies.store->ops->free(ledger->bodies.store);
     workers_free(ledger->workers);
     buf_free(&ledger->name);
     ledger_names_free(ledger);

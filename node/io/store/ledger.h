@@ -33,7 +33,17 @@ void ledger_names_free(struct ledger *ledger);
 
 void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
 
+/* ledger_bodies.c */
+/* Adds the batch's changes of bodies to the group, which must keep the batch. */
+void ledger_body_changes(struct ledger_group *group, const struct batch *batch);
+void ledger_body_refused(struct ledger *ledger, const struct body_change *change); /* its commit */
+void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action);
+/* Completes an EVENT_ROOM that has the size of the data directory. `report` must be zeroed. */
+void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
+                          struct body_report *report);
+
 /* ledger_purge.c */
+void ledger_purge_resume(struct ledger *ledger); /* freed bodies have left the disks */
 /* Starts a compaction if replaced records take space that is needed. Cheap; call it regularly. */
 void ledger_reclaim_if_due(struct ledger *ledger);
 void ledger_purge_synced(struct ledger_purge *purge, int status);

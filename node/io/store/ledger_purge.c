@@ -1,8 +1,9 @@
 /* ledger_purge: carries out ACTION_PURGE, which removes old values of some keys from the disk.
  *
- * A request first waits for a sync, which deletes the value files that earlier commits replaced.
- * Then the database is purged on the thread pool, one request at a time, and the core gets
- * EVENT_PURGED. Requests that are unfinished when the node stops get no answer.
+ * A request first waits for a sync, which deletes the value files that earlier commits replaced,
+ * and until the bodies that they freed are punched. Then the database is purged on the thread pool,
+ * one request at a time, and the core gets EVENT_PURGED.
+ * Requests that are unfinished when the node stops get no answer.
  *
  * The same steps reclaim the space of replaced records, when io/store/garbage.h says that it is
  * due. */
@@ -29,8 +30,9 @@ struct ledger_purge {
     bool reclaims; /* the node's own request: the core gets no answer */
     uint64_t began_ms;
     enum { PURGE_SYNCING, PURGE_QUEUED, PURGE_RUNNING } state;
+    uint64_t generation; /* of its sync */
     uv_work_t work;
-    int status;
+    int status, bodies_status;
 };
 
 static void answer(struct ledger *ledger, struct resume resume, int status)
@@ -84,7 +86,7 @@ static void purge_on_work_done(uv_work_t *work, int status)
     (void)status; /* the work is never cancelled */
     if (ledger->driver->closing)
         return;
-    purge_finish(purge, purge->status);
+    purge_finish(purge, purge->status < 0 ? purge->status : purge->bodies_status);
     start_next(ledger);
 }
 
@@ -96,13 +98,23 @@ static void start_next(struct ledger *ledger)
     struct ledger_purge *purge = container_of(ledger->purges.next, struct ledger_purge, link);
     if (purge->state != PURGE_QUEUED)
         return;
+    if (ledger->bodies.packs != NULL && !purge->reclaims)
+        purge->bodies_status = packs_purged(ledger->bodies.packs, purge->generation);
+    if (purge->bodies_status == -EAGAIN)
+        return;
     purge->state = PURGE_RUNNING;
     uv_queue_work(&ledger->driver->loop, &purge->work, purge_on_work, purge_on_work_done);
+}
+
+void ledger_purge_resume(struct ledger *ledger)
+{
+    start_next(ledger);
 }
 
 void ledger_purge_synced(struct ledger_purge *purge, int status)
 {
     struct ledger *ledger = purge->ledger;
+    purge->generation = ledger->bodies.synced;
     if (status < 0)
         purge_finish(purge, status);
     else

@@ -76,6 +76,10 @@ static void on_synced(uv_work_t *work, int status)
     }
     if (ledger->driver->closing)
         return;
+    if (ledger->sync_status == 0 && ledger->bodies.packs != NULL) {
+        ledger->bodies.synced = ledger->bodies.syncing;
+        packs_synced(ledger->bodies.packs, ledger->bodies.synced);
+    }
     ledger_reclaim_if_due(ledger);
     ledger_sync_wanted(ledger);
     arm(ledger);
@@ -104,6 +108,8 @@ static void begin_sync(struct ledger *ledger)
         ledger->values_dirty = false;
         ledger->values_synced_ms = uv_hrtime() / 1000000;
     }
+    if (ledger->bodies.packs != NULL)
+        ledger->bodies.syncing = packs_sync_begins(ledger->bodies.packs);
     ledger->start_bytes = start_file_take(&ledger->start);
     uv_timer_stop(&ledger->sync_timer);
     uv_queue_work(&ledger->driver->loop, &ledger->work, on_work, on_synced);
@@ -119,6 +125,8 @@ void ledger_close(struct ledger *ledger)
 {
     ledger_purge_cancel(ledger);
     ledger_flush_all(ledger);
+    if (ledger->bodies.packs != NULL)
+        packs_flush(ledger->bodies.packs);
     bool soiled = ledger->store != NULL && (ledger->dirty || ledger->values_dirty);
     if (soiled && ledger->store->ops->sync(ledger->store) < 0)
         driver_log(ledger->driver, 0, "the store could not be synced at shutdown: a power loss "

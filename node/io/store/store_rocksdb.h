@@ -17,7 +17,7 @@ struct rocksdb_store {
     struct rocks rocks;
     struct value_files files;
     int lock_fd;
-    bool has_files[TOYSTORE_SPACES]; /* a space may have value files: writes look for them */
+    bool has_files[ROCKS_FAMILIES];  /* a space may have value files: writes look for them */
     bool names_lost;                 /* the listing lacks names: to read it is -EUCLEAN */
     rocksdb_writebatch_t *batch;     /* empty, with the room that the last ones took; or NULL */
     struct record_cache cache;       /* of TOYSTORE_RECORDS; the thread's that reads and writes */

@@ -96,6 +96,8 @@ static bool was_complete(const char *directory)
         any = item->d_name[0] != '.';
     if (values != NULL)
         closedir(values);
+    snprintf(path, sizeof path, "%s/packs", directory);
+    any = any || access(path, F_OK) == 0;
     snprintf(path, sizeof path, "%s/db", directory);
     return any || database_has_data(path);
 }
@@ -109,8 +111,11 @@ static int compare_numbers(const void *a, const void *b)
 int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
 {
     struct numbers live = {0};
-    rocksdb_iterator_t *at = rocksdb_create_iterator_cf(self->rocks.db, self->rocks.read,
-                                                        self->rocks.families[ROCKS_FILES]);
+    static const char end = TOYSTORE_SPACES; /* ROCKSDB_BODY_INDEX follows */
+    rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_iterate_upper_bound(read, &end, 1);
+    rocksdb_iterator_t *at =
+        rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[ROCKS_FILES]);
     for (rocksdb_iter_seek_to_first(at); rocksdb_iter_valid(at); rocksdb_iter_next(at)) {
         size_t key_size, size;
         const char *key = rocksdb_iter_key(at, &key_size);
@@ -124,6 +129,7 @@ int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
     }
     int status = rocksdb_iterator_status(self, ROCKS_FILES, at);
     rocksdb_iter_destroy(at);
+    rocksdb_readoptions_destroy(read);
     if (live.count > 0)
         qsort(live.items, live.count, sizeof *live.items, compare_numbers);
     if (status == 0)

@@ -8,6 +8,10 @@
 
 extern const struct toystore_store_ops store_memory, store_rocksdb;
 
+/* Of store_rocksdb: a sixth space, for small values whose keys begin with a byte of 0x10 or more. It
+ * shares a column family with the index of value files, so older versions need not know it. */
+#define ROCKSDB_BODY_INDEX TOYSTORE_SPACES
+
 /* Of store_rocksdb: a listing that cannot be read is thrown away, written anew by whoever asks for
  * that, and synced. Until it is made anew, to read it is -EUCLEAN; until it is synced, the next
  * start repairs the store. */

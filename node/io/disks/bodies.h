@@ -1,0 +1,81 @@
+/* bodies: the implementations of the body store (core/state/body_store.h). All functions are for
+ * the event loop's thread. */
+#ifndef TOYSTORE_IO_DISKS_BODIES_H
+#define TOYSTORE_IO_DISKS_BODIES_H
+
+#include <toystore/store.h>
+
+#include "core/state/event.h"
+#include "io/disks/workers.h"
+
+/* What a body store uses. No callback may call back into the body store. */
+struct bodies_host {
+    struct toystore_store *store;
+    struct workers *workers;
+    void (*answer)(void *arg, struct core_event *event);
+    void (*log)(void *arg, int level, const char *line);
+    void (*want_sync)(void *arg); /* the store should be synced within a second */
+    void (*changed)(void *arg);   /* bodies have become missing, or a disk has changed its state */
+    void (*reclaimed)(void *arg); /* packs_purged() may have another result */
+    void *arg;
+};
+
+struct bodies;
+
+struct bodies_ops {
+    /* Carries out ACTION_BODY. The answer may come before this returns. */
+    void (*request)(struct bodies *bodies, const struct action *action);
+    /* Writes to the store, and makes the changes in the same batch. Uses up their tickets. */
+    int (*write)(struct bodies *bodies, const struct toystore_write *writes, size_t count,
+                 const struct body_change *changes, size_t change_count);
+    void (*report)(struct bodies *bodies, struct body_report *ret);
+    void (*free)(struct bodies *bodies); /* after workers_stop() */
+};
+
+struct bodies {
+    const struct bodies_ops *ops;
+};
+
+/* ---- for any store: the bodies are values in it ---- */
+
+struct bodies *plain_bodies_new(const struct bodies_host *host);
+
+/* ---- for store_rocksdb: the bodies are in pack files ---- */
+
+struct packs_options {
+    const char *data;         /* the data directory */
+    const char *const *disks; /* absolute paths; ends with NULL; may be NULL */
+    const char *cluster, *node;
+    uint64_t node_id; /* 0 at the first start */
+    uint64_t random_seed;
+    uint32_t probe_interval_ms;
+    bool repaired; /* the database may have lost parts of the index */
+};
+
+/* Loads the tables of disks and packs, and looks at each disk. Fails, with a message, for a disk of
+ * another node and for a new directory that cannot be used. *ret must be freed even then. */
+int packs_open(const struct bodies_host *host, const struct packs_options *options,
+               struct bodies **ret, char *error, size_t error_size);
+/* Until this is called, no disk is changed. `reserve` is the space to keep free on the file system
+ * of the data directory. Call it before each request, and before each tick. */
+void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve);
+/* Probes the disks and starts the background work; call it every packs_tick_ms(). */
+void packs_tick(struct bodies *bodies, int64_t wall_s);
+uint64_t packs_tick_ms(const struct bodies *bodies);
+
+/* Space is freed only when the commit that freed it is durable. Call packs_sync_begins() before
+ * each sync of the store, and pass its result to packs_synced() if the sync succeeds. */
+uint64_t packs_sync_begins(struct bodies *bodies);
+void packs_synced(struct bodies *bodies, uint64_t generation);
+/* Whether the bodies freed before that sync are off the disks: 0, -EAGAIN if not yet, or -EIO if an
+ * absent disk still has some. */
+int packs_purged(struct bodies *bodies, uint64_t generation);
+
+/* Turns the size and free space of the data directory into those of the node. */
+void packs_space(struct bodies *bodies, uint64_t *size, uint64_t *free);
+/* Blocks until all bodies are fsynced, or their disks have failed or hang. */
+void packs_flush(struct bodies *bodies);
+/* Saves the scrub's progress and starts no more work. Call it before workers_stop(). */
+void packs_close(struct bodies *bodies);
+
+#endif

@@ -1,0 +1,178 @@
+/* disk_check: see disk_check.h. */
+#include "io/disks/disk_check.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define LABEL_FILE "DISK"
+#define NEW_FILE   "NEW"
+#define DRAFT_FILE ".toystore-draft"
+
+enum { LOCK_TRIES = 20, LOCK_PAUSE_MS = 50 };
+
+static void make_directories(char *path)
+{
+    for (char *at = strchr(path + 1, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        *at = '\0';
+        mkdir(path, 0755);
+        *at = '/';
+    }
+    mkdir(path, 0700); /* an error shows when it is opened */
+}
+
+/* A process that was just killed may hold the lock a little longer. */
+static bool lock(int dir, int tries)
+{
+    while (flock(dir, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
+        if (--tries == 0)
+            return false;
+        nanosleep(&(struct timespec){.tv_nsec = LOCK_PAUSE_MS * 1000000L}, NULL);
+    }
+    return true;
+}
+
+static int read_label(struct disk_check *check, int dir)
+{
+    uint8_t text[DISK_LABEL_MAX];
+    int fd = openat(dir, check->is_data ? "CLUSTER" : LABEL_FILE, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return check->is_data ? 0 : -errno;
+    ssize_t got = check->is_data ? 0 : read(fd, text, sizeof text);
+    int status = got < 0 ? -errno : 0;
+    check->can_read_cached = pack_can_read_cached(fd);
+    close(fd);
+    if (status < 0 || check->is_data)
+        return status;
+    return disk_label_decode(slice_of(text, (size_t)got), &check->found);
+}
+
+static int write_draft(int dir, const char *text)
+{
+    int fd = openat(dir, DRAFT_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return -errno;
+    errno = ENOSPC; /* of a short write */
+    int status =
+        write(fd, text, strlen(text)) != (ssize_t)strlen(text) || fsync(fd) < 0 ? -errno : 0;
+    close(fd);
+    return status;
+}
+
+/* A full disk is not a failing one. */
+static int test_write(int dir)
+{
+    int status = write_draft(dir, "probe\n");
+    unlinkat(dir, DRAFT_FILE, 0);
+    return status == -ENOSPC || status == -EDQUOT ? 0 : status;
+}
+
+static int write_label(const struct disk_check *check, int dir)
+{
+    char text[DISK_LABEL_MAX];
+    disk_label_encode(text, &check->label);
+    int status = write_draft(dir, text);
+    if (status == 0 && (renameat(dir, DRAFT_FILE, dir, LABEL_FILE) < 0 || fsync(dir) < 0))
+        status = -errno;
+    unlinkat(dir, DRAFT_FILE, 0);
+    return status;
+}
+
+/* Returns 0, -ENOTEMPTY, or why it cannot be listed. */
+static int check_empty(int dir)
+{
+    int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *files = fd < 0 ? NULL : fdopendir(fd);
+    if (files == NULL) {
+        int status = -errno;
+        if (fd >= 0)
+            close(fd);
+        return status;
+    }
+    struct dirent *item;
+    while (errno = 0, (item = readdir(files)) != NULL)
+        if (item->d_name[0] != '.' && strcmp(item->d_name, "lost+found") != 0 &&
+            strcmp(item->d_name, NEW_FILE) != 0)
+            break;
+    int status = item != NULL ? -ENOTEMPTY : -errno;
+    closedir(files);
+    return status;
+}
+
+static enum check_result fail(struct disk_check *check, enum check_result result, int error)
+{
+    check->error = error;
+    return result;
+}
+
+static enum check_result check_unlabelled(struct disk_check *check, int dir)
+{
+    if (!check->is_fresh && !check->renewed)
+        return CHECKED_UNMOUNTED;
+    int status = check_empty(dir);
+    if (status < 0)
+        return fail(check, status == -ENOTEMPTY ? CHECKED_OCCUPIED : CHECKED_UNREADABLE, status);
+    if (check->purpose == CHECK_START)
+        return faccessat(dir, ".", W_OK, 0) == 0 ? CHECKED_NEW
+                                                 : fail(check, CHECKED_UNWRITABLE, -errno);
+    if (!lock(dir, 1) || faccessat(dir, LABEL_FILE, F_OK, 0) == 0)
+        return CHECKED_LOCKED;
+    status = write_label(check, dir);
+    if (status < 0)
+        return fail(check, CHECKED_UNWRITABLE, status);
+    status = read_label(check, dir);
+    return status < 0 ? fail(check, CHECKED_UNREADABLE, status) : CHECKED_OURS;
+}
+
+static enum check_result check_directory(struct disk_check *check, int dir)
+{
+    struct stat directory;
+    bool in_use = check->purpose == CHECK_ONLINE || check->purpose == CHECK_SUSPECT;
+    check->renewed = !in_use && !check->is_data && faccessat(dir, NEW_FILE, F_OK, 0) == 0;
+    if (check->purpose == CHECK_RENEW && !check->renewed)
+        return CHECKED_UNMOUNTED;
+    int status = fstat(dir, &directory) < 0 ? -errno : disk_measure(dir, &check->space);
+    if (status != 0)
+        return fail(check, CHECKED_UNREADABLE, status);
+    check->device = directory.st_dev;
+    check->inode = directory.st_ino;
+    status = read_label(check, dir);
+    if (status == -ENOENT)
+        return in_use ? CHECKED_UNMOUNTED : check_unlabelled(check, dir);
+    if (status == -EBADMSG || status == -EPROTO)
+        return status == -EPROTO ? CHECKED_TOO_NEW : CHECKED_CORRUPT;
+    if (status < 0)
+        return fail(check, CHECKED_UNREADABLE, status);
+    if (!check->is_data && check->found.owner != check->label.owner)
+        return CHECKED_FOREIGN;
+    if (!check->is_data && !in_use && !lock(dir, check->purpose == CHECK_START ? LOCK_TRIES : 1))
+        return CHECKED_LOCKED;
+    if (check->purpose != CHECK_ONLINE && !(check->is_data && check->purpose == CHECK_START))
+        status = test_write(dir);
+    return status < 0 ? fail(check, CHECKED_UNWRITABLE, status) : CHECKED_OURS;
+}
+
+void disk_check(struct disk_check *check)
+{
+    check->fd = -1;
+    if (check->purpose == CHECK_START && check->is_fresh)
+        make_directories(check->path);
+    int dir = open(check->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0) {
+        check->error = -errno;
+        check->result =
+            errno == ENOENT && !check->is_fresh ? CHECKED_UNMOUNTED : CHECKED_UNREADABLE;
+        return;
+    }
+    check->result = check_directory(check, dir);
+    if (check->result == CHECKED_OURS && check->renewed && unlinkat(dir, NEW_FILE, 0) == 0)
+        fsync(dir);
+    if (check->result == CHECKED_OURS && check->purpose < CHECK_ONLINE)
+        check->fd = dir;
+    else
+        close(dir);
+}

@@ -1,0 +1,287 @@
+/* disk_probe: takes disks online and offline. Each tick, a job checks each disk's directory (see
+ * disk_check.h). A disk is recognized by the number in its DISK file, so disks may change paths. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "io/disks/disk_check.h"
+#include "io/disks/packs.h"
+
+struct probe {
+    struct job job;
+    struct disk *disk;
+    struct shared_fd *dir; /* the disk's, if it was online */
+    struct disk_check check;
+};
+
+/* ---- going offline ---- */
+
+void disk_release(struct disk *disk)
+{
+    if (disk->dir == NULL)
+        return;
+    shared_fd_unref(disk, &disk->dir);
+    disk->absent_since_ms = workers_now_ms();
+    disk->scrub.asked = false;
+    lane_cancel(disk->lanes[LANE_READ]);
+    lane_cancel(disk->lanes[LANE_WRITE]);
+    LIST_EACH(link, &disk->untidy)
+    {
+        struct pack *pack = container_of(link, struct pack, untidy);
+        pack->must_sweep = pack->must_sweep || pack->freed_count > 0;
+        pack->sweep_generation = disk->packs->generation;
+        pack->freed_count = 0;
+    }
+    disk->packs->host.want_sync(disk->packs->host.arg);
+    LIST_EACH(link, &disk->unstable)
+    pack_distrust(container_of(link, struct pack, unstable));
+    while (!list_empty(&disk->writes))
+        stage_again(container_of(disk->writes.next, struct request, link), disk, -EIO);
+}
+
+void disk_fail(struct disk *disk, const char *what, int status)
+{
+    char problem[sizeof disk->problem];
+    snprintf(problem, sizeof problem, "%s%s%s", what, status < 0 ? ": " : "",
+             status < 0 ? strerror(-status) : "");
+    if (strcmp(problem, disk->problem) != 0) {
+        memcpy(disk->problem, problem, sizeof problem);
+        packs_log(disk->packs, 1, "disk %s is absent: %s", disk->path, problem);
+        disk->packs->host.changed(disk->packs->host.arg);
+    }
+    disk_release(disk);
+    while (!disk->readable && !list_empty(&disk->reads))
+        request_finish(container_of(disk->reads.next, struct request, link), -ENODATA);
+}
+
+static void describe(const struct disk_check *check, char *text, size_t size)
+{
+    static const char *const texts[] = {
+        [CHECKED_UNMOUNTED] =
+            "it is not mounted, or has lost its file DISK. Mount it; or, if it is "
+            "a new and empty disk, create the file NEW in it",
+        [CHECKED_OCCUPIED] = "the directory holds other files; use an empty one",
+        [CHECKED_CORRUPT] = "its file DISK is corrupt",
+        [CHECKED_TOO_NEW] = "it was written by a newer toystore; install that version again",
+        [CHECKED_LOCKED] = "it is in use by another process, or under another path",
+        [CHECKED_UNREADABLE] = "it cannot be read",
+        [CHECKED_UNWRITABLE] = "it cannot be written"};
+    if (check->result == CHECKED_FOREIGN)
+        snprintf(text, size,
+                 "it belongs to the node \"%s\" (id %016llx) of the cluster \"%s\"; use it with "
+                 "that node's --data, or empty it",
+                 check->found.node, (unsigned long long)check->found.owner, check->found.cluster);
+    else
+        snprintf(text, size, "%s%s%s", texts[check->result], check->error < 0 ? ": " : "",
+                 check->error < 0 ? strerror(-check->error) : "");
+}
+
+static void log_label_command(struct disk *disk)
+{
+    struct disk_label label = disk->packs->label;
+    packs_log(disk->packs, 1,
+              "if %s still holds the same disk, recreate its file DISK: printf 'toystore disk "
+              "1\\nid %016llx-%08x\\ncluster %s\\nnode %s\\n' >'%s/DISK'",
+              disk->path, (unsigned long long)label.owner, (unsigned)disk->number, label.cluster,
+              label.node, disk->path);
+}
+
+/* A known disk that fails must not stop the node. A mistake in the options does. */
+static void check_failed(struct disk *disk, const struct disk_check *check)
+{
+    struct packs *packs = disk->packs;
+    char text[320];
+    describe(check, text, sizeof text);
+    bool is_mistake = disk->is_fresh || check->result == CHECKED_FOREIGN ||
+                      check->result == CHECKED_LOCKED || check->result == CHECKED_TOO_NEW;
+    if (packs->state == PACKS_STARTING && is_mistake) {
+        packs->refusal = check->error < 0 ? check->error : -EPROTO;
+        snprintf(packs->refusal_text, sizeof packs->refusal_text, "--disk %s: %s", disk->path,
+                 text);
+        return;
+    }
+    bool is_news = strncmp(text, disk->problem, sizeof disk->problem - 1) != 0;
+    disk->readable = check->result == CHECKED_UNWRITABLE &&
+                     (check->is_data || (disk->number != 0 && check->found.number == disk->number));
+    disk_fail(disk, text, 0);
+    if (is_news && disk->number > DATA_DISK &&
+        (check->result == CHECKED_CORRUPT || check->result == CHECKED_UNMOUNTED))
+        log_label_command(disk);
+}
+
+/* ---- going online ---- */
+
+/* `disk` has been found at the path of `other`, which takes its former path in exchange. */
+static void exchange_paths(struct disk *disk, struct disk *other)
+{
+    char *path = disk->path;
+    disk->path = other->path;
+    other->path = path;
+    other->configured = disk->configured;
+    other->replaced = disk->replaced;
+    other->is_fresh = other->readable = false;
+    disk->configured = true;
+    disk->replaced = false;
+    if (!other->configured)
+        snprintf(other->problem, sizeof other->problem, DISK_WAS_REPLACED);
+    disk_save(other);
+    disk_save(disk);
+}
+
+/* Returns the disk with this number, which is now at the path of `at`; NULL if it cannot be. */
+static struct disk *identify(struct disk *at, uint32_t number, bool is_new)
+{
+    struct disk *disk = disk_by_number(at->packs, number);
+    if (disk != NULL) {
+        if (disk != at && disk->dir == NULL)
+            exchange_paths(disk, at);
+        return disk->dir == NULL ? disk : NULL;
+    }
+    disk = at->number == 0 ? at : disk_add(at->packs, number, at->path);
+    if (disk == NULL)
+        return NULL;
+    if (disk != at) {
+        at->configured = at->readable = false;
+        at->replaced = disk->configured = true;
+        snprintf(at->problem, sizeof at->problem, DISK_WAS_REPLACED);
+        disk_save(at);
+    }
+    disk->number = number;
+    disk->is_fresh = false;
+    disk->must_list = !is_new;
+    disk_save(disk);
+    if (is_new)
+        packs_log(disk->packs, 2, "disk %s is new, and takes chunks", disk->path);
+    return disk;
+}
+
+static void go_online(struct disk *at, struct disk_check *check)
+{
+    struct disk *disk = check->is_data ? at
+                                       : identify(at, check->found.number,
+                                                  check->found.number == check->label.number);
+    if (disk == NULL) {
+        check->result = CHECKED_LOCKED;
+        check_failed(at, check);
+        return;
+    }
+    if (disk->problem[0] != '\0')
+        packs_log(disk->packs, 2, "disk %s is back", disk->path);
+    if (check->renewed && disk->drain.state != DRAIN_OFF) {
+        disk->drain = (struct drain){.moving = disk->drain.moving};
+        disk_save(disk);
+    }
+    disk->dir = shared_fd_new(check->fd, disk->path);
+    check->fd = -1;
+    disk->problem[0] = '\0';
+    disk->readable = true;
+    disk->device = check->device;
+    disk->inode = check->inode;
+    disk->space = check->space;
+    disk->can_read_cached = check->can_read_cached;
+    disk_advance(disk);
+}
+
+static struct disk *configured_at(struct packs *packs, const char *path)
+{
+    for (size_t i = 1; i < packs->disk_count; i++)
+        if (packs->disks[i]->configured && strcmp(packs->disks[i]->path, path) == 0)
+            return packs->disks[i];
+    return NULL;
+}
+
+static void offline_on_checked(struct disk *disk, struct disk_check *check)
+{
+    /* Another probe may have exchanged the paths meanwhile. */
+    struct disk *at = check->is_data ? disk : configured_at(disk->packs, check->path);
+    if (at == NULL || at->dir != NULL)
+        return;
+    if (check->result == CHECKED_OURS) {
+        go_online(at, check);
+    } else if (check->result == CHECKED_NEW) {
+        at->device = check->device;
+        at->space = check->space;
+        if (at->number != 0)
+            disk_fail(at, DISK_WAS_REPLACED, 0);
+    } else if (check->purpose != CHECK_RENEW) {
+        check_failed(at, check);
+    }
+}
+
+static void online_on_checked(struct disk *disk, struct disk_check *check)
+{
+    bool same = check->device == disk->device && check->inode == disk->inode &&
+                (check->is_data || check->found.number == disk->number);
+    if (check->result == CHECKED_OURS && !same) {
+        disk->readable = false;
+        disk_fail(disk, "another directory has taken its place", 0);
+    } else if (check->result != CHECKED_OURS) {
+        if (!read_error_is_passing(check->error))
+            check_failed(disk, check);
+    } else {
+        disk->space = check->space;
+    }
+}
+
+/* ---- the job ---- */
+
+static void probe_run(struct job *job)
+{
+    disk_check(&container_of(job, struct probe, job)->check);
+}
+
+static void probe_on_done(struct job *job)
+{
+    struct probe *probe = container_of(job, struct probe, job);
+    struct disk *disk = probe->disk;
+    disk->probing = false;
+    if (!job->cancelled && disk->packs->state != PACKS_CLOSED) {
+        if (probe->dir == NULL)
+            offline_on_checked(disk, &probe->check);
+        else if (probe->dir == disk->dir)
+            online_on_checked(disk, &probe->check);
+        stages_dispatch(disk->packs);
+    }
+    struct shared_fd *unused = shared_fd_new(probe->check.fd, "");
+    shared_fd_unref(disk, &unused);
+    shared_fd_unref(disk, &probe->dir);
+    free(probe->check.path);
+    free(probe);
+}
+
+static enum check_purpose purpose_of(const struct disk *disk)
+{
+    if (disk->dir != NULL)
+        return disk->suspect ? CHECK_SUSPECT : CHECK_ONLINE;
+    if (disk->packs->state == PACKS_STARTING)
+        return CHECK_START;
+    return disk->drain.state == DRAIN_DONE ? CHECK_RENEW : CHECK_RETURN;
+}
+
+void disk_probe(struct disk *disk)
+{
+    struct packs *packs = disk->packs;
+    enum check_purpose purpose = purpose_of(disk);
+    bool is_data = disk->number == DATA_DISK;
+    if (disk->probing ||
+        (is_data ? purpose == CHECK_ONLINE || purpose == CHECK_RENEW : !disk->configured))
+        return;
+    struct probe *probe = base_alloc(sizeof *probe);
+    *probe = (struct probe){.job = {.run = probe_run, .done = probe_on_done},
+                            .disk = disk,
+                            .dir = disk->dir != NULL ? shared_fd_ref(disk->dir) : NULL,
+                            .check = {.path = base_string(slice_str(disk->path)),
+                                      .purpose = purpose,
+                                      .is_data = is_data,
+                                      .is_fresh = disk->is_fresh,
+                                      .label = packs->label,
+                                      .fd = -1}};
+    /* Random, so that a disk which this node has forgotten is not taken for a later one. */
+    do
+        probe->check.label.number = (uint32_t)prng_next(&packs->prng);
+    while (probe->check.label.number <= DATA_DISK ||
+           disk_by_number(packs, probe->check.label.number));
+    disk->probing = true;
+    disk->suspect = false;
+    lane_submit(disk->lanes[LANE_CHORE], &probe->job, JOB_CLIENT);
+}

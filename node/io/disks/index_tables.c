@@ -1,0 +1,207 @@
+/* index_tables: the stored form of the disks and packs, in ROCKSDB_BODY_INDEX. A start reads these
+ * rows, one for each GiB, and lists no directory. Numbers are big-endian.
+ *
+ *   ROW_PACK, disk, pack -> flags (1 byte), bodies, bad, synced (4 each), bytes (8)
+ *   ROW_DISK, disk       -> flags (1), next pack, the scrub's pack, offset and end (4 each), its
+ *                           bytes done, start and last end (8 each), path
+ *   ROW_OWNER            -> the owner in this node's DISK files (8) */
+#include <stdlib.h>
+
+#include "io/disks/packs.h"
+#include "io/store/stores.h"
+
+enum { PACK_KEY_SIZE = 9, PACK_ROW_SIZE = 21, DISK_KEY_SIZE = 5, DISK_ROW_FIXED = 41 };
+enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4 };
+enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4 };
+
+static uint32_t get_u32(const uint8_t *at)
+{
+    return (uint32_t)get_big_endian(at, 4);
+}
+
+static struct slice pack_key(uint8_t out[PACK_KEY_SIZE], const struct pack *pack)
+{
+    out[0] = ROW_PACK;
+    put_big_endian(out + 1, 4, pack->disk->number);
+    put_big_endian(out + 5, 4, pack->number);
+    return slice_of(out, PACK_KEY_SIZE);
+}
+
+static struct slice disk_key(uint8_t out[DISK_KEY_SIZE], const struct disk *disk)
+{
+    out[0] = ROW_DISK;
+    put_big_endian(out + 1, 4, disk->number);
+    return slice_of(out, DISK_KEY_SIZE);
+}
+
+static int rows_write(struct packs *packs, struct batch *rows)
+{
+    int status = index_write(packs->host.store, NULL, 0, rows);
+    if (status == 0)
+        packs->host.want_sync(packs->host.arg);
+    batch_free(rows);
+    return status;
+}
+
+/* ---- writing ---- */
+
+static void disk_rows(struct batch *rows, struct disk *disk)
+{
+    const struct scrub *scrub = &disk->scrub;
+    const uint8_t owner_key = ROW_OWNER;
+    uint8_t key[DISK_KEY_SIZE], owner[8];
+    size_t path_size = disk->number == DATA_DISK ? 0 : strlen(disk->path);
+    struct blob *value = blob_new(DISK_ROW_FIXED + path_size);
+    value->data[0] =
+        (uint8_t)((disk->drain.state != DRAIN_OFF ? DISK_DRAINS : 0) |
+                  (disk->replaced ? DISK_REPLACED : 0) | (disk->must_list ? DISK_MUST_LIST : 0));
+    put_big_endian(value->data + 1, 4, disk->next_pack);
+    put_big_endian(value->data + 5, 4, scrub->pack);
+    put_big_endian(value->data + 9, 4, scrub->offset);
+    put_big_endian(value->data + 13, 4, scrub->end_pack);
+    put_big_endian(value->data + 17, 8, scrub->done_bytes);
+    put_big_endian(value->data + 25, 8, (uint64_t)scrub->started_s);
+    put_big_endian(value->data + 33, 8, (uint64_t)scrub->ended_s);
+    memcpy(value->data + DISK_ROW_FIXED, disk->path, path_size);
+    batch_put_blob(rows, ROCKSDB_BODY_INDEX, disk_key(key, disk), value);
+    put_big_endian(owner, 8, disk->packs->label.owner);
+    batch_put(rows, ROCKSDB_BODY_INDEX, slice_of(&owner_key, 1), slice_of(owner, sizeof owner));
+}
+
+void disk_save(struct disk *disk)
+{
+    struct batch rows = {0};
+    if (disk->number == 0)
+        return;
+    disk_rows(&rows, disk);
+    disk->unsaved = rows_write(disk->packs, &rows) < 0;
+}
+
+void pack_row(struct batch *rows, const struct pack *pack, bool frees)
+{
+    uint8_t key[PACK_KEY_SIZE], value[PACK_ROW_SIZE];
+    bool leftovers =
+        frees || pack->must_sweep || pack->tidying || pack->freed_count > 0 || pack->tickets > 0;
+    value[0] = (uint8_t)((pack->state != PACK_STABLE ? PACK_HAS_TAIL : 0) |
+                         (leftovers ? PACK_HAS_LEFTOVERS : 0) |
+                         (pack->must_search ? PACK_MUST_SEARCH : 0));
+    put_big_endian(value + 1, 4, pack->bodies);
+    put_big_endian(value + 5, 4, pack->bad);
+    put_big_endian(value + 9, 4, pack->synced);
+    put_big_endian(value + 13, 8, pack->bytes);
+    batch_put(rows, ROCKSDB_BODY_INDEX, pack_key(key, pack), slice_of(value, sizeof value));
+    if (pack->disk->unsaved) /* a body must not be indexed without its disk */
+        disk_rows(rows, pack->disk);
+}
+
+void pack_save(const struct pack *pack)
+{
+    struct batch rows = {0};
+    pack_row(&rows, pack, false);
+    rows_write(pack->disk->packs, &rows);
+}
+
+void pack_forget(struct pack *pack)
+{
+    struct batch rows = {0};
+    uint8_t key[PACK_KEY_SIZE];
+    batch_remove(&rows, ROCKSDB_BODY_INDEX, pack_key(key, pack));
+    rows_write(pack->disk->packs, &rows);
+    pack_destroy(pack);
+}
+
+void disk_forget(struct disk *disk)
+{
+    struct batch rows = {0};
+    uint8_t key[PACK_KEY_SIZE];
+    for (size_t i = 0; i < disk->pack_count; i++)
+        batch_remove(&rows, ROCKSDB_BODY_INDEX, pack_key(key, disk->table[i]));
+    batch_remove(&rows, ROCKSDB_BODY_INDEX, disk_key(key, disk));
+    rows_write(disk->packs, &rows);
+}
+
+/* ---- reading ---- */
+
+struct disk *disk_ensure(struct packs *packs, uint32_t number)
+{
+    struct disk *disk = disk_by_number(packs, number);
+    if (disk == NULL && number != 0 && (disk = disk_add(packs, number, "")) != NULL)
+        disk->must_list = true;
+    return disk;
+}
+
+static int load_disk(void *arg, struct slice key, struct slice value)
+{
+    struct packs *packs = arg;
+    if (key.size != DISK_KEY_SIZE || value.size < DISK_ROW_FIXED)
+        return -EUCLEAN;
+    struct disk *disk = disk_ensure(packs, get_u32(key.data + 1));
+    if (disk == NULL)
+        return -EUCLEAN;
+    const uint8_t *at = value.data;
+    disk->drain.state = (at[0] & DISK_DRAINS) != 0 ? DRAIN_ON : DRAIN_OFF;
+    disk->replaced = (at[0] & DISK_REPLACED) != 0;
+    disk->must_list = (at[0] & DISK_MUST_LIST) != 0;
+    disk->next_pack = get_u32(at + 1);
+    disk->scrub = (struct scrub){.pack = get_u32(at + 5),
+                                 .offset = get_u32(at + 9),
+                                 .end_pack = get_u32(at + 13),
+                                 .done_bytes = get_big_endian(at + 17, 8),
+                                 .started_s = (int64_t)get_big_endian(at + 25, 8),
+                                 .ended_s = (int64_t)get_big_endian(at + 33, 8)};
+    if (disk->number != DATA_DISK) {
+        free(disk->path);
+        disk->path = base_string(slice_of(at + DISK_ROW_FIXED, value.size - DISK_ROW_FIXED));
+    }
+    return 0;
+}
+
+static int load_pack(void *arg, struct slice key, struct slice value)
+{
+    if (key.size != PACK_KEY_SIZE || value.size < PACK_ROW_SIZE)
+        return -EUCLEAN;
+    struct disk *disk = disk_ensure(arg, get_u32(key.data + 1));
+    if (disk == NULL)
+        return -EUCLEAN;
+    const uint8_t *at = value.data;
+    struct pack *pack = pack_insert(disk, get_u32(key.data + 5),
+                                    (at[0] & PACK_HAS_TAIL) != 0 ? PACK_UNVERIFIED : PACK_STABLE);
+    pack_count(pack, get_u32(at + 1), get_u32(at + 5), get_big_endian(at + 13, 8));
+    pack->synced = pack->verify_from = get_u32(at + 9);
+    pack->must_search = (at[0] & PACK_MUST_SEARCH) != 0;
+    if (at[0] != 0 || pack->bodies == 0)
+        pack_want_sweep(pack);
+    return 0;
+}
+
+static int load_owner(void *arg, struct slice key, struct slice value)
+{
+    struct packs *packs = arg;
+    if (key.size != 1 || value.size < 8)
+        return -EUCLEAN;
+    packs->label.owner = get_big_endian(value.data, 8);
+    return 0;
+}
+
+static bool count_missing(void *arg, struct toystore_bytes key, struct toystore_bytes value)
+{
+    (void)key, (void)value;
+    ((struct packs *)arg)->missing++;
+    return true;
+}
+
+int tables_load(struct packs *packs)
+{
+    static const uint8_t kinds[] = {ROW_OWNER, ROW_DISK, ROW_PACK, ROW_MISSING, ROW_MISSING + 1};
+    struct toystore_store *store = packs->host.store;
+    int status = index_walk(store, ROCKSDB_BODY_INDEX, slice_of(kinds, 1), load_owner, packs);
+    if (status == 0)
+        status = index_walk(store, ROCKSDB_BODY_INDEX, slice_of(kinds + 1, 1), load_disk, packs);
+    if (status == 0)
+        status = index_walk(store, ROCKSDB_BODY_INDEX, slice_of(kinds + 2, 1), load_pack, packs);
+    if (status == 0)
+        status =
+            store->ops->scan_keys(store, ROCKSDB_BODY_INDEX, (struct toystore_bytes){kinds + 3, 1},
+                                  (struct toystore_bytes){kinds + 4, 1}, count_missing, packs);
+    return status;
+}

@@ -1,0 +1,280 @@
+/* pack_file: see pack_file.h. */
+#include "io/disks/pack_file.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+
+#define PACKS "packs"
+
+enum { NAME_SIZE = sizeof PACKS "/00000000" };
+
+static void relative_path(const struct pack_name *name, char ret[NAME_SIZE])
+{
+    snprintf(ret, NAME_SIZE, PACKS "/%08x", (unsigned)name->number);
+}
+
+static uint64_t seed_of(const struct pack_name *name, uint32_t offset)
+{
+    return name->owner ^ ((uint64_t)name->number << 32 | offset);
+}
+
+int pack_open(const struct pack_name *name, int flags)
+{
+    char relative[NAME_SIZE], path[PATH_MAX];
+    relative_path(name, relative);
+    if (name->dir < 0)
+        snprintf(path, sizeof path, "%s/%s", name->path, relative);
+    int fd = name->dir < 0 ? open(path, flags | O_CLOEXEC, 0600)
+                           : openat(name->dir, relative, flags | O_CLOEXEC, 0600);
+    return fd < 0 ? -errno : fd;
+}
+
+int pack_create(const struct pack_name *name)
+{
+    assert(name->dir >= 0);
+    if (mkdirat(name->dir, PACKS, 0700) < 0 && errno != EEXIST)
+        return -errno;
+    return pack_open(name, O_WRONLY | O_CREAT | O_EXCL);
+}
+
+static int sync_directory(int dir, const char *name)
+{
+    int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    int status = fsync(fd) < 0 ? -errno : 0;
+    close(fd);
+    return status;
+}
+
+int pack_unlink(const struct pack_name *name)
+{
+    char relative[NAME_SIZE];
+    relative_path(name, relative);
+    if (unlinkat(name->dir, relative, 0) < 0)
+        return errno == ENOENT ? 0 : -errno;
+    return sync_directory(name->dir, PACKS);
+}
+
+int pack_sync(const struct pack_name *name, int fd, bool is_new)
+{
+    struct stat file;
+    if (fdatasync(fd) < 0 || fstat(fd, &file) < 0)
+        return -errno;
+    if (file.st_nlink == 0)
+        return -ENOENT;
+    int status = is_new ? sync_directory(name->dir, PACKS) : 0;
+    return is_new && status == 0 ? sync_directory(name->dir, ".") : status;
+}
+
+/* ---- bodies ---- */
+
+/* Moves both parts, or fails. -EBADMSG at the end of the file. */
+static int transfer(ssize_t (*call)(int, const struct iovec *, int, off_t), int fd,
+                    struct iovec parts[2], off_t offset)
+{
+    while (parts[0].iov_len + parts[1].iov_len > 0) {
+        ssize_t moved = call(fd, parts, 2, offset);
+        if (moved < 0 && errno == EINTR)
+            continue;
+        if (moved <= 0)
+            return moved < 0 ? -errno : -EBADMSG;
+        offset += moved;
+        for (size_t i = 0; i < 2; i++) {
+            size_t taken = min_size((size_t)moved, parts[i].iov_len);
+            parts[i].iov_base = (char *)parts[i].iov_base + taken;
+            parts[i].iov_len -= taken;
+            moved -= (ssize_t)taken;
+        }
+    }
+    return 0;
+}
+
+int pack_write_body(const struct pack_name *name, int fd, uint32_t offset, struct slice key,
+                    struct slice body)
+{
+    uint8_t header[PACK_HEADER_MAX];
+    pack_header_encode(header, &(struct pack_header){key, (uint32_t)body.size, hash64(body)},
+                       seed_of(name, offset));
+    union {
+        const uint8_t *bytes;
+        void *base; /* struct iovec has no const */
+    } source = {body.data};
+    struct iovec parts[2] = {{header, PACK_HEADER_FIXED + key.size}, {source.base, body.size}};
+    return transfer(pwritev, fd, parts, offset);
+}
+
+static int verify(const uint8_t *bytes, uint64_t seed, struct slice key, const struct blob *body)
+{
+    struct pack_header header;
+    bool intact =
+        pack_header_decode(slice_of(bytes, PACK_HEADER_FIXED + key.size), seed, &header) &&
+        slice_equal(header.key, key) && header.size == body->size &&
+        header.checksum == hash64(blob_slice(body));
+    return intact ? 0 : -EBADMSG;
+}
+
+int pack_read_body(const struct pack_name *name, int fd, uint32_t offset, struct slice key,
+                   struct blob *body)
+{
+    uint8_t header[PACK_HEADER_MAX];
+    struct iovec parts[2] = {{header, PACK_HEADER_FIXED + key.size}, {body->data, body->size}};
+    int status = transfer(preadv, fd, parts, offset);
+    return status < 0 ? status : verify(header, seed_of(name, offset), key, body);
+}
+
+#if defined(RWF_NOWAIT) && defined(SYS_openat2)
+int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
+                     struct blob *body)
+{
+    enum { ONLY_CACHED_NAMES = 0x20 }; /* RESOLVE_CACHED, since Linux 5.12 */
+    const uint64_t how[3] = {O_RDONLY | O_CLOEXEC | O_NOATIME, 0, ONLY_CACHED_NAMES};
+    uint8_t header[PACK_HEADER_MAX];
+    char relative[NAME_SIZE];
+    relative_path(name, relative);
+    int fd = (int)syscall(SYS_openat2, name->dir, relative, how, sizeof how);
+    if (fd < 0)
+        return -errno;
+    struct iovec parts[2] = {{header, PACK_HEADER_FIXED + key.size}, {body->data, body->size}};
+    ssize_t got = preadv2(fd, parts, 2, offset, RWF_NOWAIT);
+    close(fd);
+    if (got != (ssize_t)(parts[0].iov_len + body->size))
+        return -EAGAIN;
+    return verify(header, seed_of(name, offset), key, body);
+}
+
+/* FUSE and network file systems, whose open() waits for a server, refuse RWF_NOWAIT. */
+bool pack_can_read_cached(int fd)
+{
+    uint8_t byte;
+    return preadv2(fd, &(struct iovec){&byte, 1}, 1, 0, RWF_NOWAIT) >= 0 || errno == EAGAIN;
+}
+#else
+int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
+                     struct blob *body)
+{
+    (void)name, (void)offset, (void)key, (void)body;
+    return -ENOSYS;
+}
+
+bool pack_can_read_cached(int fd)
+{
+    (void)fd;
+    return false;
+}
+#endif
+
+/* ---- holes ---- */
+
+/* The first offset from `at` on that is not in a hole; `end` if there is none before it. */
+static off_t next_data(int fd, off_t at, off_t end)
+{
+    off_t data = lseek(fd, at, SEEK_DATA);
+    if (data < 0)
+        return errno == ENXIO ? end : at;
+    return data < end ? data : end;
+}
+
+static int write_zeros(int fd, off_t at, off_t end)
+{
+    static const uint8_t zeros[16 * PACK_BLOCK];
+    struct stat file;
+    if (fstat(fd, &file) < 0)
+        return -errno;
+    end = end < file.st_size ? end : file.st_size;
+    while ((at = next_data(fd, at, end)) < end) {
+        ssize_t written =
+            pwrite(fd, zeros, (size_t)min_u64(sizeof zeros, (uint64_t)(end - at)), at);
+        if (written < 0 && errno != EINTR)
+            return -errno;
+        at += written > 0 ? written : 0;
+    }
+    return 0;
+}
+
+static int punch(int fd, off_t at, off_t size)
+{
+    return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, at, size) < 0 ? -errno : 0;
+}
+
+int pack_punch(int fd, struct pack_range range)
+{
+    off_t end = (off_t)range.offset + range.size;
+    if (next_data(fd, range.offset, end) == end)
+        return 0;
+    int status = punch(fd, range.offset, range.size);
+    return status == -EOPNOTSUPP || status == -ENOSYS ? write_zeros(fd, range.offset, end) : status;
+}
+
+bool pack_can_punch(int fd)
+{
+    int status = punch(fd, 0, PACK_BLOCK);
+    return status != -EOPNOTSUPP && status != -ENOSYS;
+}
+
+/* ---- finding what the index does not know ---- */
+
+void pack_search(const struct pack_name *name, int fd, struct pack_range range,
+                 void (*found)(void *arg, uint32_t offset, const struct pack_header *header),
+                 void *arg)
+{
+    struct stat file;
+    off_t at = range.offset, end = at + range.size;
+    if (fstat(fd, &file) == 0 && file.st_size < end)
+        end = file.st_size;
+    while (at < end && (at = next_data(fd, at, end)) < end) {
+        uint8_t bytes[PACK_HEADER_MAX];
+        struct pack_header header;
+        uint32_t offset = (uint32_t)(at / PACK_BLOCK * PACK_BLOCK), span = PACK_BLOCK;
+        ssize_t got = pread(fd, bytes, sizeof bytes, offset);
+        if (got > 0 &&
+            pack_header_decode(slice_of(bytes, (size_t)got), seed_of(name, offset), &header)) {
+            struct blob *body = blob_new(header.size);
+            if (pack_read_body(name, fd, offset, header.key, body) == 0) {
+                found(arg, offset, &header);
+                span = pack_span(header.key.size, header.size);
+            }
+            blob_unref(&body);
+        }
+        at = (off_t)offset + span;
+    }
+}
+
+int pack_list(int dir, void (*found)(void *arg, uint32_t number), void *arg)
+{
+    int fd = openat(dir, PACKS, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return errno == ENOENT ? 0 : -errno;
+    DIR *packs = fdopendir(fd);
+    if (packs == NULL) {
+        close(fd);
+        return -ENOMEM;
+    }
+    for (struct dirent *item; errno = 0, (item = readdir(packs)) != NULL;)
+        if (strlen(item->d_name) == 8 && strspn(item->d_name, "0123456789abcdef") == 8 &&
+            item->d_name[0] < 'f')
+            found(arg, (uint32_t)strtoul(item->d_name, NULL, 16));
+    int status = -errno;
+    closedir(packs);
+    return status;
+}
+
+int disk_measure(int fd, struct disk_space *ret)
+{
+    struct statvfs now;
+    if (fstatvfs(fd, &now) < 0)
+        return -errno;
+    *ret = (struct disk_space){(uint64_t)(now.f_blocks - now.f_bfree) * now.f_frsize,
+                               (uint64_t)now.f_bavail * now.f_frsize};
+    return 0;
+}

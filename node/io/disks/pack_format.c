@@ -1,0 +1,92 @@
+/* pack_format: see pack_format.h. */
+#include "io/disks/pack_format.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
+
+enum { HEADER_VERSION = 1, LABEL_VERSION = 1, CHECKSUM_AT = 20 };
+static const uint8_t magic[4] = {'T', 'S', 'B', 'Y'};
+
+void pack_header_encode(uint8_t *out, const struct pack_header *header, uint64_t seed)
+{
+    assert(header->key.size > 0 && header->key.size <= TOYSTORE_KEY_SIZE_MAX);
+    memcpy(out, magic, sizeof magic);
+    put_big_endian(out + 4, 2, HEADER_VERSION);
+    put_big_endian(out + 6, 2, header->key.size);
+    put_big_endian(out + 8, 4, header->size);
+    put_big_endian(out + 12, 8, header->checksum);
+    put_big_endian(out + CHECKSUM_AT, 8,
+                   hash64_of_two(slice_of(out, CHECKSUM_AT), header->key, seed));
+    memcpy(out + PACK_HEADER_FIXED, header->key.data, header->key.size);
+}
+
+bool pack_header_decode(struct slice bytes, uint64_t seed, struct pack_header *ret)
+{
+    const uint8_t *at = bytes.data;
+    if (bytes.size < PACK_HEADER_FIXED || memcmp(at, magic, sizeof magic) != 0 ||
+        get_big_endian(at + 4, 2) != HEADER_VERSION)
+        return false;
+    *ret = (struct pack_header){slice_of(at + PACK_HEADER_FIXED, get_big_endian(at + 6, 2)),
+                                (uint32_t)get_big_endian(at + 8, 4), get_big_endian(at + 12, 8)};
+    return ret->key.size > 0 && ret->key.size <= TOYSTORE_KEY_SIZE_MAX &&
+           ret->key.size <= bytes.size - PACK_HEADER_FIXED && ret->size <= PACK_BODY_MAX &&
+           get_big_endian(at + CHECKSUM_AT, 8) ==
+               hash64_of_two(slice_of(at, CHECKSUM_AT), ret->key, seed);
+}
+
+static void copy_printable(char to[65], const char *from, size_t size)
+{
+    size = min_size(size, 64);
+    for (size_t i = 0; i < size; i++) {
+        to[i] = from[i];
+        if ((unsigned char)from[i] < ' ')
+            to[i] = '?';
+    }
+    to[size] = '\0';
+}
+
+void disk_label_encode(char out[DISK_LABEL_MAX], const struct disk_label *label)
+{
+    char cluster[65], node[65];
+    copy_printable(cluster, label->cluster, strlen(label->cluster));
+    copy_printable(node, label->node, strlen(label->node));
+    snprintf(out, DISK_LABEL_MAX,
+             "toystore disk %d\nid %016" PRIx64 "-%08" PRIx32 "\ncluster %s\nnode %s\n",
+             LABEL_VERSION, label->owner, label->number, cluster, node);
+}
+
+/* Reads the line "PREFIXvalue" at *at. */
+static bool take_line(const char **at, const char *prefix, char ret_value[65])
+{
+    const char *end = strchr(*at, '\n');
+    size_t size = strlen(prefix);
+    if (end == NULL || strncmp(*at, prefix, size) != 0)
+        return false;
+    copy_printable(ret_value, *at + size, (size_t)(end - *at) - size);
+    *at = end + 1;
+    return true;
+}
+
+int disk_label_decode(struct slice bytes, struct disk_label *ret)
+{
+    static const char hex[] = "0123456789abcdef";
+    char text[DISK_LABEL_MAX + 1] = "", version[65], id[65];
+    const char *at = text;
+    if (bytes.size > 0)
+        memcpy(text, bytes.data, min_size(bytes.size, DISK_LABEL_MAX));
+    if (!take_line(&at, "toystore disk ", version) ||
+        strspn(version, "0123456789") != strlen(version) || strtoul(version, NULL, 10) == 0)
+        return -EBADMSG;
+    if (strtoul(version, NULL, 10) > LABEL_VERSION)
+        return -EPROTO;
+    if (!take_line(&at, "id ", id) || strlen(id) != 25 || strspn(id, hex) != 16 || id[16] != '-' ||
+        strspn(id + 17, hex) != 8 || !take_line(&at, "cluster ", ret->cluster) ||
+        !take_line(&at, "node ", ret->node))
+        return -EBADMSG;
+    ret->owner = strtoull(id, NULL, 16);
+    ret->number = (uint32_t)strtoul(id + 17, NULL, 16);
+    return ret->owner != 0 && ret->number > 1 ? 0 : -EBADMSG;
+}

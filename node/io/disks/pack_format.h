@@ -1,0 +1,67 @@
+/* pack_format: the two formats on a disk of bodies: the header before each body, and the DISK file.
+ *
+ * A body starts on a PACK_BLOCK boundary of its pack file, with this header, in big-endian order:
+ *   "TSBY", version (2 bytes), key size (2), body size (4), body checksum (8), header checksum (8),
+ *   the key.
+ * The header checksum covers the other fields, and is seeded with the body's position, so the
+ * content of a body cannot be mistaken for a header. */
+#ifndef TOYSTORE_IO_DISKS_PACK_FORMAT_H
+#define TOYSTORE_IO_DISKS_PACK_FORMAT_H
+
+#include <toystore/toystore.h>
+
+#include "base/buf.h"
+
+enum {
+    PACK_BLOCK = 4096,
+    PACK_SIZE_MAX = 1 << 30,
+    PACK_BODY_MAX = 1100 << 10,
+    PACK_HEADER_FIXED = 28,
+    PACK_HEADER_MAX = PACK_HEADER_FIXED + TOYSTORE_KEY_SIZE_MAX,
+    DISK_LABEL_MAX = 256,
+};
+
+struct pack_header {
+    struct slice key;
+    uint32_t size;
+    uint64_t checksum; /* hash64() of the body */
+};
+
+/* Writes PACK_HEADER_FIXED + key.size bytes. */
+void pack_header_encode(uint8_t *out, const struct pack_header *header, uint64_t seed);
+/* `bytes` may go on after the header. The key points into them. */
+bool pack_header_decode(struct slice bytes, uint64_t seed, struct pack_header *ret);
+
+/* The space that a body takes in its pack. */
+static inline uint32_t pack_span(size_t key_size, size_t body_size)
+{
+    return (uint32_t)((PACK_HEADER_FIXED + key_size + body_size + PACK_BLOCK - 1) / PACK_BLOCK *
+                      PACK_BLOCK);
+}
+
+/* The DISK file: four lines of text. The names are only for messages. */
+struct disk_label {
+    char cluster[65], node[65];
+    uint64_t owner; /* the id that the node had when it took its first disk */
+    uint32_t number;
+};
+
+void disk_label_encode(char out[DISK_LABEL_MAX], const struct disk_label *label);
+/* Returns 0, -EPROTO for a later format, or -EBADMSG. */
+int disk_label_decode(struct slice bytes, struct disk_label *ret);
+
+static inline void put_big_endian(uint8_t *at, size_t size, uint64_t value)
+{
+    for (size_t i = 0; i < size; i++)
+        at[i] = (uint8_t)(value >> (8 * (size - 1 - i)));
+}
+
+static inline uint64_t get_big_endian(const uint8_t *at, size_t size)
+{
+    uint64_t value = 0;
+    for (size_t i = 0; i < size; i++)
+        value = value << 8 | at[i];
+    return value;
+}
+
+#endif

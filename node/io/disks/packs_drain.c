@@ -1,0 +1,178 @@
+/* packs_drain: moves all bodies off a disk. Each is read, staged durably on another disk, and
+ * attached there unless a commit has changed it meanwhile. Passes over the index repeat until the
+ * disk is empty. An unreadable body is left to be fetched from other nodes. The only stored state
+ * is a flag in the disk's row. */
+#include <stdio.h>
+
+#include "io/disks/packs.h"
+
+enum { MOVES_MAX = 16 };
+
+static bool others_have_space(const struct disk *disk)
+{
+    const struct packs *packs = disk->packs;
+    uint64_t space = 0;
+    bool any = false;
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        const struct disk *other = packs->disks[i];
+        bool counted = false;
+        if (other == disk || !disk_takes_bodies(other))
+            continue;
+        for (size_t j = 0; j < i; j++)
+            counted = counted || (packs->disks[j] != disk && disk_takes_bodies(packs->disks[j]) &&
+                                  packs->disks[j]->device == other->device);
+        uint64_t keep =
+            max_u64(disk_reserve(other), (other->space.used + other->space.available) / 20);
+        if (!counted && other->space.available > keep)
+            space += other->space.available - keep +
+                     (disk->dir != NULL && other->device == disk->device ? disk->bytes : 0);
+        any = true;
+    }
+    return any && space >= disk->bytes + disk->bodies * PACK_BLOCK;
+}
+
+int drain_begin(struct packs *packs, struct slice path)
+{
+    struct disk *disk = NULL;
+    while (path.size > 1 && path.data[path.size - 1] == '/')
+        path.size--;
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        struct disk *one = packs->disks[i];
+        struct slice reported = slice_of(one->path, min_size(strlen(one->path), DISK_PATH_MAX - 1));
+        if (slice_equal(reported, path) && disk_is_reported(one) &&
+            (disk == NULL || one->configured))
+            disk = one;
+    }
+    if (disk == NULL)
+        return -ENOENT;
+    if (disk->drain.state != DRAIN_OFF)
+        return 0;
+    if (packs->state != PACKS_ACTIVE || !others_have_space(disk))
+        return -ENOSPC;
+    disk->drain.state = DRAIN_ON;
+    disk_save(disk);
+    if (disk->unsaved) {
+        disk->drain.state = DRAIN_OFF;
+        return -EIO;
+    }
+    packs_log(packs, 2, "disk %s is being drained", disk->path);
+    if (disk->open != NULL)
+        pack_seal(disk->open);
+    disk_advance(disk);
+    return 0;
+}
+
+void drain_problem(const struct disk *disk, char *text, size_t size)
+{
+    if (disk->drain.error == -ENOSPC)
+        snprintf(text, size, "the other disks are 95 %% full; add a disk, or delete data");
+    else if (disk->drain.error < 0)
+        snprintf(text, size, "chunks cannot be written to another disk: %s",
+                 strerror(-disk->drain.error));
+    else if (disk->bad > 0 && disk->bad == disk->bodies)
+        snprintf(text, size, "%llu chunks are unreadable, and must come from other nodes",
+                 (unsigned long long)disk->bad);
+}
+
+/* ---- one body ---- */
+
+static void move_end(struct disk *disk, int status)
+{
+    struct drain *drain = &disk->drain;
+    drain->moving--;
+    if (status != -EBUSY && status != -ENODATA && status != -ENOENT)
+        drain->error = status;
+    if (status < 0 && status != -ENODATA && status != -ENOENT && drain->state == DRAIN_ON)
+        drain->state = DRAIN_PAUSED;
+    drain_advance(disk);
+}
+
+static void move_on_staged(struct request *request, int status)
+{
+    struct packs *packs = request->packs;
+    struct index_update update = {.packs = packs};
+    struct slice key = blob_slice(request->key);
+    struct place before;
+    if (status == 0 && body_find(packs, key, &before) == 0 &&
+        place_same(&before, &request->source)) {
+        struct place after = ticket_take(packs, request->ticket);
+        update_set(&update, key, &before, &after);
+        status = update_commit(&update, 0, NULL, 0);
+    } else if (status == 0) {
+        ticket_discard(packs, request->ticket);
+    }
+    move_end(disk_by_number(packs, request->source.disk), status);
+}
+
+static void move_on_read(struct request *read, int status)
+{
+    if (status < 0 || !place_same(&read->place, &read->source)) {
+        move_end(disk_by_number(read->packs, read->source.disk), status < 0 ? status : -ENOENT);
+        return;
+    }
+    struct request *stage =
+        request_new(read->packs, BODY_STAGE, blob_slice(read->key), BODY_DURABLE | BODY_BACKGROUND);
+    stage->body = blob_ref(read->body);
+    stage->bytes = blob_slice(read->body);
+    stage->source = read->source;
+    stage->done = move_on_staged;
+    stage_begin(stage);
+}
+
+/* ---- the passes ---- */
+
+static bool is_empty(const struct disk *disk)
+{
+    if (disk->bodies > 0 || disk->drain.moving > 0)
+        return false;
+    return disk->dir == NULL || (disk->tickets == 0 && !disk->tidying &&
+                                 list_empty(&disk->untidy) && list_empty(&disk->unstable));
+}
+
+static void moves_begin(struct disk *disk)
+{
+    struct drain *drain = &disk->drain;
+    struct index_page page = {.limit = MOVES_MAX - drain->moving};
+    int status = bodies_page(disk, &drain->next, UINT32_MAX, &page);
+    drain->moving += MOVES_MAX; /* keeps drain_advance() out while the moves begin */
+    for (size_t i = 0; i < page.count && status == 0; i++) {
+        struct slice key;
+        if (!location_decode(page.pairs[i], &drain->next, &key)) {
+            status = -EUCLEAN;
+            break;
+        }
+        if (drain->next.state == PLACE_GOOD) {
+            struct request *read = request_new(disk->packs, BODY_LOAD, key, BODY_BACKGROUND);
+            read->source = drain->next;
+            read->done = move_on_read;
+            drain->moving++;
+            read_begin(read);
+        }
+        drain->next.offset++;
+    }
+    drain->moving -= MOVES_MAX;
+    if (status < 0 || !page.more) {
+        drain->next = (struct place){0};
+        drain->state = DRAIN_PAUSED;
+    }
+    index_page_free(&page);
+}
+
+void drain_advance(struct disk *disk)
+{
+    struct drain *drain = &disk->drain;
+    if (drain->state == DRAIN_OFF || drain->state == DRAIN_DONE)
+        return;
+    if (is_empty(disk)) {
+        drain->state = DRAIN_DONE;
+        disk->readable = false;
+        disk_release(disk);
+        packs_log(disk->packs, 2, "disk %s is drained, and takes no more chunks", disk->path);
+        return;
+    }
+    /* A new pass would find the bodies that are still moving. */
+    bool pass_begins = drain->next.pack == 0 && drain->next.offset == 0;
+    if (drain->state == DRAIN_ON && disk->readable &&
+        drain->moving <= (pass_begins ? 0 : MOVES_MAX / 2))
+        moves_begin(disk);
+}

@@ -1,0 +1,300 @@
+/* packs_read: loads and checks bodies, and reads them back for the scrub and after a crash.
+ *
+ * A body that is in the page cache is read on the loop; all others on the disk's threads. A body
+ * that cannot be read becomes bad: it is listed as missing but keeps its location, and becomes good
+ * again if a later read succeeds. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "io/disks/packs.h"
+
+enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20, CORRUPT_LINES_MAX = 20 };
+
+bool read_error_is_passing(int status)
+{
+    return status == -EMFILE || status == -ENFILE || status == -ENOMEM;
+}
+
+static void count_corrupt(struct disk *disk, struct slice key, const struct place *place,
+                          int status)
+{
+    disk->suspect = disk->suspect || status != -EBADMSG;
+    if (++disk->corrupt <= CORRUPT_LINES_MAX || disk->corrupt % 1000 == 0)
+        packs_log(disk->packs, 0,
+                  "disk %s: the stored copy of \"%.*s\" is damaged (packs/%08x, offset %u: %s); "
+                  "%llu found on this disk",
+                  disk->path, (int)min_size(key.size, 200), (const char *)key.data,
+                  (unsigned)place->pack, (unsigned)place->offset,
+                  status == -EBADMSG ? "wrong checksum" : strerror(-status),
+                  (unsigned long long)disk->corrupt);
+}
+
+/* Records the result of a read. Returns 1 if the body has moved or gone since the read began. */
+static int note_read(struct disk *disk, struct slice key, const struct place *place, int status)
+{
+    struct index_update update = {.packs = disk->packs};
+    struct place before, after = *place;
+    after.state = status == 0 ? PLACE_GOOD : PLACE_BAD;
+    if (status == 0 && place->state == PLACE_GOOD)
+        return 0;
+    int found = body_find(disk->packs, key, &before);
+    if (found < 0 || !place_same(&before, place))
+        return found < 0 ? found : 1;
+    /* In an unverified tail, the page cache proves nothing, and a torn body is normal. */
+    const struct pack *pack = pack_ensure(disk, place->pack);
+    bool in_tail = pack->state == PACK_UNVERIFIED && place->offset >= pack->synced;
+    if (before.state == after.state || (status == 0 && in_tail))
+        return 0;
+    if (status < 0 && !in_tail)
+        count_corrupt(disk, key, place, status);
+    update_set(&update, key, &before, &after);
+    return update_commit(&update, 0, NULL, 0);
+}
+
+/* ---- loads and checks ---- */
+
+struct read_job {
+    struct job job;
+    struct request *request; /* NULL: it has been answered */
+    struct disk *disk;
+    struct shared_fd *dir;
+    struct pack_name name;
+    struct place place;
+    struct blob *key, *body;
+    int status;
+};
+
+static void read_run(struct job *job)
+{
+    struct read_job *read = container_of(job, struct read_job, job);
+    int fd = pack_open(&read->name, O_RDONLY);
+    read->status = fd;
+    if (fd < 0)
+        return;
+    read->body = blob_new(read->place.size);
+    read->status =
+        pack_read_body(&read->name, fd, read->place.offset, blob_slice(read->key), read->body);
+    close(fd);
+}
+
+static void read_end(struct read_job *read, struct request *request)
+{
+    struct disk *disk = read->disk;
+    int noted = 0;
+    request_detach(request);
+    if (read_error_is_passing(read->status)) {
+        request_finish(request, -EBUSY);
+        return;
+    }
+    if (!read->job.cancelled && read->dir == disk->dir)
+        noted = note_read(disk, blob_slice(read->key), &read->place, read->status);
+    if (read->job.cancelled || (read->status < 0 && noted == 1)) {
+        read_begin(request);
+        return;
+    }
+    request->body = blob_ref(read->body);
+    request_finish(request, read->status < 0 ? -ENODATA : 0);
+}
+
+static void read_on_done(struct job *job)
+{
+    struct read_job *read = container_of(job, struct read_job, job);
+    if (read->request != NULL)
+        read_end(read, read->request);
+    shared_fd_unref(read->disk, &read->dir);
+    blob_unref(&read->key);
+    blob_unref(&read->body);
+    free(read);
+}
+
+static bool load_cached(struct request *request, struct disk *disk)
+{
+    if (disk->dir == NULL || !disk->can_read_cached || request->place.state != PLACE_GOOD)
+        return false;
+    struct pack_name name = pack_name_of(disk, disk->dir, request->place.pack);
+    request->body = blob_new(request->place.size);
+    if (pack_read_cached(&name, request->place.offset, blob_slice(request->key), request->body) < 0)
+        blob_unref(&request->body);
+    return request->body != NULL;
+}
+
+static void load(struct request *request, struct disk *disk)
+{
+    bool background = (request->flags & BODY_BACKGROUND) != 0;
+    if (!disk->readable) {
+        request_finish(request, -ENODATA);
+        return;
+    }
+    if (!background && load_cached(request, disk)) {
+        request_finish(request, 0);
+        return;
+    }
+    if (lane_jobs(disk->lanes[LANE_READ]) >= DISK_READS_MAX / (background ? 4 : 1)) {
+        request_finish(request, -EBUSY);
+        return;
+    }
+    struct read_job *read = base_alloc(sizeof *read);
+    *read = (struct read_job){.job = {.run = read_run, .done = read_on_done},
+                              .request = request,
+                              .disk = disk,
+                              .dir = disk->dir != NULL ? shared_fd_ref(disk->dir)
+                                                       : shared_fd_new(-1, disk->path),
+                              .place = request->place,
+                              .key = blob_ref(request->key)};
+    read->name = pack_name_of(disk, read->dir, request->place.pack);
+    request->job_link = &read->request;
+    list_push_back(&disk->reads, &request->link);
+    lane_submit(disk->lanes[LANE_READ], &read->job, background ? JOB_BACKGROUND : JOB_CLIENT);
+}
+
+static void check(struct request *request, struct disk *disk)
+{
+    if (disk->dir == NULL || request->place.state != PLACE_GOOD) {
+        request_finish(request, -ENODATA);
+        return;
+    }
+    struct pack *pack = pack_ensure(disk, request->place.pack);
+    if (pack_has_synced(pack, request->place.offset) ||
+        (pack->state != PACK_UNVERIFIED && (request->flags & BODY_DURABLE) == 0))
+        request_finish(request, 0);
+    else
+        pack_wait(pack, request);
+}
+
+void read_begin(struct request *request)
+{
+    struct packs *packs = request->packs;
+    int status = body_find(packs, blob_slice(request->key), &request->place);
+    if (status == 0 && request->place.state == PLACE_NONE)
+        request_finish(request, -ENOENT);
+    else if (status < 0 || !place_located(&request->place))
+        request_finish(request, -ENODATA);
+    else if (request->kind == BODY_LOAD)
+        load(request, disk_by_number(packs, request->place.disk));
+    else
+        check(request, disk_by_number(packs, request->place.disk));
+}
+
+/* ---- reading bodies back from the platter ---- */
+
+struct inspection {
+    struct job job;
+    struct pack *pack;
+    struct shared_fd *dir;
+    struct pack_name name;
+    bool verifies;
+    uint32_t offset;
+    struct index_page page; /* holds the keys */
+    struct {
+        struct place place;
+        struct slice key;
+        int status;
+    } bodies[INSPECT_BODIES];
+    struct inspection_result result;
+    void (*done)(struct pack *pack, const struct inspection_result *result);
+};
+
+static void drop_cache(int fd, const struct inspection *inspection)
+{
+    posix_fadvise(fd, inspection->offset, inspection->result.next - inspection->offset,
+                  POSIX_FADV_DONTNEED);
+}
+
+/* After a failed fsync the kernel keeps the lost pages in its cache, marked as clean. */
+static void inspect_run(struct job *job)
+{
+    struct inspection *inspection = container_of(job, struct inspection, job);
+    struct inspection_result *result = &inspection->result;
+    int fd = pack_open(&inspection->name, O_RDONLY);
+    if (read_error_is_passing(fd))
+        result->status = fd;
+    if (fd >= 0 && inspection->verifies)
+        result->status = pack_sync(&inspection->name, fd, true);
+    if (fd >= 0)
+        drop_cache(fd, inspection);
+    for (size_t i = 0; i < result->bodies && result->status == 0; i++) {
+        const struct place *place = &inspection->bodies[i].place;
+        struct blob *body = blob_new(place->size);
+        inspection->bodies[i].status = fd < 0 ? fd
+                                              : pack_read_body(&inspection->name, fd, place->offset,
+                                                               inspection->bodies[i].key, body);
+        blob_unref(&body);
+    }
+    if (fd >= 0) {
+        drop_cache(fd, inspection);
+        close(fd);
+    }
+}
+
+static void inspect_on_done(struct job *job)
+{
+    struct inspection *inspection = container_of(job, struct inspection, job);
+    struct inspection_result *result = &inspection->result;
+    struct pack *pack = inspection->pack;
+    struct disk *disk = pack->disk;
+    pack->jobs--;
+    if (job->cancelled || inspection->dir != disk->dir)
+        result->status = -ECANCELED;
+    if (disk->packs->state != PACKS_CLOSED) {
+        if (result->status < 0 && result->status != -ECANCELED &&
+            !read_error_is_passing(result->status))
+            disk_fail(disk, "fsync fails", result->status);
+        for (size_t i = 0; i < result->bodies && result->status == 0; i++) {
+            int noted = note_read(disk, inspection->bodies[i].key, &inspection->bodies[i].place,
+                                  inspection->bodies[i].status);
+            result->status = noted < 0 ? noted : 0;
+            result->unreadable += inspection->bodies[i].status < 0 && noted == 0;
+        }
+        inspection->done(pack, result);
+    }
+    shared_fd_unref(disk, &inspection->dir);
+    index_page_free(&inspection->page);
+    free(inspection);
+}
+
+static int inspect_list(struct inspection *inspection)
+{
+    struct inspection_result *result = &inspection->result;
+    const struct pack *pack = inspection->pack;
+    struct index_page *page = &inspection->page;
+    int status =
+        bodies_page(pack->disk, &(struct place){.pack = pack->number, .offset = inspection->offset},
+                    pack->number + 1, page);
+    for (size_t i = 0; i < page->count && result->bytes < INSPECT_BYTES && status == 0; i++) {
+        struct place *place = &inspection->bodies[i].place;
+        if (!location_decode(page->pairs[i], place, &inspection->bodies[i].key))
+            return -EUCLEAN;
+        result->bodies++;
+        result->bytes += place->size;
+        result->next = place->offset + pack_span(inspection->bodies[i].key.size, place->size);
+    }
+    if (result->bodies == page->count && !page->more)
+        result->next = PACK_SIZE_MAX;
+    return status;
+}
+
+int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
+                  void (*done)(struct pack *pack, const struct inspection_result *result))
+{
+    struct disk *disk = pack->disk;
+    struct inspection *inspection = base_alloc(sizeof *inspection);
+    inspection->job = (struct job){.run = inspect_run, .done = inspect_on_done};
+    inspection->pack = pack;
+    inspection->verifies = verifies;
+    inspection->offset = offset;
+    inspection->page.limit = INSPECT_BODIES;
+    inspection->result.tag = tag;
+    inspection->done = done;
+    int status = inspect_list(inspection);
+    if (status < 0) {
+        index_page_free(&inspection->page);
+        free(inspection);
+        return status;
+    }
+    inspection->dir = shared_fd_ref(disk->dir);
+    inspection->name = pack_name_of(disk, disk->dir, pack->number);
+    pack->jobs++;
+    lane_submit(disk->lanes[verifies ? LANE_SYNC : LANE_READ], &inspection->job, JOB_BACKGROUND);
+    return 0;
+}

@@ -1,0 +1,116 @@
+/* packs_scrub: reads all bodies of a disk in the order of their offsets, so that corruption is
+ * found while other replicas are good. A pass starts every 30 days, is paced to end before the next
+ * one, and goes on after a restart. It also has each pack swept, and the disk listed for unknown
+ * packs. */
+#include "io/disks/packs.h"
+
+enum {
+    DAY_S = 24 * 3600,
+    PERIOD_S = 30 * DAY_S,
+    PASS_S = 28 * DAY_S,
+    BYTES_PER_S_MIN = 1 << 20,
+    SAVE_MS = 60000,
+    CREDIT_S_MAX = 10, /* a pass that was held up does not catch up at once */
+};
+
+static void pass_begin(struct disk *disk)
+{
+    struct scrub *scrub = &disk->scrub;
+    scrub->pass++;
+    scrub->pack = scrub->offset = 0;
+    scrub->end_pack = disk->next_pack;
+    scrub->done_bytes = 0;
+    scrub->credit = 0;
+    scrub->started_s = disk->packs->wall_s;
+}
+
+static void pass_end(struct disk *disk)
+{
+    struct scrub *scrub = &disk->scrub;
+    scrub->end_pack = 0;
+    scrub->ended_s = disk->packs->wall_s;
+    if (scrub->asked)
+        disk->packs->host.changed(disk->packs->host.arg);
+    scrub->asked = false;
+    disk->must_list = true;
+    disk_save(disk);
+    tidy_advance(disk);
+}
+
+void scrub_ask(struct disk *disk)
+{
+    if (disk->dir == NULL || disk->packs->state != PACKS_ACTIVE)
+        return;
+    pass_begin(disk);
+    disk->scrub.asked = true;
+    scrub_advance(disk);
+}
+
+/* A start in the future means that the clock is or was wrong. A node first settles down. */
+static bool pass_is_due(const struct disk *disk)
+{
+    const struct packs *packs = disk->packs;
+    int64_t age_s = packs->wall_s - disk->scrub.started_s;
+    return disk->bodies > 0 && (age_s >= PERIOD_S || age_s < -DAY_S) &&
+           workers_now_ms() - packs->opened_ms >=
+               (uint64_t)GIVE_UP_PROBES * packs->probe_interval_ms;
+}
+
+void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms)
+{
+    struct scrub *scrub = &disk->scrub;
+    if (disk->dir == NULL)
+        return;
+    if (scrub->end_pack == 0 && pass_is_due(disk))
+        pass_begin(disk);
+    int64_t bytes_per_s = (int64_t)max_u64(BYTES_PER_S_MIN, disk->bytes / PASS_S);
+    scrub->credit += bytes_per_s * (int64_t)elapsed_ms / 1000;
+    if (scrub->credit > bytes_per_s * CREDIT_S_MAX)
+        scrub->credit = bytes_per_s * CREDIT_S_MAX;
+}
+
+static void scrub_on_read(struct pack *pack, const struct inspection_result *result)
+{
+    struct disk *disk = pack->disk;
+    struct scrub *scrub = &disk->scrub;
+    scrub->reading = false;
+    if (result->status < 0) {
+        disk->paused = true;
+        scrub->asked = scrub->asked && result->status != -EUCLEAN;
+    } else if (result->tag == scrub->pass) {
+        bool pack_is_done = result->next == PACK_SIZE_MAX;
+        disk->packs->scrubbed += result->bodies;
+        scrub->done_bytes += result->bytes;
+        scrub->credit -= (int64_t)result->bytes + PACK_BLOCK;
+        scrub->pack = pack->number + pack_is_done;
+        scrub->offset = pack_is_done ? 0 : result->next;
+        if (pack_is_done && pack->state == PACK_STABLE)
+            pack_want_sweep(pack);
+        if (workers_now_ms() - scrub->saved_ms >= SAVE_MS) {
+            scrub->saved_ms = workers_now_ms();
+            disk_save(disk);
+        }
+    }
+    disk_advance(disk);
+}
+
+void scrub_advance(struct disk *disk)
+{
+    struct scrub *scrub = &disk->scrub;
+    if (disk->dir == NULL || disk->paused || scrub->reading || scrub->end_pack == 0)
+        return;
+    size_t at = pack_position(disk, scrub->pack);
+    if (at == disk->pack_count || disk->table[at]->number >= scrub->end_pack) {
+        pass_end(disk);
+        return;
+    }
+    struct pack *pack = disk->table[at];
+    if ((!scrub->asked && scrub->credit <= 0) || (pack->tidying && pack->bodies == 0))
+        return; /* the second: it may be about to go */
+    uint32_t offset = pack->number == scrub->pack ? scrub->offset : 0;
+    scrub->reading = inspect_begin(pack, offset, false, scrub->pass, scrub_on_read) == 0;
+    if (!scrub->reading) { /* the index is corrupt, which the node reports */
+        disk->paused = true;
+        scrub->asked = false;
+    }
+}

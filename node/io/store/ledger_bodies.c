@@ -1,0 +1,233 @@
+/* ledger_bodies: connects a body store (io/disks/bodies.h) to the core, and to the ledger's commits
+ * and syncs. */
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "core/members/identity.h"
+#include "io/disks/bodies.h"
+#include "io/store/ledger.h"
+#include "io/store/stores.h"
+#include "rules/key.h"
+#include "wire/cursor.h"
+
+enum {
+    BODIES_PROTOCOL = 5,
+    REPORT_DELAY_MS = 50, /* many changes make one report */
+    UPGRADE_TICKS = 10,   /* a new cluster agrees on its version within this time */
+};
+
+static void on_answer(void *arg, struct core_event *event)
+{
+    struct ledger *ledger = arg;
+    if (!ledger->driver->closing)
+        driver_event(ledger->driver, event);
+}
+
+static void on_log(void *arg, int level, const char *line)
+{
+    driver_log(((struct ledger *)arg)->driver, level, "%s", line);
+}
+
+static void on_want_sync(void *arg)
+{
+    struct ledger *ledger = arg;
+    if (!ledger->dirty)
+        ledger_soil(ledger);
+}
+
+static void report_on_timer(uv_timer_t *timer)
+{
+    struct ledger *ledger = timer->data;
+    if (!ledger->driver->closing)
+        ledger_room_action(ledger, &(struct action){.type = ACTION_ROOM});
+}
+
+static void on_changed(void *arg)
+{
+    struct ledger *ledger = arg;
+    if (!uv_is_active((uv_handle_t *)&ledger->bodies.report_timer))
+        uv_timer_start(&ledger->bodies.report_timer, report_on_timer, REPORT_DELAY_MS, 0);
+}
+
+static void on_reclaimed(void *arg)
+{
+    ledger_purge_resume(arg);
+}
+
+/* Returns false while the cluster's protocol version does not allow bodies. */
+static bool allow_packs(struct ledger *ledger, bool is_asked)
+{
+    const struct core *core = ledger->driver->core;
+    if (ledger->bodies.packs == NULL ||
+        (!is_asked && (core_protocol(core) < BODIES_PROTOCOL || core_id(core) == 0)))
+        return false;
+    if (ledger->reserve == 0)
+        ledger_measure_room(ledger);
+    packs_allow(ledger->bodies.packs, core_id(core), ledger->reserve);
+    return true;
+}
+
+static void tick_on_timer(uv_timer_t *timer)
+{
+    struct ledger *ledger = timer->data;
+    struct driver *driver = ledger->driver;
+    if (driver->closing)
+        return;
+    if (!allow_packs(ledger, false) && driver->options.disks != NULL && core_ready(driver->core) &&
+        ++ledger->bodies.old_protocol_ticks == UPGRADE_TICKS)
+        driver_log(driver, 1,
+                   "--disk is not used yet: chunks stay in %s until all members have been "
+                   "upgraded to protocol version %d",
+                   ledger->data, BODIES_PROTOCOL);
+    packs_tick(ledger->bodies.packs, time(NULL));
+}
+
+/* ---- starting and stopping ---- */
+
+/* The start files have the identity even if the database has lost it. */
+static uint64_t stored_node_id(const struct ledger *ledger)
+{
+    for (size_t i = 0; i < ledger->start.pair_count; i++) {
+        struct cursor cursor = cursor_of(ledger->start.pairs[i].value);
+        uint32_t count;
+        uint64_t format, id;
+        if (slice_equal(ledger->start.pairs[i].key, slice_str(META_IDENTITY)) &&
+            cursor_array(&cursor, &count) && cursor_u64(&cursor, &format) &&
+            cursor_u64(&cursor, &id))
+            return id;
+    }
+    return 0;
+}
+
+int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size)
+{
+    struct ledger_bodies *bodies = &ledger->bodies;
+    const struct driver_options *options = &ledger->driver->options;
+    const struct bodies_host host = {ledger->store, ledger->workers, on_answer,    on_log,
+                                     on_want_sync,  on_changed,      on_reclaimed, ledger};
+    if (ledger->store == NULL)
+        return 0;
+    uv_timer_init(&ledger->driver->loop, &bodies->report_timer);
+    uv_timer_init(&ledger->driver->loop, &bodies->tick_timer);
+    bodies->report_timer.data = bodies->tick_timer.data = ledger;
+    if (ledger->store->ops != &store_rocksdb || ledger->data == NULL) {
+        bodies->store = plain_bodies_new(&host);
+        return 0;
+    }
+    char *data = text_path(ledger->data);
+    for (size_t end = strlen(data); end > 1 && data[end - 1] == '/'; end--)
+        data[end - 1] = '\0';
+    const struct packs_options packs = {.data = data,
+                                        .disks = options->disks,
+                                        .cluster = options->core.cluster_name,
+                                        .node = options->core.name,
+                                        .node_id = stored_node_id(ledger),
+                                        .random_seed = ~options->core.random_seed,
+                                        .probe_interval_ms = options->core.probe_interval_ms,
+                                        .repaired = options->core.store_repaired};
+    int status = packs_open(&host, &packs, &bodies->packs, error, error_size);
+    free(data);
+    bodies->store = bodies->packs;
+    uint64_t tick_ms = packs_tick_ms(bodies->packs);
+    uv_timer_start(&bodies->tick_timer, tick_on_timer, tick_ms, tick_ms);
+    return status;
+}
+
+void ledger_stop_workers(struct ledger *ledger)
+{
+    if (ledger->bodies.packs != NULL)
+        packs_close(ledger->bodies.packs);
+    workers_stop(ledger->workers);
+}
+
+/* ---- requests and commits ---- */
+
+/* Each body adds a head, so the metadata disk needs space too. */
+static bool metadata_disk_is_full(struct ledger *ledger, const struct body_call *call)
+{
+    ledger_measure_room(ledger);
+    return (call->flags & BODY_REPLACES) == 0 && ledger->room < ledger->reserve;
+}
+
+static bool change_is_pending(const struct ledger *ledger, struct slice key)
+{
+    LIST_EACH(link, &ledger->groups)
+    {
+        const struct ledger_group *group = container_of(link, struct ledger_group, link);
+        for (size_t i = 0; i < group->change_count; i++)
+            if (slice_equal(blob_slice(group->changes[i].key), key))
+                return true;
+    }
+    return false;
+}
+
+void ledger_body_action(struct ledger *ledger, const struct action *action)
+{
+    struct bodies *store = ledger->bodies.store;
+    const struct body_call *call = &action->body_call;
+    allow_packs(ledger, call->kind == BODY_STAGE);
+    if (call->kind == BODY_STAGE && metadata_disk_is_full(ledger, call)) {
+        on_answer(ledger, &(struct core_event){
+                              .type = EVENT_BODY, .resume = action->resume, .status = -ENOSPC});
+        return;
+    }
+    if (call->kind == BODY_LIST_MISSING || ((call->kind == BODY_LOAD || call->kind == BODY_CHECK) &&
+                                            change_is_pending(ledger, blob_slice(action->key))))
+        ledger_flush_all(ledger);
+    store->ops->request(store, action);
+}
+
+void ledger_body_refused(struct ledger *ledger, const struct body_change *change)
+{
+    if (change->kind == BODY_ATTACH)
+        ledger->bodies.store->ops->request(
+            ledger->bodies.store,
+            &(struct action){.body_call = {.kind = BODY_UNSTAGE, .ticket = change->ticket}});
+}
+
+static void add_change(struct ledger_group *group, struct body_change change)
+{
+    if (group->change_count == group->change_capacity) {
+        group->change_capacity = max_size(16, 2 * group->change_capacity);
+        group->changes =
+            base_realloc(group->changes, group->change_capacity * sizeof *group->changes);
+    }
+    group->changes[group->change_count++] = change;
+}
+
+void ledger_body_changes(struct ledger_group *group, const struct batch *batch)
+{
+    if (batch->body.kind != BODY_UNCHANGED) {
+        add_change(group, batch->body);
+        return;
+    }
+    for (size_t i = 0; i < batch->count; i++) { /* no body outlives its head */
+        const struct batch_write *write = &batch->writes[i];
+        if (write->remove && write->space == TOYSTORE_RECORDS &&
+            key_is_immutable(blob_slice(write->key)))
+            add_change(group, (struct body_change){BODY_REMOVE, write->key, 0});
+    }
+}
+
+void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action)
+{
+    if (ledger->bodies.packs == NULL || !ledger->driver->leaving || !action->durable)
+        return;
+    for (size_t i = 0; i < action->batch.count; i++)
+        if (action->batch.writes[i].space == TOYSTORE_META &&
+            slice_equal(blob_slice(action->batch.writes[i].key), slice_str("boot")))
+            packs_flush(ledger->bodies.packs); /* the mark of a clean shutdown */
+}
+
+void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
+                          struct body_report *report)
+{
+    struct ledger_bodies *bodies = &ledger->bodies;
+    if (bodies->store == NULL)
+        return;
+    allow_packs(ledger, false);
+    bodies->store->ops->report(bodies->store, report);
+    event->bodies = report;
+    if (bodies->packs != NULL && event->status == 0)
+        packs_space(bodies->packs, &event->room_size, &event->room_free);
+}
