@@ -50,7 +50,8 @@ static const struct lock_entry *find_remote_blocker(const struct file_locks *loc
     for (size_t i = 0; i < locked->others.count; i++) {
         const struct lock_entry *entry = &locked->others.items[i];
         if (entry->what == LOCK_DELEGATED ||
-            (entry->what == LOCK_HELD && (locked->alone || locks_conflict(&entry->lock, lock))))
+            (entry->what == LOCK_HELD &&
+             (locked->single_mount || locks_conflict(&entry->lock, lock))))
             return entry;
     }
     return NULL;
@@ -73,8 +74,8 @@ static bool must_yield(struct file_locks *locked, const struct lock_request *ask
             lock_table_blocks(&locked->next, &remote_lock))
             continue;
         wanted = true;
-        if (locked->whole ||
-            lock_table_blocks(&locked->here, &remote_lock)) /* held until this pass */
+        if (lock_is_delegated(locked) ||
+            lock_table_blocks(&locked->held, &remote_lock)) /* held until this pass */
             locked->yields_until_ns = now_ns + LOCK_YIELD_MS * 1000000ull;
     }
     if (!wanted || now_ns >= locked->yields_until_ns)
@@ -100,9 +101,9 @@ static int recall_delegation(struct file_locks *locked, const struct lock_reques
     record_wanted(locked, &asking->lock);
     if (asking->waits)
         return STILL_WAITS;
-    unsigned timeout_ms = locked->silent ? LOCK_SILENT_MS : LOCK_TRY_MS;
+    unsigned timeout_ms = locked->recall_timed_out ? LOCK_SILENT_MS : LOCK_TRY_MS;
     if (lock_time_elapsed(locked, asking->since_ns, timeout_ms)) {
-        locked->silent = true;
+        locked->recall_timed_out = true;
         return -EAGAIN;
     }
     lock_pass_schedule(locked, timeout_ms);
@@ -118,7 +119,7 @@ static int decide_test(const struct file_locks *locked, struct lock_request *ask
     asking->blocker = *blocker;
     if (remote) {
         asking->blocker.pid = 0; /* the process is on another machine */
-        asking->blocker.exclusive = blocker->exclusive || locked->alone;
+        asking->blocker.exclusive = blocker->exclusive || locked->single_mount;
     }
     return 0;
 }
@@ -132,8 +133,8 @@ static int decide_lock(struct file_locks *locked, struct lock_request *asking)
     bool pinned = remote && remote->what == LOCK_DELEGATED && remote->lock.exclusive;
     if (remote && remote->what == LOCK_DELEGATED && !pinned)
         return recall_delegation(locked, asking);
-    locked->silent = false;
-    if (remote && locked->unsure && (pinned || !asking->waits))
+    locked->recall_timed_out = false;
+    if (remote && locked->others_state == OTHERS_UNVERIFIED && (pinned || !asking->waits))
         return STILL_WAITS; /* the holder's session may have ended; a query is in flight */
     const struct lock *blocker = local ? local : remote ? &remote->lock : NULL;
     if (asking->asked == LOCK_OP_TEST)
@@ -168,7 +169,7 @@ static void close_handle(struct lock_table *table, const struct lock *closed)
  * that waiters get the released ranges in the same pass. */
 static void apply_releases(struct file_locks *locked)
 {
-    lock_table_copy(&locked->next, &locked->here);
+    lock_table_copy(&locked->next, &locked->held);
     LIST_EACH(link, &locked->row)
     {
         struct lock_request *asking = container_of(link, struct lock_request, link);
@@ -203,7 +204,7 @@ void lock_decide(struct file_locks *locked)
     apply_releases(locked);
     while (decide_waiting(locked))
         ; /* a downgrade to shared may unblock earlier requests */
-    if (locked->ends)
+    if (locked->unmounting)
         locked->next.count = 0;
 }
 

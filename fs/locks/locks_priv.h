@@ -17,7 +17,7 @@ enum {
     LOCK_CONFLICTS_MAX = 1000, /* consecutive conflicts before a pass fails */
     LOCK_BRIEF_TAKES = 8,      /* delegations returned early after meeting another mount */
     LOCK_DEFERRED_MAX = 64,    /* processes with deferred writeback */
-    LOCK_RENEWED_MAX = 256     /* processes remembered as revalidated */
+    LOCK_REVALIDATED_MAX = 256 /* processes remembered as revalidated */
 };
 
 enum asked {
@@ -49,57 +49,109 @@ struct lock_hints {
     uint8_t brief_takes; /* contended: so many more delegations are returned at once */
 };
 
+/* What the lock record grants to this mount, weakest first. */
+enum lock_ownership {
+    OWNS_NOTHING,    /* the record has no entries of this mount */
+    OWNS_ENTRIES,    /* it lists, or may list, the locks that this mount holds or waits for */
+    OWNS_DELEGATION, /* this mount decides locally, until another mount recalls the delegation */
+    OWNS_PINNED      /* likewise, but other mounts are refused: processes share the file's memory */
+};
+
+/* Why this mount's entries must be checked against the record. */
+enum lock_entries_state {
+    ENTRIES_CURRENT,
+    ENTRIES_RECALLED, /* another mount has changed the record during the delegation */
+    ENTRIES_STALE     /* they may not match the locks held; a timer retries the write */
+};
+
+/* What is known about the entries of other mounts. */
+enum lock_others_state {
+    OTHERS_READ,
+    OTHERS_UNVERIFIED, /* read, but the state of some session is still being queried */
+    OTHERS_GUESSED     /* assumed to be none; the put of this pass checks the guess */
+};
+
+enum lock_watch_state {
+    WATCH_NONE,
+    WATCH_FIRST, /* a watch is in flight; if it returns at once, it has only taken the lease */
+    WATCH_LEASED /* the watch after such a return is in flight */
+};
+
 struct file_locks {
     struct list link; /* in fs->locks->files */
     struct fs *fs;
     struct inode *inode; /* held */
     struct toystore_op file;
-    uint32_t *beside;             /* counter that includes this file; see locked_beside() */
-    struct lock_table here, next; /* local locks, before and after the current pass */
-    struct list row;              /* queue of requests, oldest first */
-    struct lock_record others;    /* the record's entries for other live mounts */
-    struct toystore_op record_op; /* the record's version; none: no record */
-    struct blob *own;             /* the record's entries for this mount, encoded */
-    struct toystore_op session;   /* the session of those entries */
-    struct toystore_op trying;    /* the session of the last put, which may have been applied */
-    bool kept;                    /* the delegation is pinned: other mounts are refused */
-    bool whole;                   /* this mount holds the delegation */
-    unsigned taken;               /* number of times the delegation was taken */
-    uint32_t owing[LOCK_DEFERRED_MAX]; /* processes with deferred writeback; see
-                                          locks_defer_writeback() */
-    size_t owing_count;
-    /* Processes whose open files were revalidated since the delegation was taken. */
-    uint32_t renewed[LOCK_RENEWED_MAX];
-    size_t renewed_count; /* may exceed the array, which is then a ring */
-    bool asked_for;       /* another mount has changed the record: a recall */
-    bool stands;          /* the record has entries of this mount */
-    bool doubtful;        /* an earlier put may still apply, until a later one succeeds */
-    bool stale;           /* this mount's entries may not match the locks it holds */
-    bool brief;           /* always return the delegation at once */
-    bool alone;           /* only one mount at a time may lock the file */
-    bool silent;          /* the delegation's holder did not respond in time */
-    bool unsure;          /* the state of some session in the record is unknown */
-    bool read;            /* `others` has just been read from the record */
-    bool guessed;         /* this pass skipped the read; its put checks the guess */
-    bool leased;          /* the last watch only served to get a lease on the record */
-    bool turning, again, watching, ends;
-    bool next_whole, next_kept, next_wants;
-    struct lock next_wanted;
-    unsigned turns, renewing;
-    uint64_t heard_ns, asked_ns; /* start of the last successful request; of the last request */
-    uint64_t watched_ns, used_ns, yields_until_ns;
+    uint32_t *directory_count; /* counter that includes this file; see locked_beside() */
+    bool single_mount;         /* only one mount at a time may lock the file */
+    bool unmounting;           /* all locks are being released */
+
+    /* Local locks and requests. */
+    struct lock_table held;
+    struct list row;       /* queue of requests, oldest first */
+    unsigned replying;     /* replies in progress, which keep this struct alive */
+    bool recall_timed_out; /* the delegation's holder did not respond in time */
+    uint64_t used_ns, yields_until_ns;
     uint64_t timer, timer_ns;
+
+    /* The lock record. */
+    enum lock_ownership ownership;
+    enum lock_entries_state entries_state;
+    enum lock_others_state others_state;
+    enum lock_watch_state watch;
+    struct toystore_op record_op;   /* its version; none: no record */
+    struct lock_record others;      /* its entries for other live mounts */
+    struct blob *own;               /* its entries for this mount, encoded */
+    struct toystore_op session;     /* the session of those entries */
+    struct toystore_op put_session; /* the session of the last put, which may have been applied */
+    bool put_in_doubt;              /* an earlier put may still apply, until a later one succeeds */
+    uint64_t contact_ns, request_ns; /* start of the last successful request; of the last request */
+    uint64_t watched_ns;
+
+    /* The delegation. */
+    unsigned delegations;                 /* number of times it was taken */
+    uint32_t deferred[LOCK_DEFERRED_MAX]; /* processes; see locks_defer_writeback() */
+    size_t deferred_count;
+    /* Processes whose open files were revalidated since it was taken. */
+    uint32_t revalidated[LOCK_REVALIDATED_MAX];
+    size_t revalidated_count; /* may exceed the array, which is then a ring */
+
+    /* The current pass (locks/pass.c), and the state that will follow it. */
+    uint8_t state;
+    bool rerun; /* new work arrived during the pass */
+    unsigned conflicts;
+    struct lock_table next;
+    enum lock_ownership next_ownership;
+    bool next_wants; /* the record is to list `next_wanted` as a lock that this mount waits for */
+    struct lock next_wanted;
 };
 
-/* ---- locks/locks.c ---- */
-void lock_pass_run(struct file_locks *locked);
-void lock_pass_schedule(struct file_locks *locked, uint64_t ms);
+static inline bool lock_is_delegated(const struct file_locks *locked)
+{
+    return locked->ownership >= OWNS_DELEGATION;
+}
+
 static inline bool lock_time_elapsed(const struct file_locks *locked, uint64_t since_ns,
                                      unsigned ms)
 {
     return fs_now_ns(locked->fs) - since_ns >= (uint64_t)ms * 1000000;
 }
 
+/* ---- locks/pass.c ---- */
+/* Starts a pass if there is work, or else waits for work. May free `locked`. */
+void lock_pass_run(struct file_locks *locked);
+/* Like lock_pass_run(), when the record has just been loaded and need not be read. */
+void lock_pass_run_loaded(struct file_locks *locked);
+void lock_pass_schedule(struct file_locks *locked, uint64_t ms);
+bool lock_pass_active(const struct file_locks *locked);
+/* Returns true if the delegation is to be returned right after the last unlock. The next mount then
+ * finds no record, and need not recall the delegation. */
+bool lock_returns_early(const struct file_locks *locked);
+
+/* ---- locks/locks.c ---- */
+void file_locks_free(struct file_locks *locked);
+/* Removes the requests that have a verdict from the queue, and answers them. */
+void locks_reply_to_decided(struct file_locks *locked);
 /* Queues the request and takes ownership of it. It is answered once, possibly before this
  * returns. */
 void locks_submit(struct inode *inode, struct lock_request *asking);

@@ -44,7 +44,7 @@ static struct file_key record_key_of(const struct file_locks *locked)
 static bool is_ours(const struct file_locks *locked, const struct lock_entry *entry)
 {
     return memcmp(entry->session, locked->session.session, sizeof entry->session) == 0 ||
-           memcmp(entry->session, locked->trying.session, sizeof entry->session) == 0;
+           memcmp(entry->session, locked->put_session.session, sizeof entry->session) == 0;
 }
 
 /* Handles a record from which this mount's entries are missing. Another mount dropped them because
@@ -53,21 +53,21 @@ static void handle_lost_locks(struct file_locks *locked)
 {
     struct fs *fs = locked->fs;
     struct content *content = locked->inode->content;
-    locked->stands = locked->whole = false;
-    if (locked->here.count == 0)
+    locked->ownership = OWNS_NOTHING;
+    if (locked->held.count == 0)
         return;
     fs_log(fs, 1,
            "%.*s: the locks on this file are lost because the cluster declared this mount dead; "
            "programs that held them get EIO and must reopen the file",
            (int)inode_key(locked->inode).size, (const char *)inode_key(locked->inode).data);
-    for (size_t i = 0; i < locked->here.count; i++) {
-        struct handle *handle = handle_get(fs, locked->here.items[i].handle);
+    for (size_t i = 0; i < locked->held.count; i++) {
+        struct handle *handle = handle_get(fs, locked->held.items[i].handle);
         if (handle)
             handle->lock_lost = true;
     }
+    locked->held.count = 0;
     if (content)
         content_lose_locks(content);
-    locked->here.count = 0;
 }
 
 static struct blob *encode_record(const struct lock_record *record)
@@ -81,7 +81,7 @@ static void load_entries(struct file_locks *locked, const struct lock_record *re
 {
     struct lock_record own = {0};
     lock_record_free(&locked->others);
-    locked->unsure = false;
+    locked->others_state = OTHERS_READ;
     for (size_t i = 0; i < record->count; i++) {
         const struct lock_entry *entry = &record->items[i];
         if (is_ours(locked, entry)) {
@@ -89,13 +89,14 @@ static void load_entries(struct file_locks *locked, const struct lock_record *re
             continue;
         }
         enum session_state state = session_state(locked->fs, entry->session);
-        locked->unsure = locked->unsure || state == SESSION_UNKNOWN;
+        if (state == SESSION_UNKNOWN)
+            locked->others_state = OTHERS_UNVERIFIED;
         if (state != SESSION_ENDED)
             lock_record_add(&locked->others, entry);
     }
     if (locked->others.count > 0)
         locked->inode->lock_hints->brief_takes = LOCK_BRIEF_TAKES;
-    if (locked->stands && own.count == 0)
+    if (locked->ownership != OWNS_NOTHING && own.count == 0)
         handle_lost_locks(locked);
     blob_unref(&locked->own);
     locked->own = encode_record(&own);
@@ -130,7 +131,7 @@ static void read_on_reply(void *arg, const struct toystore_result *result)
     struct file_locks *locked = record_io->locked;
     int error = load_result(locked, result);
     if (error == 0)
-        locked->heard_ns = locked->asked_ns;
+        locked->contact_ns = locked->request_ns;
     record_io_end(record_io, error);
 }
 
@@ -141,8 +142,7 @@ void lock_read(struct file_locks *locked, void (*done)(struct file_locks *locked
                                        .key = bytes_of(file_key_slice(&key)),
                                        .strict = 1,
                                        .deadline_ms = LOCK_REQUEST_MS};
-    locked->guessed = false;
-    locked->asked_ns = fs_now_ns(locked->fs);
+    locked->request_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, read_on_reply, record_io_new(locked, done));
 }
 
@@ -154,15 +154,17 @@ static void write_on_reply(void *arg, const struct toystore_result *result)
     struct file_locks *locked = record_io->locked;
     bool again = result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_RETIRED ||
                  result->status == TOYSTORE_NOT_FOUND;
-    locked->doubtful = locked->doubtful && again;
+    locked->put_in_doubt = locked->put_in_doubt && again;
     if (result->status == TOYSTORE_OK) {
         locked->record_op = record_io->deletes ? (struct toystore_op){0} : result->op;
         locked->session = record_io->session;
-        locked->heard_ns = locked->asked_ns;
+        locked->contact_ns = locked->request_ns;
         blob_unref(&locked->own);
         locked->own = blob_ref(record_io->own);
     } else if (!again) {
-        locked->stands = locked->doubtful = true; /* the put may have been applied */
+        locked->put_in_doubt = true;
+        if (locked->ownership == OWNS_NOTHING)
+            locked->ownership = OWNS_ENTRIES;
     }
     record_io_end(record_io, result->status == TOYSTORE_OK ? 0 : again ? -EAGAIN : -ENOLCK);
 }
@@ -171,13 +173,14 @@ static void add_own_entries(const struct file_locks *locked, const struct toysto
                             struct lock_record *record)
 {
     struct lock_entry entry = {.what = LOCK_DELEGATED};
-    if (locked->next_kept)
+    bool delegated = locked->next_ownership >= OWNS_DELEGATION;
+    if (locked->next_ownership == OWNS_PINNED)
         entry.lock = (struct lock){.exclusive = true, .last = UINT64_MAX};
     memcpy(entry.session, session->session, sizeof entry.session);
-    if (locked->next_whole)
+    if (delegated)
         lock_record_add(record, &entry);
     entry.what = LOCK_HELD;
-    for (size_t i = 0; i < locked->next.count && !locked->next_whole; i++) {
+    for (size_t i = 0; i < locked->next.count && !delegated; i++) {
         entry.lock = locked->next.items[i];
         lock_record_add(record, &entry);
     }
@@ -197,9 +200,9 @@ void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locke
     record_io->own = encode_record(&record);
     bool unchanged = known ? slice_equal(blob_slice(record_io->own), blob_slice(locked->own))
                            : record.count == 0;
-    if (unchanged && !locked->doubtful) {
+    if (unchanged && !locked->put_in_doubt) {
         lock_record_free(&record);
-        record_io_end(record_io, locked->guessed ? -EAGAIN : 0);
+        record_io_end(record_io, locked->others_state == OTHERS_GUESSED ? -EAGAIN : 0);
         return;
     }
     for (size_t i = 0; i < locked->others.count; i++)
@@ -222,15 +225,16 @@ void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locke
     if (record.count == 0)
         request.value = (struct toystore_bytes){0};
     record_io->deletes = record.count == 0;
-    locked->whole = locked->whole && locked->next_whole; /* even if the put fails */
-    locked->trying = record_io->session;
-    locked->asked_ns = fs_now_ns(locked->fs);
+    locked->put_session = record_io->session;
+    locked->request_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, write_on_reply, record_io);
     lock_record_free(&record);
     blob_unref(&value);
 }
 
 /* ---- watching ---- */
+
+static void watch_start(struct file_locks *locked, enum lock_watch_state state);
 
 static void watch_on_reply(void *arg, const struct toystore_result *result)
 {
@@ -239,34 +243,39 @@ static void watch_on_reply(void *arg, const struct toystore_result *result)
     bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
     struct toystore_op op = exists ? result->versions[0].op : (struct toystore_op){0};
     bool same = answered && op_equal(&op, &locked->record_op);
-    locked->watching = false;
-    if (same && !locked->turning)
-        locked->heard_ns = max_u64(locked->heard_ns, locked->watched_ns);
-    locked->asked_for = locked->asked_for || (answered && !same && locked->whole);
+    bool first = locked->watch == WATCH_FIRST;
+    locked->watch = WATCH_NONE;
+    if (same && !lock_pass_active(locked))
+        locked->contact_ns = max_u64(locked->contact_ns, locked->watched_ns);
+    if (answered && !same && lock_is_delegated(locked) && locked->entries_state == ENTRIES_CURRENT)
+        locked->entries_state = ENTRIES_RECALLED;
     /* The result contains the changed record, so the next pass need not read it. Ignore the result
      * if a pass has run since the watch began, because that pass may have a newer version. */
-    bool newest = !locked->turning && locked->asked_ns < locked->watched_ns;
-    locked->read = !same && newest && load_result(locked, result) == 0;
+    bool newest = !lock_pass_active(locked) && locked->request_ns < locked->watched_ns;
+    bool loaded = !same && newest && load_result(locked, result) == 0;
     bool at_once = !lock_time_elapsed(locked, locked->watched_ns, LOCK_POLL_MS);
-    /* This watch got the lease, if leases are on. */
-    bool leased = same && at_once && !locked->leased;
-    locked->leased = leased;
-    if (leased)
-        lock_watch(locked);
+    if (loaded)
+        lock_pass_run_loaded(locked);
+    else if (same && at_once && first) /* this watch got the lease, if leases are on */
+        watch_start(locked, WATCH_LEASED);
     else if ((same || !answered) && at_once)
         lock_pass_schedule(locked, LOCK_POLL_MS);
     else
         lock_pass_run(locked);
 }
 
-void lock_watch(struct file_locks *locked)
+static void watch_start(struct file_locks *locked, enum lock_watch_state state)
 {
     struct file_key key = record_key_of(locked);
     struct toystore_request request = {
         .type = TOYSTORE_WATCH, .key = bytes_of(file_key_slice(&key)), .strict = 1};
-    if (locked->watching)
-        return;
-    locked->watching = true;
+    locked->watch = state;
     locked->watched_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, watch_on_reply, locked);
+}
+
+void lock_watch(struct file_locks *locked)
+{
+    if (locked->watch == WATCH_NONE)
+        watch_start(locked, WATCH_FIRST);
 }
