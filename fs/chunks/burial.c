@@ -1,293 +1,290 @@
-/* burial: the names of a file are settled: which of them refer to it, now that one is gone or may
- * be? The file record forgets the others (chunks/links.c has the rules); when none does, the record
- * is deleted, and then what it named (chunks/reclaim.c).
+/* burial: the cleanup after an unlink. Drops from a file record the names that no longer refer to
+ * it (chunks/links.c has the rules). If none is left, deletes the record, and then its chunks
+ * (chunks/reclaim.c). For a name in a link bucket, all of this happens to the bucket, and if the
+ * bucket is deleted, to the record, of which the bucket is a name.
  *
- *   1. the record is read, and each name that may have gone is looked at; a stat ends here;
- *   2. what stands at these now becomes durable: a name that came back after a power loss would
- *      refer to nothing;
- *   3. the record is put without them;
- *   4. or, when no name is left, what it consists of is read, the record is deleted, and its chunks
- *      are left to chunks/reclaim.c.
- *
- * Of a name in a bucket (chunks/link_buckets.h) all of this happens to the bucket, and then, if
- * that goes, to the record, of which it is a name.
- *
- * When somebody changes the record meanwhile, it begins anew. Of each file one burial is under way
- * in a mount, and names that go meanwhile join it. Where they are many, the next ones wait: who
- * removes all names of a file would else change its record for ever before a burial has, and each
- * look at the file looks at all names that are in doubt.
- *
- * Enters from what removes and replaces names, and from stat; leaves to chunks/links.c,
- * chunks/record_load.c, store/submit.c and chunks/reclaim.c. */
+ * A mount runs one cleanup per file, and names that are removed meanwhile join it. If they are
+ * many, further removals wait. Otherwise, removing all names of a file would keep changing its
+ * record before a cleanup can, and every stat would read all the names in doubt. */
+#include "chunks/chunk_refs.h"
 #include "chunks/link_buckets.h"
 #include "chunks/links.h"
 #include "chunks/reclaim.h"
 #include "chunks/record_load.h"
 #include "chunks/segments.h"
-#include "chunks/chunk_refs.h"
 
 #include <stdlib.h>
 
 enum {
-    BURIAL_TRIES = 10,
-    BURIAL_LOOKS_MAX = 16, /* at once */
-    BURIAL_WAIT_MS = 15000,
-    BURIAL_STEP_MS = 1000,
-    BURIAL_JOIN_MS = 1000, /* one that waits for longer may wait for a disk that does not answer */
-    BURIAL_GONE_MAX = 16   /* names that have gone: the next one waits until they are settled */
+    UNLINK_TRIES = 10,
+    UNLINK_WAIT_MS = 15000,
+    UNLINK_STEP_MS = 1000,
+    UNLINK_JOIN_MS = 1000, /* a cleanup that takes longer may be waiting for a hung disk */
+    UNLINK_GONE_MAX = 16   /* removed names at which the next removal waits for the cleanup */
 };
 
-struct burial {
+#define STATE(name) UNLINK_##name
+#define TO(name)    (1u << UNLINK_##name)
+#define UNLINK_STATES(S)                                                                           \
+    S(NEW, NULL, TO(READ))                                                                         \
+    S(READ, unlink_read, TO(CHECK) | TO(END))                                                      \
+    S(CHECK, unlink_check, TO(WAIT) | TO(SYNC) | TO(RECOUNT))                                      \
+    S(WAIT, unlink_wait, TO(READ))                                                                 \
+    S(SYNC, unlink_sync, TO(PUT) | TO(LOAD) | TO(END))                                             \
+    S(PUT, unlink_put, TO(RECOUNT) | TO(READ) | TO(END))                                           \
+    S(RECOUNT, unlink_recount, TO(END))                                                            \
+    S(LOAD, unlink_load, TO(DELETE) | TO(END))                                                     \
+    S(DELETE, unlink_delete, TO(READ) | TO(END))                                                   \
+    S(END, unlink_end, TO(READ))
+enum { UNLINK_STATES(OPERATION_ENUM) };
+
+struct unlink {
     struct fs *fs;
+    uint8_t state;
+    int error;
+    struct file_key key; /* of the record or bucket */
     struct links_version version;
-    struct slice *gone; /* owned; names that are none any more; an empty one: not known */
+    struct name_reader reader;
+    struct slice *gone; /* owned: the removed names; an empty one stands for any name */
     size_t gone_count;
-    size_t gone_before; /* this look at the record; later ones want another one */
-    uint64_t looked_ns; /* when that began */
-    struct waitq held;  /* names that are to go once these are settled */
-    bool counts;        /* for a stat: only names in doubt are looked at */
-    int strict;         /* of reads; a stat has its answer also where there is no quorum */
-    bool quiet;         /* nobody is adding or removing a name */
+    size_t gone_before; /* those removed before the record was read; later ones need another read */
+    uint64_t read_ns;   /* when that read began */
+    struct waitq held;  /* removals that wait for this cleanup */
+    bool is_recheck;    /* no name was removed; see links_recheck() */
+    bool quiet;         /* no mount is adding or removing a name; see links_quiet() */
     size_t sure;        /* names that were not in doubt when the record was read */
-    unsigned tries, open, waited_ms;
+    unsigned tries, waited_ms;
     struct file_record record; /* decoded only to be deleted */
     struct extent_map map;
-    links_count_fn *done; /* NULL once it was told */
+    links_count_fn *done; /* NULL once it has been called */
     void *arg;
 };
 
-/* One look at a name. */
-struct name_look {
-    struct burial *burial;
-    struct file_name *name;
-};
+static void unlink_read(struct unlink *), unlink_check(struct unlink *),
+    unlink_wait(struct unlink *), unlink_sync(struct unlink *), unlink_put(struct unlink *),
+    unlink_recount(struct unlink *), unlink_load(struct unlink *), unlink_delete(struct unlink *),
+    unlink_end(struct unlink *);
 
-static void tell(struct burial *burial, int error, size_t count)
+static bool unlink_invariant(const struct unlink *op)
 {
-    links_count_fn *done = burial->done;
-    burial->done = NULL;
+    if (op->gone_before > op->gone_count || op->reader.pending > 0)
+        return false;
+    switch (op->state) {
+    case UNLINK_READ:
+        return op->tries < UNLINK_TRIES;
+    case UNLINK_PUT:
+        return op->done == NULL && op->version.names.count > 0;
+    case UNLINK_LOAD:
+    case UNLINK_DELETE:
+        return op->done == NULL && op->version.names.count == 0;
+    default:
+        return true;
+    }
+}
+
+static void unlink_trace(const struct unlink *op, const char *type, const char *from,
+                         const char *to)
+{
+    fs_trace(op->fs, file_key_slice(&op->key), type, from, to);
+}
+
+STATE_MACHINE(unlink, UNLINK_STATES, unlink_invariant, unlink_trace)
+
+static void unlink_finish(struct unlink *op, int error)
+{
+    op->error = error;
+    unlink_move(op, UNLINK_END);
+}
+
+/* Starts again, because the record was changed meanwhile. */
+static void unlink_retry(struct unlink *op)
+{
+    if (++op->tries < UNLINK_TRIES)
+        unlink_move(op, UNLINK_READ);
+    else
+        unlink_finish(op, -ETIMEDOUT);
+}
+
+static void report_count(struct unlink *op, int error, size_t count)
+{
+    links_count_fn *done = op->done;
+    op->done = NULL;
     if (done)
-        done(burial->arg, error, (unsigned)count);
+        done(op->arg, error, (unsigned)count);
 }
 
-/* ---- names that have gone ---- */
-
-static void names_gone(struct burial *burial, struct slice key)
+static size_t sure_count(const struct unlink *op)
 {
-    size_t size = (burial->gone_count + 1) * sizeof *burial->gone;
-    burial->gone = base_realloc(burial->gone, size);
-    burial->gone[burial->gone_count++] = slice_of(base_string(key), key.size);
+    size_t count = 0;
+    for (size_t i = 0; i < op->version.names.count; i++)
+        count += op->version.names.items[i].sure;
+    return count;
 }
 
-static bool more_gone(const struct burial *burial)
+/* Cleans up the file record after the deletion of one of its buckets. */
+static void bucket_gone(const struct unlink *op)
 {
-    return burial->gone_count > burial->gone_before;
+    struct toystore_op file = links_file(&op->version.file);
+    links_settle(op->fs, &file, file_key_slice(&op->key), NULL, NULL);
 }
 
-static bool has_gone(const struct burial *burial, struct slice key)
+/* ---- the removed names ---- */
+
+static void add_gone(struct unlink *op, struct slice key)
 {
-    for (size_t i = 0; i < burial->gone_before; i++)
-        if (burial->gone[i].size == 0 || slice_equal(burial->gone[i], key))
+    op->gone = base_realloc(op->gone, (op->gone_count + 1) * sizeof *op->gone);
+    op->gone[op->gone_count++] = slice_of(base_string(key), key.size);
+}
+
+static bool has_gone(const struct unlink *op, struct slice key)
+{
+    for (size_t i = 0; i < op->gone_before; i++)
+        if (op->gone[i].size == 0 || slice_equal(op->gone[i], key))
             return true;
     return false;
 }
 
-/* The first `count` are settled. */
-static void drop_gone(struct burial *burial, size_t count)
+/* Forgets the first `count` removed names. */
+static void drop_gone(struct unlink *op, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        slice_free(burial->gone[i]);
-    burial->gone_count -= count;
-    burial->gone_before = 0;
-    for (size_t i = 0; i < burial->gone_count; i++)
-        burial->gone[i] = burial->gone[i + count];
+        slice_free(op->gone[i]);
+    op->gone_count -= count;
+    op->gone_before = 0;
+    for (size_t i = 0; i < op->gone_count; i++)
+        op->gone[i] = op->gone[i + count];
 }
 
-/* ---- from a look at the record to the next ---- */
-
-static void burial_got_record(void *arg, const struct toystore_result *result);
-
-static void look_at_record(struct burial *burial)
+/* Passes the removed names that belong to buckets on to those buckets. Returns true if that leaves
+ * nothing to do. */
+static bool pass_to_buckets(struct unlink *op)
 {
-    burial->gone_before = burial->gone_count;
-    burial->looked_ns = fs_now_ns(burial->fs);
-    links_get(burial->fs, &burial->version.file, burial->strict, burial_got_record, burial);
-}
-
-static void burial_free(struct burial *burial)
-{
-    struct file_key key;
-    file_record_key(&key, &burial->version.file);
-    if (map_get(&burial->fs->chunks->settling, file_key_slice(&key)) == burial)
-        map_remove(&burial->fs->chunks->settling, file_key_slice(&key));
-    drop_gone(burial, burial->gone_count);
-    extent_map_free(&burial->map);
-    file_record_free(&burial->record);
-    links_version_free(&burial->version);
-    free(burial->gone);
-    free(burial);
-}
-
-static void burial_end(struct burial *burial, int error)
-{
-    struct fs *fs = burial->fs;
-    struct waitq held = {0};
-    waitq_move(&held, &burial->held);
-    tell(burial, error, 0);
-    if (error == 0)
-        drop_gone(burial, burial->gone_before);
-    if (more_gone(burial)) {
-        burial->tries = burial->waited_ms = 0;
-        look_at_record(burial);
-    } else {
-        burial_free(burial);
-        fs->chunks->burials--;
+    const struct links_version *version = &op->version;
+    size_t kept = 0, before = op->gone_before;
+    for (size_t i = 0; i < op->gone_count; i++) {
+        struct toystore_op bucket;
+        struct slice key = op->gone[i];
+        if (i < before && link_buckets_own_name(op->fs, version, key, false) &&
+            link_buckets_find(blob_slice(version->value), &version->file, key, &bucket)) {
+            links_settle(op->fs, &bucket, key, NULL, NULL);
+            slice_free(key);
+            op->gone_before--;
+        } else {
+            op->gone[kept++] = key;
+        }
     }
-    waitq_wake(&held, 0);
-    reclaim_run(fs);
+    op->gone_count = kept;
+    return before > 0 && op->gone_before == 0 && op->done == NULL;
 }
 
-/* Published to meanwhile, or its names have changed. */
-static void burial_again(struct burial *burial)
+/* ---- READ, CHECK and WAIT: which names still refer to the file? ---- */
+
+bool links_quiet(struct fs *fs, const struct toystore_version *version)
 {
-    if (++burial->tries < BURIAL_TRIES)
-        look_at_record(burial);
+    return fs_wall_ns(fs) / 1000 - (int64_t)version->time_us > LINKS_QUIET_MS * 1000ll;
+}
+
+static void unlink_on_record_read(void *arg, const struct toystore_result *result)
+{
+    struct unlink *op = arg;
+    int error = links_take(&op->version, result);
+    op->quiet = error == 0 && links_quiet(op->fs, &result->versions[0]);
+    op->sure = error == 0 ? sure_count(op) : 0;
+    if (error == -ENOENT && is_bucket(&op->version.file))
+        bucket_gone(op); /* the mount that deleted it may have died before doing this */
+    if (error < 0 || (op->is_recheck && !op->quiet) || pass_to_buckets(op))
+        unlink_finish(op, error == -ENOENT ? 0 : error);
     else
-        burial_end(burial, -ETIMEDOUT);
+        unlink_move(op, UNLINK_CHECK);
 }
 
-/* ---- no name refers to it any more ---- */
-
-/* One name less of the file. */
-static void bucket_gone(const struct burial *burial)
+static void unlink_read(struct unlink *op)
 {
-    struct toystore_op file = links_file(&burial->version.file);
-    struct file_key key;
-    file_record_key(&key, &burial->version.file);
-    links_settle(burial->fs, &file, file_key_slice(&key), NULL, NULL);
+    op->gone_before = op->gone_count;
+    op->read_ns = fs_now_ns(op->fs);
+    links_get(op->fs, &op->version.file, 1, unlink_on_record_read, op);
 }
 
-static void record_deleted(void *arg, const struct toystore_result *result)
+/* Returns true if the last of several names gets a grace period. Another mount may have removed a
+ * name to put another file there; if it finds that file gone, it restores the name. An unmount does
+ * not wait, and for a bucket the file record does. */
+static bool must_wait(const struct unlink *op)
 {
-    struct burial *burial = arg;
-    if (result->status == TOYSTORE_CONFLICT) {
-        burial_again(burial);
-        return;
+    const struct file_names *names = &op->version.names;
+    bool several =
+        names->count > 1 || (names->count == 1 && file_name_is_bucket(names->items->key));
+    return !is_bucket(&op->version.file) && file_names_count(names) == 0 && several && !op->quiet &&
+           !op->fs->chunks->finished && op->waited_ms < UNLINK_WAIT_MS;
+}
+
+/* Applies what was read to the list of names. Returns true if the list has changed. */
+static bool reconcile_names(struct unlink *op)
+{
+    struct file_names *names = &op->version.names;
+    bool changed = file_names_reconcile(names, slice_of(NULL, 0), op->quiet);
+    size_t forgotten = names->forgotten;
+    for (size_t i = 0; i < op->gone_before; i++) {
+        changed = file_names_reconcile(names, op->gone[i], op->quiet) || changed;
+        forgotten += names->forgotten;
     }
-    bool deleted = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
-    if (deleted)
-        burial->fs->deleted(burial->fs, &burial->version.file);
-    if (deleted && is_bucket(&burial->version.file)) {
-        bucket_gone(burial);
-    } else if (result->status == TOYSTORE_OK && !result->sloppy) {
-        static const struct extent_map nothing;
-        struct segments gone = {0};
-        struct chunk_refs named = {0};
-        chunk_refs_replace(&named, &burial->map, &nothing, &gone);
-        reclaim_replaced(
-            burial->fs, &burial->version.file,
-            &(struct replaced_record){.old = burial->version.op, .gone = &gone, .map = &nothing});
-        chunk_refs_free(&named);
-        segments_free(&gone);
-    }
-    burial_end(burial, 0);
+    names->forgotten = forgotten;
+    return changed;
 }
 
-static void extents_known(void *arg, int error)
+static void unlink_on_names_read(struct name_reader *reader)
 {
-    struct burial *burial = arg;
-    if (error < 0) { /* what it names would be known to nobody: then all stays */
-        burial_end(burial, error);
-        return;
-    }
-    struct file_key key;
-    file_record_key(&key, &burial->version.file);
-    struct match match;
-    match_of(&match, &burial->version.op, NULL);
-    struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(burial->fs, &request, record_deleted, burial);
-}
-
-static void delete_record(struct burial *burial)
-{
-    const struct links_version *version = &burial->version;
-    extent_map_free(&burial->map);
-    file_record_free(&burial->record);
-    if (file_record_decode(blob_slice(version->value), &version->file, &burial->record) < 0)
-        burial_end(burial, -EIO);
+    struct unlink *op = container_of(reader, struct unlink, reader);
+    report_count(op, 0, file_names_links(&op->version.names));
+    if (must_wait(op))
+        unlink_move(op, UNLINK_WAIT);
+    else if (reconcile_names(op) || op->version.names.count == 0)
+        unlink_move(op, UNLINK_SYNC);
     else
-        record_load(burial->fs, &version->file, &burial->record, NULL, &burial->map, extents_known,
-                    burial);
+        unlink_move(op, UNLINK_RECOUNT);
 }
 
-/* ---- of a bucket, the record says how many names it has ---- */
-
-static size_t sure_count(const struct burial *burial)
+static void unlink_check(struct unlink *op)
 {
-    const struct file_names *names = &burial->version.names;
-    size_t count = 0;
+    const struct file_names *names = &op->version.names;
     for (size_t i = 0; i < names->count; i++)
-        count += names->items[i].sure;
-    return count;
+        if (has_gone(op, names->items[i].key))
+            names->items[i].found = NAME_DOUBTED;
+    op->reader = (struct name_reader){.fs = op->fs,
+                                      .version = &op->version,
+                                      .strict = 1,
+                                      .checks_buckets = !op->is_recheck,
+                                      .done = unlink_on_names_read};
+    name_reader_run(&op->reader);
 }
 
-static void bucket_counted(void *arg, int error, const struct links_record *record)
+static void unlink_on_timer(void *arg)
 {
-    (void)error; /* who looks at the file next comes back */
-    (void)record;
-    burial_end(arg, 0);
+    struct unlink *op = arg;
+    op->waited_ms += UNLINK_STEP_MS;
+    unlink_move(op, UNLINK_READ);
 }
 
-/* Who removes a name with the raw client does not say so before. */
-static void names_settled(struct burial *burial, int error)
+static void unlink_wait(struct unlink *op)
 {
-    const struct toystore_op *list = &burial->version.file;
-    size_t count = sure_count(burial);
-    if (error < 0 || !is_bucket(list))
-        burial_end(burial, error);
-    else if (burial->quiet)
-        links_set_bucket_count(burial->fs, list, count, bucket_counted, burial);
-    else if (count != burial->sure)
-        links_adjust_bucket_count(burial->fs, &(struct seen){.file = links_file(list)}, list,
-                                  (int)count - (int)burial->sure, false, bucket_counted, burial);
-    else
-        burial_end(burial, 0);
+    op->fs->face.after(op->fs->face.arg, UNLINK_STEP_MS, unlink_on_timer, op);
 }
 
-/* ---- the record forgets names ---- */
+/* ---- SYNC, PUT and RECOUNT: the record drops names ---- */
 
-static void names_put(void *arg, const struct toystore_result *result)
+static void unlink_on_synced(void *arg, const struct toystore_result *result)
 {
-    struct burial *burial = arg;
-    if (result->status == TOYSTORE_CONFLICT) {
-        burial_again(burial);
-        return;
-    }
+    struct unlink *op = arg;
     if (result->status == TOYSTORE_OK)
-        links_put_done(burial->fs, &burial->version, &result->op);
-    names_settled(burial, error_of(result));
-}
-
-static void put_names(struct burial *burial)
-{
-    if (burial->version.names.count == 0)
-        delete_record(burial);
+        unlink_move(op, op->version.names.count > 0 ? UNLINK_PUT : UNLINK_LOAD);
     else
-        links_put(burial->fs, &burial->version, names_put, burial);
+        unlink_finish(op, error_of(result));
 }
 
-static void names_synced(void *arg, const struct toystore_result *result)
+/* Makes the removals durable first. A name that returned after a power cut would refer to
+ * nothing. */
+static void unlink_sync(struct unlink *op)
 {
-    struct burial *burial = arg;
-    if (result->status == TOYSTORE_OK)
-        put_names(burial);
-    else
-        burial_end(burial, error_of(result));
-}
-
-static void sync_forgotten(struct burial *burial)
-{
-    const struct file_names *names = &burial->version.names;
+    const struct file_names *names = &op->version.names;
     struct toystore_bytes *keys = base_alloc((names->forgotten + 1) * sizeof *keys);
     struct toystore_op *ops = base_alloc((names->forgotten + 1) * sizeof *ops);
     for (size_t i = 0; i < names->forgotten; i++) {
@@ -300,202 +297,201 @@ static void sync_forgotten(struct burial *burial)
                                        .key_count = names->forgotten,
                                        .key_ops = ops};
     if (names->forgotten > 0)
-        fs_submit(burial->fs, &request, names_synced, burial);
+        fs_submit(op->fs, &request, unlink_on_synced, op);
     else
-        put_names(burial);
+        unlink_on_synced(op, &(struct toystore_result){.status = TOYSTORE_OK});
     free(keys);
     free(ops);
 }
 
-/* ---- which names refer to it? ---- */
-
-static void waited(void *arg)
+static void unlink_on_put(void *arg, const struct toystore_result *result)
 {
-    struct burial *burial = arg;
-    burial->waited_ms += BURIAL_STEP_MS;
-    look_at_record(burial);
-}
-
-/* Somebody else may have taken a name away to put another file there, and finds now that this one
- * has gone: then it puts back what stood there. So the last name of several is given some time, but
- * for the end of a mount. */
-static bool waits(struct burial *burial)
-{
-    struct fs *fs = burial->fs;
-    const struct file_names *names = &burial->version.names;
-    bool several =
-        names->count > 1 || (names->count == 1 && file_name_is_bucket(names->items->key));
-    if (is_bucket(&burial->version.file)) /* the record waits */
-        return false;
-    if (file_names_count(names) > 0 || !several || burial->quiet || fs->chunks->finished ||
-        burial->waited_ms >= BURIAL_WAIT_MS)
-        return false;
-    fs->face.after(fs->face.arg, BURIAL_STEP_MS, waited, burial);
-    return true;
-}
-
-/* Whether the record must be put. */
-static bool settle_names(struct burial *burial)
-{
-    struct file_names *names = &burial->version.names;
-    bool changed = file_names_reconcile(names, slice_of(NULL, 0), burial->quiet);
-    size_t forgotten = names->forgotten;
-    for (size_t i = 0; i < burial->gone_before; i++) {
-        changed = file_names_reconcile(names, burial->gone[i], burial->quiet) || changed;
-        forgotten += names->forgotten;
+    struct unlink *op = arg;
+    if (result->status == TOYSTORE_CONFLICT) {
+        unlink_retry(op);
+    } else if (result->status == TOYSTORE_OK) {
+        links_put_done(op->fs, &op->version, &result->op);
+        unlink_move(op, UNLINK_RECOUNT);
+    } else {
+        unlink_finish(op, error_of(result));
     }
-    names->forgotten = forgotten;
-    return changed;
 }
 
-static void looks_over(struct burial *burial)
+static void unlink_put(struct unlink *op)
 {
-    struct file_names *names = &burial->version.names;
-    tell(burial, 0, file_names_links(names));
-    if (!burial->strict) { /* can the doubts end? Nobody waits for that */
-        burial->strict = 1;
-        look_at_record(burial);
-        return;
-    }
-    if (waits(burial))
-        return;
-    if (settle_names(burial) || names->count == 0)
-        sync_forgotten(burial);
+    links_put(op->fs, &op->version, unlink_on_put, op);
+}
+
+static void unlink_on_recounted(void *arg, int error, const struct links_record *record)
+{
+    (void)error; /* the next stat of the file checks again */
+    (void)record;
+    unlink_finish(arg, 0);
+}
+
+/* Corrects the file record's count of a bucket's names. A path-based RPC removes a name without
+ * changing that count first. */
+static void unlink_recount(struct unlink *op)
+{
+    const struct toystore_op *list = &op->version.file;
+    size_t count = sure_count(op);
+    if (is_bucket(list) && op->quiet)
+        links_set_bucket_count(op->fs, list, count, unlink_on_recounted, op);
+    else if (is_bucket(list) && count != op->sure)
+        links_adjust_bucket_count(op->fs, &(struct seen){.file = links_file(list)}, list,
+                                  (int)count - (int)op->sure, false, unlink_on_recounted, op);
     else
-        names_settled(burial, 0);
+        unlink_finish(op, 0);
 }
 
-static void look_at_names(struct burial *burial);
+/* ---- LOAD and DELETE: no name is left ---- */
 
-static void burial_got_name(void *arg, const struct toystore_result *result)
+static void unlink_on_loaded(void *arg, int error)
 {
-    struct name_look *look = arg;
-    struct burial *burial = look->burial;
-    struct toystore_op file = links_file(&burial->version.file);
-    file_name_set_result(look->name, result, &file);
-    if (look->name->found == NAME_REFERS &&
-        !burial->counts) /* a killed mount may have emptied it */
-        links_check_key(burial->fs, &file, look->name->key);
-    free(look);
-    burial->open--;
-    look_at_names(burial);
+    if (error < 0) /* keep the record, or its chunks could never be found again */
+        unlink_finish(arg, error);
+    else
+        unlink_move(arg, UNLINK_DELETE);
 }
 
-static void look_at_names(struct burial *burial)
+static void unlink_load(struct unlink *op)
 {
-    const struct file_names *names = &burial->version.names;
-    struct file_name *name = NULL;
-    while (burial->open < BURIAL_LOOKS_MAX && (name = file_names_next(names)) != NULL) {
-        struct name_look *look = base_alloc(sizeof *look);
-        *look = (struct name_look){burial, name};
-        name->found = NAME_READING;
-        burial->open++;
-        struct toystore_request request = {
-            .type = TOYSTORE_GET, .key = bytes_of(name->key), .strict = burial->strict};
-        fs_submit(burial->fs, &request, burial_got_name, look);
-    }
-    if (burial->open == 0)
-        looks_over(burial);
+    const struct links_version *version = &op->version;
+    extent_map_free(&op->map);
+    file_record_free(&op->record);
+    if (file_record_decode(blob_slice(version->value), &version->file, &op->record) < 0)
+        unlink_finish(op, -EIO);
+    else
+        record_load(op->fs, &version->file, &op->record, NULL, &op->map, unlink_on_loaded, op);
 }
 
-bool links_quiet(struct fs *fs, const struct toystore_version *version)
+static void unlink_on_deleted(void *arg, const struct toystore_result *result)
 {
-    return fs_wall_ns(fs) / 1000 - (int64_t)version->time_us > LINKS_QUIET_MS * 1000ll;
-}
-
-/* Names that buckets have are settled there. Was that all? */
-static bool gone_elsewhere(struct burial *burial)
-{
-    const struct links_version *version = &burial->version;
-    size_t kept = 0, before = burial->gone_before;
-    for (size_t i = 0; i < burial->gone_count; i++) {
-        struct toystore_op bucket;
-        struct slice key = burial->gone[i];
-        if (i < before && link_buckets_own_name(burial->fs, version, key, false) &&
-            link_buckets_find(blob_slice(version->value), &version->file, key, &bucket)) {
-            links_settle(burial->fs, &bucket, key, NULL, NULL);
-            slice_free(key);
-            burial->gone_before--;
-        } else {
-            burial->gone[kept++] = key;
-        }
-    }
-    burial->gone_count = kept;
-    return before > 0 && burial->gone_before == 0 && burial->done == NULL;
-}
-
-static void burial_got_record(void *arg, const struct toystore_result *result)
-{
-    struct burial *burial = arg;
-    const struct file_names *names = &burial->version.names;
-    int error = links_take(&burial->version, result);
-    burial->quiet = error == 0 && links_quiet(burial->fs, &result->versions[0]);
-    burial->sure = error == 0 ? sure_count(burial) : 0;
-    if (error == -ENOENT && is_bucket(&burial->version.file))
-        bucket_gone(burial); /* who removed it may not have said so */
-    if (error < 0 || (burial->counts && !burial->quiet) || gone_elsewhere(burial)) {
-        burial_end(burial, error == -ENOENT ? 0 : error);
+    struct unlink *op = arg;
+    if (result->status == TOYSTORE_CONFLICT) {
+        unlink_retry(op);
         return;
     }
-    for (size_t i = 0; i < names->count && !burial->counts; i++)
-        if (has_gone(burial, names->items[i].key))
-            names->items[i].found = NAME_DOUBTED;
-    look_at_names(burial);
+    bool deleted = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    if (deleted)
+        op->fs->deleted(op->fs, &op->version.file);
+    if (deleted && is_bucket(&op->version.file)) {
+        bucket_gone(op);
+    } else if (result->status == TOYSTORE_OK && !result->sloppy) {
+        static const struct extent_map nothing;
+        struct segments gone = {0};
+        struct chunk_refs named = {0};
+        chunk_refs_replace(&named, &op->map, &nothing, &gone);
+        reclaim_replaced(
+            op->fs, &op->version.file,
+            &(struct replaced_record){.old = op->version.op, .gone = &gone, .map = &nothing});
+        chunk_refs_free(&named);
+        segments_free(&gone);
+    }
+    unlink_finish(op, 0);
 }
 
-/* ---- the doors ---- */
+static void unlink_delete(struct unlink *op)
+{
+    struct match match;
+    match_of(&match, &op->version.op, NULL);
+    struct toystore_request request =
+        put_over(file_key_slice(&op->key), TOYSTORE_TOMBSTONE, &match);
+    fs_submit(op->fs, &request, unlink_on_deleted, op);
+}
 
-static struct burial *burial_new(struct fs *fs, const struct toystore_op *file,
+/* ---- END ---- */
+
+static void unlink_free(struct unlink *op)
+{
+    struct chunks *chunks = op->fs->chunks;
+    if (map_get(&chunks->settling, file_key_slice(&op->key)) == op)
+        map_remove(&chunks->settling, file_key_slice(&op->key));
+    chunks->burials--;
+    drop_gone(op, op->gone_count);
+    extent_map_free(&op->map);
+    file_record_free(&op->record);
+    links_version_free(&op->version);
+    free(op->gone);
+    free(op);
+}
+
+static void unlink_end(struct unlink *op)
+{
+    struct fs *fs = op->fs;
+    struct waitq held = {0};
+    waitq_move(&held, &op->held);
+    report_count(op, op->error, 0);
+    if (op->error == 0)
+        drop_gone(op, op->gone_before);
+    if (op->gone_count > op->gone_before) {
+        op->tries = op->waited_ms = 0;
+        unlink_move(op, UNLINK_READ);
+    } else {
+        unlink_free(op);
+    }
+    waitq_wake(&held, 0);
+    reclaim_run(fs);
+}
+
+/* ---- entry points ---- */
+
+static struct unlink *unlink_new(struct fs *fs, const struct toystore_op *file,
                                  links_count_fn *done, void *arg)
 {
-    struct burial *burial = base_alloc(sizeof *burial);
-    *burial = (struct burial){
-        .fs = fs, .version = {.file = *file}, .strict = 1, .done = done, .arg = arg};
+    struct unlink *op = base_alloc(sizeof *op);
+    *op = (struct unlink){.fs = fs, .version = {.file = *file}, .done = done, .arg = arg};
+    file_record_key(&op->key, file);
     fs->chunks->burials++;
-    return burial;
+    return op;
 }
 
-/* The one under way that names of the file may join; NULL: there is none. */
-static struct burial *settling(struct fs *fs, const struct toystore_op *file)
+/* Returns the file's running cleanup if removed names may join it, or NULL. */
+static struct unlink *find_joinable(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key record;
     file_record_key(&record, file);
-    struct burial *burial = map_get(&fs->chunks->settling, file_key_slice(&record));
-    bool stuck = burial && fs_now_ns(fs) - burial->looked_ns > BURIAL_JOIN_MS * 1000000ull;
-    return stuck ? NULL : burial;
+    struct unlink *op = map_get(&fs->chunks->settling, file_key_slice(&record));
+    bool stuck = op && fs_now_ns(fs) - op->read_ns > UNLINK_JOIN_MS * 1000000ull;
+    return stuck ? NULL : op;
 }
 
 bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, void *arg)
 {
-    struct burial *burial = settling(fs, file);
-    if (burial == NULL || burial->gone_count < BURIAL_GONE_MAX || burial->waited_ms > 0)
+    struct unlink *op = find_joinable(fs, file);
+    if (op == NULL || op->gone_count < UNLINK_GONE_MAX || op->waited_ms > 0)
         return false;
-    waitq_add(&burial->held, go, arg);
+    waitq_add(&op->held, go, arg);
     return true;
 }
 
 void links_settle(struct fs *fs, const struct toystore_op *file, struct slice key,
                   links_count_fn *done, void *arg)
 {
-    struct file_key record;
-    struct burial *burial = done ? NULL : settling(fs, file);
-    if (burial) {
-        names_gone(burial, key);
+    struct unlink *op = done ? NULL : find_joinable(fs, file);
+    if (op) {
+        add_gone(op, key);
         return;
     }
-    burial = burial_new(fs, file, done, arg);
-    names_gone(burial, key);
-    file_record_key(&record, file);
+    op = unlink_new(fs, file, done, arg);
+    add_gone(op, key);
     if (done == NULL)
-        map_put(&fs->chunks->settling, file_key_slice(&record), burial);
-    look_at_record(burial);
+        map_put(&fs->chunks->settling, file_key_slice(&op->key), op);
+    unlink_move(op, UNLINK_READ);
+}
+
+void links_recheck(struct fs *fs, const struct toystore_op *file)
+{
+    struct unlink *op = unlink_new(fs, file, NULL, NULL);
+    op->is_recheck = true;
+    unlink_move(op, UNLINK_READ);
 }
 
 void links_check(struct fs *fs, const struct toystore_op *bucket)
 {
     struct file_key key;
     file_record_key(&key, bucket);
-    if (settling(fs, bucket) == NULL) /* its own key is none of its names */
+    if (find_joinable(fs, bucket) == NULL) /* its own key is none of its names */
         links_settle(fs, bucket, file_key_slice(&key), NULL, NULL);
 }
 
@@ -511,34 +507,6 @@ void links_check_key(struct fs *fs, const struct toystore_op *file, struct slice
     }
     bucket.sequence |= number << BUCKET_SHIFT;
     links_check(fs, &bucket);
-}
-
-void links_count(struct fs *fs, const struct toystore_op *file, struct slice record_value,
-                 links_count_fn *done, void *arg)
-{
-    struct file_pieces pieces;
-    int error = file_pieces_open(record_value, &pieces);
-    if (error == 0 && pieces.buckets && pieces.sure_count == pieces.name_count) {
-        struct arena arena = {0};
-        struct file_names names = {0};
-        error = file_names_open(&arena, record_value, &names);
-        done(arg, error, (unsigned)file_names_links(&names));
-        arena_free(&arena);
-        return;
-    }
-    bool only = pieces.name_count <= 1 && !pieces.buckets;
-    if (error < 0 || only || pieces.sure_count == pieces.name_count) {
-        done(arg, error < 0 ? -EIO : 0, error < 0 ? 0 : pieces.name_count);
-        return;
-    }
-    struct burial *burial = burial_new(fs, file, done, arg);
-    struct links_version *version = &burial->version;
-    burial->counts = true;
-    burial->strict = 0;
-    version->value = blob_copy(record_value);
-    error = file_names_open(&version->arena, blob_slice(version->value), &version->names);
-    assert(error == 0);
-    look_at_names(burial);
 }
 
 void reclaim_file(struct fs *fs, const struct toystore_op *file)

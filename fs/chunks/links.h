@@ -79,7 +79,7 @@ bool links_lists(struct slice record_value, struct slice key);
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,
                   const struct toystore_op *name_op, void (*done)(void *arg, int error), void *arg);
 
-/* ---- shared by chunks/links.c and chunks/burial.c ---- */
+/* ---- shared by chunks/links.c, chunks/link_count.c and chunks/burial.c ---- */
 
 /* A version of the record, with its names in an arena. */
 struct links_version {
@@ -90,6 +90,21 @@ struct links_version {
     struct file_names names;
     struct blob *put; /* the value that links_put() has sent */
 };
+
+/* The reads of those names of a version that are in doubt. */
+struct name_reader {
+    struct fs *fs;
+    struct links_version *version;
+    int strict;
+    bool checks_buckets; /* also call links_check_key(): a killed mount may have emptied a bucket */
+    unsigned pending;
+    void (*done)(struct name_reader *reader);
+};
+
+/* Reads the names, and stores each result in its name. May call `done` before returning. */
+void name_reader_run(struct name_reader *reader);
+/* Ends the doubts about the file's names in the background, if its record is quiet. */
+void links_recheck(struct fs *fs, const struct toystore_op *file);
 
 void links_get(struct fs *fs, const struct toystore_op *file, int strict, toystore_done_fn *done,
                void *arg);

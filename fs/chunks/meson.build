@@ -9,6 +9,7 @@ fs_names += [
   'chunks/file_record.c',
   'chunks/firm.c',
   'chunks/link_buckets.c',
+  'chunks/link_count.c',
   'chunks/links.c',
   'chunks/reclaim.c',
   'chunks/record_load.c',
