@@ -19,6 +19,7 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'client/remote.c',
   'client/remote_methods.c',
   'client/results.c',
+  'client/setting.c',
   'client/snapshot_settings.c',
   'client/snapshot_time.c',
   'cmd/change.c',

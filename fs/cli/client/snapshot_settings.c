@@ -1,6 +1,7 @@
 /* snapshot_settings: see snapshot_settings.h. The record is changed by a conditional put from here,
  * so that this also works through a node of protocol version 4. */
 #include "cli/client/snapshot_settings.h"
+#include "cli/client/setting.h"
 
 #include "cli/client/snapshot_time.h"
 #include "cli/parse/size.h"
@@ -9,8 +10,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum { CONFLICTS_MAX = 50 };
 
 bool cluster_allows(struct cli *cli, enum protocol_allows feature)
 {
@@ -95,30 +94,6 @@ struct stored_settings *settings_fetch(struct cli *cli)
 
 /* ---- changing ---- */
 
-static void on_status(void *arg, const struct toystore_result *result)
-{
-    *(enum toystore_status *)arg = result->status;
-}
-
-static bool settings_write(struct cli *cli, const struct stored_settings *stored,
-                           enum toystore_status *ret_status)
-{
-    struct buf value = {0};
-    history_settings_encode(&stored->settings, &value);
-    struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = cli_key(KEY_HISTORY),
-                                   .condition = TOYSTORE_IF_MATCH,
-                                   .match = &stored->version,
-                                   .match_count = stored->version.sequence != 0,
-                                   .exclusive = true,
-                                   .durable = true,
-                                   .kind = TOYSTORE_INTERNAL,
-                                   .value = slice_to_public(buf_slice(&value))};
-    bool alive = remote_call(cli->remote, &put, on_status, ret_status);
-    buf_free(&value);
-    return alive;
-}
-
 static void announce_on_result(void *arg, const struct toystore_result *result)
 {
     if (result->status == TOYSTORE_OK && result->version_count > 0)
@@ -137,29 +112,36 @@ json_t *settings_announce(struct cli *cli)
     return nodes;
 }
 
+struct settings_edit {
+    settings_change_fn *change;
+    void *arg;
+    bool sealed;
+};
+
+static bool edit_settings(struct cli *cli, void *arg, struct toystore_op *ret_version,
+                          struct buf *ret_value)
+{
+    struct settings_edit *edit = arg;
+    struct stored_settings *stored = settings_fetch(cli);
+    if (stored == NULL)
+        return false;
+    /* The cluster may have reached protocol version 5 since this command has connected. */
+    edit->sealed = edit->sealed || stored->settings.generation != 0;
+    history_begin_edit(&stored->settings, edit->sealed, stored->wall_us, 0);
+    bool changed = edit->change(cli, stored, edit->arg);
+    if (changed)
+        history_settings_encode(&stored->settings, ret_value);
+    *ret_version = stored->version;
+    free(stored);
+    return changed;
+}
+
 int settings_change(struct cli *cli, settings_change_fn *change, void *arg)
 {
-    enum toystore_status status = TOYSTORE_CONFLICT;
-    bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
-    for (unsigned tries = 0; status == TOYSTORE_CONFLICT && tries < CONFLICTS_MAX; tries++) {
-        struct stored_settings *stored = settings_fetch(cli);
-        if (stored == NULL)
-            return cli->exit_status;
-        /* The cluster may have reached protocol version 5 since this command has connected. */
-        sealed = sealed || stored->settings.generation != 0;
-        history_begin_edit(&stored->settings, sealed, stored->wall_us, 0);
-        bool changed = change(cli, stored, arg);
-        bool alive = !changed || settings_write(cli, stored, &status);
-        free(stored);
-        if (!changed)
-            return cli->exit_status;
-        if (!alive)
-            return cli_finish_put(cli, false);
-    }
-    if (status == TOYSTORE_OK && sealed) /* a node that misses this reads them within 10 s */
-        json_decref(settings_announce(cli));
-    cli_explain(cli, status, NULL);
-    return cli_exit_of(status);
+    struct settings_edit edit = {change, arg, cluster_allows(cli, PROTOCOL_SEALS)};
+    if (setting_update(cli, KEY_HISTORY, edit_settings, &edit) && edit.sealed)
+        json_decref(settings_announce(cli)); /* a node that misses this reads them within 10 s */
+    return cli->exit_status;
 }
 
 /* ---- config history ---- */

@@ -3,6 +3,7 @@
 #include "cli/cmd/quota.h"
 
 #include "cli/client/lookup.h"
+#include "cli/client/setting.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
 #include "wire/messages.h"
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { QUOTAS_MAX = 1000, TRIES_MAX = 10, COUNT_WAIT_MS = 10 * 60 * 1000 };
+enum { QUOTAS_MAX = 1000, COUNT_WAIT_MS = 10 * 60 * 1000 };
 
 /* The record as it was read; items borrow from `value`. */
 struct list {
@@ -58,31 +59,14 @@ static bool list_read(struct cli *cli, struct list *ret)
     return known && !ret->malformed;
 }
 
-static void list_on_written(void *arg, const struct toystore_result *result)
+static void list_encode(const struct list *list, struct buf *out)
 {
-    ((struct list *)arg)->status = result->status;
-}
-
-static bool list_write(struct cli *cli, struct list *list)
-{
-    struct buf items = {0}, value = {0};
+    struct buf items = {0};
     for (size_t i = 0; i < list->count; i++)
         quota_item_encode(&items, &list->items[i]);
-    quota_list_encode(&value,
+    quota_list_encode(out,
                       &(struct quota_list){.quotas = {(uint32_t)list->count, buf_slice(&items)}});
-    struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = cli_key(KEY_QUOTAS),
-                                   .condition = TOYSTORE_IF_MATCH,
-                                   .match = &list->op,
-                                   .match_count = list->op.sequence != 0,
-                                   .exclusive = true,
-                                   .durable = true,
-                                   .kind = TOYSTORE_INTERNAL,
-                                   .value = slice_to_public(buf_slice(&value))};
-    bool alive = remote_call(cli->remote, &put, list_on_written, list);
     buf_free(&items);
-    buf_free(&value);
-    return alive;
 }
 
 /* ---- finding the directory ---- */
@@ -337,23 +321,28 @@ static bool change(struct cli *cli, struct list *list, const struct directory *d
     return true;
 }
 
-static int set(struct cli *cli, const struct directory *directory, const struct quota_item *wanted)
+struct quota_edit {
+    const struct directory *directory;
+    const struct quota_item *wanted;
+};
+
+static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_version,
+                      struct buf *ret_value)
 {
     static struct list list;
-    unsigned tries = 0;
-    do {
-        if (!list_read(cli, &list))
-            return cli->exit_status;
-        bool accepted = change(cli, &list, directory, wanted);
-        bool alive = !accepted || list_write(cli, &list);
-        blob_unref(&list.value);
-        if (!accepted)
-            return cli->exit_status;
-        if (!alive)
-            return cli_finish_put(cli, false);
-    } while (list.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
-    cli_explain(cli, list.status, NULL);
-    return cli_exit_of(list.status);
+    const struct quota_edit *edit = arg;
+    bool accepted = list_read(cli, &list) && change(cli, &list, edit->directory, edit->wanted);
+    if (accepted)
+        list_encode(&list, ret_value);
+    *ret_version = list.op;
+    blob_unref(&list.value);
+    return accepted;
+}
+
+static int set(struct cli *cli, const struct directory *directory, const struct quota_item *wanted)
+{
+    setting_update(cli, KEY_QUOTAS, edit_list, &(struct quota_edit){directory, wanted});
+    return cli->exit_status;
 }
 
 /* Older members would ignore quotas. */
