@@ -229,14 +229,7 @@ void sum_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "Sum");
         return;
     }
-    if (view_partition_count(core) == 0) {
-        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not in a cluster yet");
-        return;
-    }
-    struct view request_view = view_of(core, 0);
-    request_view.oldest = ask.layout_oldest;
-    request_view.newest = ask.layout_newest;
-    enum admit admit = view_admit(core, 0, &request_view, request);
+    enum admit admit = view_admit_layouts(core, ask.layout_oldest, ask.layout_newest, request);
     if (admit == ADMIT_PARKED)
         return;
     if (admit == ADMIT_STALE) {

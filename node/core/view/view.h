@@ -65,6 +65,10 @@ bool view_owner(const struct core *core, uint32_t partition, node_id id); /* in 
 enum admit { ADMIT_OK, ADMIT_STALE, ADMIT_PARKED };
 enum admit view_admit(struct core *core, uint32_t partition, const struct view *theirs,
                       const struct rpc_request *request);
+/* Like view_admit(), for a request that spans all partitions and names the sender's live layouts.
+ * A node outside a cluster fails the request, and also returns ADMIT_PARKED. */
+enum admit view_admit_layouts(struct core *core, uint32_t oldest, uint32_t newest,
+                              const struct rpc_request *request);
 
 /* At an asker: somebody answered STALE with `theirs`. Calls `done` (never from inside) when this
  * node's view of the partition is at least that, or after `timeout_ms` with what it has. `done` may

@@ -171,3 +171,16 @@ void view_adopt(struct core *core, uint32_t partition, const struct view *theirs
     wait->handle = handle;
     timer_set(core, &wait->timer, core->now_us, wait_timer); /* never from inside */
 }
+
+enum admit view_admit_layouts(struct core *core, uint32_t oldest, uint32_t newest,
+                              const struct rpc_request *request)
+{
+    if (view_partition_count(core) == 0) {
+        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not in a cluster yet");
+        return ADMIT_PARKED;
+    }
+    struct view theirs = view_of(core, 0);
+    theirs.oldest = oldest;
+    theirs.newest = newest;
+    return view_admit(core, 0, &theirs, request);
+}

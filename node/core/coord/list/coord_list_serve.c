@@ -99,14 +99,7 @@ void list_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "List");
         return;
     }
-    if (view_partition_count(core) == 0) {
-        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not in a cluster yet");
-        return;
-    }
-    struct view theirs = view_of(core, 0);
-    theirs.oldest = list.layout_oldest;
-    theirs.newest = list.layout_newest;
-    enum admit admit = view_admit(core, 0, &theirs, request);
+    enum admit admit = view_admit_layouts(core, list.layout_oldest, list.layout_newest, request);
     if (admit == ADMIT_PARKED)
         return;
     if (admit == ADMIT_STALE) {
