@@ -42,6 +42,11 @@ void quotas_find_above(struct fs *fs, struct slice directory, struct above *ret)
     }
 }
 
+bool quotas_is_set(struct fs *fs, struct slice directory)
+{
+    return fs->quotas && map_get(&fs->quotas->by_prefix, directory) != NULL;
+}
+
 bool quotas_include(const struct above *above, const struct quota *quota)
 {
     for (size_t i = 0; i < above->count; i++)

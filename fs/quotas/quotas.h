@@ -14,6 +14,8 @@ struct quotas;
 void quotas_new(struct fs *fs);
 void quotas_free(struct fs *fs);
 
+/* Returns true if this directory itself has a quota, according to the cached list. */
+bool quotas_is_set(struct fs *fs, struct slice directory);
 /* Returns -EDQUOT if a quota on or above the directory is exhausted; otherwise 0. */
 int quotas_check(struct fs *fs, struct slice directory);
 /* Like quotas_check(), for a move into `to`. Ignores the quotas that also cover `from`. */
