@@ -77,7 +77,6 @@ void publish_chunks(struct publication *publication)
         }
     publication->error = 0;
     publication->pending = 1;
-    publication->firm = publication->record_put = false;
     if (bytes > patch_space(map) || patches > PATCHES_MAX)
         upload_as_chunks(publication, bytes);
     else
