@@ -9,11 +9,11 @@
 
 #include <stdlib.h>
 
-struct content *content_new(struct fs *fs, struct inode *inode, struct slice key,
-                            const struct toystore_op *file)
+struct content *content_new(struct fs *fs, struct inode *inode, struct rename_pin *pin,
+                            struct slice key, const struct toystore_op *file)
 {
     struct content *content = base_alloc(sizeof *content);
-    *content = (struct content){.fs = fs, .inode = inode, .refs = 1, .file = *file};
+    *content = (struct content){.fs = fs, .inode = inode, .pin = pin, .refs = 1, .file = *file};
     content->key = slice_of(base_string(key), key.size);
     content->outbox = outbox_new();
     list_push_back(&fs->contents->all, &content->link);
@@ -21,11 +21,12 @@ struct content *content_new(struct fs *fs, struct inode *inode, struct slice key
     return content;
 }
 
-struct content *content_new_unpublished(struct fs *fs, struct inode *inode, struct slice key,
+struct content *content_new_unpublished(struct fs *fs, struct inode *inode, struct rename_pin *pin,
+                                        struct slice key,
                                         const struct toystore_attributes *attributes,
                                         struct blob *xattrs)
 {
-    struct content *content = content_new(fs, inode, key, &attributes->file);
+    struct content *content = content_new(fs, inode, pin, key, &attributes->file);
     content->loaded = true;
     content->origin = ORIGIN_CREATED;
     content->base.file = attributes->file;
@@ -123,10 +124,12 @@ bool content_nameless(const struct content *content)
     return content_is_unlinked(content) || content->key.size == 0;
 }
 
-bool content_doomed(const struct content *content)
+unsigned content_doomed_ms(const struct content *content)
 {
-    return content->name == NAME_DELETE_PENDING &&
-           fs_now_ns(content->fs) - content->doomed_ns < DOOMED_MS * 1000000ull;
+    if (content->name != NAME_DELETE_PENDING)
+        return 0;
+    uint64_t passed_ms = (fs_now_ns(content->fs) - content->doomed_ns) / 1000000;
+    return passed_ms < DOOMED_MS ? DOOMED_MS - (unsigned)passed_ms : 0;
 }
 
 bool content_made_in(const struct fs *fs, struct slice prefix)
@@ -463,6 +466,8 @@ void content_name_event(struct content *content, enum name_event event)
         content_drop_log(content, content->log.count);
         content->published = content->logged;
     }
+    if (content->publication && content->name != NAME_DELETE_PENDING)
+        publish_resume(content->publication);
     content_check(content);
 }
 

@@ -73,7 +73,7 @@ struct content {
     enum name_state name;    /* changed only by content_name_event() */
     bool removed;            /* this mount has removed one of its names */
     uint64_t doomed_ns;      /* file with a record: when its last known name was removed; or 0 */
-    bool moving;             /* this mount is renaming it */
+    struct rename_pin *pin;  /* its inode's */
     enum content_origin origin;
     int64_t made_ns; /* when this mount created it */
 
@@ -127,10 +127,11 @@ struct content {
 
 /* Creates the content of an existing file, not yet loaded. Takes over a hold on the inode, until
  * CONTENT_CLOSED. */
-struct content *content_new(struct fs *fs, struct inode *inode, struct slice key,
-                            const struct toystore_op *file);
+struct content *content_new(struct fs *fs, struct inode *inode, struct rename_pin *pin,
+                            struct slice key, const struct toystore_op *file);
 /* Creates the content of a new, unpublished file. Takes over `xattrs`. */
-struct content *content_new_unpublished(struct fs *fs, struct inode *inode, struct slice key,
+struct content *content_new_unpublished(struct fs *fs, struct inode *inode, struct rename_pin *pin,
+                                        struct slice key,
                                         const struct toystore_attributes *attributes,
                                         struct blob *xattrs);
 struct content *content_ref(struct content *content);
@@ -179,9 +180,9 @@ static inline bool content_is_lost(const struct content *content)
 }
 bool content_nameless(const struct content *content); /* the view is its only copy */
 bool content_dirty(const struct content *content);    /* it has something to publish */
-/* Returns true if the file record is about to be deleted, unless another mount is adding a link.
- * The outcome is known shortly. */
-bool content_doomed(const struct content *content);
+/* Returns how much longer a publication waits for the deletion of the file record, which fails only
+ * if another mount is adding a link. 0: no deletion is pending. */
+unsigned content_doomed_ms(const struct content *content);
 /* Returns true if this mount has an unpublished new file in the directory with this prefix. */
 bool content_made_in(const struct fs *fs, struct slice prefix);
 /* Returns the op id that identifies the published version to readers. */
@@ -263,6 +264,8 @@ void content_notify(struct content *content, enum content_event event);
 /* Publishes the current log. Calls `done` (may be NULL) when a quorum has it, possibly before
  * returning. */
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg);
+/* Calls `done` when the publication in progress ends, without asking for another. */
+void content_wait_published(struct content *content, waitq_fn *done, void *arg);
 struct publish_options {
     bool as_record; /* promote the file to a file record */
     bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */

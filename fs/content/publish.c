@@ -28,6 +28,12 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
         publication_begin(content);
 }
 
+void content_wait_published(struct content *content, waitq_fn *done, void *arg)
+{
+    assert(content->publication);
+    waitq_add(&content->waiters, done, arg);
+}
+
 /* A call of content_publish_with() that has not ended. */
 struct publish_request {
     struct list link; /* in content->requests */
@@ -341,7 +347,18 @@ static void freeze_log(struct publication *publication)
 
 static void wait_on_timer(void *arg)
 {
-    publish_next(arg, PUBLISH_WAIT);
+    struct publication *publication = arg;
+    publication->timer = 0;
+    publish_next(publication, PUBLISH_WAIT);
+}
+
+void publish_resume(struct publication *publication)
+{
+    struct store_face *face = &publication->fs->face;
+    if (publication->timer == 0)
+        return;
+    face->cancel(face->arg, publication->timer);
+    publication->timer = face->after(face->arg, 0, wait_on_timer, publication);
 }
 
 static void wait_on_woken(void *arg, int error)
@@ -357,10 +374,13 @@ static void publication_wait(struct publication *publication)
 {
     struct content *content = publication->content;
     struct store_face *face = &content->fs->face;
+    unsigned doomed_ms = content_doomed_ms(content);
     if (content_loading(content))
         content_wait_loaded(content, wait_on_woken, publication);
-    else if ((content->moving && !content->base.reference) || content_doomed(content))
-        face->after(face->arg, MOVING_PAUSE_MS, wait_on_timer, publication);
+    else if (content->pin->count > 0 && !content->base.reference)
+        waitq_add(&content->pin->waiters, wait_on_woken, publication);
+    else if (doomed_ms > 0)
+        publication->timer = face->after(face->arg, doomed_ms, wait_on_timer, publication);
     else
         freeze_log(publication);
 }

@@ -6,8 +6,6 @@
 #include "chunks/firm.h"
 #include "content/content.h"
 
-enum { MOVING_PAUSE_MS = 10 }; /* between two looks at a file that is being renamed here */
-
 struct publication;
 typedef void publish_step_fn(struct publication *publication);
 
@@ -59,6 +57,7 @@ struct publication {
     struct image target;     /* what is to be published */
     uint64_t upto;           /* changes of the content that it covers */
     uint64_t from_ns, until_ns;
+    uint64_t timer;   /* WAIT: ends the wait for a pending delete; 0: none */
     int64_t mtime_ns; /* of the version that the log is done over */
     unsigned conflicts;
     uint64_t looked_at; /* hash of the name that was looked at after a conflict */
@@ -92,6 +91,8 @@ struct publication {
 /* Checks and traces the transition, and runs the step, which may free the publication. */
 void publish_next(struct publication *publication, enum publish_step step);
 
+/* Ends the wait for a pending delete, if the publication is in it. */
+void publish_resume(struct publication *publication);
 /* Returns the options of all callers that are waiting for a publication, combined. */
 struct publish_options publish_options_of(const struct content *content);
 

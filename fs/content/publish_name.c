@@ -190,21 +190,23 @@ static void handle_create_conflict(struct publication *publication, const struct
 
 /* ---- the file is no longer at its name ---- */
 
-/* Retries after a pause in which a local rename can finish. */
-static void conflict_on_timer(void *arg)
+static void conflict_on_unpinned(void *arg, int error)
 {
+    (void)error;
     publish_next(arg, PUBLISH_CONFLICT);
 }
 
-/* Returns true, and schedules a retry, if this mount is renaming the file or has done so since the
- * name was read. */
+/* Returns true if this mount is renaming the file, or has done so since the name was read. The name
+ * is then read again, after the rename. */
 static bool wait_for_local_rename(struct publication *publication)
 {
-    struct fs *fs = publication->fs;
     const struct content *content = publication->content;
-    if (!content->moving && hash64(content->key) == publication->looked_at)
+    if (content->pin->count > 0)
+        waitq_add(&content->pin->waiters, conflict_on_unpinned, publication);
+    else if (hash64(content->key) != publication->looked_at)
+        publish_next(publication, PUBLISH_CONFLICT);
+    else
         return false;
-    fs->face.after(fs->face.arg, MOVING_PAUSE_MS, conflict_on_timer, publication);
     return true;
 }
 

@@ -43,6 +43,12 @@ enum create_outcome { CREATE_FAILS, CREATE_FINDS_DIRECTORY, CREATE_REPLACED, CRE
 /* Decides what becomes of a new file, created without O_EXCL, that finds `seen` at its name. */
 enum create_outcome create_outcome(const struct seen *seen);
 
+/* The local renames of one file, and the operations that wait for them (inodes/rename_pin.c). */
+struct rename_pin {
+    unsigned count;
+    struct waitq waiters;
+};
+
 /* ---- what this mount knows about the name of an open file ---- */
 enum name_state {
     NAME_LINKED,         /* it has a name, or has not been given one yet */

@@ -372,8 +372,8 @@ struct content *inode_content(struct inode *inode)
     if (inode->content)
         return content_ref(inode->content);
     inode_hold(inode); /* until it is closed */
-    inode->content = content_new(inode->fs, inode, inode_key(inode), &inode->seen.file);
-    inode->content->moving = inode->moving > 0;
+    inode->content =
+        content_new(inode->fs, inode, &inode->pin, inode_key(inode), &inode->seen.file);
     index_by_file(inode);
     return inode->content;
 }

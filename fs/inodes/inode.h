@@ -65,7 +65,7 @@ struct inode {
     struct slice prefix;   /* owned: key prefix of a directory's entries; NULL: its key */
     uint64_t named_ns;     /* when it last got a name */
     uint64_t put_ns;       /* when this mount's last put of it was acknowledged */
-    unsigned moving;       /* local renames in progress */
+    struct rename_pin pin; /* local renames in progress */
     unsigned links_before; /* link count before the last local unlink of a hard link */
     uint64_t unlinked_ns;  /* when that unlink was answered; UINT64_MAX: in progress */
     bool gone;             /* no known name leads to it any more, or it has none yet */
@@ -185,11 +185,10 @@ void rename_pin(struct inode **ret, struct inode *inode);
 void rename_unpin(struct inode **held);
 static inline bool inode_is_pinned(const struct inode *inode)
 {
-    return inode->moving > 0;
+    return inode->pin.count > 0;
 }
-/* If a rename has pinned the inode, schedules `again` in 1 ms and returns true. `inode` may be
- * NULL. */
-bool rename_pin_wait(const struct inode *inode, void (*again)(void *arg), void *arg);
+/* If a rename has pinned the inode, which may be NULL, returns true and calls `done` after it. */
+bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
 
 /* ---- inodes/open_state.c ---- */
 /* Returns true if the loaded content takes precedence over the store: it has unpublished changes,

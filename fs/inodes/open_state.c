@@ -11,7 +11,7 @@ bool inode_has_local_state(const struct inode *inode)
     const struct content *content = inode->content;
     return content && content->loaded &&
            (content_dirty(content) || content->publication || content_nameless(content) ||
-            content_doomed(content));
+            content_doomed_ms(content) > 0);
 }
 
 struct follow_op {

@@ -4,39 +4,40 @@
  * has its new name, even if it is opened in between. */
 #include "inodes/inode.h"
 
-enum { RETRY_MS = 1 };
-
-static void update_content_flag(const struct inode *inode)
-{
-    if (inode->content)
-        inode->content->moving = inode->moving > 0;
-}
-
 void rename_pin(struct inode **ret, struct inode *inode)
 {
     if (*ret || inode == NULL || inode->seen.kind == TOYSTORE_DIRECTORY)
         return;
     *ret = inode;
     inode_hold(inode);
-    inode->moving++;
-    update_content_flag(inode);
+    inode->pin.count++;
 }
 
+static void wake_waiters(void *arg)
+{
+    struct inode *inode = arg;
+    if (!inode_is_pinned(inode))
+        waitq_wake(&inode->pin.waiters, 0);
+    inode_release(inode);
+}
+
+/* The waiters run from the event loop, because the caller may pin the file again at once. */
 void rename_unpin(struct inode **held)
 {
     struct inode *inode = *held;
     if (inode == NULL)
         return;
     *held = NULL;
-    inode->moving--;
-    update_content_flag(inode);
-    inode_release(inode);
+    if (--inode->pin.count == 0 && !waitq_empty(&inode->pin.waiters))
+        inode->fs->face.after(inode->fs->face.arg, 0, wake_waiters, inode);
+    else
+        inode_release(inode);
 }
 
-bool rename_pin_wait(const struct inode *inode, void (*again)(void *arg), void *arg)
+bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg)
 {
-    if (inode == NULL || inode->moving == 0)
+    if (inode == NULL || !inode_is_pinned(inode))
         return false;
-    inode->fs->face.after(inode->fs->face.arg, RETRY_MS, again, arg);
+    waitq_add(&inode->pin.waiters, done, arg);
     return true;
 }

@@ -1,7 +1,7 @@
 /* revalidate: revalidates an inode against the store, under any name that still leads to it. A
  * directory that another mount has renamed is found through its location record
- * (entries/rename_intent.h). An open file is searched for by FILEID (identity/find_by_id.h), because
- * its readers must keep seeing what other mounts write. */
+ * (entries/rename_intent.h). An open file is searched for by FILEID (identity/find_by_id.h),
+ * because its readers must keep seeing what other mounts write. */
 #include "entries/rename_intent.h"
 #include "identity/find_by_id.h"
 #include "inodes/inode.h"
@@ -21,7 +21,7 @@ struct revalidation {
     void *arg;
 };
 
-static void revalidate_read(void *arg);
+static void revalidate_read(struct revalidation *op);
 
 static void revalidate_finish(struct revalidation *op, int error, const struct seen *seen)
 {
@@ -92,12 +92,18 @@ static void revalidate_search(struct revalidation *op, int error)
     find_by_id(inode->fs, &inode->seen.file, inode_key(inode), how, revalidate_on_search, op);
 }
 
+static void revalidate_on_unpinned(void *arg, int error)
+{
+    (void)error;
+    revalidate_read(arg);
+}
+
 /* Repeats the read and returns true if a local rename is in progress or the inode's name has
  * changed, because a miss then proves nothing. */
 static bool revalidate_retry_if_renamed(struct revalidation *op)
 {
-    const struct inode *inode = op->inode;
-    if (rename_pin_wait(inode, revalidate_read, op))
+    struct inode *inode = op->inode;
+    if (rename_pin_wait(inode, revalidate_on_unpinned, op))
         return true;
     if (op->key == hash64(inode_key(inode)) && op->named_ns == inode->named_ns)
         return false;
@@ -139,9 +145,8 @@ static void revalidate_on_entry(void *arg, int error, const struct seen *seen)
     revalidate_finish(op, error, seen);
 }
 
-static void revalidate_read(void *arg)
+static void revalidate_read(struct revalidation *op)
 {
-    struct revalidation *op = arg;
     struct inode *inode = op->inode;
     op->key = hash64(inode_key(inode));
     op->named_ns = inode->named_ns;

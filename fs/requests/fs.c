@@ -102,7 +102,7 @@ void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name
 
 /* ---- draining: all handles count as released ---- */
 
-enum { DRAIN_POLL_MS = 1 };
+enum { SILENCE_CHECK_MS = 50 }; /* no local event tells that the store has stopped answering */
 
 struct drain {
     struct fs *fs;
@@ -130,16 +130,36 @@ static bool waits_in_vain(struct fs *fs)
     return fs->config.ends_session && store_is_silent(fs);
 }
 
+static void wait_tidy(void *arg);
+
+/* Checks from the event loop, because the work that has just ended may start more. */
+static void drain_on_idle(void *arg, int error)
+{
+    struct drain *drain = arg;
+    struct store_face *face = &drain->fs->face;
+    (void)error;
+    face->cancel(face->arg, drain->timer);
+    drain->timer = face->after(face->arg, 0, wait_tidy, drain);
+}
+
+static void drain_wait(struct drain *drain)
+{
+    struct fs *fs = drain->fs;
+    drain->timer = fs->face.after(fs->face.arg, SILENCE_CHECK_MS, wait_tidy, drain);
+    waitq_add(&fs->store.idle, drain_on_idle, drain);
+}
+
 static void wait_tidy(void *arg)
 {
     struct drain *drain = arg;
     struct fs *fs = drain->fs;
     bool tidy = fs->chunks->finished == NULL && fs_idle(fs) && list_empty(&fs->locks->files);
     fs->face.cancel(fs->face.arg, drain->timer);
+    waitq_discard(&fs->store.idle); /* this drain is its only waiter */
     if (tidy || waits_in_vain(fs))
         end_drain(drain);
     else
-        drain->timer = fs->face.after(fs->face.arg, DRAIN_POLL_MS, wait_tidy, drain);
+        drain_wait(drain);
 }
 
 static void drained_one(void *arg, int error)
@@ -155,7 +175,7 @@ static void drained_one(void *arg, int error)
     }
     dir_times_flush(fs);
     locks_end(fs);
-    drain->timer = fs->face.after(fs->face.arg, DRAIN_POLL_MS, wait_tidy, drain);
+    drain_wait(drain);
     reclaim_finish(fs, wait_tidy, drain);
 }
 

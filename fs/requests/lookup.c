@@ -95,7 +95,7 @@ static void lookup_on_woken(void *arg, int error)
 /* Returns true if this mount is renaming `inode`, which may be NULL. The lookup then waits. */
 static bool lookup_wait_if_pinned(struct lookup *lookup, struct inode *inode)
 {
-    if (!rename_pin_wait(inode, lookup_on_timer, lookup))
+    if (!rename_pin_wait(inode, lookup_on_woken, lookup))
         return false;
     lookup_move(lookup, LOOKUP_PINNED);
     return true;

@@ -325,7 +325,7 @@ static struct opening *open_new(struct inode *parent, struct slice key, mode_t m
     if (key.size > 0)
         inode_add_name(inode, key);
     inode_hold(inode); /* until it is closed */
-    inode->content = content_new_unpublished(fs, inode, key, &attributes, xattrs);
+    inode->content = content_new_unpublished(fs, inode, &inode->pin, key, &attributes, xattrs);
     content_note_changer(inode->content, caller.pid);
     inode_set_file_id(inode, &attributes.file);
     opening->content = inode->content;

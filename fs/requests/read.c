@@ -26,7 +26,6 @@ struct reading {
 enum {
     READ_TRIES = 4,
     RENEWALS_MAX = 10,
-    RENEWAL_PAUSE_MS = 50,
     READ_PIECES_MAX = 512,
     ZEROES_SIZE = 64 * 1024,
     PART_MAX = 32 * 1024
@@ -116,15 +115,14 @@ static void read_renewed(void *arg, int error)
     read_pieces(reading);
 }
 
-static void read_renew(void *arg);
+static void read_renew(void *arg, int error);
 
 /* That takes the newest version, too; what it is made over must stay what it is meanwhile. */
 static bool waits_for_publication(struct reading *reading)
 {
-    struct store_face *face = &reading->fs->face;
     if (!reading->content->publication)
         return false;
-    face->after(face->arg, RENEWAL_PAUSE_MS, read_renew, reading);
+    content_wait_published(reading->content, read_renew, reading);
     return true;
 }
 
@@ -156,9 +154,10 @@ static void read_got_record(void *arg, const struct toystore_result *result)
         content_load_record(content, &result->versions[0], read_renewed, reading);
 }
 
-static void read_renew(void *arg)
+static void read_renew(void *arg, int error)
 {
     struct reading *reading = arg;
+    (void)error; /* of a publication, which is reported to the writers */
     struct fs *fs = reading->fs;
     struct content *content = reading->content;
     if (waits_for_publication(reading))
@@ -179,7 +178,7 @@ static void piece_fetched(void *arg, int error)
     if (--reading->pending > 0)
         return;
     if (reading->error == -ESTALE && ++reading->renewals <= RENEWALS_MAX)
-        read_renew(reading);
+        read_renew(reading, 0);
     else if (reading->error < 0)
         read_fail(reading, reading->error);
     else if (reading->tries == 0)

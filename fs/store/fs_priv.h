@@ -28,7 +28,7 @@ enum {
     FOLLOW_DELAY_MS = 10000,         /* who has read nothing for so long has read it all */
     TOUCH_DELAY_MS = 500,            /* a directory's times are put once in this time */
     LOCKED_PAUSE_MS = 20,            /* until it is known whether a lock is still held */
-    DOOMED_MS = 1000,                /* see content_doomed */
+    DOOMED_MS = 1000,                /* see content_doomed_ms */
     CONFLICTS_MAX = 1000,            /* replays of one publication */
     SENDING_MAX = 16,                /* chunks on their way at once */
     READ_AHEAD_CHUNKS = 8,           /* fetched before a sequential reader asks */

@@ -30,7 +30,8 @@ static void finish(struct submission *submission, const struct toystore_result *
 {
     struct fs *fs = submission->fs;
     assert(fs->store.under_way > 0);
-    fs->store.under_way--;
+    if (--fs->store.under_way == 0)
+        waitq_wake(&fs->store.idle, 0);
     fs->store.heard_ns = fs_now_ns(fs);
     if (submission->mark)
         ++*submission->mark;

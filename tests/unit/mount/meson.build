@@ -2,3 +2,5 @@ test('spare', executable('test_spare', 'test_spare.c', include_directories: incl
                          link_with: kernel_lib, dependencies: cmocka), suite: 'unit', timeout: 60)
 test('publishing', executable('test_publishing', 'test_publishing.c', include_directories: [include, '..'],
                               link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
+test('waiting', executable('test_waiting', 'test_waiting.c', include_directories: [include, '..'],
+                           link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
