@@ -16,6 +16,7 @@ struct client {
     struct list link;
     int fd;
     uint64_t silent_ns; /* idle since this time; 0: a request is in progress */
+    bool lingers;       /* see listener_linger() */
 };
 
 struct client *client_new(struct clients *clients, int fd, uint64_t now_ns);

@@ -6,22 +6,17 @@
 #ifndef TOYSTORE_FS_HTTP_EXCHANGE_H
 #define TOYSTORE_FS_HTTP_EXCHANGE_H
 
-#include <gnutls/abstract.h>
 #include <microhttpd.h>
-#include <openssl/x509.h>
 
 #include "base/buf.h"
 #include "base/list.h"
-#include "base/text.h"
-#include "http/http.h"
-#include "secret/secrets.h"
+#include "http/admission.h"
 #include "transfer/vfs.h"
 
 enum {
     VALUE_MAX = VFS_PUT_MAX, /* a body up to this size is received before the request is served */
     PIECE_MAX = 1 << 20,     /* buffered bytes of a larger body, or of a response */
-    HEADERS_MAX = 32768,     /* bytes per request; more gives 431 */
-    IDLE_TIMEOUT_S = 60      /* an idle connection is closed after this time */
+    HEADERS_MAX = 32768      /* bytes per request; more gives 431 */
 };
 
 /* A second, read-only view of the files, for programs that copy whole trees. */
@@ -96,50 +91,13 @@ void exchange_submit(struct exchange *exchange, const struct toystore_request *r
 /* Must be called first in that `done`, which then checks exchange->gone. */
 void exchange_submit_done(struct exchange *exchange);
 
-/* ---- credentials.c: the certificate and key for HTTPS ---- */
-struct credentials {
-    char *certificate, *key; /* PEM; NULL for plain HTTP */
-    /* From the members' Ed25519 authority, for clients whose ca.crt has only that. May be NULL. */
-    char *member_certificate, *member_key;
-    int address_error; /* of getifaddrs(): the certificate lacks some addresses */
-    X509 *names;       /* the certificate of --http-cert, whose host names are accepted */
-};
-/* `file` is that of --http-cert, or NULL; `secrets` are the cluster's, or NULL; `host` is where the
- * server listens. 0, or a negative errno with a message that names the option. */
-int credentials_find(const char *file, const struct secrets *secrets, const char *host,
-                     struct credentials *ret, char *error, size_t error_size);
-bool credentials_match_host(const struct credentials *credentials, const char *host);
-void credentials_free(struct credentials *credentials);
-
-/* ---- admission.c: access control ---- */
-struct admission {
-    char *passwords[SECRETS_MAX]; /* one for each secret */
-    char *rights[SECRETS_MAX];    /* from secret_of_rights() */
-    unsigned password_count;      /* 0: no password is required */
-    char host[300];               /* the configured listening address */
-    struct credentials credentials;
-    struct toystore *node;                /* for logging invalid files */
-    char *secret_file, *certificate_file; /* the source files; NULL: none */
-    struct text_stamp secret_seen, certificate_seen;
-    uint64_t looked_ns;
-};
-/* ---- renewal.c ---- */
-/* Reads the secret and certificate files; admission->host must be set. Returns 0, or a negative
- * errno with a message that names the option. */
-int admission_begin(struct admission *admission, struct toystore *node,
-                    const struct http_config *config, char *error, size_t error_size);
-/* Reloads the files if they have changed. An invalid file changes nothing, and is logged. */
-void admission_reload(struct admission *admission);
-void admission_free(struct admission *admission);
-/* The certificate callback. libmicrohttpd passes it no argument, so a process has one server. */
-extern gnutls_certificate_retrieve_function3 admission_certificate;
+/* ---- admission.c ---- */
 /* Returns false, with the response set, if the request is refused. */
 bool admission_check(const struct admission *admission, struct exchange *exchange);
 
 /* ---- files.c ---- */
 void files_begin(struct exchange *exchange); /* after the headers; the body may follow */
 void files_serve(struct exchange *exchange); /* after a small or empty body has arrived */
-const char *files_content_type(const char *path);
 
 /* ---- conditions.c: RFC 9110, section 13 ---- */
 bool conditions_present(const struct exchange *exchange); /* that apply to a write */

@@ -66,6 +66,8 @@ bool password_read(struct slice header, struct buf *ret_name, struct buf *ret_pa
 
 /* ---- Content-Type, Content-Disposition ---- */
 
+/* The type that the name's extension implies, or application/octet-stream. */
+const char *files_content_type(const char *path);
 /* Compares the header's type with `type`, ignoring case and parameters. */
 bool header_is(struct slice header, const char *type);
 /* Finds a parameter, such as `boundary`, and gives its value without quotes but with escapes

@@ -1,37 +1,23 @@
-/* http: runs libmicrohttpd on the node's loop. The loop watches its descriptor and runs its
- * timeouts as timers. A request that waits for the node is suspended. */
+/* http: the life of one HTTP request, from its headers to its response. */
 #include "http/exchange.h"
 
-#include "http/clients.h"
 #include "http/escape.h"
 #include "http/headers.h"
-#include "store/budget.h"
-#include "store/backend_node.h"
+#include "http/listener.h"
+#include "http/vfs_pool.h"
 #include "options.h"
 #include "secret/secrets.h"
 
-#include <arpa/inet.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-/* An idle vfs keeps working: it stores directory times in batches, reports quota usage, and deletes
- * replaced data after the delay that readers on other nodes rely on. */
-enum { IDLE_VFS_MAX = 32, QUORUM_TIMEOUT_MS = 5000 };
-
 struct http {
-    struct toystore *node;
-    struct store_face face;
-    struct fs_memory memory; /* shared by all transfers */
-    struct vfs *idle[IDLE_VFS_MAX];
-    size_t idle_count;
-    struct MHD_Daemon *daemon;
+    struct toystore *node; /* NULL once it has been freed */
+    struct vfs_pool pool;
+    struct listener listener;
     struct admission admission;
-    uint64_t timer;
-    struct clients clients;
-    bool closed; /* a connection was closed in the current run */
     struct list exchanges;
 };
 
@@ -40,70 +26,7 @@ struct toystore *http_node(struct http *http)
     return http->node;
 }
 
-/* ---- the loop ---- */
-
-static void run(void *arg);
-
-static void run_after(struct http *http, unsigned ms)
-{
-    if (http->timer)
-        toystore_cancel(http->node, http->timer);
-    http->timer = toystore_after(http->node, ms, run, http);
-}
-
-static void run(void *arg)
-{
-    struct http *http = arg;
-    MHD_UNSIGNED_LONG_LONG ms;
-    if (http->timer)
-        toystore_cancel(http->node, http->timer);
-    http->timer = 0;
-    http->closed = false;
-    MHD_run(http->daemon);
-    unsigned check_ms = clients_check(&http->clients, toystore_now_ns());
-    if (http->closed)
-        run_after(http, 0);
-    else if (MHD_get_timeout(http->daemon, &ms) == MHD_YES)
-        run_after(http, (unsigned)min_u64(ms, check_ms));
-}
-
-/* At its limit of connections libmicrohttpd stops listening. It listens again at the beginning of
- * its next run after one was closed; when all are closed at once, nothing else causes that run. */
-static void on_connection(void *cls, struct MHD_Connection *connection, void **client,
-                          enum MHD_ConnectionNotificationCode what)
-{
-    struct http *http = cls;
-    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
-        int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        *client = client_new(&http->clients, fd, toystore_now_ns());
-        return;
-    }
-    client_free(&http->clients, *client);
-    http->closed = true;
-}
-
-static struct client *client_of(struct MHD_Connection *connection)
-{
-    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
-}
-
-static void on_readable(void *arg, int fd)
-{
-    (void)fd;
-    run(arg);
-}
-
 /* ---- one exchange ---- */
-
-static void release_vfs(struct http *http, struct vfs *vfs)
-{
-    if (http->node == NULL)
-        vfs_abandon(vfs);
-    else if (http->idle_count < IDLE_VFS_MAX)
-        http->idle[http->idle_count++] = vfs;
-    else
-        vfs_free(vfs, NULL, NULL);
-}
 
 static void exchange_free(struct exchange *exchange)
 {
@@ -120,7 +43,7 @@ static void exchange_free(struct exchange *exchange)
     archive_free(exchange->archive);
     listing_free(exchange->rows);
     if (exchange->vfs)
-        release_vfs(exchange->http, exchange->vfs);
+        vfs_pool_give(&exchange->http->pool, exchange->vfs);
     free(exchange->host);
     free(exchange->path);
     free(exchange);
@@ -131,8 +54,7 @@ void exchange_wake(struct exchange *exchange)
     exchange->waits = false;
     if (exchange->suspended) {
         exchange->suspended = false;
-        MHD_resume_connection(exchange->connection);
-        run_after(exchange->http, 0);
+        listener_resume(&exchange->http->listener, exchange->connection);
     }
     exchange_free(exchange);
 }
@@ -156,12 +78,8 @@ void exchange_submit_done(struct exchange *exchange)
 
 struct vfs *exchange_call(struct exchange *exchange)
 {
-    struct http *http = exchange->http;
-    if (exchange->vfs == NULL && http->idle_count > 0)
-        exchange->vfs = http->idle[--http->idle_count];
-    else if (exchange->vfs == NULL)
-        exchange->vfs = vfs_new(&(struct vfs_config){
-            .face = http->face, .quotas = VFS_QUOTAS_ENFORCE, .timeout_ms = QUORUM_TIMEOUT_MS});
+    if (exchange->vfs == NULL)
+        exchange->vfs = vfs_pool_take(&exchange->http->pool);
     exchange->asked++;
     /* A streamed body keeps arriving meanwhile, until its buffer is full. */
     if (!exchange->streams)
@@ -229,7 +147,7 @@ static struct exchange *exchange_new(struct http *http, struct MHD_Connection *c
                                   .began_ns = toystore_now_ns(),
                                   .body_size = UINT64_MAX};
     list_push_back(&http->exchanges, &exchange->link);
-    client_of(connection)->silent_ns = 0;
+    listener_set_busy(connection, true);
     const char *host = exchange_header(exchange, "Host");
     if (absolute || host)
         exchange->host = base_string(absolute ? authority : slice_str(host));
@@ -357,7 +275,7 @@ static void on_ended(void *cls, struct MHD_Connection *connection, void **state,
     (void)why;
     if (exchange == NULL)
         return;
-    client_of(connection)->silent_ns = toystore_now_ns();
+    listener_set_busy(connection, false);
     metrics_note(exchange);
     *state = NULL;
     exchange->gone = true;
@@ -448,121 +366,31 @@ void reply_failure(struct exchange *exchange, const struct vfs_result *result)
 
 /* ---- start-up ---- */
 
-/* [ADDR:]PORT */
-static int parse_address(const char *text, struct sockaddr_storage *ret, char *host,
-                         size_t host_size)
-{
-    const char *colon = strrchr(text, ':'), *digits = colon ? colon + 1 : text;
-    char *end;
-    unsigned long port = strtoul(digits, &end, 10);
-    snprintf(host, host_size, "%.*s", colon ? (int)(colon - text) : 9, colon ? text : "127.0.0.1");
-    size_t size = strlen(host);
-    if (size > 1 && host[0] == '[' && host[size - 1] == ']') {
-        memmove(host, host + 1, size - 2);
-        host[size - 2] = '\0';
-    }
-    struct sockaddr_in *v4 = (struct sockaddr_in *)ret;
-    struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)ret;
-    if (*digits < '0' || *digits > '9' || *end || port == 0 || port > UINT16_MAX)
-        return -EINVAL;
-    if (inet_pton(AF_INET, host, &v4->sin_addr) == 1) {
-        v4->sin_family = AF_INET;
-        v4->sin_port = htons((uint16_t)port);
-    } else if (inet_pton(AF_INET6, host, &v6->sin6_addr) == 1) {
-        v6->sin6_family = AF_INET6;
-        v6->sin6_port = htons((uint16_t)port);
-    } else {
-        return -EINVAL;
-    }
-    return 0;
-}
-
-static size_t unescape(void *cls, struct MHD_Connection *connection, char *text)
-{
-    (void)cls;
-    (void)connection;
-    return escape_decode_text(text);
-}
-
-/* A listening socket, or a negative errno. libmicrohttpd could open it, but some of its versions do
- * not report why that failed. SO_REUSEADDR allows a restart right after a stop. */
-static int listen_at(const struct sockaddr_storage *at)
-{
-    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)at;
-    bool is_v6 = at->ss_family == AF_INET6;
-    int yes = 1, v6_only = is_v6 && !IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr);
-    socklen_t size = is_v6 ? sizeof *v6 : sizeof(struct sockaddr_in);
-    int fd = socket(at->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return -errno;
-    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
-        (!is_v6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &v6_only, sizeof v6_only) == 0) &&
-        bind(fd, (const struct sockaddr *)at, size) == 0 && listen(fd, SOMAXCONN) == 0)
-        return fd;
-    int error = -errno;
-    close(fd);
-    return error;
-}
-
-/* The daemon takes over the socket. */
-static bool start_daemon(struct http *http, int fd)
-{
-    const struct credentials *credentials = &http->admission.credentials;
-    union {
-        gnutls_certificate_retrieve_function3 *function;
-        void *pointer;
-    } certificate = {.function = admission_certificate};
-    struct MHD_OptionItem secure[] = {{MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, certificate.pointer},
-                                      {MHD_OPTION_END, 0, NULL}};
-    struct MHD_OptionItem none[] = {{MHD_OPTION_END, 0, NULL}};
-    unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME;
-    flags |= credentials->certificate ? (unsigned)MHD_USE_TLS : 0;
-    http->daemon = MHD_start_daemon(
-        flags, 0, NULL, NULL, on_request, http, MHD_OPTION_LISTEN_SOCKET, fd,
-        MHD_OPTION_NOTIFY_COMPLETED, on_ended, http, MHD_OPTION_NOTIFY_CONNECTION, on_connection,
-        http, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned)IDLE_TIMEOUT_S, MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
-        credentials->certificate ? secure : none, MHD_OPTION_END);
-    return http->daemon != NULL;
-}
-
 int http_start(struct toystore *node, const struct http_config *config, struct http **ret,
                char *error, size_t error_size)
 {
-    struct sockaddr_storage at = {0};
+    struct listener_address address;
     struct http *http = base_alloc(sizeof *http);
-    *http = (struct http){.node = node};
-    http->face = backend_node(&http->node);
-    fs_memory_init(&http->memory);
-    http->face.memory = &http->memory;
+    http->node = node;
+    vfs_pool_init(&http->pool, &http->node, (struct vfs_config){0});
     list_init(&http->exchanges);
-    list_init(&http->clients.all);
-    int status =
-        parse_address(config->address, &at, http->admission.host, sizeof http->admission.host);
-    if (status < 0)
-        snprintf(error, error_size,
-                 "--http %.100s: must be [ADDR:]PORT, where ADDR is an IP address",
-                 config->address);
-    if (status == 0)
-        status = admission_begin(&http->admission, node, config, error, error_size);
+    int status = listener_parse_address("--http", config->address, &address, error, error_size);
     if (status == 0) {
-        int fd = listen_at(&at);
-        status = fd < 0 ? fd : start_daemon(http, fd) ? 0 : -ENOTSUP;
-        if (status < 0)
-            snprintf(error, error_size, "--http %.100s: %s", config->address,
-                     fd < 0 ? strerror(-fd)
-                            : "libmicrohttpd did not start; it needs epoll and TLS");
+        snprintf(http->admission.host, sizeof http->admission.host, "%s", address.host);
+        status = admission_begin(&http->admission, node, config, error, error_size);
     }
-    if (status < 0) {
+    struct listener_config serving = {.secure = http->admission.credentials.certificate != NULL,
+                                      .memory = HEADERS_MAX,
+                                      .on_request = on_request,
+                                      .on_ended = on_ended,
+                                      .arg = http};
+    if (status == 0)
+        status = listener_start(&http->listener, node, &address, &serving, error, error_size);
+    if (status < 0)
         http_free(http);
-        return status;
-    }
-    const union MHD_DaemonInfo *info = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD);
-    toystore_watch(node, info->epoll_fd, on_readable, http);
-    run_after(http, 0);
-    *ret = http;
-    return 0;
+    else
+        *ret = http;
+    return status;
 }
 
 int http_start_from_options(struct toystore *node, const struct options_more *options,
@@ -587,10 +415,8 @@ void http_free(struct http *http)
             MHD_resume_connection(exchange->connection);
         exchange->suspended = false;
     }
-    if (http->daemon)
-        MHD_stop_daemon(http->daemon);
-    while (http->idle_count > 0)
-        vfs_abandon(http->idle[--http->idle_count]);
+    listener_stop(&http->listener);
+    vfs_pool_abandon(&http->pool);
     admission_free(&http->admission);
     free(http);
 }

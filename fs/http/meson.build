@@ -7,7 +7,7 @@ foreach name, symbol : {'page': 'http_page', 'files': 'http_files'}
     capture: true, command: [import('python').find_installation(), '@INPUT0@', symbol, '@INPUT1@', '@INPUT2@'])
 endforeach
 # What clients send, decoded: by itself, for the tests.
-http_text_lib = static_library('toystore_http_text', files('escape.c', 'fields.c', 'headers.c'),
+http_text_lib = static_library('toystore_http_text', files('content_type.c', 'escape.c', 'fields.c', 'headers.c'),
   include_directories: include, link_with: base_lib)
 http_lib = static_library('toystore_http', files(
   'admission.c',
@@ -20,10 +20,12 @@ http_lib = static_library('toystore_http', files(
   'files.c',
   'form.c',
   'http.c',
+  'listener.c',
   'listing.c',
   'metrics.c',
   'renewal.c',
   'upload.c',
+  'vfs_pool.c',
   ), pages, include_directories: include,
   link_with: http_text_lib, dependencies: [jansson, microhttpd, gnutls, openssl])
 http_libs = [http_lib, fs_lib]

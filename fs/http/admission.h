@@ -1,0 +1,50 @@
+/* admission: the passwords and the certificate of a server, and their renewal. */
+#ifndef TOYSTORE_FS_HTTP_ADMISSION_H
+#define TOYSTORE_FS_HTTP_ADMISSION_H
+
+#include <gnutls/abstract.h>
+#include <openssl/x509.h>
+
+#include "base/text.h"
+#include "http/http.h"
+#include "secret/secrets.h"
+
+/* ---- credentials.c: the certificate and key for HTTPS ---- */
+struct credentials {
+    char *certificate, *key; /* PEM; NULL for plain HTTP */
+    /* From the members' Ed25519 authority, for clients whose ca.crt has only that. May be NULL. */
+    char *member_certificate, *member_key;
+    int address_error; /* of getifaddrs(): the certificate lacks some addresses */
+    X509 *names;       /* the certificate of --http-cert, whose host names are accepted */
+};
+/* `file` is that of --http-cert, or NULL; `secrets` are the cluster's, or NULL; `host` is where the
+ * server listens. 0, or a negative errno with a message that names the option. */
+int credentials_find(const char *file, const struct secrets *secrets, const char *host,
+                     struct credentials *ret, char *error, size_t error_size);
+bool credentials_match_host(const struct credentials *credentials, const char *host);
+void credentials_free(struct credentials *credentials);
+
+struct admission {
+    char *passwords[SECRETS_MAX]; /* one for each secret */
+    char *rights[SECRETS_MAX];    /* from secret_of_rights() */
+    unsigned password_count;      /* 0: no password is required */
+    char host[300];               /* the configured listening address */
+    struct credentials credentials;
+    struct toystore *node;                /* for logging invalid files */
+    char *secret_file, *certificate_file; /* the source files; NULL: none */
+    struct text_stamp secret_seen, certificate_seen;
+    uint64_t looked_ns;
+};
+/* ---- renewal.c ---- */
+/* Reads the secret and certificate files; admission->host must be set. Returns 0, or a negative
+ * errno with a message that names the option. */
+int admission_begin(struct admission *admission, struct toystore *node,
+                    const struct http_config *config, char *error, size_t error_size);
+/* Reloads the files if they have changed. An invalid file changes nothing, and is logged. */
+void admission_reload(struct admission *admission);
+void admission_free(struct admission *admission);
+/* The certificate callback. libmicrohttpd passes it no argument, so it uses the latest
+ * admission_begin(). A second server must have the same certificate file. */
+extern gnutls_certificate_retrieve_function3 admission_certificate;
+
+#endif

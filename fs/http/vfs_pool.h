@@ -1,0 +1,29 @@
+/* vfs_pool: gives each request of a server a vfs of its own. An idle vfs is kept for the next
+ * request, and keeps working meanwhile: it stores directory times in batches, reports quota usage,
+ * and deletes replaced data after the delay that readers on other nodes rely on. */
+#ifndef TOYSTORE_FS_HTTP_VFS_POOL_H
+#define TOYSTORE_FS_HTTP_VFS_POOL_H
+
+#include "store/budget.h"
+#include "transfer/vfs.h"
+
+enum { VFS_POOL_IDLE_MAX = 32 };
+
+struct vfs_pool {
+    struct toystore **node;
+    struct vfs_config config;
+    struct fs_memory memory; /* shared by all transfers */
+    struct vfs *idle[VFS_POOL_IDLE_MAX];
+    size_t idle_count;
+};
+
+/* *node must become NULL when the node is freed. The pool fills in the face and the timeout of
+ * `config`, and enforces quotas. */
+void vfs_pool_init(struct vfs_pool *pool, struct toystore **node, struct vfs_config config);
+struct vfs *vfs_pool_take(struct vfs_pool *pool);
+/* No call may be in progress on `vfs`, and no file open. */
+void vfs_pool_give(struct vfs_pool *pool, struct vfs *vfs);
+/* Frees what is idle. Call it after the node has been freed. */
+void vfs_pool_abandon(struct vfs_pool *pool);
+
+#endif
