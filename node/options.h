@@ -22,7 +22,8 @@ static inline bool option_given(const struct toystore_config *config, enum optio
 struct options_more {
     const char *file; /* --config, of the command line */
     char *secret_file, *http_cert;
-    char *http; /* [ADDR:]PORT */
+    char *http, *s3; /* [ADDR:]PORT */
+    char *s3_domain;
     char *advertise;
     char **disks; /* absolute paths, then NULL; NULL: none */
     unsigned advertise_rpc_port, advertise_gossip_port, expect; /* 0: not given */

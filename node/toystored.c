@@ -6,6 +6,7 @@
 
 #include "base/base.h"
 #include "../fs/http/http.h"
+#include "../fs/s3/server.h"
 #include "secret/secrets.h"
 
 #include <limits.h>
@@ -142,6 +143,7 @@ enum { DAMAGED = -1, SOON_S = 60 };
 static int run(const struct toystore_config *config, const struct options_more *more)
 {
     struct http *http = NULL;
+    struct s3_server *s3 = NULL;
     char error[1000] = "";
     if (node_new(config, more, &running, error, sizeof error) != 0)
         return fail(error, 1);
@@ -150,8 +152,11 @@ static int run(const struct toystore_config *config, const struct options_more *
                      : 0;
     if (status == 0 && more->http)
         status = http_start_from_options(running, more, &http, error, sizeof error);
+    if (status == 0)
+        status = s3_server_start(running, more, &s3, error, sizeof error);
     if (status != 0) {
         toystore_free(running);
+        http_free(http);
         /* An address may be free, or there, at the next start. */
         return fail(error, status == -EADDRINUSE || status == -EADDRNOTAVAIL ? 1 : 2);
     }
@@ -169,6 +174,7 @@ static int run(const struct toystore_config *config, const struct options_more *
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGINT, &action, NULL);
     toystore_free(node);
+    s3_server_free(s3);
     http_free(http);
     return status == -EUCLEAN ? DAMAGED : status != 0;
 }

@@ -33,6 +33,7 @@ struct cli {
     bool acknowledge; /* history --acknowledge */
     bool live;        /* backup --live */
     const char *only; /* restore --only: a name in the archive, not a key */
+    bool import;      /* key add --import */
     bool help, version;
     struct change_options change;
     int argc; /* the command and its operands; a path is a normalized key, "" for the root */
@@ -92,6 +93,9 @@ int run_remove(struct cli *cli);
 int run_replace(struct cli *cli);
 /* secret.c: */
 int run_secret(struct cli *cli);
+/* key.c: */
+int run_key(struct cli *cli);
+const char *key_usage_problem(const struct cli *cli); /* or NULL */
 /* help.c: */
 int run_help(struct cli *cli);
 

@@ -28,6 +28,7 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'cmd/du.c',
   'cmd/forget.c',
   'cmd/history.c',
+  'cmd/key.c',
   'cmd/list.c',
   'cmd/quota.c',
   'cmd/repair.c',
@@ -44,4 +45,4 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'watch.c',
   )
 toystore_cli = executable('toystore', cli_sources, include_directories: include,
-  link_with: [fs_lib, rules_lib, options_lib, secret_lib, wire_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)
+  link_with: [s3_keys_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)

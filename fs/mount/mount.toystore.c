@@ -4,6 +4,7 @@
  * waits until it serves, mounts, and serves the kernel on the node's own thread. The main thread
  * then sleeps until a signal, an umount or the node ends it; what is open is published first. */
 #include "http/http.h"
+#include "s3/server.h"
 #include "mount/background.h"
 #include "mount/command_line.h"
 #include "mount/watchdog.h"
@@ -39,6 +40,7 @@ struct mount {
     struct toystore *node;
     struct session *session;
     struct http *http;
+    struct s3_server *s3;
 };
 
 static void log_line(void *arg, int level, const char *line)
@@ -200,6 +202,9 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
         (result = http_start_from_options(mount->node, &mount->options.more, &mount->http, error,
                                           error_size)) < 0)
         return result;
+    result = s3_server_start(mount->node, &mount->options.more, &mount->s3, error, error_size);
+    if (result < 0)
+        return result;
     toystore_ask_always(mount->node, mount->options.ask_always);
     result = toystore_start(mount->node);
     char refusal[400] = "";
@@ -338,6 +343,7 @@ static int run(struct mount *mount)
     if (mount->session)
         session_close(mount->session);
     toystore_free(mount->node);
+    s3_server_free(mount->s3);
     http_free(mount->http);
     if (mount->session)
         session_free(mount->session);

@@ -72,6 +72,7 @@ _toystore_arguments() { # WORD
     snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;
     backup-0 | restore-0) _toystore_files "$1" ;;
     remove-0 | replace-[01]) _toystore_members "$1" ;;
+    key-0) mapfile -t COMPREPLY < <(compgen -W "add ls rm" -- "$1") ;;
     config-0) mapfile -t COMPREPLY < <(compgen -W "$(_toystore_ask config | sed 's/ .*//')" -- "$1") ;;
     config-1) [[ " ${typed[*]} " != *" history "* ]] || mapfile -t COMPREPLY < <(compgen -W "on off" -- "$1") ;;
     esac
@@ -131,7 +132,7 @@ _toystore() {
         ;;
     esac
     if [[ $word == -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W "$(grep -oE -- '--[a-z]+(-[a-z]+)*' <<<"$help" | sort -u)" -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W "$(grep -oE -- '--[a-z][a-z0-9]*(-[a-z]+)*' <<<"$help" | sort -u)" -- "$word")
         return 0
     fi
     case ${program##*/} in

@@ -15,14 +15,14 @@ for page in man/*.[178]; do
     grep -q "'${page#man/}'" man/meson.build || fail "$page is not installed"
 done
 
-options=$(sed -n 's/^OPTION([a-z_]*, "\([a-z-]*\)",.*/\1/p' include/toystore/options.def)
+options=$(sed -n 's/^OPTION([a-z0-9_]*, "\([a-z0-9-]*\)",.*/\1/p' include/toystore/options.def)
 [ -n "$options" ] || fail "options.def: no options found"
-options+=$'\n'$(sed -n 's/^MORE([a-z_]*, "\([a-z-]*\)",.*/\1/p' node/options_more.def)
+options+=$'\n'$(sed -n 's/^MORE([a-z0-9_]*, "\([a-z0-9-]*\)",.*/\1/p' node/options_more.def)
 for page in man/toystored.8 man/mount.toystore.8; do
     for option in $options config; do
         grep -qE "^\.It Fl -$option( |$)" "$page" || fail "$page: --$option is missing"
     done
-    for option in $(sed -n 's/^\.It Fl -\([a-z-]*\).*/\1/p' "$page"); do
+    for option in $(sed -n 's/^\.It Fl -\([a-z0-9-]*\).*/\1/p' "$page"); do
         [[ "$page $option" != "man/mount.toystore.8 root" ]] || continue # the mount's own
         grep -qx "$option" <<<"$options
 config" || fail "$page: there is no --$option"
@@ -32,7 +32,7 @@ done
 for option in $options; do
     grep -q "^#$option = " fs/service/toystored.conf || fail "toystored.conf: $option is missing"
 done
-for option in $(sed -n 's/^#\([a-z-]*\) = .*/\1/p' fs/service/toystored.conf); do
+for option in $(sed -n 's/^#\([a-z0-9-]*\) = .*/\1/p' fs/service/toystored.conf); do
     grep -qx "$option" <<<"$options" || fail "toystored.conf: there is no $option"
 done
 

@@ -38,4 +38,5 @@ endforeach
 subdir('backup')
 subdir('cli')
 subdir('platform')
+subdir('s3')
 alias_target('fuzz_targets', fuzz_programs)

@@ -1,1 +1,5 @@
-# System tests of the S3 interface.
+foreach area : ['bucket', 'object']
+  if import('fs').exists(area / 'meson.build')
+    subdir(area)
+  endif
+endforeach

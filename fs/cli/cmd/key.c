@@ -1,0 +1,304 @@
+/* The command key: adds, lists and revokes the access keys of the S3 endpoint. All keys are in one
+ * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
+#include "cli/client/lookup.h"
+#include "s3/auth/access_keys.h"
+#include "store/keys.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { TRIES_MAX = 100, ID_SIZE = 20, SECRET_SIZE = 40, INPUT_MAX = 400 };
+
+/* ---- the record ---- */
+
+struct record {
+    enum toystore_status status;
+    struct toystore_op op; /* its version; unset if there is no record */
+    struct s3_access_keys keys;
+    bool decoded;
+};
+
+static void record_on_read(void *arg, const struct toystore_result *result)
+{
+    struct record *record = arg;
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    record->status = result->status;
+    if (exists)
+        record->op = result->versions[0].op;
+    record->decoded = s3_access_keys_decode(
+        exists ? slice_from(result->versions[0].value) : slice_str(""), &record->keys);
+}
+
+/* Returns the exit status. The caller frees ret->keys whatever the result. */
+static int record_read(struct cli *cli, struct record *ret)
+{
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = cli_key(S3_ACCESS_KEYS_RECORD), .strict = 1};
+    *ret = (struct record){.decoded = false};
+    if (!remote_call(cli->remote, &get, record_on_read, ret))
+        return cli_finish(cli, false);
+    if (ret->status != TOYSTORE_OK && ret->status != TOYSTORE_NOT_FOUND)
+        return cli_complain("cannot read the access keys", toystore_status_meaning(ret->status));
+    if (!ret->decoded)
+        return cli_complain("cannot read the access keys",
+                            "a newer toystore wrote them; upgrade this program");
+    return EXIT_DONE;
+}
+
+static void record_on_written(void *arg, const struct toystore_result *result)
+{
+    ((struct record *)arg)->status = result->status;
+}
+
+static bool record_write(struct cli *cli, struct record *record)
+{
+    struct buf value = {0};
+    s3_access_keys_encode(&record->keys, &value);
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = cli_key(S3_ACCESS_KEYS_RECORD),
+                                   .condition = TOYSTORE_IF_MATCH,
+                                   .match = &record->op,
+                                   .match_count = record->op.sequence != 0,
+                                   .exclusive = true,
+                                   .durable = true,
+                                   .strict = 1,
+                                   .kind = TOYSTORE_INTERNAL,
+                                   .value = bytes_of(buf_slice(&value))};
+    bool alive = remote_call(cli->remote, &put, record_on_written, record);
+    buf_free(&value);
+    return alive;
+}
+
+/* Changes the keys in memory. Returns the reason why it cannot, or NULL. */
+typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_access_key *key);
+
+/* Starts again if another command changed the record meanwhile. Returns the exit status. */
+static int record_change(struct cli *cli, change_fn *change, const struct s3_access_key *key)
+{
+    struct record record;
+    unsigned tries = 0;
+    do {
+        int status = record_read(cli, &record);
+        const char *refusal = status == EXIT_DONE ? change(&record.keys, key) : NULL;
+        if (refusal) {
+            cli_complain(key->name, refusal);
+            status = EXIT_NO;
+        }
+        if (status == EXIT_DONE && !record_write(cli, &record))
+            status = cli_finish_put(cli, false);
+        s3_access_keys_free(&record.keys);
+        if (status != EXIT_DONE)
+            return status;
+    } while (record.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
+    if (record.status != TOYSTORE_OK)
+        fprintf(stderr, "toystore: %s: cannot change the access keys: %s; see toystore key ls\n",
+                key->name, toystore_status_meaning(record.status));
+    return cli_exit_of(record.status);
+}
+
+/* Names and IDs are all distinct, so either identifies a key. Returns keys->count for none. */
+static size_t find_key(const struct s3_access_keys *keys, const char *word)
+{
+    size_t i = 0;
+    while (i < keys->count && strcmp(keys->items[i].name, word) != 0 &&
+           strcmp(keys->items[i].id, word) != 0)
+        i++;
+    return i;
+}
+
+/* ---- key ls ---- */
+
+static json_t *key_json(const struct s3_access_key *key)
+{
+    return json_pack("{s:s, s:s, s:o, s:b, s:I}", "name", key->name, "access_key", key->id, "below",
+                     json_string_nocheck(key->below), "read_only", key->read_only, "created",
+                     (json_int_t)key->created_s);
+}
+
+static void print_json(json_t *json)
+{
+    json_dumpf(json, stdout, 0);
+    puts("");
+    json_decref(json);
+}
+
+static void print_table(const struct s3_access_keys *keys)
+{
+    size_t name_width = strlen("name"), id_width = strlen("access key");
+    for (size_t i = 0; i < keys->count; i++) {
+        name_width = max_size(name_width, strlen(keys->items[i].name));
+        id_width = max_size(id_width, strlen(keys->items[i].id));
+    }
+    printf("%-*s  %-*s  %-10s  %-10s  directory\n", (int)name_width, "name", (int)id_width,
+           "access key", "created", "access");
+    for (size_t i = 0; i < keys->count; i++) {
+        const struct s3_access_key *key = &keys->items[i];
+        time_t created = (time_t)key->created_s;
+        struct tm parts;
+        char day[16] = "";
+        if (localtime_r(&created, &parts))
+            strftime(day, sizeof day, "%Y-%m-%d", &parts);
+        printf("%-*s  %-*s  %-10s  %-10s  %s\n", (int)name_width, key->name, (int)id_width, key->id,
+               day, key->read_only ? "read-only" : "read-write", key->below[0] ? key->below : "/");
+    }
+}
+
+static int list_keys(struct cli *cli)
+{
+    struct record record;
+    int status = record_read(cli, &record);
+    if (status == EXIT_DONE && cli->json) {
+        json_t *all = json_array();
+        for (size_t i = 0; i < record.keys.count; i++)
+            json_array_append_new(all, key_json(&record.keys.items[i]));
+        print_json(all);
+    } else if (status == EXIT_DONE && record.keys.count == 0) {
+        fprintf(stderr, "toystore: there are no access keys; create one with toystore key add\n");
+    } else if (status == EXIT_DONE) {
+        print_table(&record.keys);
+    }
+    s3_access_keys_free(&record.keys);
+    return status;
+}
+
+/* ---- key rm ---- */
+
+static const char *remove_from(struct s3_access_keys *keys, const struct s3_access_key *key)
+{
+    size_t at = find_key(keys, key->name);
+    if (at == keys->count)
+        return "no such access key; see toystore key ls";
+    memmove(&keys->items[at], &keys->items[at + 1], (--keys->count - at) * sizeof *key);
+    return NULL;
+}
+
+static int remove_key(struct cli *cli)
+{
+    int status = record_change(cli, remove_from, &(struct s3_access_key){.name = cli->argv[2]});
+    if (status == EXIT_DONE && cli->json)
+        print_json(json_pack("{s:s}", "removed", cli->argv[2]));
+    return status;
+}
+
+/* ---- key add ---- */
+
+static const char *add_to(struct s3_access_keys *keys, const struct s3_access_key *key)
+{
+    if (find_key(keys, key->name) < keys->count)
+        return "an access key with this name exists; choose another name, or remove that key";
+    if (find_key(keys, key->id) < keys->count)
+        return "this access key exists under another name; see toystore key ls";
+    if (keys->count == S3_ACCESS_KEYS_MAX)
+        return "the limit of 700 access keys is reached; remove one first";
+    keys->items[keys->count++] = *key;
+    return NULL;
+}
+
+/* Five random bits for each character, so a secret key has 200. Letters and digits need no quoting
+ * in shells, URLs or configuration files. */
+static bool generate(char *text, size_t size, const char alphabet[32])
+{
+    if (getrandom(text, size, 0) != (ssize_t)size)
+        return false;
+    for (size_t i = 0; i < size; i++)
+        text[i] = alphabet[(uint8_t)text[i] % 32];
+    text[size] = '\0';
+    return true;
+}
+
+/* Takes two words from standard input. If that is a terminal or empty, takes the two environment
+ * variables. Neither shows up in the list of processes. */
+static bool import(char input[INPUT_MAX + 1], struct s3_access_key *key)
+{
+    static const char blanks[] = " \t\r\n";
+    size_t size = isatty(STDIN_FILENO) ? 0 : fread(input, 1, INPUT_MAX, stdin);
+    char *rest;
+    input[size] = '\0';
+    if (size == 0) {
+        key->id = getenv("AWS_ACCESS_KEY_ID");
+        key->secret = getenv("AWS_SECRET_ACCESS_KEY");
+        return key->id && key->secret;
+    }
+    if (size == INPUT_MAX || strlen(input) != size)
+        return false;
+    key->id = strtok_r(input, blanks, &rest);
+    key->secret = strtok_r(NULL, blanks, &rest);
+    return key->id && key->secret && strtok_r(NULL, blanks, &rest) == NULL;
+}
+
+static void warn_unless_directory(struct cli *cli, const char *below)
+{
+    struct lookup lookup;
+    bool found = lookup_run(cli, LOOKUP_ENTRY, below, &lookup);
+    if (found ? !S_ISDIR(lookup.attr.st_mode) : lookup_is_absent(&lookup))
+        fprintf(stderr, "toystore: warning: %s is not a directory; create it to use this key\n",
+                below);
+    lookup_free(&lookup);
+}
+
+static void print_added(const struct cli *cli, const struct s3_access_key *key)
+{
+    if (cli->json) {
+        json_t *json = key_json(key);
+        json_object_set_new(json, "secret_key", json_string(key->secret));
+        print_json(json);
+    } else if (!cli->import) {
+        printf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key->id, key->secret);
+    }
+}
+
+static int add_key(struct cli *cli)
+{
+    char id[ID_SIZE + 1] = "TS", secret[SECRET_SIZE + 1], input[INPUT_MAX + 1];
+    struct s3_access_key key = {.name = cli->argv[2],
+                                .id = id,
+                                .secret = secret,
+                                .below = cli->secret.below ? cli->secret.below : "",
+                                .read_only = cli->secret.reads_only,
+                                .created_s = time(NULL)};
+    const char *problem = NULL;
+    if (cli->secret.below && key.below[0] == '\0')
+        problem = "--below takes a directory other than the root; omit it for the whole store";
+    else if (cli->import && !import(input, &key))
+        problem = "--import needs the access key and the secret key as two words on standard "
+                  "input, or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+    else if (!cli->import && !(generate(id + 2, ID_SIZE - 2, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") &&
+                               generate(secret, SECRET_SIZE, "abcdefghijklmnopqrstuvwxyz234567")))
+        return cli_complain("key add", "cannot get random numbers from the kernel");
+    else
+        problem = s3_access_key_check(&key);
+    if (problem) {
+        cli_complain("key add", problem);
+        return EXIT_USAGE;
+    }
+    int status = record_change(cli, add_to, &key);
+    if (status == EXIT_DONE)
+        print_added(cli, &key);
+    if (status == EXIT_DONE && cli->secret.below)
+        warn_unless_directory(cli, key.below);
+    return status;
+}
+
+const char *key_usage_problem(const struct cli *cli)
+{
+    const char *action = cli->argv[1];
+    bool adds = strcmp(action, "add") == 0, lists = strcmp(action, "ls") == 0;
+    if (!adds && !lists && strcmp(action, "rm") != 0)
+        return "the first argument must be add, ls or rm";
+    if (cli->argc != (lists ? 2 : 3))
+        return lists ? "ls takes no NAME" : "add and rm need a NAME";
+    if (!adds && (cli->secret.below || cli->secret.reads_only || cli->import))
+        return "--below, --read-only and --import belong to key add";
+    return NULL;
+}
+
+int run_key(struct cli *cli)
+{
+    if (strcmp(cli->argv[1], "ls") == 0)
+        return list_keys(cli);
+    return strcmp(cli->argv[1], "add") == 0 ? add_key(cli) : remove_key(cli);
+}

@@ -1,0 +1,35 @@
+/* keyring: the server's copy of the access keys.
+ *
+ * A copy counts as of the time at which its read was started, because it then reflects every change
+ * that was acknowledged before. Each user says how old a copy it accepts. Without a quorum there is
+ * no newer copy, so requests are refused. */
+#ifndef TOYSTORE_FS_S3_AUTH_KEYRING_H
+#define TOYSTORE_FS_S3_AUTH_KEYRING_H
+
+#include "base/list.h"
+#include "s3/auth/access_keys.h"
+#include "store/store_face.h"
+
+struct s3_keyring {
+    const struct store_face *face;
+    struct s3_access_keys keys;
+    struct toystore_op version; /* of the record that `keys` came from */
+    uint64_t read_ns;           /* when that read was started; 0: there is no copy */
+    uint64_t reading_ns;        /* likewise for the read in progress; 0: there is none */
+    struct list waiters;
+};
+
+struct s3_keyring_waiter {
+    struct list link;
+    uint64_t since_ns;
+    /* `problem` is NULL if the copy is now from `since_ns` or later. */
+    void (*done)(struct s3_keyring_waiter *waiter, const char *problem);
+};
+
+void s3_keyring_init(struct s3_keyring *keyring, const struct store_face *face);
+void s3_keyring_free(struct s3_keyring *keyring);
+bool s3_keyring_is_since(const struct s3_keyring *keyring, uint64_t since_ns);
+/* Waiters share reads. Returns 0 and calls `done` later, or returns a negative errno. */
+int s3_keyring_wait(struct s3_keyring *keyring, struct s3_keyring_waiter *waiter);
+
+#endif

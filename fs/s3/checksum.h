@@ -1,0 +1,59 @@
+/* checksum: the digests that S3 clients send with a body. */
+#ifndef TOYSTORE_FS_S3_CHECKSUM_H
+#define TOYSTORE_FS_S3_CHECKSUM_H
+
+#include "base/base.h"
+
+enum s3_checksum_kind {
+    S3_CHECKSUM_NONE,
+    S3_CHECKSUM_CRC32,
+    S3_CHECKSUM_CRC32C,
+    S3_CHECKSUM_CRC64NVME,
+    S3_CHECKSUM_SHA1,
+    S3_CHECKSUM_SHA256,
+    S3_CHECKSUM_MD5, /* for ETags and Content-MD5 */
+    S3_CHECKSUM_KINDS
+};
+
+enum { S3_MD5_SIZE = 16, S3_SHA256_SIZE = 32, S3_CHECKSUM_TEXT_SIZE = 45 };
+
+struct s3_checksum {
+    enum s3_checksum_kind kind;
+    uint8_t bytes[S3_SHA256_SIZE]; /* a CRC is big-endian; unused bytes are zero */
+};
+
+struct s3_checksum_info {
+    const char *name;    /* CRC32 */
+    const char *header;  /* x-amz-checksum-crc32 */
+    const char *element; /* ChecksumCRC32 */
+    size_t size;
+};
+const struct s3_checksum_info *s3_checksum_info(enum s3_checksum_kind kind); /* not for NONE */
+/* Ignores case. Returns S3_CHECKSUM_NONE for an unknown name. */
+enum s3_checksum_kind s3_checksum_named(const char *name);
+enum s3_checksum_kind s3_checksum_of_header(const char *name); /* likewise, for x-amz-checksum-* */
+/* The name of a digest that OpenSSL lacks, as it lacks MD5 in FIPS mode, or NULL. */
+const char *s3_checksum_missing(void);
+
+/* The text form is base64. */
+bool s3_checksum_parse(enum s3_checksum_kind kind, struct slice text, struct s3_checksum *ret);
+void s3_checksum_format(const struct s3_checksum *checksum, char ret[S3_CHECKSUM_TEXT_SIZE]);
+bool s3_checksum_equal(const struct s3_checksum *a, const struct s3_checksum *b);
+
+/* A running checksum. The zero value has kind NONE, ignores its input and needs no freeing. */
+struct s3_hasher {
+    enum s3_checksum_kind kind;
+    uint64_t crc;
+    void *digest;
+};
+void s3_hasher_begin(struct s3_hasher *hasher, enum s3_checksum_kind kind);
+void s3_hasher_add(struct s3_hasher *hasher, struct slice data);
+struct s3_checksum s3_hasher_end(struct s3_hasher *hasher); /* also frees it */
+void s3_hasher_free(struct s3_hasher *hasher);              /* may be repeated */
+
+struct s3_checksum s3_checksum_of(enum s3_checksum_kind kind, struct slice data);
+/* Makes *first, a CRC, the CRC of its data followed by the `second_size` bytes of `second`. */
+void s3_crc_append(struct s3_checksum *first, const struct s3_checksum *second,
+                   uint64_t second_size);
+
+#endif

@@ -1,0 +1,22 @@
+/* errors: the error codes of S3. */
+#ifndef TOYSTORE_FS_S3_ERRORS_H
+#define TOYSTORE_FS_S3_ERRORS_H
+
+enum s3_error {
+    S3_OK,
+#define S3_ERROR(id, code, status, message) S3_##id,
+#include "s3/errors.def"
+#undef S3_ERROR
+};
+
+struct s3_error_info {
+    const char *code;
+    unsigned status;
+    const char *message;
+};
+const struct s3_error_info *s3_error_info(enum s3_error error); /* not for S3_OK */
+/* For a negative errno from the vfs. An unknown one is S3_SERVICE_UNAVAILABLE, which clients
+ * retry. */
+enum s3_error s3_error_from_errno(int error);
+
+#endif

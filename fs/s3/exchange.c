@@ -1,0 +1,176 @@
+/* The lifetime of an exchange, and the resources that its handler gets from it. */
+#include "s3/exchange.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct s3_cleanup {
+    struct s3_cleanup *earlier;
+    void (*run)(void *arg);
+    void *arg;
+};
+
+static const struct s3_exchange *exchange_of_const(const struct s3_request *request)
+{
+    static_assert(offsetof(struct s3_exchange, request) == 0, "the cast below");
+    return (const struct s3_exchange *)request;
+}
+
+struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connection *connection)
+{
+    struct s3_exchange *exchange = base_alloc(sizeof *exchange);
+    exchange->server = server;
+    exchange->connection = connection;
+    exchange->request = (struct s3_request){
+        .operation = S3_OPERATION_UNKNOWN,
+        .id = s3_arena_format(&exchange->head.arena, "%016" PRIX64, server->next_id++),
+        .secure = server->admission.credentials.certificate != NULL,
+        .identity = {.below = "", .read_only = true}};
+    list_push_back(&server->exchanges, &exchange->link);
+    return exchange;
+}
+
+static void cancel_timer(const struct s3_exchange *exchange, uint64_t *timer)
+{
+    const struct store_face *face = s3_face(&exchange->request);
+    if (*timer)
+        face->cancel(face->arg, *timer);
+    *timer = 0;
+}
+
+void s3_exchange_free(struct s3_exchange *exchange)
+{
+    struct vfs_pool *pool = &exchange->server->pool;
+    cancel_timer(exchange, &exchange->timer);
+    for (const struct s3_cleanup *cleanup = exchange->cleanups; cleanup; cleanup = cleanup->earlier)
+        cleanup->run(cleanup->arg);
+    vfs_node_unref(exchange->request.bucket_node);
+    if (exchange->second_vfs)
+        vfs_pool_give(pool, exchange->second_vfs);
+    if (exchange->vfs)
+        vfs_pool_give(pool, exchange->vfs);
+    if (exchange->output.response)
+        MHD_destroy_response(exchange->output.response);
+    s3_payload_free(&exchange->input.payload);
+    buf_free(&exchange->input.decoded);
+    buf_free(&exchange->input.delivered);
+    s3_head_free(&exchange->head);
+    list_remove(&exchange->link);
+    free(exchange);
+}
+
+static void exchange_on_timer(void *arg)
+{
+    struct s3_exchange *exchange = arg;
+    exchange->timer = 0;
+    if (exchange->ended && exchange->gone)
+        s3_exchange_free(exchange);
+    else if (exchange->ended || !(s3_input_is_due(exchange) || s3_output_is_due(exchange)) ||
+             !s3_identity_is_current(exchange))
+        return;
+    else if (s3_input_is_due(exchange))
+        s3_input_deliver(exchange);
+    else
+        s3_output_deliver(exchange);
+}
+
+void s3_exchange_schedule(struct s3_exchange *exchange)
+{
+    const struct store_face *face = s3_face(&exchange->request);
+    if (exchange->timer == 0)
+        exchange->timer = face->after(face->arg, 0, exchange_on_timer, exchange);
+}
+
+void s3_exchange_suspend(struct s3_exchange *exchange)
+{
+    exchange->suspended = true;
+    MHD_suspend_connection(exchange->connection);
+}
+
+void s3_exchange_resume(struct s3_exchange *exchange)
+{
+    if (!exchange->suspended)
+        return;
+    exchange->suspended = false;
+    listener_resume(&exchange->server->listener, exchange->connection);
+}
+
+void s3_exchange_end(struct s3_exchange *exchange)
+{
+    assert(!exchange->ended && exchange->input.done == NULL && exchange->output.done == NULL);
+    exchange->ended = true;
+    cancel_timer(exchange, &exchange->output.timer);
+    if (exchange->gone)
+        s3_exchange_schedule(exchange);
+    else
+        s3_exchange_resume(exchange);
+}
+
+/* ---- for handlers ---- */
+
+struct vfs *s3_vfs(struct s3_request *request)
+{
+    struct s3_exchange *exchange = s3_exchange_of(request);
+    if (exchange->vfs == NULL)
+        exchange->vfs = vfs_pool_take(&exchange->server->pool);
+    return exchange->vfs;
+}
+
+struct vfs *s3_second_vfs(struct s3_request *request)
+{
+    struct s3_exchange *exchange = s3_exchange_of(request);
+    if (exchange->second_vfs == NULL)
+        exchange->second_vfs = vfs_pool_take(&exchange->server->pool);
+    return exchange->second_vfs;
+}
+
+const struct store_face *s3_face(const struct s3_request *request)
+{
+    return &exchange_of_const(request)->server->pool.config.face;
+}
+
+void *s3_alloc(struct s3_request *request, size_t size)
+{
+    return s3_arena_alloc(&s3_exchange_of(request)->head.arena, size);
+}
+
+char *s3_string(struct s3_request *request, struct slice text)
+{
+    return s3_arena_string(&s3_exchange_of(request)->head.arena, text);
+}
+
+char *s3_format(struct s3_request *request, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    char *text = s3_arena_vformat(&s3_exchange_of(request)->head.arena, format, args);
+    va_end(args);
+    return text;
+}
+
+void s3_defer(struct s3_request *request, void (*cleanup)(void *arg), void *arg)
+{
+    struct s3_exchange *exchange = s3_exchange_of(request);
+    struct s3_cleanup *added = s3_alloc(request, sizeof *added);
+    *added = (struct s3_cleanup){exchange->cleanups, cleanup, arg};
+    exchange->cleanups = added;
+}
+
+bool s3_client_gone(const struct s3_request *request)
+{
+    return exchange_of_const(request)->gone;
+}
+
+void *s3_shared(struct s3_request *request, const struct s3_shared_kind *kind)
+{
+    struct s3_server *server = s3_exchange_of(request)->server;
+    size_t i = 0;
+    while (i < S3_SHARED_MAX && server->shared[i].kind && server->shared[i].kind != kind)
+        i++;
+    assert(i < S3_SHARED_MAX);
+    if (server->shared[i].kind == NULL) {
+        server->shared[i].kind = kind;
+        server->shared[i].state = kind->create(&server->pool.config);
+    }
+    return server->shared[i].state;
+}

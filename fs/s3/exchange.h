@@ -1,0 +1,144 @@
+/* exchange: the server's side of a request (request.h), shared by the files that serve it.
+ *
+ * An exchange has two owners: its connection, until `gone`, and its handler, until `ended`. The
+ * steps before the handler (admit.c) count as the handler. The exchange is freed when both have let
+ * go. The handler's callbacks run only from the exchange's timer, never inside libmicrohttpd. */
+#ifndef TOYSTORE_FS_S3_EXCHANGE_H
+#define TOYSTORE_FS_S3_EXCHANGE_H
+
+#include "http/admission.h"
+#include "http/listener.h"
+#include "http/vfs_pool.h"
+#include "s3/auth/keyring.h"
+#include "s3/payload.h"
+
+enum { S3_SHARED_MAX = 8 };
+
+struct s3_server {
+    struct toystore *node; /* NULL once it has been freed */
+    struct vfs_pool pool;
+    struct listener listener;
+    struct admission admission; /* only for the certificate */
+    struct s3_keyring keyring;
+    char *domain; /* or NULL */
+    uint64_t next_id;
+    struct list exchanges;
+    struct {
+        const struct s3_shared_kind *kind;
+        void *state;
+    } shared[S3_SHARED_MAX];
+};
+
+/* How far libmicrohttpd has read the request. */
+enum s3_phase {
+    S3_PHASE_TARGET,  /* the request line; there is no handler yet */
+    S3_PHASE_HEADERS, /* the body is held back, and can still be refused unread */
+    S3_PHASE_BODY,    /* no response can be sent before the end of the body */
+    S3_PHASE_RESPONSE
+};
+
+/* The states follow each other in this order. Any of them can lead to S3_INPUT_FAILED. */
+enum s3_input_state { S3_INPUT_UNCHECKED, S3_INPUT_OPEN, S3_INPUT_VERIFIED, S3_INPUT_FAILED };
+
+struct s3_input {
+    enum s3_input_state state;
+    enum s3_error error;
+    struct s3_payload payload;
+    struct buf decoded;   /* not yet delivered */
+    struct buf delivered; /* the handler's current piece */
+    uint64_t discarded;   /* bytes received after a failure or the response */
+    bool wanted;          /* s3_body_read() has been called */
+    s3_piece_fn *done;    /* of the read in progress, or NULL */
+    void *arg;
+};
+
+enum s3_output_kind { S3_OUTPUT_WHOLE, S3_OUTPUT_STREAM, S3_OUTPUT_SPACES };
+
+struct s3_output {
+    enum s3_output_kind kind;
+    unsigned status;
+    struct s3_fields headers;
+    struct MHD_Response *response;
+    bool queued;         /* given to libmicrohttpd */
+    bool failed;         /* for the metrics: a 5xx error followed a status of success */
+    uint64_t size;       /* of a stream */
+    struct slice unsent; /* of a stream, or of what follows an early 200 */
+    void (*done)(void *arg, bool sent); /* of the write in progress, or NULL */
+    void *arg;
+    uint64_t timer; /* s3_keep_alive() */
+};
+
+struct s3_exchange {
+    struct s3_request request;
+    struct list link; /* in server->exchanges */
+    struct s3_server *server;
+    struct MHD_Connection *connection;
+    enum s3_phase phase;
+    bool suspended, gone, ended;
+    uint64_t timer;
+    uint64_t began_ns, received, sent;
+
+    struct s3_head head;
+    struct s3_claim claim;
+    struct s3_signer signer;
+    struct s3_access_key key; /* a copy of the one that signed; else its id is NULL */
+    struct s3_keyring_waiter waiter;
+    enum s3_error revoked; /* why that key can no longer be trusted, or S3_OK */
+    uint64_t checked_ns;   /* when a read of the keys ended that the next callback waited for */
+
+    struct vfs *vfs, *second_vfs;
+    struct s3_cleanup *cleanups;
+    struct s3_input input;
+    struct s3_output output;
+};
+
+static inline struct s3_exchange *s3_exchange_of(struct s3_request *request)
+{
+    return container_of(request, struct s3_exchange, request);
+}
+
+/* ---- exchange.c ---- */
+struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connection *connection);
+void s3_exchange_free(struct s3_exchange *exchange);
+/* Soon calls the handler back if it can be, or frees the exchange if both owners have let go. */
+void s3_exchange_schedule(struct s3_exchange *exchange);
+void s3_exchange_suspend(struct s3_exchange *exchange); /* only in a callback of libmicrohttpd */
+void s3_exchange_resume(struct s3_exchange *exchange);
+void s3_exchange_end(struct s3_exchange *exchange); /* the handler lets go */
+
+/* ---- admit.c: from the headers to the handler ---- */
+void s3_admit(struct s3_exchange *exchange);
+void s3_admit_identified(struct s3_exchange *exchange); /* continues after s3_identify() */
+void s3_fail_refused(struct s3_exchange *exchange);     /* ends it with the head's refusal */
+
+/* ---- auth/identify.c ---- */
+/* Checks the signature, if any. Then ends the request, or calls s3_admit_identified(). */
+void s3_identify(struct s3_exchange *exchange);
+/* Checks that the access key still exists, and sets `revoked` if not. Returns false if that takes
+ * time; the exchange is then scheduled again. */
+bool s3_identity_is_current(struct s3_exchange *exchange);
+
+/* ---- body.c ---- */
+bool s3_input_has_room(const struct s3_exchange *exchange);
+void s3_input_take(struct s3_exchange *exchange, struct slice bytes);
+void s3_input_end(struct s3_exchange *exchange);
+void s3_input_fail(struct s3_exchange *exchange, enum s3_error error);
+bool s3_input_is_due(const struct s3_exchange *exchange); /* a read can be answered */
+void s3_input_deliver(struct s3_exchange *exchange);
+
+/* ---- reply.c ---- */
+/* Adds the headers to `response`, and makes it the exchange's. */
+void s3_output_set(struct s3_exchange *exchange, unsigned status, struct MHD_Response *response);
+struct MHD_Response *s3_output_copy(struct s3_exchange *exchange, struct slice body);
+
+/* ---- stream.c ---- */
+bool s3_output_is_due(const struct s3_exchange *exchange); /* a write can be answered */
+void s3_output_deliver(struct s3_exchange *exchange);
+/* Sends a document after an early 200. */
+void s3_output_after_spaces(struct s3_exchange *exchange, struct slice document);
+
+/* ---- metrics.c ---- */
+void s3_metrics_register(void);
+void s3_metrics_note(const struct s3_exchange *exchange);
+
+#endif

@@ -1,0 +1,68 @@
+/* head: the request line and headers of an S3 request, decoded but not yet interpreted, and the
+ * first reason found to refuse the request. */
+#ifndef TOYSTORE_FS_S3_HEAD_H
+#define TOYSTORE_FS_S3_HEAD_H
+
+#include "s3/arena.h"
+#include "s3/request.h"
+
+enum {
+    S3_HEAD_MAX = 32768, /* bytes of the URL and all headers */
+    S3_FIELDS_MAX = 400  /* parameters and headers together */
+};
+
+struct s3_fields {
+    struct s3_field *items;
+    size_t count, capacity;
+};
+
+/* Appends a field without copying its texts. */
+void s3_fields_add(struct s3_fields *fields, struct s3_arena *arena, const char *name,
+                   const char *value);
+/* The value of the first field with this name, or NULL. */
+const char *s3_field_find(const struct s3_field *fields, size_t count, const char *name);
+
+/* Start with the zero value. All texts are in `arena`. */
+struct s3_head {
+    struct s3_arena arena;
+    const char *method;
+    const char *raw_path; /* as sent */
+    const char *path;     /* decoded; starts with "/" */
+    struct s3_fields query;
+    struct s3_fields headers; /* lowercase names, trimmed values */
+    size_t size;
+
+    enum s3_error error;
+    const char *message; /* NULL: that of errors.def */
+};
+
+/* Call these in this order. They return false once the request is refused. */
+bool s3_head_set_target(struct s3_head *head, const char *target);
+bool s3_head_add_header(struct s3_head *head, const char *name, const char *value);
+bool s3_head_finish(struct s3_head *head, const char *method);
+void s3_head_free(struct s3_head *head);
+
+const char *s3_head_header(const struct s3_head *head, const char *lowercase_name); /* or NULL */
+const char *s3_head_query(const struct s3_head *head, const char *name);            /* or NULL */
+/* A header, or else the query parameter of that name in any case: presigned URLs carry x-amz-*
+ * headers in their query. */
+const char *s3_head_value(const struct s3_head *head, const char *lowercase_name);
+
+/* Percent-decodes into the arena; "+" becomes `plus`. NULL if malformed or with a NUL byte. */
+char *s3_head_decode(struct s3_head *head, struct slice text, char plus);
+char *s3_head_lowercase(struct s3_head *head, const char *text);
+/* Removes the next item from a list whose items are separated by `separator`, and trims it. Returns
+ * false at the end. Empty items are skipped. */
+bool s3_list_next(const char **list, char separator, struct slice *ret_item);
+
+static inline bool s3_starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Both record the reason, unless there is one already, and return false. */
+bool s3_refuse(struct s3_head *head, enum s3_error error);
+bool s3_refuse_with(struct s3_head *head, enum s3_error error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+#endif

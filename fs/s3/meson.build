@@ -1,0 +1,45 @@
+# The S3 endpoint, for toystored and the mount.
+expat = dependency('expat')
+# Decoders and rules that need neither a node nor a connection; the tests link these alone.
+s3_text_sources = files(
+  'arena.c',
+  'auth/claim.c',
+  'auth/signature.c',
+  'checksum.c',
+  'errors.c',
+  'head.c',
+  'names.c',
+  'payload.c',
+  'rights.c',
+  'route.c',
+  'xml_read.c',
+  'xml_write.c',
+  )
+s3_sources = files(
+  'admit.c',
+  'auth/identify.c',
+  'auth/keyring.c',
+  'body.c',
+  'exchange.c',
+  'metrics.c',
+  'reply.c',
+  'server.c',
+  'stream.c',
+  )
+if import('fs').exists('bucket/meson.build')
+  subdir('bucket')
+else
+  s3_sources += files('no_buckets.c')
+endif
+if import('fs').exists('object/meson.build')
+  subdir('object')
+endif
+
+# The format of the access keys, which the command line shares.
+s3_keys_lib = static_library('toystore_s3_keys', files('auth/access_keys.c'),
+  include_directories: include, link_with: [rules_lib, base_lib])
+s3_text_lib = static_library('toystore_s3_text', s3_text_sources, include_directories: include,
+  link_with: [s3_keys_lib, http_text_lib], dependencies: [expat, jansson, openssl, threads])
+s3_lib = static_library('toystore_s3', s3_sources, include_directories: include,
+  link_with: [s3_text_lib, http_lib], dependencies: [jansson, microhttpd, gnutls, openssl])
+http_libs = [s3_lib] + http_libs

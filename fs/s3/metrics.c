@@ -1,0 +1,67 @@
+/* The S3 requests of this process, for the metrics page of --http. An operation appears after its
+ * first request. */
+#include "http/metrics.h"
+#include "s3/exchange.h"
+
+#include <inttypes.h>
+
+enum { OPERATIONS = S3_OPERATION_UNKNOWN + 1, STATUS_END = 600 };
+
+static struct {
+    struct durations durations;
+    uint64_t by_status[STATUS_END]; /* [0]: the client left before the response */
+} operations[OPERATIONS];
+static uint64_t received_bytes, sent_bytes, failures;
+
+void s3_metrics_note(const struct s3_exchange *exchange)
+{
+    enum s3_operation operation = exchange->request.operation;
+    unsigned status = exchange->output.queued ? exchange->output.status : 0;
+    assert(status < STATUS_END);
+    durations_note(&operations[operation].durations, exchange->began_ns, status);
+    operations[operation].by_status[status]++;
+    failures += exchange->output.failed && status != 501;
+    received_bytes += exchange->received;
+    sent_bytes += exchange->sent;
+}
+
+static const char *operation_name(int operation)
+{
+    return operation == S3_OPERATION_UNKNOWN ? "other"
+                                             : s3_route_of((enum s3_operation)operation)->name;
+}
+
+static void add_counter(struct metrics_page *page, const char *name, uint64_t value,
+                        const char *help)
+{
+    metrics_describe(page, name, COUNTER, help);
+    metrics_printf(page, "toystore_%s_total %" PRIu64 "\n", name, value);
+}
+
+static void add_metrics(struct metrics_page *page)
+{
+    metrics_describe(page, "s3_requests", COUNTER,
+                     "S3 requests by operation and HTTP status; 0 if the client left first.");
+    for (int operation = 0; operation < OPERATIONS; operation++)
+        for (unsigned status = 0; status < STATUS_END; status++)
+            if (operations[operation].by_status[status] > 0)
+                metrics_printf(
+                    page,
+                    "toystore_s3_requests_total{operation=\"%s\",status=\"%u\"} %" PRIu64 "\n",
+                    operation_name(operation), status, operations[operation].by_status[status]);
+    metrics_describe(page, "s3_request_seconds", HISTOGRAM,
+                     "Duration of S3 requests, including their transfer.");
+    for (int operation = 0; operation < OPERATIONS; operation++)
+        if (operations[operation].durations.count > 0)
+            metrics_add_durations(page, "s3_request_seconds", "operation",
+                                  operation_name(operation), &operations[operation].durations);
+    add_counter(page, "s3_request_failures", failures,
+                "S3 requests that the cluster could not serve.");
+    add_counter(page, "s3_received_bytes", received_bytes, "Bytes of S3 request bodies.");
+    add_counter(page, "s3_sent_bytes", sent_bytes, "Bytes of S3 response bodies.");
+}
+
+void s3_metrics_register(void)
+{
+    metrics_extend(add_metrics);
+}

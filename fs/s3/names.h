@@ -1,0 +1,34 @@
+/* names: which texts can be bucket names and object keys, and how S3 encodes texts. */
+#ifndef TOYSTORE_FS_S3_NAMES_H
+#define TOYSTORE_FS_S3_NAMES_H
+
+#include "base/buf.h"
+#include "s3/errors.h"
+
+enum { S3_KEY_MAX = 1024 }; /* bytes */
+
+bool s3_is_utf8(struct slice text);
+/* The length of the valid UTF-8 character at the start of `text`, or 0. */
+size_t s3_utf8_length(struct slice text);
+
+/* Whether a top-level directory with this name is a bucket: any file name in UTF-8 that does not
+ * start with ".". CreateBucket has stricter rules. */
+bool s3_is_bucket_name(const char *name);
+/* Drops the leading slashes of *key, and checks that the rest is a relative path, which may end
+ * with one "/". Returns S3_OK, S3_INVALID_URI (not UTF-8), S3_INVALID_KEY or S3_KEY_TOO_LONG. */
+enum s3_error s3_key_check(const char **key);
+
+/* Appends `text` with everything but letters, digits and "-._~" percent-encoded. */
+void s3_url_encode(struct slice text, bool keep_slashes, struct buf *out);
+/* Writes 2 * bytes.size lowercase digits and a NUL. */
+void s3_hex_encode(struct slice bytes, char *ret);
+int s3_hex_digit(uint8_t byte); /* its value, or -1 */
+/* Returns false unless `text` is exactly 2 * size hexadecimal digits. */
+bool s3_hex_decode(struct slice text, uint8_t *ret, size_t size);
+/* These append to `out`. Decoding requires the padding, and accepts no whitespace. */
+void s3_base64_encode(struct slice bytes, struct buf *out);
+bool s3_base64_decode(struct slice text, struct buf *out);
+/* Parses 2026-01-02T03:04:05Z, with an optional fraction, or 20260102T030405Z. */
+bool s3_time_parse(struct slice text, int64_t *ret_seconds);
+
+#endif

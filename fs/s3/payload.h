@@ -1,0 +1,57 @@
+/* payload: decodes and verifies the body of a request, in pieces of any size.
+ *
+ * x-amz-content-sha256 selects the form: the plain bytes with or without their SHA-256, or
+ * aws-chunked framing with signed chunks, a trailing checksum, or both. Content-MD5 and one
+ * x-amz-checksum-* can accompany every form. Memory use does not depend on the input. */
+#ifndef TOYSTORE_FS_S3_PAYLOAD_H
+#define TOYSTORE_FS_S3_PAYLOAD_H
+
+#include "s3/auth/signature.h"
+#include "s3/route.h"
+
+enum s3_payload_state {
+    S3_PAYLOAD_PLAIN,      /* no framing */
+    S3_PAYLOAD_CHUNK_SIZE, /* in the line SIZE[;chunk-signature=HEX] */
+    S3_PAYLOAD_CHUNK_DATA,
+    S3_PAYLOAD_CHUNK_END, /* in the line break after the data */
+    S3_PAYLOAD_TRAILER    /* after the chunk of size 0 */
+};
+
+enum { S3_PAYLOAD_LINE_MAX = 128 };
+
+struct s3_payload {
+    /* For the caller. */
+    uint64_t announced;               /* decoded bytes, or S3_SIZE_UNKNOWN */
+    struct s3_checksum md5, checksum; /* after s3_payload_end(); kind NONE if not computed */
+
+    enum s3_payload_state state;
+    uint64_t size, limit;
+    enum s3_error too_large;
+    struct s3_hasher md5_hasher, checksum_hasher;
+    struct s3_hasher sha256_hasher; /* of the plain body, or of the current signed chunk */
+    struct s3_checksum expected_md5, expected_sha256, expected_checksum; /* or kind NONE */
+
+    struct s3_signer signer; /* its scope is NULL unless the chunks are signed */
+    uint64_t chunk_left;
+    char chunk_signature[2 * S3_SHA256_SIZE];
+    char line[S3_PAYLOAD_LINE_MAX + 1];
+    size_t line_size;
+    enum s3_checksum_kind trailer; /* as announced by x-amz-trailer */
+    struct s3_checksum trailer_hash;
+    bool trailer_needs_signature;
+    unsigned trailer_lines;
+};
+
+/* The bytes that follow the headers, framing included: 0 or more, or S3_SIZE_UNKNOWN. */
+uint64_t s3_wire_size(const struct s3_head *head);
+/* Reads the headers of a checked request. Returns false after s3_refuse(). The caller frees the
+ * payload in both cases. */
+bool s3_payload_begin(struct s3_payload *payload, struct s3_head *head,
+                      const struct s3_request *request, const struct s3_signer *signer);
+/* Appends the decoded part of `bytes` to `out`. After an error, only freeing is allowed. */
+enum s3_error s3_payload_feed(struct s3_payload *payload, struct slice bytes, struct buf *out);
+/* S3_OK means that the body was complete, and matched every digest and signature. */
+enum s3_error s3_payload_end(struct s3_payload *payload);
+void s3_payload_free(struct s3_payload *payload); /* accepts the zero value */
+
+#endif

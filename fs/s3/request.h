@@ -1,0 +1,208 @@
+/* request: one S3 request, as the handler of an operation sees it.
+ *
+ * Before a handler starts, the server has routed the request (operations.def), refused unknown
+ * parameters and headers, checked the key's syntax, the signature and the rights, and found the
+ * bucket. Everything runs on the node's thread.
+ *
+ * A handler owns the request until it ends it, exactly once, with one of the functions marked
+ * "ends". It must then have no call in progress and no file open, and must not use the request
+ * again. A request is never cancelled: if the client disconnects, s3_body_read() and
+ * s3_stream_write() report an error, and the handler cleans up and ends the request as usual. A
+ * callback runs exactly once, and never before the function that took it returns, unless the node
+ * stops first. */
+#ifndef TOYSTORE_FS_S3_REQUEST_H
+#define TOYSTORE_FS_S3_REQUEST_H
+
+#include "s3/checksum.h"
+#include "s3/errors.h"
+#include "s3/names.h"
+#include "s3/operations.h"
+#include "s3/xml.h"
+#include "transfer/vfs.h"
+
+#define S3_BODY_MAX     (UINT64_C(5) << 30) /* bytes of one PUT or part */
+#define S3_SIZE_UNKNOWN UINT64_MAX
+/* All access keys act as one S3 account, with this ID and display name. */
+#define S3_OWNER "toystore"
+
+struct s3_field {
+    const char *name, *value; /* a parameter without "=" has the value "" */
+};
+
+struct s3_identity {
+    const char *name;  /* of the access key; NULL: the request is anonymous and has no rights */
+    const char *below; /* the directory that it is limited to, like "a/b"; "": the whole store */
+    bool read_only;
+};
+
+/* Handlers only read these fields. All strings last as long as the request. */
+struct s3_request {
+    enum s3_operation operation;
+    enum s3_method method;
+    const char *id;     /* x-amz-request-id */
+    const char *bucket; /* NULL for ListBuckets */
+    const char *key;    /* accepted by s3_key_check(); may end with "/"; NULL for a bucket */
+    bool secure;        /* received over HTTPS */
+    bool virtual_host;  /* the Host header named the bucket */
+    /* Percent-decoded, without NUL bytes, each name at most once. May be invalid UTF-8. */
+    const struct s3_field *query;
+    size_t query_count;
+    /* Names are lowercase, and repeated headers are joined with ",". The x-amz-* parameters of a
+     * presigned URL are here too. "aws-chunked" has been removed from content-encoding. */
+    const struct s3_field *headers;
+    size_t header_count;
+    struct s3_identity identity;
+
+    /* The bucket's directory, for use as `at`. NULL with S3_NO_LOOKUP. */
+    struct vfs_node *bucket_node;
+    struct stat bucket_attr;
+    /* Its extended attributes. Read with S3_BUCKET_XATTRS, for anonymous requests, and for requests
+     * with an Origin header or an object's x-amz-acl. */
+    const struct vfs_xattr *bucket_xattrs;
+    size_t bucket_xattr_count;
+
+    /* With S3_COPY_SOURCE: the object that x-amz-copy-source names. The identity may read it, but
+     * neither it nor its bucket has been looked up. */
+    const char *source_bucket, *source_key;
+
+    /* Decoded bytes as announced, or S3_SIZE_UNKNOWN. A body of another size is an error. */
+    uint64_t body_size;
+    /* With S3_BODY_XML, the root element; NULL only for S3_BODY_XML_OR_NONE without a body. */
+    const struct s3_element *document;
+    struct slice body; /* with S3_BODY_XML and S3_BODY_TEXT: all of it, verified */
+    /* With S3_BODY_STREAM, valid once the last piece has been delivered. */
+    uint8_t body_md5[S3_MD5_SIZE];
+    /* The x-amz-checksum-* that the body matched, or kind S3_CHECKSUM_NONE. The server repeats it
+     * in a successful response to S3_BODY_STREAM. */
+    struct s3_checksum body_checksum;
+};
+
+const char *s3_header(const struct s3_request *request, const char *lowercase_name); /* or NULL */
+const char *s3_query(const struct s3_request *request, const char *name);            /* or NULL */
+
+/* ---- resources that last as long as the request ---- */
+
+/* A vfs that no other request uses meanwhile: strict quorum, durable, quotas enforced. It is reused
+ * afterwards, so release all references to its nodes (s3_defer() helps). */
+struct vfs *s3_vfs(struct s3_request *request);
+/* A second such vfs, for work that must not share open files with the first. */
+struct vfs *s3_second_vfs(struct s3_request *request);
+/* Timers, clocks, fresh IDs and the protocol version. Lasts as long as the server. */
+const struct store_face *s3_face(const struct s3_request *request);
+void *s3_alloc(struct s3_request *request, size_t size); /* zeroed */
+char *s3_string(struct s3_request *request, struct slice text);
+char *s3_format(struct s3_request *request, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Calls `cleanup` when the request is freed: last registered first, before its vfs is released. */
+void s3_defer(struct s3_request *request, void (*cleanup)(void *arg), void *arg);
+/* True once the client has disconnected. Long work that only produces a response can then stop. */
+bool s3_client_gone(const struct s3_request *request);
+
+/* ---- rights ---- */
+
+enum s3_right { S3_READ, S3_WRITE };
+/* Whether the identity may read or change `key` in `bucket`; a NULL key means the whole bucket.
+ * Handlers need this only for keys that the URL does not name: DeleteObjects, POST forms, the key
+ * stored with an upload, and the removal of empty parents (pass "a/b" for the directory a/b: the
+ * identity's own directory and those above it are then refused). */
+bool s3_allows(const struct s3_request *request, enum s3_right right, const char *bucket,
+               const char *key);
+/* Whether the identity's directory is the bucket, is inside it, or is the whole store. */
+bool s3_sees_bucket(const struct s3_request *request, const char *bucket);
+
+/* Checks the signature of a POST form, SigV4 or SigV2, over its "policy" field, and sets the
+ * identity. Field names are lowercase. A form without credentials stays anonymous and gives S3_OK.
+ * The caller checks the policy's conditions and expiration. */
+enum s3_error s3_authenticate_form(struct s3_request *request, const struct s3_field *fields,
+                                   size_t count);
+/* Makes a POST form look like a PUT: sets the key, and replaces the headers with copies of
+ * `headers`. Checks the key's syntax, the right to write it, and the headers as for PutObject. */
+enum s3_error s3_adopt_form(struct s3_request *request, const char *key,
+                            const struct s3_field *headers, size_t count);
+
+/* ---- the body, with S3_BODY_STREAM ---- */
+
+enum { S3_PIECE_MIN = 256 * 1024 };
+struct s3_piece {
+    enum s3_error error; /* bad digest, signature or framing, too large, or the client has gone */
+    struct slice data;   /* valid until the next s3_body_read() or the end of the request */
+    bool last;           /* all digests and signatures of the whole body have been verified */
+};
+typedef void s3_piece_fn(void *arg, const struct s3_piece *piece);
+/* Delivers the next decoded bytes: at least S3_PIECE_MIN and less than 1 MiB, or the last piece,
+ * which may be empty. A body under S3_PIECE_MIN bytes therefore arrives whole. The client is slowed
+ * down while the handler does not read. Publish nothing before `last`. "100 Continue" is sent at
+ * the first call. A request may be ended without reading all of its body. */
+void s3_body_read(struct s3_request *request, s3_piece_fn *done, void *arg);
+
+/* ---- the response ---- */
+
+/* Adds a header to the coming response, also to an error. Both texts are copied. A value with
+ * control characters is sent as an RFC 2047 encoded word; a name that is no token is dropped. The
+ * server adds Content-Length, Date, x-amz-request-id and the CORS headers. */
+void s3_reply_header(struct s3_request *request, const char *name, const char *value);
+/* Forgets the headers added so far. */
+void s3_reply_reset(struct s3_request *request);
+
+/* Ends the request without a body. */
+void s3_reply(struct s3_request *request, unsigned status);
+/* Ends the request with a copy of `body`. A NULL `type` adds no Content-Type. */
+void s3_reply_bytes(struct s3_request *request, unsigned status, const char *type,
+                    struct slice body);
+/* Ends the request with a document. Closes its open elements and frees it. */
+void s3_reply_xml(struct s3_request *request, unsigned status, struct s3_xml *xml);
+/* Ends a HEAD request, announcing `size` bytes. */
+void s3_reply_head(struct s3_request *request, unsigned status, uint64_t size);
+
+/* These end the request with an error document. */
+void s3_fail(struct s3_request *request, enum s3_error error); /* with the message of errors.def */
+void s3_fail_with(struct s3_request *request, enum s3_error error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Uses s3_error_from_errno(), so -ENOENT is NoSuchKey, and the message of the vfs where it says
+ * more. */
+void s3_fail_vfs(struct s3_request *request, const struct vfs_result *result);
+
+/* For copies and completions. If the request has not ended after 10 seconds, sends status 200 with
+ * the headers added so far, and then a space every few seconds. End the request with s3_reply_xml()
+ * or s3_fail*(); the document then follows the spaces. */
+void s3_keep_alive(struct s3_request *request);
+
+/* Starts a response of `size` bytes. Nothing is sent before the first s3_stream_write(). */
+void s3_stream_begin(struct s3_request *request, unsigned status, uint64_t size);
+/* Sends `data`, which is not copied and must last until `done`. One write at a time; the handler
+ * may read the next piece meanwhile. `sent` is false if the client has gone. */
+void s3_stream_write(struct s3_request *request, struct slice data,
+                     void (*done)(void *arg, bool sent), void *arg);
+/* Ends the request. If bytes are missing, the connection is broken off. So it is by s3_fail*()
+ * after the first write; before that write, s3_fail*() drops the headers and sends the error. */
+void s3_stream_end(struct s3_request *request);
+
+/* ---- handlers ---- */
+
+#define S3_OPERATION(id, name, handler, ...) void handler(struct s3_request *request);
+#include "s3/operations.def"
+#undef S3_OPERATION
+
+/* ---- what the server needs from bucket/ ---- */
+
+/* Whether the bucket's ACL or policy lets an anonymous client make this request. Decides from
+ * `bucket_xattrs`. Called only for S3_NEEDS_OBJECT_READ, S3_NEEDS_PREFIX and S3_NEEDS_BUCKET. */
+bool s3_public_allows(const struct s3_request *request);
+/* For a request on an object with x-amz-acl: S3_OK if the header says what the bucket already does
+ * for this key. */
+enum s3_error s3_object_acl_check(const struct s3_request *request);
+/* Adds the Access-Control-* headers, with s3_reply_header(). Called just before any response to a
+ * request with an Origin header and an existing bucket, except a preflight. */
+void s3_cors_add_headers(struct s3_request *request);
+
+/* ---- state that outlives requests ---- */
+
+/* Returns the server's only instance of `kind`, and creates it on first use. `destroy` runs after
+ * the node has stopped, so it can only free memory and call vfs_abandon(). */
+struct s3_shared_kind {
+    void *(*create)(const struct vfs_config *config); /* the configuration of s3_vfs() */
+    void (*destroy)(void *state);
+};
+void *s3_shared(struct s3_request *request, const struct s3_shared_kind *kind);
+
+#endif

@@ -1,0 +1,278 @@
+#include "s3/route.h"
+
+#include "http/headers.h"
+
+#include <strings.h>
+
+static const struct s3_route routes[] = {
+#define S3_OPERATION(id, name, handler, ...) {name, __VA_ARGS__},
+#include "s3/operations.def"
+#undef S3_OPERATION
+    {.name = NULL}};
+
+/* Parameters of every operation. AWS reserves the other names that start with "x-" for logging. */
+static const char common_parameters[] = "x-* X-* AWSAccessKeyId Expires Signature";
+static const char common_headers[] =
+    "x-amz-algorithm x-amz-credential x-amz-date x-amz-expires x-amz-signedheaders x-amz-signature "
+    "x-amz-content-sha256 x-amz-user-agent x-amz-api-version x-amz-te "
+    "x-amz-expected-bucket-owner=" S3_OWNER " x-amz-source-expected-bucket-owner=" S3_OWNER;
+static const char body_headers[] =
+    "x-amz-decoded-content-length x-amz-trailer x-amz-sdk-checksum-algorithm";
+
+const struct s3_route *s3_route_of(enum s3_operation operation)
+{
+    assert(operation != S3_OPERATION_UNKNOWN);
+    return &routes[operation];
+}
+
+enum s3_operation s3_route_named(const char *name)
+{
+    enum s3_operation operation = 0;
+    while (routes[operation].name && strcmp(routes[operation].name, name) != 0)
+        operation++;
+    return operation;
+}
+
+const char *s3_header(const struct s3_request *request, const char *lowercase_name)
+{
+    return s3_field_find(request->headers, request->header_count, lowercase_name);
+}
+
+const char *s3_query(const struct s3_request *request, const char *name)
+{
+    return s3_field_find(request->query, request->query_count, name);
+}
+
+/* ---- finding ---- */
+
+static enum s3_method method_of(const char *word)
+{
+    static const char *const words[] = {"GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS"};
+    enum s3_method method = S3_GET;
+    while (method < S3_METHOD_OTHER && strcmp(word, words[method]) != 0)
+        method++;
+    return method;
+}
+
+/* The bucket of a host BUCKET.DOMAIN, or NULL. */
+static const char *bucket_of_host(struct s3_head *head, const char *domain)
+{
+    const char *header = s3_head_header(head, "host");
+    char host[HOST_SIZE];
+    if (domain == NULL || header == NULL || !host_read(slice_str(header), host) ||
+        strlen(host) < strlen(domain) + 2)
+        return NULL;
+    size_t dot = strlen(host) - strlen(domain) - 1;
+    if (host[dot] != '.' || strcasecmp(host + dot + 1, domain) != 0)
+        return NULL;
+    host[dot] = '\0';
+    return s3_head_lowercase(head, host);
+}
+
+static void find_names(struct s3_head *head, const char *domain, struct s3_request *request)
+{
+    const char *rest = head->path + 1;
+    request->bucket = bucket_of_host(head, domain);
+    request->virtual_host = request->bucket != NULL;
+    if (!request->virtual_host && *rest) {
+        size_t size = strcspn(rest, "/");
+        request->bucket = s3_arena_string(&head->arena, slice_of(rest, size));
+        rest += size + (rest[size] == '/');
+    }
+    request->key = *rest ? rest : NULL;
+}
+
+/* Returns `codings` without aws-chunked, or NULL if nothing else is left. */
+static const char *without_aws_chunked(struct s3_head *head, const char *codings)
+{
+    struct buf kept = {0};
+    struct slice coding;
+    if (strcasestr(codings, "aws-chunked") == NULL)
+        return codings;
+    while (s3_list_next(&codings, ',', &coding)) {
+        if (coding.size == strlen("aws-chunked") &&
+            strncasecmp((const char *)coding.data, "aws-chunked", coding.size) == 0)
+            continue;
+        buf_append(&kept, ", ", kept.size > 0 ? 2 : 0);
+        buf_append(&kept, coding.data, coding.size);
+    }
+    const char *text = kept.size > 0 ? s3_arena_string(&head->arena, buf_slice(&kept)) : NULL;
+    buf_free(&kept);
+    return text;
+}
+
+/* Presigners move these headers into the query; those for SigV2 also the two content headers. */
+static bool stands_for_header(const char *name)
+{
+    return strncasecmp(name, "x-amz-", strlen("x-amz-")) == 0 ||
+           strcasecmp(name, "content-type") == 0 || strcasecmp(name, "content-md5") == 0;
+}
+
+static void find_fields(struct s3_head *head, struct s3_request *request)
+{
+    struct s3_fields query = {0}, headers = {0};
+    for (size_t i = 0; i < head->headers.count; i++) {
+        struct s3_field header = head->headers.items[i];
+        if (strcmp(header.name, "content-encoding") == 0)
+            header.value = without_aws_chunked(head, header.value);
+        if (header.value)
+            s3_fields_add(&headers, &head->arena, header.name, header.value);
+    }
+    for (size_t i = 0; i < head->query.count; i++) {
+        struct s3_field parameter = head->query.items[i];
+        if (!stands_for_header(parameter.name)) {
+            s3_fields_add(&query, &head->arena, parameter.name, parameter.value);
+            continue;
+        }
+        const char *name = s3_head_lowercase(head, parameter.name);
+        if (s3_field_find(headers.items, headers.count, name) == NULL)
+            s3_fields_add(&headers, &head->arena, name, parameter.value);
+    }
+    request->query = query.items;
+    request->query_count = query.count;
+    request->headers = headers.items;
+    request->header_count = headers.count;
+}
+
+static enum s3_operation find_operation(const struct s3_request *request)
+{
+    enum s3_target target = request->key      ? S3_ON_OBJECT
+                            : request->bucket ? S3_ON_BUCKET
+                                              : S3_ON_SERVICE;
+    bool copies = s3_header(request, "x-amz-copy-source") != NULL;
+    enum s3_operation found = S3_OPERATION_UNKNOWN;
+    for (enum s3_operation operation = 0; routes[operation].name; operation++) {
+        const struct s3_route *route = &routes[operation];
+        if (route->method != request->method || route->target != target ||
+            ((route->flags & S3_COPY_SOURCE) && !copies))
+            continue;
+        if (route->selector && s3_query(request, route->selector))
+            return operation;
+        if (route->selector == NULL && found == S3_OPERATION_UNKNOWN)
+            found = operation;
+    }
+    return found;
+}
+
+void s3_route_find(struct s3_head *head, const char *domain, struct s3_request *request)
+{
+    request->method = method_of(head->method);
+    find_names(head, domain, request);
+    find_fields(head, request);
+    request->operation = find_operation(request);
+}
+
+/* ---- checking ---- */
+
+static bool is_among(struct slice choices, const char *value)
+{
+    size_t size = strlen(value);
+    for (size_t at = 0; at < choices.size;) {
+        size_t length = strcspn((const char *)choices.data + at, "| ");
+        if (length == size && strncasecmp((const char *)choices.data + at, value, size) == 0)
+            return true;
+        at += length + 1;
+    }
+    return false;
+}
+
+/* Whether a list in the format of operations.def accepts the field. */
+static bool list_accepts(const char *list, struct s3_field field)
+{
+    struct slice item;
+    while (s3_list_next(&list, ' ', &item)) {
+        const char *text = (const char *)item.data;
+        size_t size = strcspn(text, "*= ");
+        if (strncmp(field.name, text, size) != 0 || (text[size] != '*' && field.name[size]))
+            continue;
+        if (text[size] != '=' ||
+            is_among(slice_of(text + size + 1, item.size - size - 1), field.value))
+            return true;
+    }
+    return false;
+}
+
+static bool implements_header(const struct s3_route *route, struct s3_field header)
+{
+    bool asks_for_feature = s3_starts_with(header.name, "x-amz-") ||
+                            s3_starts_with(header.name, "if-") ||
+                            strcmp(header.name, "content-range") == 0;
+    if (!asks_for_feature || list_accepts(common_headers, header) ||
+        list_accepts(route->headers, header))
+        return true;
+    if (strcmp(header.name, "x-amz-copy-source") == 0)
+        return route->flags & S3_COPY_SOURCE;
+    return route->body != S3_BODY_NONE && (list_accepts(body_headers, header) ||
+                                           s3_checksum_of_header(header.name) != S3_CHECKSUM_NONE);
+}
+
+bool s3_route_check_headers(struct s3_head *head, const struct s3_request *request,
+                            enum s3_operation operation)
+{
+    const struct s3_route *route = s3_route_of(operation);
+    for (size_t i = 0; i < request->header_count; i++) {
+        struct s3_field header = request->headers[i];
+        /* The value is not repeated: it may be an encryption key or a token. */
+        if (!implements_header(route, header))
+            return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
+                                  "toystore does not support the header %.100s, or its value, "
+                                  "in %s.",
+                                  header.name, route->name);
+    }
+    return true;
+}
+
+static bool check_parameters(struct s3_head *head, const struct s3_request *request)
+{
+    const struct s3_route *route = s3_route_of(request->operation);
+    for (size_t i = 0; i < request->query_count; i++) {
+        struct s3_field parameter = request->query[i];
+        bool selects = route->selector && strcmp(parameter.name, route->selector) == 0;
+        if (!selects && !list_accepts(common_parameters, parameter) &&
+            !list_accepts(route->parameters, parameter))
+            return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
+                                  "toystore does not support ?%.100s%s%.100s in this request.",
+                                  parameter.name, parameter.value[0] ? "=" : "", parameter.value);
+    }
+    return true;
+}
+
+/* [/]BUCKET/KEY[?versionId=null], percent-encoded. */
+static bool read_copy_source(struct s3_head *head, struct s3_request *request)
+{
+    const char *header = s3_header(request, "x-amz-copy-source");
+    const char *version = strstr(header, "?versionId=");
+    size_t size = version ? (size_t)(version - header) : strlen(header);
+    char *bucket = s3_head_decode(head, slice_of(header, size), '+');
+    bucket = bucket && bucket[0] == '/' ? bucket + 1 : bucket;
+    char *slash = bucket ? strchr(bucket, '/') : NULL;
+    if (slash)
+        *slash = '\0';
+    if (slash == NULL || !s3_is_bucket_name(bucket))
+        return s3_refuse_with(head, S3_INVALID_ARGUMENT,
+                              "x-amz-copy-source must be BUCKET/KEY, percent-encoded.");
+    if (version && strcmp(version, "?versionId=null") != 0)
+        return s3_refuse_with(head, S3_NOT_IMPLEMENTED, "Objects have only the version null.");
+    request->source_bucket = bucket;
+    request->source_key = slash + 1;
+    enum s3_error error = s3_key_check(&request->source_key);
+    return error == S3_OK || s3_refuse(head, error);
+}
+
+bool s3_route_check(struct s3_head *head, struct s3_request *request)
+{
+    if (request->method == S3_METHOD_OTHER)
+        return s3_refuse(head, S3_METHOD_NOT_ALLOWED);
+    if (request->bucket && !s3_is_bucket_name(request->bucket))
+        return s3_refuse(head, S3_INVALID_BUCKET_NAME);
+    enum s3_error error = request->key ? s3_key_check(&request->key) : S3_OK;
+    if (error != S3_OK)
+        return s3_refuse(head, error);
+    if (request->operation == S3_OPERATION_UNKNOWN)
+        return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
+                              "toystore does not support this operation.");
+    bool copies = s3_route_of(request->operation)->flags & S3_COPY_SOURCE;
+    return check_parameters(head, request) &&
+           s3_route_check_headers(head, request, request->operation) &&
+           (!copies || read_copy_source(head, request));
+}

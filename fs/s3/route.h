@@ -1,0 +1,34 @@
+/* route: finds the operation, bucket and key of a request, and refuses whatever the operation does
+ * not implement. All functions return false after s3_refuse(). */
+#ifndef TOYSTORE_FS_S3_ROUTE_H
+#define TOYSTORE_FS_S3_ROUTE_H
+
+#include "s3/head.h"
+
+/* A row of operations.def. */
+struct s3_route {
+    const char *name;
+    enum s3_method method;
+    enum s3_target target;
+    const char *selector;
+    enum s3_needs needs;
+    enum s3_body body;
+    unsigned flags;
+    const char *parameters, *headers;
+};
+const struct s3_route *s3_route_of(enum s3_operation operation); /* not for the unknown one */
+enum s3_operation s3_route_named(const char *name);
+
+/* Sets the method, bucket, key, query, headers and operation of `request`, without judging them, so
+ * that the signature can be checked first. `domain` is that of --s3-domain, or NULL. */
+void s3_route_find(struct s3_head *head, const char *domain, struct s3_request *request);
+/* Checks the names, parameters and headers, and sets the copy source. */
+bool s3_route_check(struct s3_head *head, struct s3_request *request);
+/* Checks only the headers of `request`, as for `operation`. */
+bool s3_route_check_headers(struct s3_head *head, const struct s3_request *request,
+                            enum s3_operation operation);
+
+/* rights.c. Whether the identity has the rights that the operation needs. */
+bool s3_rights_suffice(const struct s3_request *request);
+
+#endif

@@ -1,0 +1,234 @@
+/* Connects libmicrohttpd to exchanges, and starts and stops the server. */
+#include "s3/server.h"
+
+#include "options.h"
+#include "s3/exchange.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    CONNECTION_MEMORY = 128 * 1024,
+    /* A body up to this size is received at once, and its connection survives a refusal. */
+    SMALL_BODY_MAX = 64 * 1024,
+    /* Received after a failure, of a body without a length, before the connection is broken off. */
+    DISCARD_MAX = 16 << 20,
+    DOMAIN_MAX = 189 /* leaves room for a bucket name in a host name */
+};
+
+/* ---- one request ---- */
+
+static void *server_on_target(void *arg, const char *target, struct MHD_Connection *connection)
+{
+    struct s3_exchange *exchange = s3_exchange_new(arg, connection);
+    s3_head_set_target(&exchange->head, target);
+    return exchange;
+}
+
+static enum MHD_Result add_header(void *arg, enum MHD_ValueKind kind, const char *name,
+                                  const char *value)
+{
+    (void)kind;
+    return s3_head_add_header(arg, name, value ? value : "") ? MHD_YES : MHD_NO;
+}
+
+static enum MHD_Result respond_or_wait(struct s3_exchange *exchange)
+{
+    struct s3_output *output = &exchange->output;
+    if (output->response == NULL) {
+        s3_exchange_suspend(exchange);
+        return MHD_YES;
+    }
+    if (output->queued)
+        return MHD_YES;
+    output->queued = true;
+    return MHD_queue_response(exchange->connection, output->status, output->response);
+}
+
+/* libmicrohttpd sends "100 Continue" and reads the body once this returns without suspending. From
+ * then on it takes no response until the body has ended, so a large body is held back until the
+ * handler asks for it. */
+static enum MHD_Result after_headers(struct s3_exchange *exchange)
+{
+    uint64_t size = s3_wire_size(&exchange->head);
+    bool small =
+        size == 0 || (size <= SMALL_BODY_MAX && !s3_head_header(&exchange->head, "expect"));
+    bool responds = exchange->output.response != NULL;
+    bool decodes = exchange->input.state != S3_INPUT_UNCHECKED;
+    /* The headers may be incomplete after this error, and with them the size. */
+    bool unread = exchange->head.error == S3_HEADERS_TOO_LARGE || exchange->head.method == NULL;
+    if (responds ? small && !unread : decodes && (small || exchange->input.wanted)) {
+        exchange->phase = S3_PHASE_BODY;
+        return MHD_YES;
+    }
+    if (responds)
+        listener_linger(exchange->connection);
+    return respond_or_wait(exchange);
+}
+
+static enum MHD_Result take_body(struct s3_exchange *exchange, const char *bytes, size_t *size)
+{
+    if (!s3_input_has_room(exchange)) {
+        s3_exchange_suspend(exchange); /* libmicrohttpd delivers the bytes again */
+        return MHD_YES;
+    }
+    s3_input_take(exchange, slice_of(bytes, *size));
+    *size = 0;
+    uint64_t announced = exchange->input.payload.announced;
+    uint64_t tolerated = DISCARD_MAX + (announced == S3_SIZE_UNKNOWN ? 0 : announced);
+    return exchange->input.discarded <= tolerated ? MHD_YES : MHD_NO;
+}
+
+/* Called for the headers, for each piece of the body, for its end, and after every resumption. */
+static enum MHD_Result server_on_request(void *arg, struct MHD_Connection *connection,
+                                         const char *url, const char *method, const char *version,
+                                         const char *upload, size_t *upload_size, void **state)
+{
+    struct s3_exchange *exchange = *state;
+    (void)arg;
+    (void)url;
+    (void)version;
+    if (exchange == NULL)
+        return MHD_NO;
+    if (exchange->phase == S3_PHASE_TARGET) {
+        exchange->phase = S3_PHASE_HEADERS;
+        exchange->began_ns = toystore_now_ns();
+        listener_set_busy(connection, true);
+        MHD_get_connection_values(connection, MHD_HEADER_KIND, add_header, &exchange->head);
+        if (exchange->head.error == S3_OK)
+            s3_head_finish(&exchange->head, method);
+        s3_admit(exchange);
+    }
+    if (exchange->phase == S3_PHASE_HEADERS)
+        return after_headers(exchange);
+    if (*upload_size > 0)
+        return take_body(exchange, upload, upload_size);
+    if (exchange->phase == S3_PHASE_BODY) {
+        exchange->phase = S3_PHASE_RESPONSE;
+        s3_input_end(exchange);
+    }
+    return respond_or_wait(exchange);
+}
+
+static void server_on_ended(void *arg, struct MHD_Connection *connection, void **state,
+                            enum MHD_RequestTerminationCode why)
+{
+    struct s3_exchange *exchange = *state;
+    (void)arg;
+    (void)why;
+    if (exchange == NULL)
+        return;
+    *state = NULL;
+    listener_set_busy(connection, false);
+    exchange->gone = true;
+    exchange->suspended = false;
+    if (exchange->phase != S3_PHASE_TARGET)
+        s3_metrics_note(exchange);
+    if (exchange->ended || exchange->phase == S3_PHASE_TARGET) {
+        s3_exchange_free(exchange);
+        return;
+    }
+    if (exchange->input.state != S3_INPUT_VERIFIED)
+        s3_input_fail(exchange, S3_INCOMPLETE_BODY);
+    s3_exchange_schedule(exchange);
+}
+
+/* ---- start and stop ---- */
+
+static int check_options(const struct options_more *options, char *error, size_t error_size)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.";
+    const char *domain = options->s3_domain;
+    size_t size = domain ? strlen(domain) : 0;
+    if (domain && options->s3 == NULL) {
+        snprintf(error, error_size, "--s3-domain needs --s3");
+        return -EINVAL;
+    }
+    if (domain && (size > DOMAIN_MAX || strspn(domain, letters) != size || domain[0] == '.' ||
+                   strspn(domain, "0123456789.") == size || domain[size - 1] == '.')) {
+        snprintf(error, error_size,
+                 "--s3-domain %.200s: must be a host name without a port, such as s3.example.org",
+                 domain);
+        return -EINVAL;
+    }
+    if (options->s3 && s3_checksum_missing()) {
+        snprintf(error, error_size, "--s3: S3 needs %s, which OpenSSL does not provide here",
+                 s3_checksum_missing());
+        return -ENOTSUP;
+    }
+    return 0;
+}
+
+static struct s3_server *server_new(struct toystore *node, const char *domain)
+{
+    struct s3_server *server = base_alloc(sizeof *server);
+    server->node = node;
+    server->domain = domain ? base_string(slice_str(domain)) : NULL;
+    server->next_id = (uint64_t)toystore_wall_ns();
+    vfs_pool_init(&server->pool, &server->node, (struct vfs_config){.durable = true, .strict = 1});
+    s3_keyring_init(&server->keyring, &server->pool.config.face);
+    list_init(&server->exchanges);
+    return server;
+}
+
+int s3_server_start(struct toystore *node, const struct options_more *options,
+                    struct s3_server **ret, char *error, size_t error_size)
+{
+    struct listener_address address;
+    *ret = NULL;
+    int status = check_options(options, error, error_size);
+    if (status < 0 || options->s3 == NULL)
+        return status;
+    struct s3_server *server = server_new(node, options->s3_domain);
+    struct http_config secure = {.certificate = options->http_cert};
+    struct listener_config serving = {.secure = options->http_cert != NULL,
+                                      .memory = CONNECTION_MEMORY,
+                                      .on_target = server_on_target,
+                                      .on_request = server_on_request,
+                                      .on_ended = server_on_ended,
+                                      .arg = server};
+    status = listener_parse_address("--s3", options->s3, &address, error, error_size);
+    if (status == 0 && serving.secure)
+        status = admission_begin(&server->admission, node, &secure, error, error_size);
+    if (status == 0)
+        status = listener_start(&server->listener, node, &address, &serving, error, error_size);
+    if (status < 0) {
+        s3_server_free(server);
+        return status;
+    }
+    s3_metrics_register();
+    *ret = server;
+    return 0;
+}
+
+void s3_server_free(struct s3_server *server)
+{
+    /* A handler that was interrupted has files open, which cannot be closed without the node. Its
+     * memory is given up, and this reference tells leak checkers so. */
+    static struct s3_server *volatile interrupted;
+    if (server == NULL)
+        return;
+    server->node = NULL;
+    LIST_EACH(link, &server->exchanges)
+    {
+        struct s3_exchange *exchange = container_of(link, struct s3_exchange, link);
+        if (exchange->suspended) /* libmicrohttpd cannot stop otherwise */
+            MHD_resume_connection(exchange->connection);
+        exchange->suspended = false;
+        if (exchange->gone && exchange->ended)
+            s3_exchange_free(exchange);
+    }
+    listener_stop(&server->listener);
+    for (size_t i = 0; i < S3_SHARED_MAX && server->shared[i].kind; i++)
+        server->shared[i].kind->destroy(server->shared[i].state);
+    vfs_pool_abandon(&server->pool);
+    s3_keyring_free(&server->keyring);
+    admission_free(&server->admission);
+    free(server->domain);
+    if (list_empty(&server->exchanges))
+        free(server);
+    else
+        interrupted = server;
+    (void)interrupted;
+}

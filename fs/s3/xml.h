@@ -1,0 +1,58 @@
+/* xml: reads the small documents of S3 requests, and writes those of responses. */
+#ifndef TOYSTORE_FS_S3_XML_H
+#define TOYSTORE_FS_S3_XML_H
+
+#include "base/buf.h"
+
+enum { S3_XML_MAX = 1 << 20, S3_XML_DEPTH_MAX = 16, S3_XML_ELEMENTS_MAX = 65536 };
+
+/* ---- reading ---- */
+
+struct s3_element {
+    const char *name; /* without a namespace prefix; attributes are dropped */
+    const char *text; /* UTF-8, not trimmed; "" if the element is empty or has children */
+    const struct s3_element *child, *next;
+};
+
+/* Returns the root element, to be freed with free(), or NULL if the document is malformed, has a
+ * DOCTYPE, or exceeds a limit above. */
+struct s3_element *s3_xml_parse(struct slice document);
+/* The first child with this name, or NULL. `parent` may be NULL. */
+const struct s3_element *s3_xml_child(const struct s3_element *parent, const char *name);
+const char *s3_xml_child_text(const struct s3_element *parent, const char *name); /* or NULL */
+
+/* ---- writing ---- */
+
+#define S3_XML_DECLARATION "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+
+/* Element names are not copied or escaped. */
+struct s3_xml {
+    struct buf text;
+    const char *open[S3_XML_DEPTH_MAX];
+    unsigned depth;
+};
+
+/* Initialises `xml` with the XML declaration and opens the root, in the S3 namespace. */
+void s3_xml_begin(struct s3_xml *xml, const char *root);
+void s3_xml_begin_plain(struct s3_xml *xml); /* with the declaration only */
+void s3_xml_open(struct s3_xml *xml, const char *name);
+void s3_xml_open_with(struct s3_xml *xml, const char *name, const char *literal_attributes);
+void s3_xml_close(struct s3_xml *xml);
+/* Appends escaped text to the open element. What XML 1.0 cannot hold (invalid UTF-8, and control
+ * characters other than tab, CR and LF) becomes U+FFFD, so the document is always well-formed. */
+void s3_xml_content(struct s3_xml *xml, struct slice text);
+
+/* These write a whole element. */
+void s3_xml_text(struct s3_xml *xml, const char *name, const char *text);
+/* With `url_encoded`, as for encoding-type=url: percent-encoded, except for "/". */
+void s3_xml_key(struct s3_xml *xml, const char *name, struct slice key, bool url_encoded);
+void s3_xml_number(struct s3_xml *xml, const char *name, uint64_t number);
+void s3_xml_bool(struct s3_xml *xml, const char *name, bool value);
+/* Like 2026-01-02T03:04:05.000Z. Whole seconds, so that it equals Last-Modified. */
+void s3_xml_time(struct s3_xml *xml, const char *name, int64_t seconds);
+
+/* Closes all open elements. The result lasts until s3_xml_free(). */
+struct slice s3_xml_finish(struct s3_xml *xml);
+void s3_xml_free(struct s3_xml *xml);
+
+#endif

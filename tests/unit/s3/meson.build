@@ -1,0 +1,5 @@
+foreach area : ['bucket', 'object']
+  if import('fs').exists(area / 'meson.build')
+    subdir(area)
+  endif
+endforeach
