@@ -42,20 +42,6 @@ static void append_attribute(struct buf *out, struct slice name, struct slice va
     buf_append(out, value.data, value.size);
 }
 
-bool xattr_check(struct slice xattrs)
-{
-    struct attribute attribute;
-    struct slice last = {0};
-    if (xattrs.size > FILE_XATTRS_MAX)
-        return false;
-    while (next_attribute(&xattrs, &attribute)) {
-        if (slice_compare(last, attribute.name) >= 0)
-            return false;
-        last = attribute.name;
-    }
-    return xattrs.size == 0;
-}
-
 int xattr_get(struct slice xattrs, struct slice name, struct slice *ret_value)
 {
     struct attribute attribute;

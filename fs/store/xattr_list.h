@@ -18,12 +18,10 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 /* Holds the ETag of a file's contents. Any change of the contents removes it. */
 #define XATTR_ETAG "user.s3.etag"
 
+/* These functions also accept invalid lists, and stop at the first malformed attribute. */
+
 /* Returns true if the list has an attribute with this name. */
 bool xattr_has(struct slice xattrs, const char *name);
-
-/* Returns true if bytes from the store are a valid list. The functions below also accept invalid
- * lists, and stop at the first malformed attribute. */
-bool xattr_check(struct slice xattrs);
 
 /* Finds an attribute's value, which is borrowed from `xattrs`. Returns 0 or -ENODATA. */
 int xattr_get(struct slice xattrs, struct slice name, struct slice *ret_value);

@@ -1,6 +1,7 @@
 /* Extended attributes as they come from the store: a row, or an extra with one. */
 #include "fuzz.h"
 
+#include "../unit/xattr_check.h"
 #include "store/xattr_list.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
 
 #include "store/xattr_list.h"
 #include "base/prng.h"
-#include "wire/file_pieces.h"
+#include "xattr_check.h"
 
 #include <sys/xattr.h>
 
