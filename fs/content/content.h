@@ -267,7 +267,7 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
 struct publish_options {
-    bool as_record; /* promote the file to a file record */
+    bool as_record; /* promote the file to a file record, which it then keeps */
     bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */
     bool majority;  /* fail rather than make a sloppy put */
     bool durable;   /* make the puts durable, which saves a separate sync */

@@ -72,9 +72,7 @@ struct publication {
     toystore_done_fn *put_done;      /* who is told whether it stands */
     struct blob *extra;              /* of the entry that is being put */
     bool replaces;                   /* the put of the record under way replaces the base's */
-    bool firm;                       /* what it names is durable, or cannot be now */
     struct toystore_op made_from;    /* see chunks/file_record.h */
-    bool record_put;                 /* its name is next */
     struct toystore_op put_record;   /* a record that this publication has put for a small file */
     struct toystore_op put_record_from; /* the version of the entry that it was made from */
     bool included;                      /* the base already contains the frozen changes */
