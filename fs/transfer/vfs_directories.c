@@ -235,7 +235,8 @@ static void prune_next(struct pruning *pruning)
 {
     struct vfs_call *call = pruning->call;
     const struct inode *inode = vfs_inode(pruning->at);
-    if (pruning->at == pruning->stop || !xattr_has(vfs_xattrs_of(&inode->seen), call->mark))
+    if (pruning->at == pruning->stop || !xattr_has(vfs_xattrs_of(&inode->seen), call->mark) ||
+        quotas_is_set(call->vfs->fs, inode_prefix(inode)))
         pruning->done(call, 0);
     else
         fs_rmdir_marked(call->vfs->fs, pruning->at->parent->id,
@@ -279,9 +280,17 @@ static void prune_on_walked(struct vfs_call *call)
     prune_start((struct pruning){call, deepest, stop, vfs_finish});
 }
 
-static void prune_walk(struct vfs_call *call)
+static void prune_walk(void *arg, int error)
 {
-    vfs_walk(call, VFS_WALK_PARTIAL, prune_on_walked);
+    (void)error; /* the previous list of quotas stays in force */
+    vfs_walk(arg, VFS_WALK_PARTIAL, prune_on_walked);
+}
+
+static void prune_read_quotas(struct vfs_call *call)
+{
+    quotas_expire(call->vfs->fs);
+    if (!quotas_wait_for_list(call->vfs->fs, prune_walk, call))
+        prune_walk(call, 0);
 }
 
 void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
@@ -291,7 +300,7 @@ void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned
     struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
     call->mark = mark;
     call->index = keep;
-    vfs_call_start_restartable(call, prune_walk, true);
+    vfs_call_start_restartable(call, prune_read_quotas, true);
 }
 
 /* ---- hidden directories ----

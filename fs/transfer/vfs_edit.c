@@ -130,17 +130,36 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
         vfs_finish(call, answer->error);
 }
 
-static void commit_start(struct vfs_call *call)
+static void commit_on_loaded(void *arg, int error)
 {
-    struct vfs_file *file = call->file;
-    struct content *content = vfs_content(file);
+    struct vfs_call *call = arg;
+    struct content *content = vfs_content(call->file);
     content_require_xattr(content, call->mark);
-    if (file->error < 0)
-        vfs_finish(call, file->error);
+    if (error < 0)
+        vfs_finish(call, error == -ENOENT || error == -ESTALE ? -ECANCELED : error);
     else if (!xattr_has(blob_slice(content->view.xattrs), call->mark))
         vfs_finish(call, -ECANCELED);
     else
-        fs_flush(call->vfs->fs, file->handle, commit_on_published, call);
+        fs_flush(call->vfs->fs, call->file->handle, commit_on_published, call);
+}
+
+static void commit_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct vfs_call *call = arg;
+    if (error < 0)
+        commit_on_loaded(call, error);
+    else
+        content_revalidate(vfs_content(call->file), seen, false, commit_on_loaded, call);
+}
+
+/* After a long edit the file has usually changed. Reading it first saves a put that would conflict,
+ * and whose chunks could then not be deleted before this node's session ends. */
+static void commit_start(struct vfs_call *call)
+{
+    if (call->file->error < 0)
+        vfs_finish(call, call->file->error);
+    else
+        inode_revalidate(vfs_inode(call->file->node), commit_on_read, call);
 }
 
 void vfs_edit_commit(struct vfs_file *file, const char *mark, vfs_done_fn *done, void *arg)
