@@ -1,0 +1,205 @@
+/* Scans the hidden directory of uploads, and deletes those that have been idle for seven days.
+ *
+ * Every S3 server scans a few times an hour. A node whose clock is far ahead would take all uploads
+ * for idle, so an upload is deleted only if the previous scan found it idle in the same version. */
+#include "s3/object/upload.h"
+
+#include "base/hash.h"
+
+#include <stdlib.h>
+
+enum {
+    IDLE_SECONDS = 7 * 24 * 3600,
+    FIRST_SCAN_MS = 10 * 1000,
+    SCAN_EVERY_MS = 20 * 60 * 1000,
+    SUSPECTS_MAX = 4096 /* further idle uploads wait for a later scan */
+};
+
+bool s3_upload_is_idle(const struct store_face *face, const struct vfs_result *upload)
+{
+    return face->wall_ns(face->arg) / 1000000000 - upload->attr.st_ctim.tv_sec >= IDLE_SECONDS;
+}
+
+/* ---- scanning ---- */
+
+struct s3_scan {
+    struct vfs *vfs;
+    struct vfs_node *directory;
+    const char *prefix;
+    struct buf ids; /* of the current page, each with a NUL */
+    size_t at;      /* in `ids` */
+    uint64_t next;  /* cookie of the next page; 0: none */
+    s3_scan_fn *visit;
+    vfs_done_fn *done;
+    void *arg;
+};
+
+static void scan_next(struct s3_scan *scan);
+
+void s3_scan_abandon(struct s3_scan *scan)
+{
+    if (scan)
+        buf_free(&scan->ids);
+    free(scan);
+}
+
+static void scan_end(struct s3_scan *scan, const struct vfs_result *result)
+{
+    vfs_done_fn *done = scan->done;
+    void *arg = scan->arg;
+    vfs_node_unref(scan->directory);
+    s3_scan_abandon(scan);
+    done(arg, result);
+}
+
+static struct vfs_path current_path(const struct s3_scan *scan)
+{
+    return (struct vfs_path){.at = scan->directory,
+                             .text = (const char *)buf_slice(&scan->ids).data + scan->at};
+}
+
+/* An upload that is gone, has changed or is corrupt does not stop the scan. */
+static void scan_on_upload_done(void *arg, const struct vfs_result *result)
+{
+    struct s3_scan *scan = arg;
+    scan->at += strlen(current_path(scan).text) + 1;
+    if (result->error == 0 || result->error == -ENOENT || result->error == -ECANCELED ||
+        result->status == TOYSTORE_IO)
+        scan_next(scan);
+    else
+        scan_end(scan, result);
+}
+
+static void scan_on_inspected(void *arg, const struct vfs_result *upload)
+{
+    struct s3_scan *scan = arg;
+    struct vfs_path path = current_path(scan);
+    if (upload->error == 0 && scan->visit(scan->arg, path.text, upload) == S3_SCAN_REMOVE)
+        vfs_remove(scan->vfs, path, VFS_UNLINK,
+                   &(struct vfs_condition){.if_version = upload->version}, scan_on_upload_done,
+                   scan);
+    else
+        scan_on_upload_done(scan, upload);
+}
+
+static void scan_on_listed(void *arg, const struct vfs_result *page)
+{
+    struct s3_scan *scan = arg;
+    if (page->error < 0) {
+        scan_end(scan, page);
+        return;
+    }
+    scan->ids.size = scan->at = 0;
+    scan->next = page->next;
+    for (size_t i = 0; i < page->count; i++) {
+        const char *id = page->entries[i].name;
+        if (strncmp(id, scan->prefix, strlen(scan->prefix)) == 0)
+            buf_append(&scan->ids, id, strlen(id) + 1);
+    }
+    scan_next(scan);
+}
+
+static void scan_list(struct s3_scan *scan)
+{
+    vfs_list(scan->vfs, (struct vfs_path){.at = scan->directory}, scan->next, VFS_LIST_NAMES,
+             scan_on_listed, scan);
+}
+
+static void scan_next(struct s3_scan *scan)
+{
+    if (scan->at < scan->ids.size)
+        vfs_inspect(scan->vfs, current_path(scan), scan_on_inspected, scan);
+    else if (scan->next != 0)
+        scan_list(scan);
+    else
+        scan_end(scan, &(struct vfs_result){0});
+}
+
+static void scan_on_directory(void *arg, const struct vfs_result *result)
+{
+    struct s3_scan *scan = arg;
+    scan->directory = vfs_node_ref(result->node);
+    if (result->error == 0)
+        scan_list(scan);
+    else if (result->error == -ENOENT) /* there has never been an upload */
+        scan_next(scan);
+    else
+        scan_end(scan, result);
+}
+
+struct s3_scan *s3_scan_uploads(struct vfs *vfs, const char *prefix, s3_scan_fn *visit,
+                                vfs_done_fn *done, void *arg)
+{
+    struct s3_scan *scan = base_alloc(sizeof *scan);
+    *scan =
+        (struct s3_scan){.vfs = vfs, .prefix = prefix, .visit = visit, .done = done, .arg = arg};
+    vfs_hidden(vfs, S3_UPLOADS_DIRECTORY, VFS_MISSING_FAILS, scan_on_directory, scan);
+    return scan;
+}
+
+/* ---- the periodic scan ---- */
+
+struct suspects {
+    uint64_t versions[SUSPECTS_MAX]; /* hashes */
+    size_t count;
+};
+
+struct expiry {
+    struct store_face face;
+    struct vfs *vfs;
+    struct s3_scan *scan; /* NULL between scans */
+    struct suspects previous, current;
+};
+
+static enum s3_scan_action expiry_visit(void *arg, const char *id, const struct vfs_result *upload)
+{
+    struct expiry *expiry = arg;
+    const struct toystore_op *op = &upload->version;
+    uint64_t version = hash64_seeded(slice_of(op->session, sizeof op->session), op->sequence);
+    (void)id;
+    if (!s3_upload_is_idle(&expiry->face, upload))
+        return S3_SCAN_KEEP;
+    for (size_t i = 0; i < expiry->previous.count; i++)
+        if (expiry->previous.versions[i] == version)
+            return S3_SCAN_REMOVE;
+    if (expiry->current.count < SUSPECTS_MAX)
+        expiry->current.versions[expiry->current.count++] = version;
+    return S3_SCAN_KEEP;
+}
+
+static void expiry_on_timer(void *arg);
+
+static void expiry_on_scanned(void *arg, const struct vfs_result *result)
+{
+    struct expiry *expiry = arg;
+    (void)result; /* the next scan tries again */
+    expiry->scan = NULL;
+    expiry->previous = expiry->current;
+    expiry->current.count = 0;
+    expiry->face.after(expiry->face.arg, SCAN_EVERY_MS, expiry_on_timer, expiry);
+}
+
+static void expiry_on_timer(void *arg)
+{
+    struct expiry *expiry = arg;
+    expiry->scan = s3_scan_uploads(expiry->vfs, "", expiry_visit, expiry_on_scanned, expiry);
+}
+
+static void *expiry_create(const struct vfs_config *config)
+{
+    struct expiry *expiry = base_alloc(sizeof *expiry);
+    expiry->face = config->face;
+    expiry->vfs = vfs_new(config);
+    expiry->face.after(expiry->face.arg, FIRST_SCAN_MS, expiry_on_timer, expiry);
+    return expiry;
+}
+
+static void expiry_destroy(void *state)
+{
+    struct expiry *expiry = state;
+    s3_scan_abandon(expiry->scan);
+    vfs_abandon(expiry->vfs);
+    free(expiry);
+}
+
+const struct s3_shared_kind s3_upload_expiry = {expiry_create, expiry_destroy};

@@ -1,0 +1,203 @@
+/* GetObject and HeadObject. The headers and all data come from one version of the file. If that
+ * version is replaced and its data deleted during a download, the connection is broken off. */
+#include "http/headers.h"
+#include "s3/object/object_priv.h"
+#include "s3/object/parts.h"
+
+#include <inttypes.h>
+
+struct download {
+    struct s3_request *request;
+    struct vfs_file *file;
+    unsigned part;          /* 0: none was asked for */
+    struct vfs_range range; /* what is still to be sent */
+    uint8_t *buffer;
+};
+
+/* ---- the body ---- */
+
+static void download_next(struct download *download);
+
+static void download_on_sent(void *arg, bool sent)
+{
+    struct download *download = arg;
+    if (sent && download->range.size > 0)
+        download_next(download);
+    else
+        s3_stream_end(download->request);
+}
+
+static void download_on_read(void *arg, const struct vfs_result *result)
+{
+    struct download *download = arg;
+    if (result->error < 0) {
+        s3_fail_vfs(download->request, result);
+        return;
+    }
+    assert(result->size > 0); /* the range lies within the version that is being read */
+    download->range.offset += result->size;
+    download->range.size -= result->size;
+    s3_stream_write(download->request, slice_of(download->buffer, result->size), download_on_sent,
+                    download);
+}
+
+static void download_next(struct download *download)
+{
+    vfs_read(download->file, download->range.offset, download->buffer,
+             min_u64(download->range.size, S3_READ_SIZE), download_on_read, download);
+}
+
+/* ---- which bytes: these return the status, or 0 after they have ended the request ---- */
+
+static unsigned select_part(struct download *download, const struct vfs_result *found,
+                            const struct s3_object_info *object)
+{
+    struct s3_request *request = download->request;
+    const struct slice *sizes = vfs_xattr_find(found, S3_XATTR_PARTS);
+    struct s3_part_place place = {.count = 1, .size = object->size};
+    bool multipart = object->etag_stored && strchr(object->etag, '-');
+    if (multipart && !(sizes && s3_part_sizes_find(*sizes, object->size, download->part, &place))) {
+        s3_fail_with(request, S3_NOT_IMPLEMENTED,
+                     "The sizes of this object's parts are not stored; use a Range instead.");
+        return 0;
+    }
+    if (download->part > place.count) {
+        s3_fail_with(request, S3_INVALID_PART, "The object has only %u part(s).", place.count);
+        return 0;
+    }
+    if (multipart)
+        s3_reply_header(request, "x-amz-mp-parts-count", s3_format(request, "%u", place.count));
+    download->range = (struct vfs_range){place.offset, place.size};
+    return place.size > 0 ? 206 : 200;
+}
+
+static bool if_range_holds(const char *header, const struct s3_object_info *object)
+{
+    int64_t date;
+    if (header == NULL)
+        return true;
+    return date_read(slice_str(header), &date) ? date == object->modified.tv_sec
+                                               : s3_etag_matches(header, object->etag);
+}
+
+static unsigned select_range(struct download *download, const struct s3_object_info *object)
+{
+    struct s3_request *request = download->request;
+    const char *header = s3_header(request, "range");
+    struct range range = {0, object->size};
+    enum range_wants wants = header && if_range_holds(s3_header(request, "if-range"), object)
+                                 ? range_read(slice_str(header), object->size, &range)
+                                 : RANGE_WHOLE;
+    if (wants == RANGE_NOTHING) {
+        s3_reply_header(request, "Content-Range",
+                        s3_format(request, "bytes */%" PRIu64, object->size));
+        s3_fail(request, S3_INVALID_RANGE);
+        return 0;
+    }
+    download->range = (struct vfs_range){range.first, range.count};
+    return wants == RANGE_PART ? 206 : 200;
+}
+
+/* ---- the response ---- */
+
+static void reply_object_headers(struct s3_request *request, const struct vfs_result *found,
+                                 const struct s3_object_info *object)
+{
+    char date[DATE_SIZE];
+    date_write(object->modified.tv_sec, date);
+    s3_reply_header(request, "ETag", s3_etag_quoted(request, object->etag));
+    s3_reply_header(request, "Last-Modified", date);
+    s3_reply_header(request, "Accept-Ranges", "bytes");
+    s3_metadata_reply(request, found);
+}
+
+static void download_reply(struct download *download, const struct vfs_result *found,
+                           const struct s3_object_info *object)
+{
+    struct s3_request *request = download->request;
+    unsigned status =
+        download->part ? select_part(download, found, object) : select_range(download, object);
+    struct vfs_range range = download->range;
+    if (status == 0)
+        return;
+    reply_object_headers(request, found, object);
+    if (status == 206)
+        s3_reply_header(request, "Content-Range",
+                        s3_format(request, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, range.offset,
+                                  range.offset + range.size - 1, object->size));
+    if (request->method == S3_HEAD) {
+        s3_reply_head(request, status, range.size);
+    } else if (range.size == 0) {
+        s3_reply(request, status);
+    } else if (object->size <= VFS_SMALL_MAX) {
+        s3_reply_bytes(request, status, NULL,
+                       slice_of(found->bytes.data + range.offset, range.size));
+    } else {
+        download->buffer = s3_alloc(request, min_u64(range.size, S3_READ_SIZE));
+        s3_stream_begin(request, status, range.size);
+        download_next(download);
+    }
+}
+
+static void download_on_inspected(void *arg, const struct vfs_result *found)
+{
+    struct download *download = arg;
+    struct s3_request *request = download->request;
+    struct s3_conditions conditions = s3_conditions_of(request, "if-");
+    struct s3_object_info object;
+    int error = s3_object_find(found, request->key, &object);
+    enum s3_verdict verdict = error == 0 ? s3_conditions_check(&conditions, &object) : S3_FAILS;
+    download->file = found->file;
+    if (error == -ENOENT) {
+        s3_fail(request, S3_NO_SUCH_KEY);
+    } else if (error < 0) {
+        s3_fail_vfs(request, found);
+    } else if (verdict == S3_FAILS) {
+        s3_fail(request, S3_PRECONDITION_FAILED);
+    } else if (verdict == S3_UNMODIFIED) {
+        reply_object_headers(request, found, &object);
+        s3_reply(request, 304);
+    } else {
+        download_reply(download, found, &object);
+    }
+}
+
+static void download_on_request_freed(void *arg)
+{
+    vfs_close(((struct download *)arg)->file);
+}
+
+static bool has_overrides(const struct s3_request *request)
+{
+    for (size_t i = 0; i < request->query_count; i++)
+        if (strncmp(request->query[i].name, "response-", strlen("response-")) == 0)
+            return true;
+    return false;
+}
+
+void s3_get_object(struct s3_request *request)
+{
+    struct download *download = s3_alloc(request, sizeof *download);
+    const char *part = s3_query(request, "partNumber");
+    download->request = request;
+    s3_defer(request, download_on_request_freed, download);
+    if (part && !s3_part_number_parse(part, &download->part))
+        s3_fail_with(request, S3_INVALID_ARGUMENT, "partNumber must be from 1 to %d.",
+                     S3_PARTS_MAX);
+    else if (part && s3_header(request, "range"))
+        s3_fail_with(request, S3_INVALID_REQUEST, "Give either a Range or a partNumber.");
+    else if (request->identity.name == NULL && has_overrides(request))
+        s3_fail_with(request, S3_INVALID_REQUEST,
+                     "Only a signed request can have response-* parameters.");
+    else if (request->method == S3_HEAD)
+        vfs_inspect(s3_vfs(request), s3_object_path(request, request->key), download_on_inspected,
+                    download);
+    else
+        vfs_inspect_open(s3_vfs(request), s3_object_path(request, request->key),
+                         download_on_inspected, download);
+}
+
+void s3_head_object(struct s3_request *request)
+{
+    s3_get_object(request);
+}

@@ -1,0 +1,122 @@
+/* Objects as files: what a lookup reports, which metadata an object has, and how it is stored.
+ *
+ * A bucket is a top-level directory, and a key is a path below it. A key that ends with "/" names a
+ * directory. Symbolic links are never followed; they and special files are not objects.
+ *
+ * Callbacks run exactly once, and never before the function that took them returns. */
+#ifndef TOYSTORE_FS_S3_OBJECT_OBJECT_H
+#define TOYSTORE_FS_S3_OBJECT_OBJECT_H
+
+#include "s3/object/tags.h"
+#include "s3/request.h"
+
+/* The extended attributes of objects. */
+#define S3_XATTR_PREFIX   "user.s3."
+#define S3_XATTR_IMPLICIT S3_XATTR_PREFIX "implicit"
+#define S3_XATTR_META     S3_XATTR_PREFIX "meta."
+#define S3_XATTR_TAGS     S3_XATTR_PREFIX "tags"
+#define S3_XATTR_PARTS    S3_XATTR_PREFIX "parts"  /* see s3_part_sizes_encode() */
+#define S3_XATTR_UPLOAD   S3_XATTR_PREFIX "upload" /* the ID of the upload that made it */
+
+enum { S3_ETAG_SIZE = 40 }; /* 32 hex digits, perhaps "-" and a number of parts, and a NUL */
+
+/* Returns true if a directory entry with this name can be part of a key. */
+static inline bool s3_name_is_visible(const char *name)
+{
+    return s3_is_utf8(slice_str(name));
+}
+
+static inline bool s3_key_is_directory(const char *key)
+{
+    return key[0] != '\0' && key[strlen(key) - 1] == '/';
+}
+
+/* ---- info.c ---- */
+
+enum s3_object_kind {
+    S3_OBJECT_NONE,      /* a symbolic link or a special file */
+    S3_OBJECT_FILE,      /* the object NAME */
+    S3_OBJECT_DIRECTORY, /* the empty object NAME/ */
+    S3_OBJECT_IMPLICIT   /* a directory that exists only for its entries, and is no object */
+};
+
+struct s3_object_info {
+    enum s3_object_kind kind;
+    uint64_t size;
+    struct timespec modified;
+    char etag[S3_ETAG_SIZE]; /* without quotes */
+    bool etag_stored;        /* the contents are still those that were uploaded */
+};
+
+/* Describes the result of a successful vfs_inspect(). LIST, HEAD and GET all use this, so they
+ * agree. */
+void s3_object_describe(const struct vfs_result *found, struct s3_object_info *ret_info);
+/* Like s3_object_describe(), for any result of inspecting `key`. Returns 0, -ENOENT if there is no
+ * object with that key, or the error of the lookup. */
+int s3_object_find(const struct vfs_result *found, const char *key,
+                   struct s3_object_info *ret_info);
+
+enum { S3_ETAG_XATTR_SIZE = 96 };
+/* Formats the value of XATTR_ETAG, which holds only for a file of this size and mtime. */
+struct slice s3_etag_xattr(const char *etag, uint64_t size, struct timespec modified,
+                           char buffer[S3_ETAG_XATTR_SIZE]);
+
+/* ---- metadata.c ---- */
+
+/* The x-amz-meta-* headers, content headers and tags of one object. Starts as all zeroes. */
+struct s3_metadata {
+    struct vfs_xattr *xattrs; /* owned */
+    size_t count;
+    size_t user_size; /* of the x-amz-meta-* names and values */
+};
+
+/* Takes a header or form field if it is metadata, and ignores any other. Names are lowercase.
+ * Errors: -E2BIG if there is too much; -EINVAL if the name or value is not text. */
+int s3_metadata_add(struct s3_metadata *metadata, const char *name, const char *value);
+/* Sets the extended attribute `name` to a copy of `value`. */
+void s3_metadata_set(struct s3_metadata *metadata, const char *name, struct slice value);
+void s3_metadata_free(struct s3_metadata *metadata);
+
+enum { S3_METADATA_HEADERS = 1, S3_METADATA_TAGS = 2 };
+/* Returns empty metadata that lasts as long as the request. */
+struct s3_metadata *s3_metadata_new(struct s3_request *request);
+/* Adds `which` parts from the request's headers. Returns false after it has ended the request. */
+bool s3_metadata_take(struct s3_metadata *metadata, struct s3_request *request, unsigned which);
+/* Adds `which` parts from the object `key`. */
+void s3_metadata_copy(struct s3_metadata *metadata, const struct vfs_result *found, const char *key,
+                      unsigned which);
+/* Drops a Content-Type that `key` implies, so that a small object needs no file record. */
+void s3_metadata_simplify(struct s3_metadata *metadata, const char *key);
+/* Adds the object's metadata to the response, with the request's response-* overrides. */
+void s3_metadata_reply(struct s3_request *request, const struct vfs_result *found);
+
+/* ---- writer.c: storing request->key ---- */
+
+struct s3_writer;
+
+/* `etag` is set after a successful commit, and NULL otherwise. */
+typedef void s3_writer_done_fn(void *arg, const struct vfs_result *result, const char *etag);
+
+/* Both the writer and `metadata` last as long as the request. The commit honours the request's
+ * If-Match and If-None-Match. Nothing is visible before it, not even the key's directories. */
+struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata);
+/* Appends `data`. One call at a time, and none after an error. */
+void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done_fn *done,
+                     void *arg);
+/* Publishes the object durably. */
+void s3_writer_commit(struct s3_writer *writer, s3_writer_done_fn *done, void *arg);
+/* Ends the request with the error of a writer, or of any other change to an object. */
+void s3_fail_write(struct s3_request *request, const struct vfs_result *result);
+
+/* ---- prune.c ---- */
+
+/* Removes the empty implicit directories that interrupted requests have left in the request's
+ * bucket. -ENOTEMPTY: it has other entries. */
+void s3_prune_empty(struct s3_request *request, vfs_done_fn *done, void *arg);
+
+/* ---- expiry.c ---- */
+
+/* Deletes idle multipart uploads in the background, from its creation on. */
+extern const struct s3_shared_kind s3_upload_expiry;
+
+#endif

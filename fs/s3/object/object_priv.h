@@ -1,0 +1,93 @@
+/* Internals shared by the handlers of objects and uploads. */
+#ifndef TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
+#define TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
+
+#include "s3/object/object.h"
+#include "transfer/vfs_install.h"
+
+enum {
+    S3_READ_SIZE = 512 * 1024,
+    S3_TRIES_MAX = 32 /* of a conditional change, while the object keeps changing */
+};
+
+static inline struct vfs_path s3_object_path(const struct s3_request *request, const char *key)
+{
+    return (struct vfs_path){.at = request->bucket_node, .text = key};
+}
+
+/* ---- conditions.c ---- */
+
+/* The values of If-* headers; NULL: not given. */
+struct s3_conditions {
+    const char *match, *none_match, *modified_since, *unmodified_since;
+};
+enum s3_verdict { S3_HOLDS, S3_UNMODIFIED, S3_FAILS };
+
+/* Reads the headers `prefix` + "match" and so on. */
+struct s3_conditions s3_conditions_of(struct s3_request *request, const char *prefix);
+/* Evaluates them for an existing object, in the order of RFC 9110, section 13.2.2. */
+enum s3_verdict s3_conditions_check(const struct s3_conditions *conditions,
+                                    const struct s3_object_info *object);
+/* Returns true if the header is "*" or lists `etag`. A single ETag needs no quotes. */
+bool s3_etag_matches(const char *header, const char *etag);
+const char *s3_etag_quoted(struct s3_request *request, const char *etag);
+
+/* ---- writer.c ---- */
+
+struct s3_writer {
+    struct s3_request *request;
+    struct s3_metadata *metadata;
+    struct vfs_file *file; /* NULL for a directory */
+    uint64_t size;
+    struct s3_hasher md5; /* of what s3_writer_write() got */
+    char etag[S3_ETAG_SIZE];
+    struct timespec modified;
+    struct s3_conditions conditions;
+    const char *upload; /* the ID of the upload that is being completed, or NULL */
+    unsigned tries;
+    struct vfs_result failure; /* while the directories of a failed commit are pruned */
+    s3_writer_done_fn *done;
+    void *arg;
+};
+
+/* Like s3_writer_new(), but without a file. The writer closes the one that it is given later. */
+struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata *metadata);
+/* Like s3_writer_commit(), after `file`, `size` and `etag` have been set. A `modified` of zero
+ * means now. */
+void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *arg);
+/* The number of leading directories of `key` that the identity may not remove. */
+unsigned s3_directories_kept(struct s3_request *request, const char *key);
+
+/* ---- transfer.c: from the request's body or its copy source into a file ----
+ *
+ * These functions end the request on an error, and call `done` only on success. */
+
+struct s3_transfer {
+    struct s3_request *request;
+    struct vfs_file *from;  /* the copy source; NULL: the body, or a directory */
+    struct vfs_range range; /* of the source; size S3_SIZE_UNKNOWN: a body of unknown size */
+    struct vfs_file *to;    /* NULL: there must be no data */
+    uint64_t offset;
+    enum s3_checksum_kind wanted; /* NONE: whichever the client has sent */
+
+    /* Results. */
+    uint64_t size;
+    uint8_t md5[S3_MD5_SIZE];
+    struct s3_checksum checksum;
+
+    struct s3_hasher md5_hasher, hasher;
+    uint8_t *buffer;
+    bool last;
+    void (*found)(void *arg, const struct vfs_result *source);
+    void (*done)(void *arg);
+    void *arg;
+};
+
+/* Returns a transfer of the request's body. */
+struct s3_transfer *s3_transfer_new(struct s3_request *request);
+/* Makes it one of the copy source instead, after checking the source's conditions and range. */
+void s3_transfer_open_source(struct s3_transfer *transfer,
+                             void (*done)(void *arg, const struct vfs_result *source), void *arg);
+void s3_transfer_run(struct s3_transfer *transfer, void (*done)(void *arg), void *arg);
+
+#endif

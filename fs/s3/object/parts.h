@@ -1,0 +1,73 @@
+/* The formats and checks of multipart uploads. Pure functions.
+ *
+ * An upload is one sparse file. Part N starts at offset N * S3_SLOT_SIZE, and the file begins with
+ * a table in which entry N describes that part. A part and its entry are published together. */
+#ifndef TOYSTORE_FS_S3_OBJECT_PARTS_H
+#define TOYSTORE_FS_S3_OBJECT_PARTS_H
+
+#include "s3/checksum.h"
+#include "s3/errors.h"
+#include "s3/xml.h"
+
+#define S3_SLOT_SIZE (UINT64_C(8) << 30)
+
+enum {
+    S3_PARTS_MAX = 10000,
+    S3_PART_SIZE_MIN = 5 << 20, /* except for the last part */
+    S3_PART_ENTRY_SIZE = 80,
+    S3_PART_SIZES_MAX = 16 * 1024 /* bytes of s3_part_sizes_encode() that an object stores */
+};
+
+struct s3_part {
+    unsigned number;
+    uint64_t size;
+    int64_t time; /* seconds */
+    uint8_t md5[S3_MD5_SIZE];
+    struct s3_checksum checksum;
+};
+
+bool s3_part_number_parse(const char *text, unsigned *ret);
+/* Parses bytes=FIRST-LAST, with FIRST <= LAST. */
+bool s3_copy_range_parse(struct slice text, uint64_t *ret_first, uint64_t *ret_last);
+
+/* ---- the table: u8 format (0: no part), u8 checksum kind, 6 zeroes, u64 size, i64 time, MD5,
+ * 32 bytes of checksum, 8 zeroes. Numbers are little-endian. ---- */
+
+void s3_part_encode(const struct s3_part *part, uint8_t ret[S3_PART_ENTRY_SIZE]);
+/* Returns false if the entry describes no part. Does not set the number. */
+bool s3_part_decode(const uint8_t entry[S3_PART_ENTRY_SIZE], struct s3_part *ret);
+
+/* ---- completion ---- */
+
+/* Parses a CompleteMultipartUpload document into `*ret_parts`, which the caller frees. Each part
+ * has its number, MD5 and perhaps a checksum. A malformed ETag or checksum gives zeroes, which
+ * match no stored part. */
+enum s3_error s3_part_list_parse(const struct s3_element *document, struct s3_part **ret_parts,
+                                 size_t *ret_count);
+/* Replaces each listed part by the stored one. Both lists are in ascending order. After an error,
+ * `*ret_number` is the part at fault. */
+enum s3_error s3_part_list_match(struct s3_part *listed, size_t count, const struct s3_part *stored,
+                                 size_t stored_count, unsigned *ret_number);
+/* The object's ETag, of at most 38 characters. */
+void s3_parts_etag(const struct s3_part *parts, size_t count, char *ret);
+
+enum s3_checksum_type { S3_COMPOSITE, S3_FULL_OBJECT };
+enum { S3_OBJECT_CHECKSUM_SIZE = S3_CHECKSUM_TEXT_SIZE + 8 };
+bool s3_checksum_is_crc(enum s3_checksum_kind kind); /* only these can be S3_FULL_OBJECT */
+/* Formats the object's checksum. Returns false if it cannot be derived from those of the parts. */
+bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checksum_kind kind,
+                       enum s3_checksum_type type, char ret[S3_OBJECT_CHECKSUM_SIZE]);
+
+/* ---- the sizes of a completed object's parts, as in "8388608x12,100x1" ---- */
+
+void s3_part_sizes_encode(const struct s3_part *parts, size_t count, struct buf *out);
+
+struct s3_part_place {
+    unsigned count;        /* of all parts */
+    uint64_t offset, size; /* zero if the part does not exist */
+};
+/* Returns false if the text is malformed, or does not add up to `object_size`. */
+bool s3_part_sizes_find(struct slice text, uint64_t object_size, unsigned number,
+                        struct s3_part_place *ret);
+
+#endif

@@ -1,0 +1,296 @@
+/* Finding an upload and reading its table; CreateMultipartUpload and AbortMultipartUpload. */
+#include "s3/object/upload.h"
+
+#include "base/hash.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* Each entry may lie in another chunk, and a read holds all of its chunks in memory. */
+enum { ENTRIES_AT_ONCE = 64 };
+
+/* ---- IDs ---- */
+
+const char *s3_upload_bucket_prefix(struct s3_request *request)
+{
+    return s3_format(request, "%016" PRIx64, (uint64_t)request->bucket_attr.st_ino);
+}
+
+static const char *id_prefix(struct s3_request *request)
+{
+    char digest[S3_ID_KEY_SIZE + 1];
+    struct s3_checksum sha256 = s3_checksum_of(S3_CHECKSUM_SHA256, slice_str(request->key));
+    s3_hex_encode(slice_of(sha256.bytes, S3_ID_KEY_SIZE / 2), digest);
+    return s3_format(request, "%s%s", s3_upload_bucket_prefix(request), digest);
+}
+
+static const char *id_new(struct s3_request *request)
+{
+    const struct store_face *face = s3_face(request);
+    struct toystore_op op = face->op_new(face->arg);
+    return s3_format(request, "%s%016" PRIx64 "%016" PRIx64, id_prefix(request),
+                     (uint64_t)face->wall_ns(face->arg) / 1000,
+                     hash64_seeded(slice_of(op.session, sizeof op.session), op.sequence));
+}
+
+static bool id_is_valid(struct s3_request *request, const char *id)
+{
+    return strlen(id) == S3_ID_SIZE && strspn(id, "0123456789abcdef") == S3_ID_SIZE &&
+           strncmp(id, id_prefix(request), S3_ID_BUCKET_SIZE + S3_ID_KEY_SIZE) == 0;
+}
+
+int64_t s3_upload_initiated(const char *id)
+{
+    char digits[S3_ID_TIME_SIZE + 1] = "";
+    if (strlen(id) == S3_ID_SIZE)
+        memcpy(digits, id + S3_ID_BUCKET_SIZE + S3_ID_KEY_SIZE, S3_ID_TIME_SIZE);
+    return (int64_t)(strtoull(digits, NULL, 16) / 1000000);
+}
+
+void s3_upload_write_owners(struct s3_xml *xml)
+{
+    static const char *const roles[] = {"Initiator", "Owner"};
+    for (size_t i = 0; i < ARRAY_COUNT(roles); i++) {
+        s3_xml_open(xml, roles[i]);
+        s3_xml_text(xml, "ID", S3_OWNER);
+        s3_xml_text(xml, "DisplayName", S3_OWNER);
+        s3_xml_close(xml);
+    }
+    s3_xml_text(xml, "StorageClass", "STANDARD");
+}
+
+/* ---- finding ---- */
+
+static void upload_on_request_freed(void *arg)
+{
+    struct s3_upload *upload = arg;
+    vfs_close(upload->file);
+    vfs_node_unref(upload->directory);
+    free(upload->parts);
+}
+
+struct s3_upload *s3_upload_new(struct s3_request *request)
+{
+    struct s3_upload *upload = s3_alloc(request, sizeof *upload);
+    upload->request = request;
+    upload->id = s3_query(request, "uploadId");
+    s3_defer(request, upload_on_request_freed, upload);
+    return upload;
+}
+
+void s3_upload_fail(struct s3_upload *upload, const struct vfs_result *result)
+{
+    if (result->error == -ENOENT || result->error == -ECANCELED)
+        s3_fail(upload->request, S3_NO_SUCH_UPLOAD);
+    else
+        s3_fail_write(upload->request, result);
+}
+
+/* Takes the result of vfs_hidden(). Returns false after it has called the upload's callback. */
+static bool take_directory(struct s3_upload *upload, const struct vfs_result *result)
+{
+    if (result->error < 0) {
+        upload->done(upload->arg, result);
+        return false;
+    }
+    if (!id_is_valid(upload->request, upload->id)) {
+        upload->done(upload->arg, &(struct vfs_result){.error = -ENOENT, .why = "no such upload"});
+        return false;
+    }
+    vfs_node_unref(upload->directory);
+    upload->directory = vfs_node_ref(result->node);
+    return true;
+}
+
+static struct vfs_path upload_path(const struct s3_upload *upload)
+{
+    return (struct vfs_path){.at = upload->directory, .text = upload->id};
+}
+
+static void edit_on_opened(void *arg, const struct vfs_result *result)
+{
+    struct s3_upload *upload = arg;
+    const struct slice *algorithm = vfs_xattr_find(result, S3_XATTR_ALGORITHM);
+    upload->file = result->file;
+    upload->is_open = vfs_xattr_find(result, S3_XATTR_KEY) != NULL;
+    upload->algorithm =
+        algorithm ? s3_checksum_named(s3_string(upload->request, *algorithm)) : S3_CHECKSUM_NONE;
+    upload->type = vfs_xattr_find(result, S3_XATTR_FULL_OBJECT) ? S3_FULL_OBJECT : S3_COMPOSITE;
+    upload->done(upload->arg, result);
+}
+
+static void edit_on_directory(void *arg, const struct vfs_result *result)
+{
+    struct s3_upload *upload = arg;
+    if (take_directory(upload, result))
+        vfs_edit(s3_vfs(upload->request), upload_path(upload), edit_on_opened, upload);
+}
+
+void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg)
+{
+    assert(upload->file == NULL);
+    upload->done = done;
+    upload->arg = arg;
+    vfs_hidden(s3_vfs(upload->request), S3_UPLOADS_DIRECTORY, VFS_MISSING_FAILS, edit_on_directory,
+               upload);
+}
+
+static void remove_on_directory(void *arg, const struct vfs_result *result)
+{
+    struct s3_upload *upload = arg;
+    if (take_directory(upload, result))
+        vfs_remove(s3_vfs(upload->request), upload_path(upload), VFS_UNLINK, NULL, upload->done,
+                   upload->arg);
+}
+
+void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg)
+{
+    upload->done = done;
+    upload->arg = arg;
+    vfs_hidden(s3_vfs(upload->request), S3_UPLOADS_DIRECTORY, VFS_MISSING_FAILS,
+               remove_on_directory, upload);
+}
+
+/* ---- the table ---- */
+
+static void table_read(struct s3_upload *upload);
+
+static void table_on_read(void *arg, const struct vfs_result *result)
+{
+    struct s3_upload *upload = arg;
+    size_t count = result->error == 0 ? result->size / S3_PART_ENTRY_SIZE : 0;
+    for (size_t i = 0; i < count && upload->part_count < upload->parts_wanted; i++) {
+        struct s3_part *part = &upload->parts[upload->part_count];
+        part->number = upload->next++;
+        upload->part_count += s3_part_decode(upload->entries + i * S3_PART_ENTRY_SIZE, part);
+    }
+    if (count == 0 || upload->next > upload->last || upload->part_count == upload->parts_wanted)
+        upload->done(upload->arg, result);
+    else
+        table_read(upload);
+}
+
+static void table_read(struct s3_upload *upload)
+{
+    size_t count = min_size(upload->last + 1 - upload->next, ENTRIES_AT_ONCE);
+    vfs_read(upload->file, (uint64_t)upload->next * S3_PART_ENTRY_SIZE, upload->entries,
+             count * S3_PART_ENTRY_SIZE, table_on_read, upload);
+}
+
+void s3_upload_read_parts(struct s3_upload *upload, unsigned first, unsigned last, size_t most,
+                          vfs_done_fn *done, void *arg)
+{
+    assert(first <= last);
+    free(upload->parts);
+    upload->parts = base_alloc(most * sizeof *upload->parts);
+    upload->part_count = 0;
+    upload->parts_wanted = most;
+    upload->next = first;
+    upload->last = last;
+    upload->entries = s3_alloc(upload->request, (size_t)ENTRIES_AT_ONCE * S3_PART_ENTRY_SIZE);
+    upload->done = done;
+    upload->arg = arg;
+    table_read(upload);
+}
+
+/* ---- CreateMultipartUpload ---- */
+
+struct creation {
+    struct s3_upload *upload;
+    struct s3_metadata *metadata;
+};
+
+static void create_on_installed(void *arg, const struct vfs_result *result)
+{
+    struct s3_upload *upload = arg;
+    struct s3_request *request = upload->request;
+    if (result->error < 0) {
+        s3_fail_write(request, result);
+        return;
+    }
+    if (upload->algorithm != S3_CHECKSUM_NONE) {
+        s3_reply_header(request, "x-amz-checksum-algorithm",
+                        s3_checksum_info(upload->algorithm)->name);
+        s3_reply_header(request, "x-amz-checksum-type",
+                        upload->type == S3_FULL_OBJECT ? "FULL_OBJECT" : "COMPOSITE");
+    }
+    struct s3_xml xml;
+    s3_xml_begin(&xml, "InitiateMultipartUploadResult");
+    s3_xml_text(&xml, "Bucket", request->bucket);
+    s3_xml_text(&xml, "Key", request->key);
+    s3_xml_text(&xml, "UploadId", upload->id);
+    s3_reply_xml(request, 200, &xml);
+}
+
+static void create_on_directory(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    struct s3_upload *upload = creation->upload;
+    struct vfs_placement placement = {.mark = S3_XATTR_IMPLICIT,
+                                      .exclusive = true,
+                                      .attributes = {.set = VFS_SET_XATTRS_BELOW,
+                                                     .xattrs = creation->metadata->xattrs,
+                                                     .xattr_count = creation->metadata->count,
+                                                     .xattr_prefix = S3_XATTR_PREFIX}};
+    if (!take_directory(upload, result))
+        return;
+    upload->file = vfs_stage(s3_vfs(upload->request));
+    vfs_install(upload->file, upload_path(upload), &placement, create_on_installed, upload);
+}
+
+/* Returns false if the headers do not name a valid combination. */
+static bool take_checksum_headers(struct s3_upload *upload, struct s3_metadata *metadata)
+{
+    const char *algorithm = s3_header(upload->request, "x-amz-checksum-algorithm");
+    const char *type = s3_header(upload->request, "x-amz-checksum-type");
+    if (algorithm == NULL)
+        return type == NULL;
+    upload->algorithm = s3_checksum_named(algorithm);
+    bool full =
+        type ? strcmp(type, "FULL_OBJECT") == 0 : upload->algorithm == S3_CHECKSUM_CRC64NVME;
+    upload->type = full ? S3_FULL_OBJECT : S3_COMPOSITE;
+    s3_metadata_set(metadata, S3_XATTR_ALGORITHM, slice_str(algorithm));
+    if (full)
+        s3_metadata_set(metadata, S3_XATTR_FULL_OBJECT, slice_str("1"));
+    return upload->algorithm != S3_CHECKSUM_NONE && upload->algorithm != S3_CHECKSUM_MD5 &&
+           (!full || s3_checksum_is_crc(upload->algorithm));
+}
+
+void s3_create_multipart_upload(struct s3_request *request)
+{
+    struct creation *creation = s3_alloc(request, sizeof *creation);
+    struct s3_upload *upload = creation->upload = s3_upload_new(request);
+    struct s3_metadata *metadata = creation->metadata = s3_metadata_new(request);
+    if (s3_key_is_directory(request->key)) {
+        s3_fail_with(request, S3_INVALID_REQUEST,
+                     "A key that ends with / is a directory; create it with PutObject.");
+    } else if (!take_checksum_headers(upload, metadata)) {
+        s3_fail_with(request, S3_INVALID_REQUEST,
+                     "x-amz-checksum-algorithm must be CRC32, CRC32C, CRC64NVME, SHA1 or SHA256, "
+                     "and a CRC for the type FULL_OBJECT.");
+    } else if (s3_metadata_take(metadata, request, S3_METADATA_HEADERS | S3_METADATA_TAGS)) {
+        s3_metadata_set(metadata, S3_XATTR_KEY, slice_str(request->key));
+        upload->id = id_new(request);
+        upload->done = create_on_installed;
+        upload->arg = upload;
+        vfs_hidden(s3_vfs(request), S3_UPLOADS_DIRECTORY, VFS_MISSING_IS_MADE, create_on_directory,
+                   creation);
+    }
+}
+
+/* ---- AbortMultipartUpload ---- */
+
+static void abort_on_removed(void *arg, const struct vfs_result *result)
+{
+    struct s3_upload *upload = arg;
+    if (result->error < 0)
+        s3_upload_fail(upload, result);
+    else
+        s3_reply(upload->request, 204);
+}
+
+void s3_abort_multipart_upload(struct s3_request *request)
+{
+    struct s3_upload *upload = s3_upload_new(request);
+    s3_upload_remove(upload, abort_on_removed, upload);
+}

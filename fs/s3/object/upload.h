@@ -1,0 +1,77 @@
+/* Multipart uploads. Each is one file (parts.h) in a hidden directory, named by its ID.
+ *
+ *   state      attribute S3_XATTR_KEY   contents               names
+ *   open       present                  table and slots        the ID
+ *   gathered   absent                   the object             the ID
+ *   installed  absent                   the object             the ID and the key
+ *
+ * Completion moves through these states, and then removes the ID. Each step is one durable put, so
+ * a repeated request continues where a crash has left off. Parts are published only over an open
+ * upload. */
+#ifndef TOYSTORE_FS_S3_OBJECT_UPLOAD_H
+#define TOYSTORE_FS_S3_OBJECT_UPLOAD_H
+
+#include "s3/object/object_priv.h"
+#include "s3/object/parts.h"
+
+#define S3_UPLOADS_DIRECTORY "uploads"
+#define S3_XATTR_KEY         S3_XATTR_PREFIX "key"
+#define S3_XATTR_ALGORITHM   S3_XATTR_PREFIX "checksum-algorithm"
+#define S3_XATTR_FULL_OBJECT S3_XATTR_PREFIX "checksum-full-object"
+
+/* An ID has four fields of hexadecimal digits: the bucket directory's inode number, a digest of the
+ * key, the time of creation in microseconds, and a unique number. It is valid only with that bucket
+ * and key, for which the server has checked the rights. */
+enum { S3_ID_BUCKET_SIZE = 16, S3_ID_KEY_SIZE = 32, S3_ID_TIME_SIZE = 16, S3_ID_SIZE = 80 };
+
+/* ---- upload.c ---- */
+
+struct s3_upload {
+    struct s3_request *request;
+    const char *id;
+    struct vfs_node *directory; /* a reference, or NULL */
+    struct vfs_file *file;      /* closed with the request, unless it is taken away */
+    bool is_open;
+    enum s3_checksum_kind algorithm; /* of an open upload; may be NONE */
+    enum s3_checksum_type type;
+
+    struct s3_part *parts; /* see s3_upload_read_parts() */
+    size_t part_count, parts_wanted;
+    unsigned next, last;
+    uint8_t *entries;
+
+    vfs_done_fn *done;
+    void *arg;
+};
+
+/* Returns the upload that the request names, which need not exist. */
+struct s3_upload *s3_upload_new(struct s3_request *request);
+/* Calls vfs_edit(), and sets `file` and the fields after it. -ENOENT: there is no such upload. */
+void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
+/* Like s3_upload_edit(), but removes the upload. */
+void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
+/* Reads up to `most` parts with numbers from `first` to `last` into `parts`. */
+void s3_upload_read_parts(struct s3_upload *upload, unsigned first, unsigned last, size_t most,
+                          vfs_done_fn *done, void *arg);
+/* Ends the request with the error of these calls. */
+void s3_upload_fail(struct s3_upload *upload, const struct vfs_result *result);
+
+const char *s3_upload_bucket_prefix(struct s3_request *request); /* of the IDs of its bucket */
+int64_t s3_upload_initiated(const char *id);                     /* seconds */
+void s3_upload_write_owners(struct s3_xml *xml); /* <Initiator>, <Owner> and <StorageClass> */
+
+/* ---- expiry.c ---- */
+
+/* Returns true if the upload has not changed for seven days, by this node's clock. */
+bool s3_upload_is_idle(const struct store_face *face, const struct vfs_result *upload);
+
+enum s3_scan_action { S3_SCAN_KEEP, S3_SCAN_REMOVE };
+typedef enum s3_scan_action s3_scan_fn(void *arg, const char *id, const struct vfs_result *upload);
+/* Inspects each upload whose ID starts with `prefix`, in no particular order, and then calls
+ * `done`. `prefix` must last until then. Returns a handle for s3_scan_abandon(), valid until
+ * `done`. */
+struct s3_scan *s3_scan_uploads(struct vfs *vfs, const char *prefix, s3_scan_fn *visit,
+                                vfs_done_fn *done, void *arg);
+void s3_scan_abandon(struct s3_scan *scan); /* after the node has stopped; accepts NULL */
+
+#endif

@@ -1,0 +1,265 @@
+/* CompleteMultipartUpload. It continues from the state in which it finds the upload (upload.h):
+ *
+ *   open                 checks the listed parts, gathers them, and installs the file
+ *   gathered, installed  installs the file, if its ETag is that of the listed parts
+ *   gone                 succeeds, if the object still has this upload's ID and that ETag
+ *
+ * The gathered version is published only once the conditions and quotas have been checked, so a
+ * refused completion normally leaves the upload open. */
+#include "http/headers.h"
+#include "s3/object/upload.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct completion {
+    struct s3_request *request;
+    struct s3_upload *upload;
+    struct s3_part *parts;
+    size_t count;
+    char etag[S3_ETAG_SIZE];
+    struct s3_writer *writer;
+    unsigned tries;
+};
+
+static void completion_reply(struct completion *completion)
+{
+    struct s3_request *request = completion->request;
+    const struct s3_upload *upload = completion->upload;
+    const char *host = s3_header(request, "host");
+    char checksum[S3_OBJECT_CHECKSUM_SIZE];
+    struct buf key = {0};
+    struct s3_xml xml;
+    s3_url_encode(slice_str(request->key), true, &key);
+    s3_xml_begin(&xml, "CompleteMultipartUploadResult");
+    s3_xml_text(&xml, "Location",
+                s3_format(request, "http%s://%s/%s%s%s", request->secure ? "s" : "",
+                          host ? host : "", request->virtual_host ? "" : request->bucket,
+                          request->virtual_host ? "" : "/", s3_string(request, buf_slice(&key))));
+    buf_free(&key);
+    s3_xml_text(&xml, "Bucket", request->bucket);
+    s3_xml_text(&xml, "Key", request->key);
+    s3_xml_text(&xml, "ETag", s3_etag_quoted(request, completion->etag));
+    if (s3_parts_checksum(completion->parts, completion->count, upload->algorithm, upload->type,
+                          checksum)) {
+        s3_xml_text(&xml, s3_checksum_info(upload->algorithm)->element, checksum);
+        s3_xml_text(&xml, "ChecksumType",
+                    upload->type == S3_FULL_OBJECT ? "FULL_OBJECT" : "COMPOSITE");
+    }
+    s3_reply_xml(request, 200, &xml);
+}
+
+static void completion_on_upload(void *arg, const struct vfs_result *found);
+
+/* ---- installing ---- */
+
+static void completion_close(struct completion *completion)
+{
+    vfs_close(completion->writer->file);
+    vfs_close(completion->upload->file);
+    completion->writer->file = completion->upload->file = NULL;
+}
+
+/* Another request has added a part, or has completed or aborted the upload. */
+static void completion_retry(struct completion *completion)
+{
+    completion_close(completion);
+    if (++completion->tries < S3_TRIES_MAX)
+        s3_upload_edit(completion->upload, completion_on_upload, completion);
+    else
+        s3_fail(completion->request, S3_OPERATION_ABORTED);
+}
+
+/* With the ID left, a repeated request could install the object over a newer one. */
+static void completion_on_removed(void *arg, const struct vfs_result *result)
+{
+    struct completion *completion = arg;
+    if (result->error < 0 && result->error != -ENOENT)
+        s3_fail_write(completion->request, result);
+    else
+        completion_reply(completion);
+}
+
+static void completion_on_published(void *arg, const struct vfs_result *result, const char *etag)
+{
+    struct completion *completion = arg;
+    (void)etag;
+    if (result->error == -EAGAIN) {
+        completion_retry(completion);
+    } else if (result->error < 0) {
+        s3_fail_write(completion->request, result);
+    } else {
+        completion_close(completion);
+        s3_upload_remove(completion->upload, completion_on_removed, completion);
+    }
+}
+
+static void completion_publish(struct completion *completion)
+{
+    struct s3_writer *writer = completion->writer;
+    struct s3_upload *upload = completion->upload;
+    writer->file = upload->file;
+    upload->file = NULL;
+    writer->upload = upload->id;
+    memcpy(writer->etag, completion->etag, sizeof writer->etag);
+    s3_metadata_set(writer->metadata, S3_XATTR_UPLOAD, slice_str(upload->id));
+    s3_writer_publish(writer, completion_on_published, completion);
+}
+
+/* ---- an open upload ---- */
+
+/* Clients send a composite checksum with or without the number of parts. */
+static bool checksum_matches(const struct completion *completion, enum s3_checksum_kind kind,
+                             const char *given)
+{
+    char text[S3_OBJECT_CHECKSUM_SIZE];
+    if (s3_parts_checksum(completion->parts, completion->count, kind, S3_FULL_OBJECT, text) &&
+        strcmp(given, text) == 0)
+        return true;
+    return s3_parts_checksum(completion->parts, completion->count, kind, S3_COMPOSITE, text) &&
+           (strcmp(given, text) == 0 ||
+            slice_equal(slice_str(given), slice_of(text, strcspn(text, "-"))));
+}
+
+/* Returns false after it has ended the request. */
+static bool check_whole_object(const struct completion *completion, uint64_t size)
+{
+    struct s3_request *request = completion->request;
+    const char *header = s3_header(request, "x-amz-mp-object-size");
+    uint64_t expected;
+    if (header && !(number_read(slice_str(header), &expected) && expected == size)) {
+        s3_fail_with(request, S3_INVALID_REQUEST,
+                     "The parts have %" PRIu64 " bytes, not x-amz-mp-object-size.", size);
+        return false;
+    }
+    for (enum s3_checksum_kind kind = S3_CHECKSUM_CRC32; kind < S3_CHECKSUM_MD5; kind++) {
+        header = s3_header(request, s3_checksum_info(kind)->header);
+        if (header && !checksum_matches(completion, kind, header)) {
+            s3_fail_with(request, S3_BAD_DIGEST, "%s does not match the checksums of the parts.",
+                         s3_checksum_info(kind)->header);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void completion_gather(struct completion *completion)
+{
+    struct vfs_range *ranges = base_alloc(completion->count * sizeof *ranges);
+    struct buf sizes = {0};
+    for (size_t i = 0; i < completion->count; i++)
+        ranges[i] = (struct vfs_range){completion->parts[i].number * S3_SLOT_SIZE,
+                                       completion->parts[i].size};
+    vfs_gather(completion->upload->file, ranges, completion->count);
+    free(ranges);
+    s3_part_sizes_encode(completion->parts, completion->count, &sizes);
+    if (sizes.size <= S3_PART_SIZES_MAX)
+        s3_metadata_set(completion->writer->metadata, S3_XATTR_PARTS, buf_slice(&sizes));
+    buf_free(&sizes);
+}
+
+static void completion_on_table(void *arg, const struct vfs_result *result)
+{
+    struct completion *completion = arg;
+    struct s3_upload *upload = completion->upload;
+    if (result->error == -ESTALE) {
+        completion_retry(completion);
+        return;
+    }
+    if (result->error < 0) {
+        s3_upload_fail(upload, result);
+        return;
+    }
+    unsigned number;
+    enum s3_error error = s3_part_list_match(completion->parts, completion->count, upload->parts,
+                                             upload->part_count, &number);
+    if (error != S3_OK) {
+        s3_fail_with(completion->request, error, "Part %u: %s", number,
+                     s3_error_info(error)->message);
+        return;
+    }
+    for (size_t i = 0; i < completion->count; i++)
+        completion->writer->size += completion->parts[i].size;
+    if (!check_whole_object(completion, completion->writer->size))
+        return;
+    completion_gather(completion);
+    completion_publish(completion);
+}
+
+/* ---- the other states ---- */
+
+static void completion_on_object(void *arg, const struct vfs_result *found)
+{
+    struct completion *completion = arg;
+    struct s3_object_info object;
+    int error = s3_object_find(found, completion->request->key, &object);
+    const struct slice *id = error == 0 ? vfs_xattr_find(found, S3_XATTR_UPLOAD) : NULL;
+    if (error < 0 && error != -ENOENT)
+        s3_fail_vfs(completion->request, found);
+    else if (id && slice_equal(*id, slice_str(completion->upload->id)) &&
+             strcmp(object.etag, completion->etag) == 0)
+        completion_reply(completion);
+    else
+        s3_fail(completion->request, S3_NO_SUCH_UPLOAD);
+}
+
+static void completion_resume(struct completion *completion, const struct vfs_result *found)
+{
+    struct s3_writer *writer = completion->writer;
+    const struct slice *sizes = vfs_xattr_find(found, S3_XATTR_PARTS);
+    struct s3_object_info object;
+    s3_object_describe(found, &object);
+    if (!object.etag_stored || strcmp(object.etag, completion->etag) != 0) {
+        s3_fail_with(completion->request, S3_INVALID_PART,
+                     "An earlier request began to complete this upload with other parts; repeat "
+                     "that request, or abort the upload.");
+        return;
+    }
+    if (sizes)
+        s3_metadata_set(writer->metadata, S3_XATTR_PARTS, *sizes);
+    writer->size = object.size;
+    writer->modified = object.modified;
+    completion_publish(completion);
+}
+
+static void completion_on_upload(void *arg, const struct vfs_result *found)
+{
+    struct completion *completion = arg;
+    struct s3_request *request = completion->request;
+    if (found->error == -ENOENT) {
+        vfs_inspect(s3_vfs(request), s3_object_path(request, request->key), completion_on_object,
+                    completion);
+        return;
+    }
+    if (found->error < 0) {
+        s3_upload_fail(completion->upload, found);
+        return;
+    }
+    struct s3_metadata *metadata = s3_metadata_new(request);
+    s3_metadata_copy(metadata, found, request->key, S3_METADATA_HEADERS | S3_METADATA_TAGS);
+    completion->writer = s3_writer_alloc(request, metadata);
+    unsigned first = completion->parts[0].number;
+    unsigned last = completion->parts[completion->count - 1].number;
+    if (completion->upload->is_open)
+        s3_upload_read_parts(completion->upload, first, last, last - first + 1, completion_on_table,
+                             completion);
+    else
+        completion_resume(completion, found);
+}
+
+void s3_complete_multipart_upload(struct s3_request *request)
+{
+    struct completion *completion = s3_alloc(request, sizeof *completion);
+    completion->request = request;
+    completion->upload = s3_upload_new(request);
+    enum s3_error error =
+        s3_part_list_parse(request->document, &completion->parts, &completion->count);
+    s3_defer(request, free, completion->parts);
+    if (error != S3_OK) {
+        s3_fail(request, error);
+        return;
+    }
+    s3_parts_etag(completion->parts, completion->count, completion->etag);
+    s3_keep_alive(request);
+    s3_upload_edit(completion->upload, completion_on_upload, completion);
+}

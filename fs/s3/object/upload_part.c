@@ -1,0 +1,135 @@
+/* UploadPart and UploadPartCopy. The part's slot is emptied, and the data and the table entry are
+ * written; one publication then shows all of it. Parts that other requests publish meanwhile are
+ * kept, because the file layer replays these changes on the newest version. */
+#include "s3/object/upload.h"
+
+struct part_upload {
+    struct s3_request *request;
+    struct s3_upload *upload;
+    struct s3_transfer *transfer;
+    struct s3_part part;
+};
+
+static void part_on_committed(void *arg, const struct vfs_result *result)
+{
+    struct part_upload *op = arg;
+    struct s3_request *request = op->request;
+    const struct s3_checksum *checksum = &op->part.checksum;
+    char etag[S3_ETAG_SIZE], text[S3_CHECKSUM_TEXT_SIZE];
+    s3_hex_encode(slice_of(op->part.md5, S3_MD5_SIZE), etag);
+    if (checksum->kind != S3_CHECKSUM_NONE)
+        s3_checksum_format(checksum, text);
+    if (result->error < 0) {
+        s3_upload_fail(op->upload, result);
+    } else if (request->source_key) {
+        struct s3_xml xml;
+        s3_xml_begin(&xml, "CopyPartResult");
+        s3_xml_time(&xml, "LastModified", op->part.time);
+        s3_xml_text(&xml, "ETag", s3_etag_quoted(request, etag));
+        if (checksum->kind != S3_CHECKSUM_NONE)
+            s3_xml_text(&xml, s3_checksum_info(checksum->kind)->element, text);
+        s3_reply_xml(request, 200, &xml);
+    } else {
+        s3_reply_header(request, "ETag", s3_etag_quoted(request, etag));
+        if (checksum->kind != request->body_checksum.kind) /* the server repeats that one */
+            s3_reply_header(request, s3_checksum_info(checksum->kind)->header, text);
+        s3_reply(request, 200);
+    }
+}
+
+/* The commit reports a failed write. */
+static void part_on_entry_written(void *arg, const struct vfs_result *result)
+{
+    struct part_upload *op = arg;
+    struct vfs_file *file = op->upload->file;
+    (void)result;
+    op->upload->file = NULL;
+    vfs_edit_commit(file, S3_XATTR_KEY, part_on_committed, op);
+}
+
+static void part_write_entry(void *arg, const struct vfs_result *quota)
+{
+    struct part_upload *op = arg;
+    const struct store_face *face = s3_face(op->request);
+    uint8_t entry[S3_PART_ENTRY_SIZE];
+    if (quota->error < 0) {
+        s3_fail_write(op->request, quota);
+        return;
+    }
+    op->part.size = op->transfer->size;
+    op->part.time = face->wall_ns(face->arg) / 1000000000;
+    op->part.checksum = op->transfer->checksum;
+    memcpy(op->part.md5, op->transfer->md5, S3_MD5_SIZE);
+    s3_part_encode(&op->part, entry);
+    vfs_write(op->upload->file, (uint64_t)op->part.number * S3_PART_ENTRY_SIZE,
+              slice_of(entry, sizeof entry), part_on_entry_written, op);
+}
+
+/* Uploads count against no quota. The upload so far, with `more` bytes, must fit as an object. */
+static void part_check_quota(struct part_upload *op, uint64_t more, vfs_done_fn *done)
+{
+    struct s3_request *request = op->request;
+    vfs_check_quota(s3_vfs(request), s3_object_path(request, request->key),
+                    vfs_stored(op->upload->file) + more, done, op);
+}
+
+static void part_on_transferred(void *arg)
+{
+    struct part_upload *op = arg;
+    if (op->transfer->range.size == S3_SIZE_UNKNOWN)
+        part_check_quota(op, 0, part_write_entry);
+    else
+        part_write_entry(op, &(struct vfs_result){0});
+}
+
+static void part_transfer(void *arg, const struct vfs_result *quota)
+{
+    struct part_upload *op = arg;
+    if (quota->error < 0)
+        s3_fail_write(op->request, quota);
+    else
+        s3_transfer_run(op->transfer, part_on_transferred, op);
+}
+
+static void part_prepare(void *arg, const struct vfs_result *source)
+{
+    struct part_upload *op = arg;
+    struct s3_transfer *transfer = op->transfer;
+    (void)source;
+    transfer->to = op->upload->file;
+    transfer->offset = op->part.number * S3_SLOT_SIZE;
+    transfer->wanted = op->upload->algorithm;
+    vfs_punch(transfer->to, (struct vfs_range){transfer->offset, S3_SLOT_SIZE});
+    part_check_quota(op, transfer->range.size == S3_SIZE_UNKNOWN ? 0 : transfer->range.size,
+                     part_transfer);
+}
+
+static void part_on_upload(void *arg, const struct vfs_result *result)
+{
+    struct part_upload *op = arg;
+    if (result->error < 0)
+        s3_upload_fail(op->upload, result);
+    else if (!op->upload->is_open)
+        s3_fail(op->request, S3_NO_SUCH_UPLOAD);
+    else if (op->request->source_key)
+        s3_transfer_open_source(op->transfer, part_prepare, op);
+    else
+        part_prepare(op, NULL);
+}
+
+void s3_upload_part(struct s3_request *request)
+{
+    struct part_upload *op = s3_alloc(request, sizeof *op);
+    *op = (struct part_upload){
+        .request = request, .upload = s3_upload_new(request), .transfer = s3_transfer_new(request)};
+    if (s3_part_number_parse(s3_query(request, "partNumber"), &op->part.number))
+        s3_upload_edit(op->upload, part_on_upload, op);
+    else
+        s3_fail_with(request, S3_INVALID_ARGUMENT, "partNumber must be from 1 to %d.",
+                     S3_PARTS_MAX);
+}
+
+void s3_upload_part_copy(struct s3_request *request)
+{
+    s3_upload_part(request);
+}

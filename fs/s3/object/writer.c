@@ -1,0 +1,232 @@
+/* Stores an object: a staged file is installed under the key (transfer/vfs_install.h).
+ *
+ * With conditions, the key is inspected first, and the installation is tied to the version that was
+ * found. If another client is faster, the conditions are evaluated again for the new version. */
+#include "s3/object/object_priv.h"
+#include "store/keys.h"
+#include "store/xattr_list.h"
+
+/* The error for If-Match on a missing object. -ENOENT means that the bucket is missing. */
+enum { NO_OBJECT = -ENODATA };
+
+void s3_fail_write(struct s3_request *request, const struct vfs_result *result)
+{
+    switch (result->error) {
+    case NO_OBJECT:
+        s3_fail(request, S3_NO_SUCH_KEY);
+        break;
+    case -ENOENT:
+        s3_fail(request, S3_NO_SUCH_BUCKET);
+        break;
+    case -ECANCELED:
+        s3_fail(request, S3_PRECONDITION_FAILED);
+        break;
+    case -EBUSY:
+        s3_fail(request, S3_CONDITIONAL_CONFLICT);
+        break;
+    case -EAGAIN:
+        s3_fail_with(request, S3_SLOW_DOWN, "Other clients keep changing this key; try again.");
+        break;
+    case -E2BIG:
+        s3_fail_with(request, S3_METADATA_TOO_LARGE,
+                     "The metadata and the file's other extended attributes exceed 64 KiB.");
+        break;
+    case -EOPNOTSUPP:
+        s3_fail_with(request, S3_SERVICE_UNAVAILABLE,
+                     "A member of the cluster is too old for this request; upgrade the members "
+                     "that toystore status lists with an older version.");
+        break;
+    default:
+        s3_fail_vfs(request, result);
+    }
+}
+
+unsigned s3_directories_kept(struct s3_request *request, const char *key)
+{
+    unsigned kept = 0;
+    for (const char *slash = strchr(key, '/'); slash; slash = strchr(slash + 1, '/'), kept++)
+        if (s3_allows(request, S3_WRITE, request->bucket,
+                      s3_string(request, slice_of(key, (size_t)(slash - key)))))
+            break;
+    return kept;
+}
+
+static void writer_on_request_freed(void *arg)
+{
+    struct s3_writer *writer = arg;
+    vfs_close(writer->file);
+    s3_hasher_free(&writer->md5);
+}
+
+struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata *metadata)
+{
+    struct s3_writer *writer = s3_alloc(request, sizeof *writer);
+    writer->request = request;
+    writer->metadata = metadata;
+    writer->conditions = s3_conditions_of(request, "if-");
+    s3_defer(request, writer_on_request_freed, writer);
+    return writer;
+}
+
+struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata)
+{
+    struct s3_writer *writer = s3_writer_alloc(request, metadata);
+    if (!s3_key_is_directory(request->key))
+        writer->file = vfs_stage(s3_vfs(request));
+    return writer;
+}
+
+/* ---- publishing ---- */
+
+static void writer_on_pruned(void *arg, const struct vfs_result *result)
+{
+    struct s3_writer *writer = arg;
+    (void)result; /* the client needs the first error */
+    writer->done(writer->arg, &writer->failure, NULL);
+}
+
+/* A refused object leaves no directories behind. Without a quorum, pruning would only add delay. */
+static void writer_fail(struct s3_writer *writer, const struct vfs_result *result)
+{
+    struct s3_request *request = writer->request;
+    writer->failure = (struct vfs_result){.error = result->error,
+                                          .status = result->status,
+                                          .why = s3_string(request, slice_str(result->why))};
+    if (result->error == -EIO || result->error == -ETIMEDOUT)
+        writer_on_pruned(writer, result);
+    else
+        vfs_prune(s3_vfs(request), s3_object_path(request, request->key), S3_XATTR_IMPLICIT,
+                  s3_directories_kept(request, request->key), writer_on_pruned, writer);
+}
+
+static void writer_refuse(struct s3_writer *writer, int error)
+{
+    writer_fail(writer, &(struct vfs_result){.error = error, .why = "a condition does not hold"});
+}
+
+static void writer_inspect(struct s3_writer *writer);
+
+static void writer_on_installed(void *arg, const struct vfs_result *result)
+{
+    struct s3_writer *writer = arg;
+    if (result->error == -EEXIST || result->error == -ECANCELED)
+        writer_inspect(writer);
+    else if (result->error < 0)
+        writer_fail(writer, result);
+    else
+        writer->done(writer->arg, result, writer->etag);
+}
+
+static void writer_install(struct s3_writer *writer, struct vfs_placement placement)
+{
+    struct s3_request *request = writer->request;
+    struct vfs_path path = s3_object_path(request, request->key);
+    placement.mark = S3_XATTR_IMPLICIT;
+    placement.attributes = (struct vfs_attributes){.set = VFS_SET_MTIME | VFS_SET_XATTRS_BELOW,
+                                                   .attr.st_mtim = writer->modified,
+                                                   .xattrs = writer->metadata->xattrs,
+                                                   .xattr_count = writer->metadata->count,
+                                                   .xattr_prefix = S3_XATTR_PREFIX};
+    if (writer->file)
+        vfs_install(writer->file, path, &placement, writer_on_installed, writer);
+    else
+        vfs_install_directory(s3_vfs(request), path, &placement, writer_on_installed, writer);
+}
+
+static bool is_own_object(const struct s3_writer *writer, const struct vfs_result *found)
+{
+    const struct slice *upload = vfs_xattr_find(found, S3_XATTR_UPLOAD);
+    return writer->upload && upload && slice_equal(*upload, slice_str(writer->upload));
+}
+
+static void writer_on_inspected(void *arg, const struct vfs_result *found)
+{
+    struct s3_writer *writer = arg;
+    struct s3_object_info object;
+    int error = s3_object_find(found, writer->request->key, &object);
+    bool replaces = writer->file && found->error == 0 && !S_ISDIR(found->attr.st_mode);
+    if (error < 0 && error != -ENOENT)
+        writer_fail(writer, found);
+    else if (error < 0 && writer->conditions.match)
+        writer_refuse(writer, NO_OBJECT);
+    else if (error == 0 && !is_own_object(writer, found) &&
+             s3_conditions_check(&writer->conditions, &object) != S3_HOLDS)
+        writer_refuse(writer, -ECANCELED);
+    else if (replaces && op_none(&found->version))
+        writer_inspect(writer);
+    else if (replaces)
+        writer_install(writer, (struct vfs_placement){.if_version = found->version});
+    else /* all versions of a directory have the same ETag */
+        writer_install(writer, (struct vfs_placement){.exclusive = error < 0});
+}
+
+static void writer_inspect(struct s3_writer *writer)
+{
+    struct s3_request *request = writer->request;
+    if (++writer->tries > S3_TRIES_MAX)
+        writer_refuse(writer, -EBUSY);
+    else
+        vfs_inspect(s3_vfs(request), s3_object_path(request, request->key), writer_on_inspected,
+                    writer);
+}
+
+void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *arg)
+{
+    const int64_t second_ns = 1000000000;
+    const struct store_face *face = s3_face(writer->request);
+    int64_t now_ns = face->wall_ns(face->arg);
+    char value[S3_ETAG_XATTR_SIZE];
+    writer->done = done;
+    writer->arg = arg;
+    if (writer->modified.tv_sec == 0)
+        writer->modified = (struct timespec){now_ns / second_ns, now_ns % second_ns};
+    s3_metadata_simplify(writer->metadata, writer->request->key);
+    if (writer->size > VFS_SMALL_MAX || writer->upload)
+        s3_metadata_set(writer->metadata, XATTR_ETAG,
+                        s3_etag_xattr(writer->etag, writer->size, writer->modified, value));
+    if (writer->conditions.match)
+        writer_inspect(writer);
+    else
+        writer_install(writer,
+                       (struct vfs_placement){.exclusive = writer->conditions.none_match != NULL});
+}
+
+/* ---- writing piece by piece ---- */
+
+static void writer_on_written(void *arg, const struct vfs_result *result)
+{
+    struct s3_writer *writer = arg;
+    writer->done(writer->arg, result, NULL);
+}
+
+static void writer_on_data_for_directory(void *arg)
+{
+    writer_on_written(arg, &(struct vfs_result){.error = -EISDIR,
+                                                .why = "a key that ends with / is a directory"});
+}
+
+void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done_fn *done,
+                     void *arg)
+{
+    const struct store_face *face = s3_face(writer->request);
+    writer->done = done;
+    writer->arg = arg;
+    if (writer->file == NULL) {
+        face->after(face->arg, 0, writer_on_data_for_directory, writer);
+        return;
+    }
+    if (writer->md5.kind == S3_CHECKSUM_NONE)
+        s3_hasher_begin(&writer->md5, S3_CHECKSUM_MD5);
+    s3_hasher_add(&writer->md5, data);
+    vfs_write(writer->file, writer->size, data, writer_on_written, writer);
+    writer->size += data.size;
+}
+
+void s3_writer_commit(struct s3_writer *writer, s3_writer_done_fn *done, void *arg)
+{
+    if (writer->md5.kind == S3_CHECKSUM_NONE)
+        s3_hasher_begin(&writer->md5, S3_CHECKSUM_MD5);
+    struct s3_checksum md5 = s3_hasher_end(&writer->md5);
+    s3_hex_encode(slice_of(md5.bytes, S3_MD5_SIZE), writer->etag);
+    s3_writer_publish(writer, done, arg);
+}
