@@ -163,7 +163,11 @@ bool s3_client_gone(const struct s3_request *request)
 
 void *s3_shared(struct s3_request *request, const struct s3_shared_kind *kind)
 {
-    struct s3_server *server = s3_exchange_of(request)->server;
+    return s3_server_shared(s3_exchange_of(request)->server, kind);
+}
+
+void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *kind)
+{
     size_t i = 0;
     while (i < S3_SHARED_MAX && server->shared[i].kind && server->shared[i].kind != kind)
         i++;

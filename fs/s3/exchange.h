@@ -105,6 +105,7 @@ void s3_exchange_schedule(struct s3_exchange *exchange);
 void s3_exchange_suspend(struct s3_exchange *exchange); /* only in a callback of libmicrohttpd */
 void s3_exchange_resume(struct s3_exchange *exchange);
 void s3_exchange_end(struct s3_exchange *exchange); /* the handler lets go */
+void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *kind);
 
 /* ---- admit.c: from the headers to the handler ---- */
 void s3_admit(struct s3_exchange *exchange);

@@ -31,9 +31,7 @@ if import('fs').exists('bucket/meson.build')
 else
   s3_sources += files('no_buckets.c')
 endif
-if import('fs').exists('object/meson.build')
-  subdir('object')
-endif
+subdir('object')
 
 # The format of the access keys, which the command line shares.
 s3_keys_lib = static_library('toystore_s3_keys', files('auth/access_keys.c'),

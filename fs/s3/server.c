@@ -3,6 +3,7 @@
 
 #include "options.h"
 #include "s3/exchange.h"
+#include "s3/object/object.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -160,6 +161,11 @@ static int check_options(const struct options_more *options, char *error, size_t
     return 0;
 }
 
+static void server_on_running(void *arg)
+{
+    s3_server_shared(arg, &s3_upload_expiry);
+}
+
 static struct s3_server *server_new(struct toystore *node, const char *domain)
 {
     struct s3_server *server = base_alloc(sizeof *server);
@@ -198,6 +204,7 @@ int s3_server_start(struct toystore *node, const struct options_more *options,
         return status;
     }
     s3_metrics_register();
+    toystore_after(node, 0, server_on_running, server);
     *ret = server;
     return 0;
 }
