@@ -1,0 +1,223 @@
+/* Creating and deleting buckets, their tags, and the fixed answers about them. */
+#include "s3/bucket/settings.h"
+#include "s3/object/object.h"
+
+#define REGION "us-east-1" /* what clients assume; signatures may name any region */
+
+void s3_head_bucket(struct s3_request *request)
+{
+    s3_reply_header(request, "x-amz-bucket-region", REGION);
+    s3_reply(request, 200);
+}
+
+/* An empty document means the default region, or that versioning has never been on. */
+static void reply_empty(struct s3_request *request, const char *root)
+{
+    struct s3_xml xml;
+    s3_xml_begin(&xml, root);
+    s3_reply_xml(request, 200, &xml);
+}
+
+void s3_get_bucket_location(struct s3_request *request)
+{
+    reply_empty(request, "LocationConstraint");
+}
+
+void s3_get_bucket_versioning(struct s3_request *request)
+{
+    reply_empty(request, "VersioningConfiguration");
+}
+
+/* ---- CreateBucket ---- */
+
+struct creation {
+    struct s3_request *request;
+    const char *acl; /* or NULL */
+    bool tried;
+};
+
+static void create_look(struct creation *creation);
+
+/* Amazon's rules, with which the name can be part of a host name. */
+static bool is_new_bucket_name(const char *name)
+{
+    size_t size = strlen(name), dots = 0;
+    if (size < 3 || size > 63 || strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") != size)
+        return false;
+    for (size_t i = 0; i < size; i++)
+        dots += name[i] == '.';
+    bool is_address = dots == 3 && strspn(name, "0123456789.") == size;
+    return !is_address && !strchr(".-", name[0]) && !strchr(".-", name[size - 1]) &&
+           !strstr(name, "..") && !strstr(name, ".-") && !strstr(name, "-.");
+}
+
+static bool wants_public(const struct creation *creation)
+{
+    return creation->acl && strcmp(creation->acl, S3_PUBLIC_READ) == 0;
+}
+
+static void reply_created(struct s3_request *request)
+{
+    s3_reply_header(request, "Location", s3_format(request, "/%s", request->bucket));
+    s3_reply(request, 200);
+}
+
+static void create_on_made(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    if (result->error == -EEXIST)
+        create_look(creation);
+    else if (result->error < 0)
+        s3_fail_vfs(creation->request, result);
+    else if (result->xattr_skipped)
+        s3_fail_with(creation->request, S3_INTERNAL_ERROR,
+                     "The bucket was created, but is private: its ACL could not be stored.");
+    else
+        reply_created(creation->request);
+}
+
+/* Like every directory that S3 creates, a bucket gets the owner and mode of its parent. */
+static void create_on_root(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    struct s3_request *request = creation->request;
+    if (result->error < 0) {
+        s3_fail_vfs(request, result);
+        return;
+    }
+    struct vfs_xattr acl = {S3_SETTING_ACL, slice_str(S3_PUBLIC_READ)};
+    struct vfs_attributes attributes = {.set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID |
+                                               (wants_public(creation) ? VFS_SET_XATTRS_BELOW : 0),
+                                        .attr = result->attr,
+                                        .xattrs = &acl,
+                                        .xattr_count = 1,
+                                        .xattr_prefix = S3_SETTING_ACL};
+    creation->tried = true;
+    vfs_make(s3_vfs(request), (struct vfs_path){.text = request->bucket}, &attributes, NULL,
+             VFS_EXCLUSIVE, create_on_made, creation);
+}
+
+/* Many clients create their bucket before every upload, some with the ACL private. That succeeds
+ * where it would change nothing, and never changes a bucket. */
+static void create_existing(const struct creation *creation, const struct vfs_result *found)
+{
+    const struct slice *acl = vfs_xattr_find(found, S3_SETTING_ACL);
+    bool public = acl && slice_equal(*acl, slice_str(S3_PUBLIC_READ));
+    if (!S_ISDIR(found->attr.st_mode))
+        s3_fail(creation->request, S3_BUCKET_ALREADY_EXISTS);
+    else if (creation->acl && public != wants_public(creation))
+        s3_fail_with(creation->request, S3_BUCKET_ALREADY_OWNED,
+                     "The bucket exists with another ACL; change that with PutBucketAcl.");
+    else
+        reply_created(creation->request);
+}
+
+static void create_on_inspected(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    struct s3_request *request = creation->request;
+    if (result->error == 0)
+        create_existing(creation, result);
+    else if (result->error != -ENOENT)
+        s3_fail_vfs(request, result);
+    else if (creation->tried)
+        s3_fail(request, S3_OPERATION_ABORTED);
+    else if (!s3_allows(request, S3_WRITE, request->bucket, NULL))
+        s3_fail(request, S3_ACCESS_DENIED);
+    else if (!is_new_bucket_name(request->bucket))
+        s3_fail_with(
+            request, S3_INVALID_BUCKET_NAME,
+            "A new bucket's name must be a host name of 3 to 63 lowercase letters, digits, "
+            "dots and hyphens, and not an IP address.");
+    else
+        vfs_stat(s3_vfs(request), (struct vfs_path){0}, create_on_root, creation);
+}
+
+static void create_look(struct creation *creation)
+{
+    vfs_inspect(s3_vfs(creation->request), (struct vfs_path){.text = creation->request->bucket},
+                create_on_inspected, creation);
+}
+
+void s3_create_bucket(struct s3_request *request)
+{
+    const struct s3_element *document = request->document;
+    if (document && strcmp(document->name, "CreateBucketConfiguration") != 0) {
+        s3_fail(request, S3_MALFORMED_XML);
+        return;
+    }
+    for (const struct s3_element *part = document ? document->child : NULL; part;
+         part = part->next) {
+        if (strcmp(part->name, "LocationConstraint") != 0) {
+            s3_fail_with(request, S3_NOT_IMPLEMENTED, "CreateBucket does not support %.64s.",
+                         part->name);
+            return;
+        }
+    }
+    struct creation *creation = s3_alloc(request, sizeof *creation);
+    *creation = (struct creation){.request = request, .acl = s3_header(request, "x-amz-acl")};
+    create_look(creation);
+}
+
+/* ---- DeleteBucket ---- */
+
+static void delete_on_removed(void *arg, const struct vfs_result *result)
+{
+    struct s3_request *request = arg;
+    if (result->error == -ENOTEMPTY)
+        s3_fail_with(
+            request, S3_BUCKET_NOT_EMPTY,
+            "The bucket is not empty. If it lists no objects, remove its symbolic links and "
+            "special files through a mount.");
+    else if (result->error < 0)
+        s3_fail_bucket(request, result);
+    else
+        s3_reply(request, 204);
+}
+
+static void delete_on_pruned(void *arg, const struct vfs_result *result)
+{
+    struct s3_request *request = arg;
+    if (result->error < 0)
+        delete_on_removed(request, result);
+    else
+        vfs_remove(s3_vfs(request), (struct vfs_path){.text = request->bucket}, VFS_RMDIR, NULL,
+                   delete_on_removed, request);
+}
+
+void s3_delete_bucket(struct s3_request *request)
+{
+    s3_prune_empty(request, delete_on_pruned, request);
+}
+
+/* ---- tags ---- */
+
+void s3_get_bucket_tagging(struct s3_request *request)
+{
+    struct slice stored = s3_setting(request, S3_SETTING_TAGS);
+    struct s3_xml xml;
+    if (s3_tags_count(stored) == 0) {
+        s3_fail(request, S3_NO_SUCH_TAG_SET);
+        return;
+    }
+    s3_xml_begin(&xml, "Tagging");
+    s3_tags_to_xml(stored, &xml);
+    s3_reply_xml(request, 200, &xml);
+}
+
+void s3_put_bucket_tagging(struct s3_request *request)
+{
+    struct buf stored = {0};
+    const char *why;
+    enum s3_error error = s3_tags_from_xml(request->document, S3_TAGS_MAX, &stored, &why);
+    if (error != S3_OK)
+        s3_fail_with(request, error, "%s", why);
+    else
+        s3_setting_store(request, S3_SETTING_TAGS, buf_slice(&stored), 204);
+    buf_free(&stored);
+}
+
+void s3_delete_bucket_tagging(struct s3_request *request)
+{
+    s3_setting_store(request, S3_SETTING_TAGS, slice_of(NULL, 0), 204);
+}

@@ -1,0 +1,188 @@
+#include "s3/bucket/form_parser.h"
+
+#include "http/headers.h"
+#include "s3/head.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+enum { BOUNDARY_MAX = 70 }; /* RFC 2046 */
+
+static char *form_string(struct s3_form *form, struct slice text)
+{
+    char *copy = arena_alloc(&form->arena, text.size + 1);
+    return text.size > 0 ? memcpy(copy, text.data, text.size) : copy;
+}
+
+static struct slice behind(struct slice text, size_t size)
+{
+    return slice_of(text.data + size, text.size - size);
+}
+
+/* Splits *text at the first `mark`. Returns false, and changes nothing, if there is none. */
+static bool split(struct slice *text, struct slice mark, struct slice *ret_before)
+{
+    const uint8_t *at = text->size ? memmem(text->data, text->size, mark.data, mark.size) : NULL;
+    if (at == NULL)
+        return false;
+    *ret_before = slice_of(text->data, (size_t)(at - text->data));
+    *text = behind(*text, ret_before->size + mark.size);
+    return true;
+}
+
+static bool is_text(struct slice text)
+{
+    return text.size == 0 || (memchr(text.data, '\0', text.size) == NULL && s3_is_utf8(text));
+}
+
+/* ---- Each step takes from *rest, and returns false if it needs more input or has set `why`. ----
+ */
+
+static bool refuse(struct s3_form *form, const char *why)
+{
+    form->why = why;
+    return false;
+}
+
+static bool find_disposition(struct slice headers, struct slice *ret_line)
+{
+    static const char name[] = "Content-Disposition:";
+    while (headers.size > 0) {
+        if (!split(&headers, slice_str("\r\n"), ret_line)) {
+            *ret_line = headers;
+            headers.size = 0;
+        }
+        if (ret_line->size >= strlen(name) &&
+            strncasecmp((const char *)ret_line->data, name, strlen(name)) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool take_field(struct s3_form *form, struct slice name, struct slice value)
+{
+    if (form->filename)
+        return true;
+    if (!is_text(name) || !is_text(value))
+        return refuse(form, "The fields of a form must be UTF-8, without NUL.");
+    char *lowercase = form_string(form, name);
+    for (char *at = lowercase; *at; at++)
+        *at = (char)tolower((uint8_t)*at);
+    if (form->count == S3_FORM_FIELDS_MAX || s3_field_find(form->fields, form->count, lowercase))
+        return refuse(form, "A form can have 128 fields, each only once.");
+    form->fields[form->count++] = (struct s3_field){lowercase, form_string(form, value)};
+    return true;
+}
+
+static bool begin_file(struct s3_form *form, struct slice disposition)
+{
+    struct slice path;
+    if (!header_parameter(disposition, "filename", &path))
+        path = slice_str("");
+    if (form->filename || !is_text(path))
+        return refuse(form, "A form must have exactly one file, with a name in UTF-8.");
+    size_t start = path.size;
+    while (start > 0 && path.data[start - 1] != '/' && path.data[start - 1] != '\\')
+        start--;
+    form->filename = form_string(form, behind(path, start));
+    form->state = S3_FORM_FILE;
+    return true;
+}
+
+/* *rest starts just behind a delimiter. A field is taken only when all of it has arrived. */
+static bool step_part(struct s3_form *form, struct slice *rest)
+{
+    struct slice part = *rest, headers, disposition, name, value;
+    if (part.size < 2)
+        return false;
+    if (memcmp(part.data, "--", 2) == 0) {
+        form->state = S3_FORM_EPILOGUE;
+        return true;
+    }
+    if (memcmp(part.data, "\r\n", 2) != 0)
+        return refuse(form, "The boundary of the form occurs inside a part.");
+    if (!split(&part, slice_str("\r\n\r\n"), &headers))
+        return false;
+    if (!find_disposition(headers, &disposition) || !header_parameter(disposition, "name", &name))
+        return refuse(form, "Each part of a form needs a Content-Disposition with a name.");
+    bool is_file = name.size == 4 && strncasecmp((const char *)name.data, "file", 4) == 0;
+    if (!is_file && !split(&part, form->delimiter, &value))
+        return false;
+    *rest = part;
+    return is_file ? begin_file(form, disposition) : take_field(form, name, value);
+}
+
+static bool step(struct s3_form *form, struct slice *rest, struct slice *ret_file)
+{
+    struct slice preamble;
+    switch (form->state) {
+    case S3_FORM_PREAMBLE:
+        if (!split(rest, form->delimiter, &preamble))
+            return false;
+        form->state = S3_FORM_PARTS;
+        return true;
+    case S3_FORM_PARTS:
+        return step_part(form, rest);
+    case S3_FORM_FILE:
+        if (split(rest, form->delimiter, ret_file)) {
+            form->state = S3_FORM_PARTS;
+            return true;
+        }
+        /* The last bytes may be the start of the delimiter. */
+        *ret_file = slice_of(rest->data, rest->size - min_size(rest->size, form->delimiter.size));
+        *rest = behind(*rest, ret_file->size);
+        return false;
+    case S3_FORM_EPILOGUE:
+        *rest = behind(*rest, rest->size);
+        break;
+    }
+    return false;
+}
+
+enum s3_error s3_form_begin(struct s3_form *form, struct slice type)
+{
+    struct slice boundary;
+    *form = (struct s3_form){.state = S3_FORM_PREAMBLE};
+    if (!header_is(type, "multipart/form-data") || !header_parameter(type, "boundary", &boundary) ||
+        boundary.size == 0 || boundary.size > BOUNDARY_MAX) {
+        form->why =
+            "A POST to a bucket needs the Content-Type multipart/form-data with a boundary.";
+        return S3_MALFORMED_POST;
+    }
+    buf_append(&form->input, "\r\n--", 4);
+    buf_append(&form->input, boundary.data, boundary.size);
+    form->delimiter = arena_copy(&form->arena, buf_slice(&form->input));
+    form->input.size = 2; /* the first delimiter needs no line before it */
+    return S3_OK;
+}
+
+enum s3_error s3_form_feed(struct s3_form *form, struct slice piece, bool last,
+                           struct slice *ret_file)
+{
+    struct buf *input = &form->input;
+    input->size -= form->taken;
+    memmove(input->blob->data, input->blob->data + form->taken, input->size);
+    buf_append(input, piece.data, piece.size);
+
+    struct slice rest = buf_slice(input);
+    *ret_file = slice_of(NULL, 0);
+    while (step(form, &rest, ret_file))
+        continue;
+    form->taken = input->size - rest.size;
+    form->overhead += form->taken - ret_file->size;
+
+    size_t waiting = form->state == S3_FORM_FILE ? 0 : rest.size;
+    if (form->why == NULL && form->overhead + waiting > S3_FORM_OVERHEAD_MAX)
+        form->why = "Apart from its file, a form can have 64 KiB.";
+    if (form->why == NULL && last && form->state != S3_FORM_EPILOGUE)
+        form->why = "The form ends before its last boundary.";
+    if (form->why == NULL && last && form->filename == NULL)
+        form->why = "The form needs a field named file.";
+    return form->why ? S3_MALFORMED_POST : S3_OK;
+}
+
+void s3_form_free(struct s3_form *form)
+{
+    buf_free(&form->input);
+    arena_free(&form->arena);
+}

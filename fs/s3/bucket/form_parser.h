@@ -1,0 +1,39 @@
+/* Parses the multipart/form-data body of a browser's upload as it arrives. The fields come first
+ * and are collected; the part named "file" is passed through. Fields behind it are ignored, as in
+ * Amazon S3, since browsers put the submit button there. */
+#ifndef TOYSTORE_FS_S3_BUCKET_FORM_PARSER_H
+#define TOYSTORE_FS_S3_BUCKET_FORM_PARSER_H
+
+#include "base/arena.h"
+#include "s3/request.h"
+
+enum {
+    S3_FORM_FIELDS_MAX = 128,
+    S3_FORM_OVERHEAD_MAX = 64 * 1024 /* bytes of the body that are not the file */
+};
+
+enum s3_form_state { S3_FORM_PREAMBLE, S3_FORM_PARTS, S3_FORM_FILE, S3_FORM_EPILOGUE };
+
+struct s3_form {
+    /* Names are lowercase and unique. In values, ${filename} has not been replaced. */
+    struct s3_field fields[S3_FORM_FIELDS_MAX];
+    size_t count;
+    const char *filename; /* without directories; set, perhaps to "", once `fields` is complete */
+    const char *why;      /* after an error: a static sentence */
+
+    enum s3_form_state state;
+    struct slice delimiter;
+    struct buf input;
+    size_t taken, overhead; /* bytes: of `input`, and of the body outside the file */
+    struct arena arena;
+};
+
+/* `type` is the header Content-Type. Call s3_form_free() whatever the result. */
+enum s3_error s3_form_begin(struct s3_form *form, struct slice type);
+/* Takes the next piece of the body. *ret_file has the bytes of the file that have become known,
+ * until the next call. The file is complete only if the call with `last` succeeds. */
+enum s3_error s3_form_feed(struct s3_form *form, struct slice piece, bool last,
+                           struct slice *ret_file);
+void s3_form_free(struct s3_form *form);
+
+#endif

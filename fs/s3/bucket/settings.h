@@ -1,0 +1,26 @@
+/* A bucket's settings are extended attributes of its directory. They therefore follow a rename,
+ * and are part of snapshots and backups. A mount can store anything in them, so each is checked
+ * whenever it is used. */
+#ifndef TOYSTORE_FS_S3_BUCKET_SETTINGS_H
+#define TOYSTORE_FS_S3_BUCKET_SETTINGS_H
+
+#include "s3/request.h"
+
+#define S3_SETTING_ACL    "user.s3.acl" /* S3_PUBLIC_READ; a private bucket has none */
+#define S3_SETTING_POLICY "user.s3.policy"
+#define S3_SETTING_CORS   "user.s3.cors"
+#define S3_SETTING_TAGS   "user.s3.tags"
+#define S3_PUBLIC_READ    "public-read"
+
+/* The value among the request's bucket_xattrs. Empty if it is not set. */
+struct slice s3_setting(const struct s3_request *request, const char *name);
+/* Stores a setting, or removes it if `value` is empty, and ends the request with `status`. */
+void s3_setting_store(struct s3_request *request, const char *name, struct slice value,
+                      unsigned status);
+
+/* Writes the element Owner. */
+void s3_write_owner(struct s3_xml *xml);
+/* Like s3_fail_vfs(), for a call on the bucket's own directory. */
+void s3_fail_bucket(struct s3_request *request, const struct vfs_result *result);
+
+#endif

@@ -1,0 +1,42 @@
+/* One page of a listing: a depth-first walk that finds keys in bytewise order.
+ *
+ * The walk starts in the deepest directory that the prefix names, and never looks outside it. A
+ * directory sorts as its name followed by "/". Every object is looked up for its size and ETag, and
+ * left out if it has vanished; common prefixes come from the names alone. Any other failure fails
+ * the page, because a client would take a missing key for a deleted one. */
+#ifndef TOYSTORE_FS_S3_BUCKET_WALK_H
+#define TOYSTORE_FS_S3_BUCKET_WALK_H
+
+#include "s3/object/object.h"
+#include "s3/request.h"
+
+/* The texts must last as long as the request. */
+struct s3_walk_query {
+    const char *prefix, *delimiter; /* "": none */
+    const char *marker;             /* only keys and common prefixes behind it are listed */
+    size_t limit;
+    /* The pages of one listing share the names of large directories. They have the same `listing`;
+     * if that is empty, a page continues the one that ended with its marker. */
+    struct slice listing;
+};
+
+struct s3_listed {
+    char *key;
+    bool is_prefix; /* a common prefix, without `info` */
+    struct s3_object_info info;
+};
+
+struct s3_page {
+    const struct s3_listed *items;
+    size_t count;
+    bool truncated; /* more follows behind the last item; never set without an item */
+};
+
+typedef void s3_page_fn(void *arg, const struct s3_page *page);
+
+/* Lists the request's bucket or, if it has none, the buckets that its identity sees. Either calls
+ * `done`, which ends the request, or ends the request with an error; possibly before it returns. */
+void s3_walk(struct s3_request *request, const struct s3_walk_query *query, s3_page_fn *done,
+             void *arg);
+
+#endif

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# S3 listings of trees that a mount has made, compared with a model; and listings without a quorum.
+here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=tests/system/s3/lib.sh
+. "$here/../lib.sh"
+
+start_s3_cluster 3
+start_mount toy --seed "$(host 1)"
+addresses=("$(s3_address 1)" "$(s3_address 2)" "$(s3_address 3)")
+python3 "$here/listing.py" whole "$work/toy" "${addresses[@]}" || die "listings differ from the model"
+
+kill_node 3
+s3 1 GET '/tree?prefix=inside/' | grep -q '<Key>inside/file</Key>' || fail "no listing with one node down"
+admin=("$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY")
+use_new_key limited --below tree/inside
+python3 "$here/listing.py" limited "$work/toy" "${addresses[0]}" || fail "a key for one directory"
+
+AWS_ACCESS_KEY_ID=${admin[0]} AWS_SECRET_ACCESS_KEY=${admin[1]}
+kill_node 2
+asking=()
+for target in / /tree '/tree?list-type=2&prefix=inside/'; do
+    s3 1 GET "$target" >"$work/answer${#asking[@]}" &
+    asking+=($!)
+done
+for i in "${!asking[@]}"; do
+    wait "${asking[$i]}"
+    grep -q ^503 "$work/answer$i" || fail "listing $i without a quorum: $(cat "$work/answer$i")"
+done
