@@ -23,6 +23,7 @@ enum {
     BODY_SYNC_MS = 25000,    /* an unsynced body is fsynced after this time */
     PROBE_WAIT_MS = 4000,    /* for a write that has no other disk */
     INLINE_SLOW_MS = 10,     /* after a write this slow, the loop leaves writes to the thread */
+    CORRUPT_LINES_MAX = 20,  /* a dying disk must not flood the log */
     DISK_READS_MAX = 256,    /* queued on one disk; a quarter of them for background work */
     DISK_WRITES_MAX = 32,    /* the same, with an eighth */
     STAGES_WAITING_MAX = 512 /* for each priority, before a disk is chosen */
@@ -182,7 +183,7 @@ struct packs {
     uint64_t reserve, opened_ms, ticked_ms;
     uint64_t generation, durable; /* of the next sync of the store, and of the last finished one */
     uint64_t missing;             /* rows in the list of missing bodies */
-    uint64_t scrubbed, last_ticket;
+    uint64_t scrubbed, replaced, last_ticket;
     struct map tickets; /* ticket -> struct staged */
     struct list stages[JOB_PRIORITIES];
     size_t stage_count[JOB_PRIORITIES];

@@ -9,7 +9,7 @@
 
 #include "io/disks/packs.h"
 
-enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20, CORRUPT_LINES_MAX = 20 };
+enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20 };
 
 bool read_error_is_passing(int status)
 {

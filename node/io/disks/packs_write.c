@@ -377,6 +377,10 @@ static int apply_change(struct index_update *update, const struct body_change *c
         after = ticket_take(update->packs, change->ticket);
     else if (before.state == after.state || (change->kind == BODY_WANT && place_located(&before)))
         return 0;
+    if (before.state == PLACE_BAD && after.state == PLACE_GOOD &&
+        ++update->packs->replaced <= CORRUPT_LINES_MAX)
+        packs_log(update->packs, 2, "the damaged copy of \"%.*s\" is replaced",
+                  (int)min_size(key.size, 200), (const char *)key.data);
     update_set(update, key, &before, &after);
     return 0;
 }
