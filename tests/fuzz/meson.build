@@ -37,6 +37,7 @@ foreach name, libs : fuzz_targets
 endforeach
 subdir('backup')
 subdir('cli')
+subdir('disks')
 subdir('platform')
 subdir('s3')
 alias_target('fuzz_targets', fuzz_programs)

@@ -85,6 +85,7 @@ test('output', executable('test_output', 'test_output.c', '../../fs/cli/backup/t
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
 subdir('cli')
+subdir('disks')
 subdir('entry_points')
 subdir('files')
 subdir('mount')
