@@ -13,6 +13,7 @@
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
+#include "core/repair/convert.h"
 #include "core/repair/entropy.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
@@ -20,12 +21,14 @@
 #include "core/replica/tree.h"
 #include "core/report/health.h"
 #include "core/retire/retire.h"
+#include "core/state/body_store.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
 
+#include "rules/chunk.h"
 #include "wire/cursor.h"
 #include "wire/pack.h"
 
@@ -118,6 +121,7 @@ static void start_modules(struct core *core)
     lead_start(core);
     hints_start(core);
     entropy_start(core);
+    convert_start(core);
     collect_start(core);
     retire_start(core);
     history_start(core);
@@ -254,6 +258,17 @@ static bool outlives_wiping(enum toystore_space space, struct slice key)
             slice_equal(key, slice_str(META_IDENTITY)) || slice_equal(key, slice_str(META_RESET)));
 }
 
+static void wipe_body(struct core *core, const struct scan_pair *pair)
+{
+    struct batch batch = {0};
+    struct entry entry;
+    if (entry_decode(pair->value, &entry) != 0 || chunk_body_size(entry.record) == 0)
+        return;
+    batch_remove(&batch, TOYSTORE_RECORDS, pair->key);
+    batch_body(&batch, BODY_REMOVE, pair->key, 0);
+    disk_commit(core, &batch, false, (struct resume){0});
+}
+
 static void on_wipe_scan(struct core *core, const struct core_event *event, struct resume resume)
 {
     (void)resume;
@@ -261,9 +276,12 @@ static void on_wipe_scan(struct core *core, const struct core_event *event, stru
     struct batch batch = {0};
     if (scan_failed(core, event))
         return;
-    for (size_t i = 0; i < event->pair_count; i++)
+    for (size_t i = 0; i < event->pair_count; i++) {
+        if (boot->wiping == TOYSTORE_RECORDS)
+            wipe_body(core, &event->pairs[i]);
         if (!outlives_wiping(boot->wiping, event->pairs[i].key))
             batch_remove(&batch, boot->wiping, event->pairs[i].key);
+    }
     if (batch.count > 0) {
         disk_commit(core, &batch, true, resume_to(on_wiped, 0, 0));
         return;
@@ -318,6 +336,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         return session_restore(core, value);
     else if (slice_equal(key, slice_str(META_GRANTS)))
         grants_restore(core);
+    else if (slice_equal(key, slice_str(META_CONVERT)))
+        convert_restore(core, value);
     else if (slice_equal(key, slice_str("scrub")))
         scrub_restore(core, value);
     else if (slice_equal(key, slice_str(META_SWEPT)))

@@ -16,7 +16,9 @@
 #include "core/members/protocol.h"
 #include "core/move/move.h"
 #include "core/quota/counter.h"
+#include "core/repair/convert.h"
 #include "core/repair/entropy.h"
+#include "core/repair/filler.h"
 #include "core/repair/sum_serve.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
@@ -73,6 +75,8 @@ struct core *core_new(const struct core_config *config)
     core->move = move_new(core);
     core->graves = graves_new();
     core->retained = retained_new();
+    core->filler = filler_new();
+    core->convert = convert_new();
     core->collect = collect_new();
     core->reports = reports_new();
     core->history = history_new();
@@ -98,6 +102,8 @@ void core_free(struct core *core)
     lead_free(core->lead);
     counters_free(core->counters);
     sum_serves_free(core->sum_serves);
+    filler_free(core->filler);
+    convert_free(core->convert);
     entropy_free(core->entropy);
     hints_end(core->hints);
     hints_free(core->hints);
@@ -234,6 +240,8 @@ static void on_event(struct core *core, const struct core_event *event)
     case EVENT_BODY:
     case EVENT_FILE_RESULT:
     case EVENT_ROOM:
+        if (event->type == EVENT_ROOM && event->bodies != NULL)
+            filler_on_report(core, event->bodies);
         if (event->resume.fn != NULL)
             event->resume.fn(core, event, event->resume);
         else if (event->type == EVENT_ROOM && core->started)
@@ -353,6 +361,8 @@ static bool needs_store(enum wire_method method)
     case METHOD_LOOK:
     case METHOD_SIZES:
     case METHOD_SEAL:
+    case METHOD_BODY:
+    case METHOD_KEEPS:
         return true;
     default:
         return false;
@@ -379,6 +389,8 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_HINT_PUT] = replica_handle,
     [METHOD_TRANSFER] = replica_handle,
     [METHOD_SYNC] = replica_handle,
+    [METHOD_BODY] = replica_handle,
+    [METHOD_KEEPS] = replica_handle,
     [METHOD_LEAD] = lead_handle,
     [METHOD_TREE] = tree_handle,
     [METHOD_COMPARE] = tree_handle,
@@ -456,6 +468,7 @@ static void on_member(struct core *core, enum toystore_event_type type, const st
     if (member->state == TOYSTORE_ALIVE) {
         hints_on_member(core, member->id);
         entropy_on_member(core, member->id);
+        filler_on_member(core, member);
     }
 }
 
@@ -487,6 +500,14 @@ static void on_damaged(struct core *core, struct slice key)
     health_check_soon(core);
 }
 
+static void on_body_wanted(struct core *core, struct slice key)
+{
+    if (key.size > 0)
+        filler_hurry(core, key);
+    else
+        filler_wake(core);
+}
+
 static void on_outdated(struct core *core, uint64_t nonce)
 {
     identity_add_start(core, nonce);
@@ -505,6 +526,7 @@ static const struct core_hooks hooks = {
     .view_changed = on_view_changed,
     .collected = collect_heard,
     .damaged = on_damaged,
+    .body_wanted = on_body_wanted,
     .outdated = on_outdated,
     .snapshot = history_ask,
 };

@@ -6,7 +6,7 @@
 #include "core/rpc/rpc.h"
 #include "core/swim/swim_priv.h"
 #include "record_random.h"
-#include "sim/disk.h"
+#include "sim/body_model.h"
 #include "wire/frame.h"
 
 #include <stdio.h>
@@ -22,6 +22,7 @@ static uint8_t founded[CLUSTER_ID_SIZE]; /* the id of the cluster: always the sa
 struct world {
     struct core *core;
     struct disk disk;
+    struct body_model bodies;
     struct actions out;
     uint64_t now_us, outbound; /* the last connection that the core opened and is open */
     bool ready, stopped;
@@ -57,6 +58,19 @@ static void act_scan(struct world *world, const struct action *action)
     free(pairs);
 }
 
+static void act_body(struct world *world, const struct action *action)
+{
+    struct core_event event = {0};
+    body_model_serve(&world->bodies, &world->disk, action, &event);
+    deliver(world, &event);
+    blob_unref(&event.bytes);
+    for (size_t i = 0; i < event.pair_count; i++) {
+        free((void *)(uintptr_t)event.pairs[i].key.data);
+        free((void *)(uintptr_t)event.pairs[i].value.data);
+    }
+    free((void *)(uintptr_t)event.pairs);
+}
+
 static void act(struct world *world, struct action *action)
 {
     struct core_event event = {.resume = action->resume, .conn = action->conn};
@@ -83,6 +97,7 @@ static void act(struct world *world, struct action *action)
         blob_unref(&event.bytes);
         break;
     case ACTION_COMMIT:
+        body_model_commit(&world->disk, &action->batch.body, &action->batch);
         disk_write(&world->disk, &action->batch);
         disk_sync(&world->disk, world->disk.writes);
         event.type = EVENT_COMMITTED;
@@ -107,6 +122,8 @@ static void act(struct world *world, struct action *action)
         world->stopped = true;
         break;
     case ACTION_BODY:
+        act_body(world, action);
+        break;
     case ACTION_SEND:
     case ACTION_DATAGRAM:
     case ACTION_REPLY:
@@ -177,6 +194,7 @@ static void say_hello(struct world *world)
 static void world_begin(struct world *world)
 {
     struct core_config config = {.storing = true,
+                                 .body_min = 8,
                                  .rpc = {"10.0.0.1", 3001},
                                  .gossip = {"10.0.0.1", 7946},
                                  .name = "fuzz",
@@ -206,6 +224,7 @@ static void world_end(struct world *world)
     actions_free(&world->out);
     core_free(world->core);
     disk_wipe(&world->disk);
+    body_model_free(&world->bodies);
     free(world->disk.undos);
 }
 

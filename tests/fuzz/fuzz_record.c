@@ -21,6 +21,12 @@ void fuzz_example(struct prng *prng, struct buf *out)
     struct arena arena = {0};
     struct record record;
     random_record(prng, &arena, &record);
+    if (prng_chance(prng, 1, 4)) { /* the head of a chunk */
+        record = (struct record){.has_register = true,
+                                 .reg.version.kind = TOYSTORE_INTERNAL,
+                                 .chunk = {1 + prng_below(prng, 1 << 20), prng_below(prng, 3)}};
+        prng_bytes(prng, record.chunk.plain.bytes, sizeof record.chunk.plain.bytes);
+    }
     record_encode(out, &record);
     arena_free(&arena);
 }

@@ -24,7 +24,7 @@ fuzz_targets = {
   'xattr': [fs_lib, wire_lib],
 }
 fuzz_include = [include, include_directories('../unit'), include_directories('..')]
-fuzz_also = {'core': files('../sim/disk.c')}
+fuzz_also = {'core': files('../sim/body_model.c', '../sim/disk.c')}
 libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
 fuzz_programs = []
 foreach name, libs : fuzz_targets

@@ -6,6 +6,7 @@
 
 #include "io/store/stores.h"
 #include "rules/key.h"
+#include "sim/body_model.h"
 #include "wire/frame.h"
 
 enum { REFUSED_US = 500, LINKS_MAX = 65536, CALL_MS = 30000, PORT = 1000 };
@@ -37,6 +38,8 @@ struct link {
 struct test_node {
     struct core *core;
     struct toystore_store *store;
+    struct body_model bodies;
+    struct disk body_index;
     struct actions actions;
     unsigned life, boots;
     int64_t clock_us; /* its wall clock's, ahead of the others */
@@ -416,6 +419,45 @@ static void commit(unsigned node, const struct action *action)
     event->resume = action->resume;
     event->status = store->ops->write(store, writes, count);
     free(writes);
+    struct disk *index = &cluster.nodes[node].body_index;
+    struct batch indexed = {0};
+    body_model_commit(index, &action->batch.body, &indexed);
+    disk_write(index, &indexed);
+    disk_sync(index, index->writes);
+    batch_free(&indexed);
+}
+
+void cluster_report_bodies(unsigned node)
+{
+    struct test_node *own = &cluster.nodes[node];
+    struct core_event *event = deliver(node, EVENT_ROOM, 10);
+    event->room_size = event->room_free = 1 << 30;
+    event->bodies = body_model_report(&own->bodies, &own->body_index);
+}
+
+static void serve_body(unsigned node, const struct action *action)
+{
+    struct test_node *own = &cluster.nodes[node];
+    if (body_model_serve(&own->bodies, &own->body_index, action, deliver(node, EVENT_BODY, 10)))
+        cluster_report_bodies(node);
+}
+
+struct model_body *cluster_body(unsigned node, const char *key)
+{
+    struct test_node *own = &cluster.nodes[node];
+    return body_model_find(&own->bodies, &own->body_index, slice_str(key));
+}
+
+struct body_model *cluster_bodies(unsigned node)
+{
+    return &cluster.nodes[node].bodies;
+}
+
+static void close_store(unsigned node)
+{
+    cluster.nodes[node].store->ops->close(cluster.nodes[node].store);
+    body_model_free(&cluster.nodes[node].bodies);
+    disk_wipe(&cluster.nodes[node].body_index);
 }
 
 struct scan {
@@ -546,6 +588,9 @@ static void act(unsigned node, struct action *action)
         break;
     case ACTION_SCAN:
         scan(node, action);
+        break;
+    case ACTION_BODY:
+        serve_body(node, action);
         break;
     case ACTION_PURGE:
         deliver(node, EVENT_PURGED, 10)->resume = action->resume;
@@ -972,7 +1017,7 @@ static void open_store(unsigned node)
 
 void cluster_wipe(unsigned node)
 {
-    cluster.nodes[node].store->ops->close(cluster.nodes[node].store);
+    close_store(node);
     open_store(node);
 }
 
@@ -1039,7 +1084,7 @@ void cluster_stop(void)
     }
     heap_free(&cluster.flights);
     for (unsigned i = 0; i < cluster.count; i++)
-        cluster.nodes[i].store->ops->close(cluster.nodes[i].store);
+        close_store(i);
     LIST_EACH(link, &cluster.asked)
     free(container_of(link, struct asked, link)); /* who was never answered */
     answer_free();

@@ -112,6 +112,11 @@ unsigned cluster_owners(const char *key, unsigned ret_nodes[CLUSTER_MAX]);
 /* What a node's store holds for a key; false: nothing. The record is valid until the next call. */
 bool cluster_stored(unsigned node, const char *key, struct entry *ret_entry,
                     struct record *ret_record);
+/* The node's body store (sim/body_model.h), and the body that it has for a key, or NULL. */
+struct body_model *cluster_bodies(unsigned node);
+struct model_body *cluster_body(unsigned node, const char *key);
+/* Tells the node the state of its body store, as a driver does after a change. */
+void cluster_report_bodies(unsigned node);
 /* Frames of this method that were sent since the last time this was asked. */
 unsigned cluster_sent(enum wire_method method);
 /* The size of all requests since the last time this was asked. */

@@ -411,7 +411,7 @@ const char *check_replicas(struct sim *sim)
             if (slice_equal(slice_str(".toystore/layouts/"),
                             slice_of(key.data, min_size(key.size, 18))))
                 continue; /* its owners are those of an older layout */
-            /* A deleted chunk that has moved may be kept for longer by its new replica. */
+            /* Replicas free a deleted chunk at different times, as its snapshots expire. */
             if (key_is_immutable(key) && !sim->history_is_off)
                 continue;
             const char *words = compare_key(sim, key);
@@ -419,5 +419,5 @@ const char *check_replicas(struct sim *sim)
                 return words;
         }
     }
-    return NULL;
+    return bodies_unsettled(sim);
 }

@@ -135,7 +135,7 @@ void disk_lose_space(struct disk *disk, enum toystore_space space)
 void disk_copy(struct disk *disk, const struct disk *from)
 {
     disk_wipe(disk);
-    for (size_t i = 0; i < TOYSTORE_SPACES; i++) {
+    for (size_t i = 0; i < DISK_SPACES; i++) {
         const struct disk_space *source = &from->spaces[i];
         struct disk_space *target = &disk->spaces[i];
         target->count = target->capacity = source->count;
@@ -149,7 +149,7 @@ void disk_copy(struct disk *disk, const struct disk *from)
 
 void disk_wipe(struct disk *disk)
 {
-    for (size_t i = 0; i < TOYSTORE_SPACES; i++)
+    for (size_t i = 0; i < DISK_SPACES; i++)
         disk_lose_space(disk, (enum toystore_space)i);
     for (size_t i = 0; i < disk->undo_count; i++)
         free_undo(&disk->undos[i]);

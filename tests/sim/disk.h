@@ -4,6 +4,10 @@
 
 #include "core/core.h"
 
+/* One more space than a store has: the index of the body store (body_model.h). */
+#define DISK_BODIES TOYSTORE_SPACES
+enum { DISK_SPACES = TOYSTORE_SPACES + 1 };
+
 struct disk_pair {
     struct blob *key, *value;
 };
@@ -21,7 +25,7 @@ struct disk_undo {
 };
 
 struct disk {
-    struct disk_space spaces[TOYSTORE_SPACES];
+    struct disk_space spaces[DISK_SPACES];
     struct disk_undo *undos;
     size_t undo_count, undo_capacity;
     uint64_t writes, synced; /* batches made; of these, the first that survive a power loss */

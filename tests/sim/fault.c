@@ -119,7 +119,7 @@ bool fault_may_forget(struct sim *sim, const struct sim_node *node)
         struct sim_node *other = &sim->nodes[i];
         if (other->forgot && !check_forgetful(other))
             other->forgot = false;
-        if (other->forgot && other != node)
+        if (other != node && (other->forgot || bodies_are_lacking(sim, other)))
             return false;
         if (other->storing && other->state == NODE_UP && !check_two_owners(other))
             return false;

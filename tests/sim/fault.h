@@ -32,6 +32,9 @@
     F(RESTART_ALL, fault_restart_all, "restart-all")                                               \
     F(CLOCKS_WRONG, fault_clocks_wrong, "clocks-wrong")                                            \
     F(FILL, fault_fill, "fill")                                                                    \
+    F(SECTOR, fault_sector, "sector")                                                              \
+    F(ALL_SECTORS, fault_all_sectors, "all-sectors")                                               \
+    F(DISK, fault_disk, "disk")                                                                    \
     F(STALL, fault_stall, "stall")
 
 enum fault {
@@ -46,6 +49,10 @@ struct sim;
 void fault_lose_log(struct sim *sim);
 void fault_lose_table(struct sim *sim);
 void fault_lose_hour(struct sim *sim);
+/* fault_disk.c */
+void fault_sector(struct sim *sim);
+void fault_all_sectors(struct sim *sim);
+void fault_disk(struct sim *sim);
 
 extern const char *const fault_names[FAULT_COUNT];
 

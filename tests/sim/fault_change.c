@@ -51,6 +51,7 @@ void fault_away(struct sim *sim)
     if (node == NULL)
         return;
     trace_say(sim, node, "is asked to leave the layout");
+    sim->members_have_left = true;
     struct core_change change = {.what = slice_str("leave")};
     node_change(sim, node, &change);
 }
@@ -70,6 +71,7 @@ void fault_remove(struct sim *sim)
         return;
     snprintf(id, sizeof id, "%016llx", (unsigned long long)member->id);
     trace_say(sim, asked, "is told that %u is removed%s", member->index, force ? " for good" : "");
+    sim->members_have_left = true;
     sim->reduced = sim->reduced || force;
     member->removed = member->removed || force;
     struct core_change change = {

@@ -61,7 +61,7 @@ static struct toystore_bytes name_key(unsigned index, char room[128])
     return (struct toystore_bytes){name, strlen(name)};
 }
 
-static struct toystore_bytes chunk_key(unsigned index, char room[128])
+struct toystore_bytes files_chunk_key(unsigned index, char room[128])
 {
     snprintf(room, 128, "%s%048u/%024u-%016u", KEY_CHUNKS, 1, 1, index + 1);
     return (struct toystore_bytes){room, strlen(room)};
@@ -97,7 +97,7 @@ static void ask_sync(struct sim *sim, struct sim_node *node, struct file_client 
             keys[request->key_count] = name_key(i, rooms[request->key_count]), request->key_count++;
     for (unsigned i = 0; i < files->chunk_count; i++)
         if (client->syncs_chunk[i])
-            keys[request->key_count] = chunk_key(i, rooms[request->key_count]),
+            keys[request->key_count] = files_chunk_key(i, rooms[request->key_count]),
             request->key_count++;
     node_call(sim, node, call_of(sim, client), request);
 }
@@ -134,16 +134,16 @@ static void ask(struct sim *sim, struct sim_node *node, struct file_client *clie
         chunk_bytes(chunk, bytes);
         request.value = (struct toystore_bytes){bytes, chunk->size};
         request.type = TOYSTORE_STORE;
-        request.key = chunk_key(client->index, room);
+        request.key = files_chunk_key(client->index, room);
         break;
     case FILE_DROP:
         request.type = TOYSTORE_STORE;
         request.change = TOYSTORE_DELETE;
-        request.key = chunk_key(client->index, room);
+        request.key = files_chunk_key(client->index, room);
         break;
     case FILE_FETCH:
         request.type = TOYSTORE_FETCH;
-        request.key = chunk_key(client->index, room);
+        request.key = files_chunk_key(client->index, room);
         break;
     case FILE_SYNC:
         request.type = TOYSTORE_SYNC;

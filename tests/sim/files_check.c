@@ -18,7 +18,8 @@ static bool last_look(const struct sim *sim, const struct file_client *client)
 static bool one_copy_may_go(const struct sim *sim)
 {
     return sim->plan.weights[FAULT_POWER] != 0 || sim->plan.weights[FAULT_DAMAGE] != 0 ||
-           sim->plan.weights[FAULT_REMOVE] != 0;
+           sim->plan.weights[FAULT_REMOVE] != 0 || sim->plan.weights[FAULT_SECTOR] != 0 ||
+           sim->plan.weights[FAULT_DISK] != 0;
 }
 
 /* ---- what is known after an answer ---- */
@@ -54,6 +55,14 @@ static void take_name(struct sim *sim, struct file_client *client,
     name->durable = client->durable && result->status == TOYSTORE_OK;
 }
 
+static void check_durable(struct sim *sim, const struct file_client *client, unsigned index)
+{
+    char room[128];
+    if (!sim->files->chunks[index].sloppy)
+        bodies_check_synced(sim, &sim->nodes[client->node],
+                            slice_public(files_chunk_key(index, room)));
+}
+
 /* A store that failed may have left copies, which a fetch may find: nothing is known. */
 static void take_chunk(struct sim *sim, struct file_client *client,
                        const struct toystore_result *result)
@@ -65,6 +74,8 @@ static void take_chunk(struct sim *sim, struct file_client *client,
     chunk->sloppy = chunk->sloppy || result->sloppy;
     chunk->durable = client->durable && result->status == TOYSTORE_OK;
     chunk->since = sim->files->clock;
+    if (chunk->durable)
+        check_durable(sim, client, client->index);
 }
 
 /* ---- what a power cut everywhere may take ---- */
@@ -93,8 +104,10 @@ static void take_sync(struct sim *sim, struct file_client *client,
     }
     for (unsigned i = 0; i < sim->files->chunk_count; i++) {
         struct file_chunk *chunk = &sim->files->chunks[i];
-        if (client->syncs_chunk[i] && chunk->known == KNOWN_PRESENT)
+        if (client->syncs_chunk[i] && chunk->known == KNOWN_PRESENT) {
             chunk->durable = true;
+            check_durable(sim, client, i);
+        }
     }
 }
 
@@ -160,15 +173,6 @@ static void take_page(struct sim *sim, struct file_client *client,
 
 /* ---- chunks ---- */
 
-/* A replica that keeps a deleted chunk for a snapshot notes the deletion for itself alone. If the
- * chunk moves to another node, only the sweep after its session has ended frees it. */
-static bool may_have_moved(const struct sim *sim)
-{
-    const unsigned *weights = sim->plan.weights;
-    return sim->plan.joining != 0 ||
-           weights[FAULT_AWAY] + weights[FAULT_REMOVE] + weights[FAULT_WEIGHT] != 0;
-}
-
 static void take_fetch(struct sim *sim, struct file_client *client,
                        const struct toystore_result *result)
 {
@@ -178,8 +182,7 @@ static void take_fetch(struct sim *sim, struct file_client *client,
         if (result->version_count != 1 || !files_chunk_is(chunk, result->versions[0].value))
             sim_fail(sim, "node %u gives other bytes of chunk %u", client->node, client->index);
         bool one_copy = chunk->sloppy && one_copy_may_go(sim); /* of the tombstone */
-        if (chunk->known == KNOWN_ABSENT && chunk->since < client->began && last && !one_copy &&
-            !may_have_moved(sim))
+        if (chunk->known == KNOWN_ABSENT && chunk->since < client->began && last && !one_copy)
             sim_fail(sim, "when all is quiet chunk %u is found, which was dropped", client->index);
         return;
     }
@@ -187,7 +190,7 @@ static void take_fetch(struct sim *sim, struct file_client *client,
                   chunk->since < client->began && chunk->began < client->began;
     if (!stored || (chunk->sloppy && (!last || one_copy_may_go(sim))))
         return;
-    if (result->status == TOYSTORE_NOT_FOUND || last)
+    if (result->status == TOYSTORE_NOT_FOUND || (last && !chunk->ruined))
         sim_fail(sim, "node %u answers a fetch of chunk %u, which was acknowledged, with %s",
                  client->node, client->index, toystore_status_word(result->status));
 }

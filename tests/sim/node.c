@@ -57,6 +57,7 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->handoff_interval_ms = sim->plan.handoff_interval_ms;
     config->probe_interval_ms = sim->plan.probe_interval_ms;
     config->collect_min = sim->plan.collect_min;
+    config->body_min = sim->plan.body_min;
     config->takes_parts = true;
     config->keeps_past = true;
     config->on_disk = storing;
@@ -133,6 +134,8 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
         node->id = core_id(node->core);
         break;
     case ACTION_STOP:
+        if (action->status == 0)
+            body_model_sync(&node->bodies);
         node->gone = action->status != 0 && strcmp(action->text, CORE_GONE_MESSAGE) == 0;
         if (sim->healed && !node->gone && action->status != 0 &&
             sim->now_us > sim->healed_us + SECOND)
@@ -383,6 +386,7 @@ void node_lose_power(struct sim *sim, struct sim_node *node)
     if (kept < disk->writes)
         node->forgot = true;
     disk_lose(disk, kept);
+    bodies_lose_power(sim, node);
     node->boots++;
     if (node->state == NODE_UP)
         end_process(sim, node, true);
@@ -393,6 +397,9 @@ void node_replace(struct sim *sim, struct sim_node *node)
     node_kill(sim, node);
     trace_say(sim, node, "is set up anew");
     disk_wipe(&node->disk);
+    body_model_free(&node->bodies);
+    map_free(&node->bodiless);
+    node->bodiless = (struct map){0};
     if (node->rot != NULL) {
         rot_free(node);
         rot_init(node);
@@ -441,5 +448,8 @@ void node_free(struct sim_node *node)
         core_free(node->core);
     node->core = NULL;
     disk_wipe(&node->disk);
+    body_model_free(&node->bodies);
+    map_free(&node->bodiless);
+    node->bodiless = (struct map){0};
     rot_free(node);
 }

@@ -94,6 +94,7 @@ static void run_commit(struct sim *sim, struct sim_node *node, struct action *ac
         check_hints(sim, node, &action->batch);
         check_covered(sim, node, &action->batch);
         check_stood(sim, &action->batch);
+        body_model_commit(&node->disk, &action->batch.body, &action->batch);
         disk_write(&node->disk, &action->batch);
     }
     if (action->durable && !full) {
@@ -106,14 +107,21 @@ static void run_commit(struct sim *sim, struct sim_node *node, struct action *ac
     sim_at_node(sim, at, node_fire, node)->event = event;
 }
 
-static void run_room(struct sim *sim, struct sim_node *node, struct action *action)
+void store_measure(struct sim *sim, struct sim_node *node, struct core_event *ret_event)
 {
     bool full = sim->now_us < max_u64(node->disk_full_until, node->disk_reserve_until);
-    struct core_event event = {.type = EVENT_ROOM,
-                               .resume = action->resume,
-                               .room_size = sim->plan.disk_size,
-                               .room_free = sim->plan.disk_size / (full ? 100 : 2)};
+    *ret_event = (struct core_event){.type = EVENT_ROOM,
+                                     .room_size = sim->plan.disk_size,
+                                     .room_free = sim->plan.disk_size / (full ? 100 : 2),
+                                     .bodies = body_model_report(&node->bodies, &node->disk)};
     sim->disk_was_full = sim->disk_was_full || full;
+}
+
+static void run_room(struct sim *sim, struct sim_node *node, struct action *action)
+{
+    struct core_event event;
+    store_measure(sim, node, &event);
+    event.resume = action->resume;
     node_deliver(sim, node, &event);
 }
 
@@ -126,6 +134,8 @@ static void run(struct sim *sim, struct sim_event *event)
         run_scan(sim, node, &event->action);
     else if (event->action.type == ACTION_ROOM)
         run_room(sim, node, &event->action);
+    else if (event->action.type == ACTION_BODY)
+        bodies_run(sim, node, &event->action);
     else if (event->action.type == ACTION_PURGE) /* the simulated disk has no files to search */
         node_deliver(sim, node,
                      &(struct core_event){.type = EVENT_PURGED, .resume = event->action.resume});
@@ -137,6 +147,7 @@ void store_act(struct sim *sim, struct sim_node *node, struct action *action)
 {
     if (action->type == ACTION_COMMIT) { /* by what was known when it was made */
         check_rules(sim, node, &action->batch);
+        bodies_check_commit(sim, node, &action->batch);
         retired_write(sim, node, &action->batch);
     }
     bool slow = !sim->healed && sim_chance(sim, STREAM_DISK, sim->plan.disk_slow_chance);

@@ -83,6 +83,19 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
     action->resume = resume;
 }
 
+/* These disks have no bodies: the body store's answer is that of a load that finds nothing. */
+static void disks_answer_body_checks(struct core *core)
+{
+    struct actions *out = core->out;
+    for (size_t i = out != NULL ? out->first : 0; out != NULL && i < out->count; i++) {
+        struct action *action = &out->items[i];
+        if (action->type != ACTION_BODY || action->resume.fn == NULL)
+            continue;
+        disk_load(core, TOYSTORE_META, blob_slice(action->key), action->resume);
+        action->resume.fn = NULL;
+    }
+}
+
 /* The first pair at or behind the key. */
 static size_t disk_at(const struct disk_double *disk, enum toystore_space space, struct slice key)
 {
@@ -169,6 +182,7 @@ static void disks_commit(struct core *core, struct disk_action *action)
 static bool disks_step(struct core *core)
 {
     struct disk_double *disk = disk_of(core);
+    disks_answer_body_checks(core);
     if (disk->count == 0)
         return false;
     struct disk_action action = disk->queue[disk->first];

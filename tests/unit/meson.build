@@ -2,6 +2,7 @@ unit_tests = {
   'acl': [fs_lib],
   'base': [base_lib],
   'boot': [core_lib],
+  'chunk': [rules_lib],
   'by_handle': [fs_lib, wire_lib],
   'caller': [kernel_lib],
   'client': [wire_lib],

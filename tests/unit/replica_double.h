@@ -48,7 +48,7 @@ static struct {
     size_t bytes;           /* of what was delivered */
     struct rpc_answer last; /* of world_ask */
     struct blob *last_frame;
-    struct actions actions; /* log lines; nobody reads them */
+    struct actions actions[CORES + 1]; /* log lines; nobody reads them */
 } world;
 
 struct view view_of(const struct core *core, uint32_t partition)
@@ -414,7 +414,7 @@ static void world_open(unsigned owners)
     for (node_id id = 1; id <= CORES; id++) {
         struct core *core = &world.cores[id];
         core->id = id;
-        core->out = &world.actions;
+        core->out = &world.actions[id];
         core->config.storing = true;
         core->hooks = &world_hooks;
         core->replica = replica_new(core);
@@ -441,7 +441,8 @@ static void world_close(void)
         heap_free(&world.cores[id].timers);
     }
     blob_unref(&world.last_frame);
-    actions_free(&world.actions);
+    for (node_id id = 1; id <= CORES; id++)
+        actions_free(&world.actions[id]);
     disks_free();
 }
 

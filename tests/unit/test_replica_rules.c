@@ -224,31 +224,6 @@ static void test_settled_is_for_that_ballot_only(void **state)
     assert_true(work.write && work.entry.settled);
 }
 
-static void test_immutable_keys_are_never_rewritten(void **state)
-{
-    (void)state;
-    struct record chunk = {.has_register = true};
-    chunk.reg.version = version(op(1, 1));
-    struct buf bytes = {0}, other = {0};
-    record_encode(&bytes, &chunk);
-    chunk.reg.version = version(op(1, 2));
-    record_encode(&other, &chunk);
-    assert_int_equal(replica_immutable(&work, buf_slice(&bytes), NULL), TOYSTORE_OK);
-    assert_true(work.write);
-    work.write = false;
-    assert_int_equal(replica_immutable(&work, buf_slice(&other), NULL), TOYSTORE_OK);
-    assert_false(work.write);
-    assert_true(slice_equal(work.entry.record, buf_slice(&bytes)));
-    struct buf torn = {0};
-    chunk.reg.version.checksum ^= 1;
-    record_encode(&torn, &chunk);
-    work.entry.record = slice_of(NULL, 0);
-    assert_int_equal(replica_immutable(&work, buf_slice(&torn), NULL), TOYSTORE_INVALID);
-    buf_free(&bytes);
-    buf_free(&other);
-    buf_free(&torn);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
 
 int main(void)
@@ -268,7 +243,6 @@ int main(void)
         TEST(store_of_less_or_the_same_changes_nothing),
         TEST(a_register_is_taken_only_from_an_owner),
         TEST(settled_is_for_that_ballot_only),
-        TEST(immutable_keys_are_never_rewritten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

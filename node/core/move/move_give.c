@@ -1,61 +1,45 @@
-/* move_give: a member gives up what it owns no more (PROTOCOL 7 give up): once every owner holds
- * the partition, and what this node alone has of sloppy puts and immutable keys is stored at the
- * owners. One partition at a time: compare with each owner, then drop, page by page, exactly what
- * was compared; whatever changes meanwhile ends the attempt, and a later one begins again. Where
- * dead owners are all that it waits for, the others are compared with, and nothing is dropped: so
- * the data has another home, and who leaves may be stopped.
- * Enters from the step of move; leaves to sync, METHOD_TRANSFER and replica_run. */
-#include <stdlib.h>
+/* move_give: hands over the partitions of which this node is no longer a replica (PROTOCOL 7), once
+ * every replica has caught up. An attempt compares the partition with each replica, and sends the
+ * sloppy puts and immutable keys that the replica lacks. move_drop.c then deletes exactly what was
+ * compared. If only dead replicas are waited for, the others are compared and nothing is deleted:
+ * the data then has another home, and a node that is being decommissioned may be stopped. */
+#include "core/move/move_give.h"
 
-#include "core/move/move_priv.h"
 #include "core/replica/replica.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/rpc/transfer.h"
 #include "rules/key.h"
 
-enum { GIVE_PAGE = 256, GIVE_KEYS_MAX = 2 * GIVE_PAGE };
+#include <stdlib.h>
 
-struct give {
-    uint64_t attempt;
-    uint32_t partition;
-    node_id owners[REPLICAS_MAX];
-    size_t owner_count, owner; /* compared so far */
-    uint64_t sync;
-    bool keeps;          /* dead owners are waited for: nothing is dropped */
-    struct hash128 root; /* of what was compared, less what was dropped */
-    bool changed;        /* something differs from what was compared, or could not be stored */
-    unsigned open;       /* keys of a page being dropped */
-};
+enum { ROUND_PAUSE_MAX_MS = 10 * GIVE_RETRY_MS };
 
-/* A key that an owner lacks, or one that is being dropped. */
+/* A key that differs at a replica. */
 struct give_key {
     pool_handle self;
     uint64_t attempt, sync;
     struct blob *key, *theirs;
-    struct hash128 digest;
-    bool dropped;
 };
 
 static struct give *give_of(struct core *core, uint64_t attempt)
 {
-    struct give *give = core->move->give;
-    return give && give->attempt == attempt ? give : NULL;
+    return pool_get(&core->move->gives->attempts, attempt);
 }
 
-static void give_end(struct core *core, struct give *give, unsigned pause_ms)
+void give_end(struct core *core, struct give *give, bool succeeded)
 {
-    if (give->sync != 0)
-        sync_cancel(core, give->sync);
-    core->move->give_at_us = core->now_us + pause_ms * 1000ull;
-    core->move->give = NULL;
-    free(give);
-    if (pause_ms == 0)
+    struct gives *gives = core->move->gives;
+    gives->progress = gives->progress || succeeded;
+    gives->key_count -= give->key_count;
+    give_clear(give);
+    pool_delete(&gives->attempts, give->self);
+    move_give(core);
+    if (succeeded && gives->attempts.count == 0)
         move_wake(core);
 }
 
-/* Owner in no layout that is live or that was heard of, and everybody who is one holds. */
-static bool may_give(struct core *core, uint32_t partition)
+bool give_is_allowed(struct core *core, uint32_t partition)
 {
     return view_oldest(core) == view_newest(core) && !view_learning(core) &&
            !view_owner(core, partition, core->id) && move_everybody_holds(core, partition);
@@ -93,9 +77,9 @@ bool move_only_keeps(struct core *core, uint32_t partition)
 static struct give_key *key_new(struct core *core, struct give *give, struct slice key)
 {
     pool_handle handle;
-    struct give_key *item = pool_new(&core->move->give_keys, &handle);
+    struct give_key *item = pool_new(&core->move->gives->keys, &handle);
     if (item)
-        *item = (struct give_key){.self = handle, .attempt = give->attempt, .key = blob_copy(key)};
+        *item = (struct give_key){.self = handle, .attempt = give->self, .key = blob_copy(key)};
     return item;
 }
 
@@ -103,7 +87,7 @@ static void key_free(struct core *core, struct give_key *item)
 {
     blob_unref(&item->key);
     blob_unref(&item->theirs);
-    pool_delete(&core->move->give_keys, item->self);
+    pool_delete(&core->move->gives->keys, item->self);
 }
 
 /* ---- what the owners lack ---- */
@@ -122,7 +106,7 @@ static void key_sent(struct core *core, uint64_t handle, uint64_t index,
                      const struct rpc_answer *answer)
 {
     (void)index;
-    key_compared(core, pool_get(&core->move->give_keys, handle),
+    key_compared(core, pool_get(&core->move->gives->keys, handle),
                  transfer_status(answer) == TOYSTORE_OK);
 }
 
@@ -146,15 +130,21 @@ static void read_only(struct core *core, struct replica_work *work)
     (void)work;
 }
 
-static bool deleted(const struct record *record)
+static bool is_tombstone(const struct record *record)
 {
     return record->has_register && record->reg.version.kind == TOYSTORE_TOMBSTONE;
+}
+
+/* Also true if only this node keeps the deleted chunk for a snapshot. */
+static bool lacks_deletion(const struct record *ours, const struct record *theirs)
+{
+    return is_tombstone(ours) ? !is_tombstone(theirs) : ours->chunk.deleted_us != 0;
 }
 
 /* Registers stay behind: the owners have taken, each from F, what of them matters. */
 static void key_read(struct core *core, struct replica_work *work)
 {
-    struct give_key *item = pool_get(&core->move->give_keys, work->handle);
+    struct give_key *item = pool_get(&core->move->gives->keys, work->handle);
     struct give *give = give_of(core, item->attempt);
     struct record theirs = {0}, both;
     struct slice bytes = blob_slice(item->theirs);
@@ -165,7 +155,7 @@ static void key_read(struct core *core, struct replica_work *work)
         return;
     }
     if (key_is_immutable(work->key)) {
-        bool lacks = bytes.size == 0 || (deleted(&work->record) && !deleted(&theirs));
+        bool lacks = bytes.size == 0 || lacks_deletion(&work->record, &theirs);
         if (lacks && !work->damaged && work->entry.record.size != 0)
             send_key(core, give, item, work->entry.record);
         else
@@ -203,80 +193,6 @@ static void differs(struct core *core, uint64_t sync, uint64_t attempt, struct s
     replica_run(core, blob_slice(item->key), read_only, key_read, item->self, 0);
 }
 
-/* ---- dropping ---- */
-
-static void drop_page(struct core *core, struct give *give);
-
-static void key_drop(struct core *core, struct replica_work *work)
-{
-    struct give_key *item = pool_get(&core->move->give_keys, work->handle);
-    struct give *give = give_of(core, item->attempt);
-    struct hash128 digest = tree_digest(work->key, work->entry.record);
-    bool as_compared = memcmp(&digest, &item->digest, sizeof digest) == 0;
-    work->drop = give && may_give(core, give->partition) && (as_compared || work->damaged);
-    item->dropped = work->drop;
-}
-
-static void key_dropped(struct core *core, struct replica_work *work)
-{
-    struct give_key *item = pool_get(&core->move->give_keys, work->handle);
-    struct give *give = give_of(core, item->attempt);
-    if (give) {
-        if (item->dropped && work->status == 0)
-            hash128_xor(&give->root, &item->digest);
-        else
-            give->changed = true;
-        if (--give->open == 0)
-            drop_page(core, give);
-    }
-    key_free(core, item);
-}
-
-static void page_scanned(struct core *core, const struct core_event *event, struct resume resume)
-{
-    struct give *give = give_of(core, resume.handle);
-    if (!give)
-        return;
-    if (event->status != 0 || event->pair_count == 0) {
-        bool done = event->status == 0 && tree_key_count(core, give->partition) == 0;
-        give_end(core, give, done ? 0 : GIVE_RETRY_MS);
-        return;
-    }
-    give->open = 1;
-    for (size_t i = 0; i < event->pair_count; i++) {
-        struct hash128 digest;
-        struct slice key;
-        struct give_key *item = NULL;
-        if (token_decode(event->pairs[i].value, &digest, &key))
-            item = key_new(core, give, key);
-        if (!item) {
-            give->changed = true;
-            continue;
-        }
-        item->digest = digest;
-        give->open++;
-        replica_run(core, blob_slice(item->key), key_drop, key_dropped, item->self, 0);
-    }
-    if (--give->open == 0)
-        drop_page(core, give);
-}
-
-static void drop_page(struct core *core, struct give *give)
-{
-    struct hash128 from, to, root = tree_root(core, give->partition);
-    if (give->changed || !may_give(core, give->partition) ||
-        memcmp(&root, &give->root, sizeof root) != 0) {
-        give_end(core, give, GIVE_RETRY_MS);
-        return;
-    }
-    uint32_t count = view_partition_count(core);
-    bool last = !partition_first_token(give->partition + 1, count, &to);
-    partition_first_token(give->partition, count, &from);
-    disk_scan(core, TOYSTORE_TOKENS, slice_of(from.bytes, sizeof from.bytes),
-              slice_of(to.bytes, last ? 0 : sizeof to.bytes), GIVE_PAGE,
-              resume_to(page_scanned, give->attempt, 0));
-}
-
 /* ---- one partition ---- */
 
 static void compared(struct core *core, uint64_t attempt, node_id from,
@@ -284,18 +200,16 @@ static void compared(struct core *core, uint64_t attempt, node_id from,
 
 static void compare_next(struct core *core, struct give *give)
 {
-    if (give->owner == give->owner_count && give->keeps) {
-        core->move->kept[give->partition] = give->root;
-        give_end(core, give, 0);
-        return;
-    }
     if (give->owner == give->owner_count) {
-        core_log(core, LOG_DEBUG, "handing over partition %u", give->partition);
-        drop_page(core, give);
+        give_drop(core, give);
         return;
     }
     give->sync = sync_start(core, give->partition, give->owners[give->owner], 0, differs, compared,
-                            give->attempt);
+                            give->self);
+    if (give->sync == 0) {
+        core->move->gives->left = 0; /* too many comparisons are running: end the round */
+        give_end(core, give, false);
+    }
 }
 
 static void compared(struct core *core, uint64_t attempt, node_id from, enum toystore_status status)
@@ -306,7 +220,7 @@ static void compared(struct core *core, uint64_t attempt, node_id from, enum toy
         return;
     give->sync = 0;
     if (status != TOYSTORE_OK || give->changed) {
-        give_end(core, give, GIVE_RETRY_MS);
+        give_end(core, give, false);
         return;
     }
     give->owner++;
@@ -325,47 +239,81 @@ static size_t owners_to_ask(struct core *core, const struct give *give,
     return count;
 }
 
+static void give_try(struct core *core, uint32_t partition)
+{
+    pool_handle handle;
+    if (tree_key_count(core, partition) == 0)
+        return;
+    bool may = give_is_allowed(core, partition);
+    if (!may && (!only_dead_lack(core, partition) || move_only_keeps(core, partition)))
+        return;
+    struct give *give = pool_new(&core->move->gives->attempts, &handle);
+    give->self = handle;
+    give->partition = partition;
+    give->key_count = tree_key_count(core, partition);
+    core->move->gives->key_count += give->key_count;
+    give->root = tree_root(core, partition);
+    give->keeps = !may;
+    give->owner_count = owners_to_ask(core, give, give->owners);
+    compare_next(core, give);
+}
+
+/* A round without progress is repeated after a pause at least as long as it took. */
+static void round_end(struct core *core, struct gives *gives)
+{
+    uint64_t took_us = min_u64(core->now_us - gives->round_began_us, ROUND_PAUSE_MAX_MS * 1000ull);
+    uint64_t pause_us = gives->progress ? 0 : max_u64(GIVE_RETRY_MS * 1000ull, took_us);
+    gives->next_round_us = core->now_us + pause_us;
+    gives->round_began_us = 0;
+}
+
+static bool has_capacity(const struct gives *gives)
+{
+    return gives->attempts.count < (gives->key_count < GIVES_KEYS_MAX ? GIVES_MAX : GIVES_MIN);
+}
+
 void move_give(struct core *core)
 {
-    struct move *move = core->move;
+    struct gives *gives = core->move->gives;
     uint32_t count = view_partition_count(core);
     bool moving = view_oldest(core) != view_newest(core);
-    if (move->give || core->now_us < move->give_at_us || moving)
-        return;
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t partition = (move->give_cursor + i) % count;
-        bool may = may_give(core, partition);
-        if (tree_key_count(core, partition) == 0 ||
-            (!may && (!only_dead_lack(core, partition) || move_only_keeps(core, partition))))
-            continue;
-        struct give *give = base_alloc(sizeof *give);
-        give->attempt = ++move->give_attempts;
-        give->partition = partition;
-        give->root = tree_root(core, partition);
-        give->keeps = !may;
-        give->owner_count = owners_to_ask(core, give, give->owners);
-        move->give_cursor = partition + 1;
-        move->give = give;
-        compare_next(core, give);
-        return;
+    if (gives->round_began_us == 0) {
+        if (moving || core->now_us < gives->next_round_us)
+            return;
+        gives->round_began_us = max_u64(core->now_us, 1);
+        gives->left = count;
+        gives->progress = false;
     }
-    move->give_at_us = core->now_us + GIVE_RETRY_MS * 1000;
+    while (gives->left > 0 && has_capacity(gives)) {
+        gives->left--;
+        give_try(core, gives->next++ % count);
+    }
+    if (gives->round_began_us != 0 && gives->attempts.count == 0)
+        round_end(core, gives);
 }
 
 void move_give_init(struct move *move)
 {
-    pool_init(&move->give_keys, sizeof(struct give_key), GIVE_KEYS_MAX);
+    move->gives = base_alloc(sizeof *move->gives);
+    pool_init(&move->gives->attempts, sizeof(struct give), GIVES_MAX);
+    pool_init(&move->gives->keys, sizeof(struct give_key), (size_t)GIVES_MAX * SYNC_OPEN_MAX);
 }
 
 void move_give_free(struct move *move)
 {
     struct give_key *item;
-    POOL_EACH(item, &move->give_keys)
+    struct give *give;
+    POOL_EACH(item, &move->gives->keys)
     {
         blob_unref(&item->key);
         blob_unref(&item->theirs);
     }
-    pool_free(&move->give_keys);
-    free(move->give);
+    POOL_EACH(give, &move->gives->attempts)
+    {
+        give_clear(give);
+    }
+    pool_free(&move->gives->keys);
+    pool_free(&move->gives->attempts);
+    free(move->gives);
     free(move->kept);
 }

@@ -39,7 +39,7 @@ struct approval {
 };
 
 struct recover;
-struct give;
+struct gives;
 
 /* Does this node want to own anything? Kept over restarts. */
 enum place {
@@ -99,11 +99,8 @@ struct move {
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     /* move_give.c */
-    struct give *give; /* the partition being given up */
-    uint64_t give_attempts, give_at_us;
-    uint32_t give_cursor;
+    struct gives *gives;
     struct hash128 *kept; /* a partition: its tree when all owners in reach had what it has */
-    struct pool give_keys;
 };
 
 /* expect.c */
@@ -149,7 +146,7 @@ void move_hold_repeat(struct core *core, uint32_t partition);
 void move_holds_init(struct move *move);
 void move_holds_free(struct move *move);
 /* move_give.c */
-void move_give(struct core *core); /* begins with the next partition, if there is one */
+void move_give(struct core *core); /* starts to hand over the next partitions */
 /* Of what it owns no more this node has nothing that the owners in reach, q of them at least, do
  * not have: it waits for dead ones alone. */
 bool move_only_keeps(struct core *core, uint32_t partition);

@@ -53,10 +53,10 @@ static void key_end(struct core *core, struct entropy_key *key)
 
 static void take_immutable(struct core *core, struct replica_work *work, struct entropy_key *key)
 {
-    if (key->theirs.size > 0 && !replica_gone_immutable(core, key->partition, work, key->theirs))
-        key->status = retained_immutable(core, work, key->theirs, NULL);
+    if (key->theirs.size > 0 && !replica_gone_immutable(core, key->partition, work, work->incoming))
+        key->status = retained_immutable(core, work);
     if (!work->damaged && work->entry.record.size > 0 &&
-        !slice_equal(work->entry.record, key->theirs))
+        !slice_equal(work->entry.record, work->incoming))
         key->ours = blob_copy(work->entry.record);
 }
 
@@ -153,7 +153,9 @@ static void keys_begin(struct core *core)
         key->began_us = core->now_us;
         entropy->busy++;
         if (key_is_immutable(key->name))
-            replica_run_raw(core, key->name, key_work, key_done, key->handle, 0);
+            replica_run_immutable(
+                core, key->name, &(struct replica_incoming){.record = key->theirs, .background = true},
+                key_work, key_done, key->handle, 0);
         else
             replica_change(core, key->name, &(struct op_id){.sequence = 0}, key_work, key_done,
                            key->handle, 0);

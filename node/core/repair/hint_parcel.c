@@ -60,11 +60,13 @@ static void remove_hint_now(struct core *core, struct hint_parcel *parcel, struc
 
 /* ---- results from the replica ---- */
 
-/* Drops a fallback node's copy if it is unchanged and no other hint needs it. */
+/* Drops a fallback node's copy if it is unchanged and no other hint needs it. A hint delivers only
+ * the head of a chunk, so a body stays until all replicas have theirs (move_drop.c). */
 static void drop_work(struct core *core, struct replica_work *work)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, work->handle);
-    work->drop = !work->damaged && work->entry.record.size > 0 && !hint_kept(core, work->key) &&
+    work->drop = !work->damaged && work->entry.record.size > 0 && !work->has_body &&
+                 !hint_kept(core, work->key) &&
                  slice_equal(work->entry.record, blob_slice(parcel->sends[work->index].record)) &&
                  !replica_from_owner(core, work->key, core->id);
 }

@@ -65,6 +65,7 @@ void replica_free(struct replica *replica)
     POOL_EACH(request, &replica->requests)
     {
         blob_unref(&request->frame);
+        blob_unref(&request->head);
         free(request->items);
         free(request->results);
     }
@@ -189,6 +190,19 @@ void replica_read(struct core *core, struct slice key, replica_work_fn *work, re
     run(core, key, REPLICA_READ, work, done, handle, index);
 }
 
+void replica_run_immutable(struct core *core, struct slice key,
+                           const struct replica_incoming *incoming, replica_work_fn *work,
+                           replica_work_fn *done, uint64_t handle, uint64_t index)
+{
+    struct replica_op *op = op_new(core, key, REPLICA_RAW);
+    if (op == NULL) {
+        refuse(core, key, done, handle, index);
+        return;
+    }
+    replica_body_init(op, incoming);
+    op_begin(core, op, work, done, handle, index);
+}
+
 void replica_change(struct core *core, struct slice key, const struct op_id *writer,
                     replica_work_fn *work, replica_work_fn *done, uint64_t handle, uint64_t index)
 {
@@ -283,6 +297,8 @@ static void replica_committed(struct core *core, const struct core_event *event,
     }
     if (event->status == 0 || event->written)
         retained_on_commit(core, op);
+    if (event->status == 0 && op->body.wanted)
+        core->hooks->body_wanted(core, slice_of(NULL, 0));
     if (event->status == 0 && op->was_damaged && (op->work.write || op->work.drop)) {
         core->replica->mended++;
         core_log(core, LOG_INFO, "the damaged copy of \"%.*s\" is replaced",
@@ -310,6 +326,11 @@ void replica_work(struct core *core, struct replica_op *op)
     replica_grave_before(core, op);
     leave_out_collected(core, work);
     op->work_fn(core, work);
+    int status = key_is_immutable(work->key) ? replica_body_collect(core, op) : 0;
+    if (status != 0) {
+        replica_finish(core, op, status);
+        return;
+    }
     if (!op->aside)
         replica_collect(core, op);
     /* Of some keys nobody is shown what may be lost. */
@@ -324,6 +345,14 @@ void replica_work(struct core *core, struct replica_op *op)
     }
     replica_tree_follow(core, op);
     disk_commit(core, &work->batch, false, resume_to(replica_committed, op->handle, 0));
+}
+
+static void replica_prepare_work(struct core *core, struct replica_op *op)
+{
+    if (key_is_immutable(op->work.key))
+        replica_body_prepare(core, op);
+    else
+        replica_tell(core, op);
 }
 
 static void replica_token_loaded(struct core *core, const struct core_event *event,
@@ -342,7 +371,7 @@ static void replica_token_loaded(struct core *core, const struct core_event *eve
                  (int)min_size(op->work.key.size, 200), (const char *)op->work.key.data);
     core->hooks->damaged(core, op->work.key);
     if (!replica_ask_index(core, op))
-        replica_tell(core, op);
+        replica_prepare_work(core, op);
 }
 
 /* What the tree counts for this key is not known from the damaged copy: the token says it. */
@@ -364,6 +393,8 @@ static void replica_loaded(struct core *core, const struct core_event *event, st
     if (status == 0) {
         op->stored = blob_ref(event->bytes);
         status = entry_decode(blob_slice(op->stored), &work->entry);
+        if (status == 0 && key_is_immutable(work->key))
+            replica_body_loaded(core, op);
         if (status == 0 && op->depth == REPLICA_DECODED)
             status = record_decode(&work->arena, work->entry.record, &work->record);
     }
@@ -372,7 +403,7 @@ static void replica_loaded(struct core *core, const struct core_event *event, st
     } else if (status == -EUCLEAN || status == -EBADMSG) {
         replica_damaged(core, op);
     } else if (status == 0 || status == -ENOENT) {
-        replica_tell(core, op);
+        replica_prepare_work(core, op);
     } else {
         core_log(core, LOG_ERROR, "the stored copy of \"%.*s\" could not be read: %s",
                  (int)min_size(work->key.size, 200), (const char *)work->key.data,

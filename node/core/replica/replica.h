@@ -6,7 +6,7 @@
 #include "core/rpc/rpc.h"
 #include "wire/record.h"
 
-/* GET LEASE PREPARE PUT SETTLED HINT_PUT TRANSFER SYNC */
+/* GET LEASE PREPARE PUT SETTLED HINT_PUT TRANSFER SYNC BODY KEEPS */
 void replica_handle(struct core *core, const struct rpc_request *request);
 
 /* Do others deliver now the many keys that this node has missed? Comparing waits for that, a minute at most: it
@@ -30,6 +30,10 @@ struct replica_work {
                                its directory's index has kept so much */
     struct blob *record_in; /* work may set: what its entry.record lies in, so that it is not
                                copied; borrowed, and kept by the caller until `done` */
+    struct slice incoming;  /* of replica_run_immutable(): the record, as a head if it is large */
+    struct blob *incoming_in; /* the blob that it arrived in, or NULL */
+    bool has_body;            /* the record is a head, and its body is on a disk of this node */
+    bool unconverted;         /* for done: the record on the disk still contains that body */
     struct arena arena;
     bool write;  /* work sets: entry.promised, entry.settled, record are to be stored. When settled,
                     sloppy puts that the register covers leave the disk with it */
@@ -49,6 +53,23 @@ void replica_run(struct core *core, struct slice key, replica_work_fn *work, rep
  * known): first those are told who may answer it from memory (PROTOCOL 10). */
 void replica_change(struct core *core, struct slice key, const struct op_id *writer,
                     replica_work_fn *work, replica_work_fn *done, uint64_t handle, uint64_t index);
+
+/* What an operation brings to an immutable key. The slices are borrowed until `done`. */
+struct replica_incoming {
+    struct slice record; /* for the work function to store; may be empty */
+    struct slice body;   /* a fetched body; `record` is then its head, and is not stored */
+    struct blob *in;     /* the blob that contains them, or NULL */
+    bool durable;        /* has_body counts only an fsynced body */
+    bool background;     /* clients go first at the disk */
+    bool listed;         /* the body store lists the key as missing, even if there is no head */
+};
+
+/* Like replica_run(), for an immutable key whose record may change. The record is not decoded. A
+ * body that comes with the operation, or is still inside the stored record, goes to the body store
+ * if the key ends with its head; if that fails, so does the operation. */
+void replica_run_immutable(struct core *core, struct slice key,
+                           const struct replica_incoming *incoming, replica_work_fn *work,
+                           replica_work_fn *done, uint64_t handle, uint64_t index);
 
 /* PROTOCOL 3 store(): merges `incoming` into work->record as the promise allows.
  * OK: taken or already there (work->write says which); REFUSED: settle the key. */

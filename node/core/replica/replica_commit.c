@@ -140,7 +140,9 @@ static enum batch_need need_of(const struct replica_op *op, struct slice record)
     if (slice_equal(op->work.key, slice_str(KEY_HISTORY)))
         return BATCH_ESSENTIAL;
     if (op->depth != REPLICA_DECODED)
-        return slice_equal(record, op->before) ? BATCH_REWRITES : BATCH_ADDS;
+        return op->before.size > 0 && record.size <= op->before.size + REWRITE_GROWTH_MAX
+                   ? BATCH_REWRITES
+                   : BATCH_ADDS;
     if (op->before.size == 0 ||
         (op->work.record.sloppy_count > 0 && record.size > op->before.size + REWRITE_GROWTH_MAX))
         return BATCH_ADDS;

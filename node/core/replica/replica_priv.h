@@ -22,6 +22,24 @@ struct replica_key {
  * READ: the same, and work only looks. */
 enum replica_depth { REPLICA_DECODED, REPLICA_RAW, REPLICA_READ };
 
+/* What an operation on an immutable key knows of the body (replica_body.c). */
+struct op_body {
+    enum {
+        BODY_NONE,             /* the stored record is no head */
+        BODY_IN_RECORD,        /* the stored record is not yet converted; work sees it as a head */
+        BODY_UNKNOWN_TO_STORE, /* neither stored nor listed as missing */
+        BODY_MISSING,
+        BODY_STORED
+    } state;
+    struct slice bytes, head; /* a body that is at hand, and the head that it belongs to */
+    struct blob *in;          /* contains `bytes`; borrowed, or NULL */
+    unsigned flags;           /* enum body_flag */
+    bool may_stage, staged;
+    bool wanted; /* the commit lists the body as missing */
+    uint64_t ticket;
+    int stage_status;
+};
+
 struct replica_op {
     struct list link;
     struct replica_key *queue;
@@ -52,6 +70,7 @@ struct replica_op {
     size_t past_count_before;
     struct retained_change *retained; /* the notes in work.batch */
     struct grave grave_before, grave_after; /* what the index of graves says of the key */
+    struct op_body body;
     bool conflicted;                        /* the record had several versions before */
 };
 
@@ -87,6 +106,15 @@ void replica_load(struct core *core, struct replica_op *op);
 void replica_work(struct core *core, struct replica_op *op);
 void replica_tell(struct core *core, struct replica_op *op);
 
+/* replica_body.c, for immutable keys, in the order of their use. */
+void replica_body_init(struct replica_op *op, const struct replica_incoming *incoming);
+/* Shows a stored record with a large value as a head. */
+void replica_body_loaded(struct core *core, struct replica_op *op);
+/* Checks and stages the body, and continues in replica_work(). */
+void replica_body_prepare(struct core *core, struct replica_op *op);
+/* Adds the body change to the batch. After an error, nothing may be committed. */
+int replica_body_collect(struct core *core, struct replica_op *op);
+
 /* replica_from_index.c: what the index says of a damaged key. False: it goes on at once. */
 bool replica_ask_index(struct core *core, struct replica_op *op);
 /* With one owner a damaged record has no other copy: a put takes its place (PROTOCOL 7). */
@@ -108,9 +136,9 @@ enum replica_accept { ACCEPT_ONE_OF_MANY, ACCEPT_DECIDES };
 enum toystore_status replica_accept(struct replica_work *work, const struct ballot *partition,
                                     const struct record *incoming, enum replica_accept decides);
 void replica_settled(struct replica_work *work, const struct ballot *ballot);
-/* PROTOCOL 8: `bytes` are the record's, canonical, and lie in `in`; for REPLICA_RAW. */
-enum toystore_status replica_immutable(struct replica_work *work, struct slice bytes,
-                                       struct blob *in);
+/* Makes `bytes` the record of an immutable key. They live until the operation ends. */
+void replica_set_immutable(struct replica_work *work, struct slice bytes,
+                           const struct record *record);
 
 /* What others show was collected, and nothing is here: it is not taken any more (PROTOCOL 8). */
 static inline bool replica_gone(struct core *core, uint32_t partition,
@@ -147,6 +175,7 @@ struct replica_request {
         struct settled_request settled;
         struct hint_put_request hint_put;
         struct transfer_request transfer;
+        struct keeps_request keeps;
     };
     enum toystore_status status;
     node_id asker; /* of a put: who is told that it was accepted, */
@@ -155,6 +184,8 @@ struct replica_request {
     bool granted;                /* of a lease */
     struct transfer_item *items; /* of a transfer */
     uint32_t *results;
+    struct blob *head;       /* of a get, while the body is read */
+    struct slice key;        /* of a sync: the one that is looked at */
     struct cursor keys, ops; /* of a sync: not looked at yet */
     struct op_id op;         /* what must be at the one that is looked at */
     uint32_t open;           /* records or keys to come */
@@ -169,6 +200,13 @@ struct replica_request *replica_request_new(struct core *core, const struct rpc_
 void replica_request_free(struct core *core, struct replica_request *request);
 void replica_transfer(struct core *core, const struct rpc_request *request);
 void replica_sync(struct core *core, const struct rpc_request *request);
+void replica_serve_body(struct core *core, const struct rpc_request *request);
+void replica_serve_keeps(struct core *core, const struct rpc_request *request);
+/* Answers a Get or Part whose record is a head, and frees the request. */
+void replica_reply_with_body(struct core *core, struct replica_request *request,
+                             const struct replica_work *work);
+/* Reduces the value to the requested part, and updates the checksum. */
+void replica_cut_part(const struct part_request *part, struct version *version);
 /* Returns true if `incoming`, which `from` does not know to be chosen, has a sealed stamp and must
  * be settled by a round instead of being stored. */
 bool replica_is_late(struct core *core, node_id from, const struct replica_work *work,

@@ -8,6 +8,7 @@
 #include "core/replica/replica_priv.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
+#include "rules/chunk.h"
 #include "rules/key.h"
 #include "rules/late_put.h"
 #include "rules/version.h"
@@ -36,12 +37,14 @@ static void reply_status(struct core *core, const struct rpc_request *request, u
     struct view view = view_of(core, partition);
     if (request->method == METHOD_TRANSFER)
         RPC_REPLY(core, &request->origin, transfer_reply, {.status = status, .view = view});
+    else if (request->method == METHOD_KEEPS)
+        RPC_REPLY(core, &request->origin, keeps_reply, {.status = status, .view = view});
     else
         RPC_REPLY(core, &request->origin, replica_reply, {.status = status, .view = view});
 }
 
-bool replica_admit(struct core *core, const struct rpc_request *request, uint32_t partition,
-                   const struct view *view)
+static bool admit_view(struct core *core, const struct rpc_request *request, uint32_t partition,
+                       const struct view *view)
 {
     switch (view_admit(core, partition, view, request)) {
     case ADMIT_PARKED:
@@ -52,6 +55,14 @@ bool replica_admit(struct core *core, const struct rpc_request *request, uint32_
     case ADMIT_OK:
         break;
     }
+    return true;
+}
+
+bool replica_admit(struct core *core, const struct rpc_request *request, uint32_t partition,
+                   const struct view *view)
+{
+    if (!admit_view(core, request, partition, view))
+        return false;
     if (view_mute(core, partition)) {
         reply_status(core, request, partition, TOYSTORE_MUTE);
         return false;
@@ -104,6 +115,7 @@ struct replica_request *replica_request_new(struct core *core, const struct rpc_
 void replica_request_free(struct core *core, struct replica_request *request)
 {
     blob_unref(&request->frame);
+    blob_unref(&request->head);
     free(request->items);
     free(request->results);
     request->items = NULL;
@@ -212,7 +224,7 @@ static enum toystore_status work_hint_put(struct core *core, struct replica_requ
         bool here = !work->damaged && work->entry.record.size > 0;
         status = here ? TOYSTORE_OK : TOYSTORE_UNKNOWN;
     } else if (key_is_immutable(put->key)) {
-        status = retained_immutable(core, work, put->record, request->frame);
+        status = retained_immutable(core, work);
     } else {
         struct record incoming;
         if (record_decode(&work->arena, put->record, &incoming) != 0)
@@ -231,10 +243,25 @@ static enum toystore_status work_hint_put(struct core *core, struct replica_requ
     return status;
 }
 
+static bool reads_chunk(const struct replica_request *request, struct slice key)
+{
+    return (request->method == METHOD_GET || request->method == METHOD_PART) &&
+           key_is_immutable(key);
+}
+
+/* A chunk cannot be stale, so a recovering replica serves one that it has. */
+static bool has_chunk(struct replica_work *work)
+{
+    const struct record *record = chunk_decode(&work->arena, work->entry.record);
+    return record != NULL && record->reg.version.kind != TOYSTORE_TOMBSTONE;
+}
+
 static void request_work(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
     request->status = replica_still(core, request);
+    if (request->status == TOYSTORE_MUTE && reads_chunk(request, work->key) && has_chunk(work))
+        request->status = TOYSTORE_OK;
     if (request->status != TOYSTORE_OK)
         return;
     switch (request->method) {
@@ -267,6 +294,14 @@ static void request_work(struct core *core, struct replica_work *work)
     }
 }
 
+void replica_cut_part(const struct part_request *part, struct version *version)
+{
+    uint64_t from = min_u64(part->offset, version->value.size);
+    version->value =
+        slice_of(version->value.data + from, min_u64(part->size, version->value.size - from));
+    version->checksum = version_checksum(version);
+}
+
 /* The record with what is wanted of its value. A tombstone is as it is. */
 static struct slice cut(const struct part_request *part, struct slice bytes, struct arena *arena,
                         struct buf *out)
@@ -274,11 +309,7 @@ static struct slice cut(const struct part_request *part, struct slice bytes, str
     struct record record = {0};
     if (bytes.size == 0 || record_decode(arena, bytes, &record) != 0 || !record.has_register)
         return bytes;
-    struct version *version = &record.reg.version;
-    uint64_t from = min_u64(part->offset, version->value.size);
-    version->value =
-        slice_of(version->value.data + from, min_u64(part->size, version->value.size - from));
-    version->checksum = version_checksum(version);
+    replica_cut_part(part, &record.reg.version);
     record_encode(out, &record);
     return buf_slice(out);
 }
@@ -340,6 +371,11 @@ static void request_done(struct core *core, struct replica_work *work)
     enum toystore_status status = request->status;
     if (work->status != 0)
         status = replica_status(work->status);
+    if (status == TOYSTORE_OK && reads_chunk(request, work->key) &&
+        chunk_body_size(work->entry.record) > 0) {
+        replica_reply_with_body(core, request, work);
+        return;
+    }
     if (status == TOYSTORE_BUSY) {
         rpc_fail(core, &request->origin, status, "too many operations wait for this key");
     } else {
@@ -430,7 +466,13 @@ static void run_request(struct core *core, const struct replica_request *own, st
 {
     if (own->method == METHOD_GET || own->method == METHOD_PART || leases(own))
         replica_read(core, key, request_work, request_done, own->handle, 0);
-    else if (own->method == METHOD_PREPARE || key_is_immutable(key))
+    else if (key_is_immutable(key))
+        replica_run_immutable(core, key,
+                              &(struct replica_incoming){.record = own->hint_put.record,
+                                                         .in = own->frame,
+                                                         .durable = own->hint_put.durable},
+                              request_work, request_done, own->handle, 0);
+    else if (own->method == METHOD_PREPARE)
         replica_run_raw(core, key, request_work, request_done, own->handle, 0);
     else if (own->method == METHOD_SETTLED)
         replica_run(core, key, request_work, request_done, own->handle, 0);
@@ -446,13 +488,21 @@ void replica_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "this member stores nothing");
         return;
     }
-    if (request->method == METHOD_TRANSFER) {
+    switch (request->method) {
+    case METHOD_TRANSFER:
         replica_transfer(core, request);
         return;
-    }
-    if (request->method == METHOD_SYNC) {
+    case METHOD_SYNC:
         replica_sync(core, request);
         return;
+    case METHOD_BODY:
+        replica_serve_body(core, request);
+        return;
+    case METHOD_KEEPS:
+        replica_serve_keeps(core, request);
+        return;
+    default:
+        break;
     }
     struct replica_request *own = replica_request_new(core, request);
     if (own == NULL)
@@ -465,9 +515,10 @@ void replica_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     own->partition = view_partition_of(core, key);
-    if (!replica_admit(core, request, own->partition, &own->view)) {
+    bool admitted = reads_chunk(own, key) ? admit_view(core, request, own->partition, &own->view)
+                                          : replica_admit(core, request, own->partition, &own->view);
+    if (admitted)
+        run_request(core, own, key);
+    else
         replica_request_free(core, own);
-        return;
-    }
-    run_request(core, own, key);
 }

@@ -102,38 +102,13 @@ void replica_settled(struct replica_work *work, const struct ballot *ballot)
     work->write = true;
 }
 
-/* A tombstone takes the place of the value, for ever; of two the one of the later era stays. Of
- * what is alike that stays which was made first, by the lower node, so that all owners have the
- * same. */
-static bool stays(const struct reg *stored, const struct reg *incoming)
+void replica_set_immutable(struct replica_work *work, struct slice bytes,
+                           const struct record *record)
 {
-    bool gone = stored->version.kind == TOYSTORE_TOMBSTONE;
-    bool goes = incoming->version.kind == TOYSTORE_TOMBSTONE;
-    int order = gone && goes ? era_compare(stored->born, incoming->born) : 0;
-    if (gone != goes)
-        return gone;
-    if (order == 0)
-        order = (incoming->version.time_us > stored->version.time_us) -
-                (incoming->version.time_us < stored->version.time_us);
-    return order > 0 || (order == 0 && stored->version.node <= incoming->version.node);
-}
-
-enum toystore_status replica_immutable(struct replica_work *work, struct slice bytes,
-                                       struct blob *in)
-{
-    struct record record;
-    if (record_decode(&work->arena, bytes, &record) != 0 || !record.has_register ||
-        record.sloppy_count != 0 || !ballot_none(&record.reg.ballot))
-        return TOYSTORE_INVALID;
-    struct record stored;
-    bool there = !work->damaged && work->entry.record.size > 0;
-    if (there && record_decode(&work->arena, work->entry.record, &stored) == 0 &&
-        stays(&stored.reg, &record.reg))
-        return TOYSTORE_OK;
+    bool arrived_so = bytes.data == work->incoming.data && record->chunk.body_size == 0;
     work->damaged = false;
     work->entry.record = bytes;
-    work->record = record;
-    work->record_in = in;
+    work->record = *record;
+    work->record_in = arrived_so ? work->incoming_in : NULL;
     work->write = true;
-    return TOYSTORE_OK;
 }

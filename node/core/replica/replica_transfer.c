@@ -2,6 +2,7 @@
  * acknowledged before is made durable (PROTOCOL 3 and 5). */
 #include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
+#include "core/state/body_store.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/key.h"
@@ -16,9 +17,9 @@ static enum toystore_status transfer_one(struct core *core, struct replica_reque
         return status;
     work->durable = request->transfer.durable;
     if (key_is_immutable(item->key)) {
-        if (replica_gone_immutable(core, request->partition, work, item->record))
+        if (replica_gone_immutable(core, request->partition, work, work->incoming))
             return TOYSTORE_OK;
-        return retained_immutable(core, work, item->record, request->frame);
+        return retained_immutable(core, work);
     }
     struct record incoming;
     if (record_take(&work->arena, item->record, view_collected(core, item->key), &incoming) != 0 ||
@@ -133,8 +134,11 @@ void replica_transfer(struct core *core, const struct rpc_request *request)
     own->open = count;
     for (uint32_t i = 0; i < count; i++) {
         struct slice key = own->items[i].key;
+        const struct replica_incoming incoming = {
+            .record = own->items[i].record, .in = own->frame, .durable = own->transfer.durable};
         if (key_is_immutable(key))
-            replica_run_raw(core, key, transfer_work, transfer_done, own->handle, i);
+            replica_run_immutable(core, key, &incoming, transfer_work, transfer_done, own->handle,
+                                  i);
         else
             replica_change(core, key, &nobody, transfer_work, transfer_done, own->handle, i);
     }
@@ -165,11 +169,22 @@ static void sync_missed(struct core *core, struct replica_request *request)
 
 static void sync_next_key(struct core *core, struct replica_request *request);
 
+/* A head without its body is no copy. The check goes on, to have all missing bodies fetched. */
+static void sync_body(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
+    if (event->status != 0 && event->status != -ENOENT) {
+        request->status = TOYSTORE_UNKNOWN;
+        core->hooks->body_wanted(core, request->key);
+    }
+    sync_next_key(core, request);
+}
+
 static void sync_token(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
     if (event->status == 0)
-        sync_next_key(core, request);
+        body_check(core, request->key, BODY_DURABLE, resume_to(sync_body, request->handle, 0));
     else
         sync_missed(core, request);
 }
@@ -204,6 +219,7 @@ static void sync_next_key(struct core *core, struct replica_request *request)
         request->open--;
         if (key_is_immutable(key)) {
             struct hash128 token = key_token(key);
+            request->key = key;
             disk_load(core, TOYSTORE_TOKENS, slice_of(token.bytes, sizeof token.bytes),
                       resume_to(sync_token, request->handle, 0));
             return;
@@ -213,7 +229,10 @@ static void sync_next_key(struct core *core, struct replica_request *request)
             return;
         }
     }
-    sync_commit(core, request);
+    if (request->status == TOYSTORE_OK)
+        sync_commit(core, request);
+    else
+        sync_missed(core, request);
 }
 
 /* A mute owner may have lost what it acknowledged and must not say otherwise. */

@@ -1,12 +1,10 @@
 /* retained: writes and counts the notes of retained.h. */
-#include "core/members/protocol.h"
 #include "core/replica/retained_priv.h"
+#include "rules/chunk.h"
 #include "rules/key.h"
 #include "wire/values.h"
 
 #include <stdlib.h>
-
-enum { VERSION_OVERHEAD_BYTES = 150 }; /* of an old version in its record, besides the value */
 
 struct retained *retained_new(void)
 {
@@ -34,9 +32,10 @@ static void count(struct retained *retained, struct slice key, const struct reta
 {
     struct slice name = slice_of(&note->span, sizeof note->span);
     struct retained_bucket *bucket = map_get(&retained->buckets, name);
-    if (key_is_immutable(key) && adds)
+    bool unmarked_chunk = key_is_immutable(key) && note->marked == 0;
+    if (unmarked_chunk && adds)
         map_put(&retained->chunks, key, retained);
-    else if (key_is_immutable(key))
+    else if (unmarked_chunk)
         map_remove(&retained->chunks, key);
     if (note->bytes == 0 || (bucket == NULL && !adds))
         return;
@@ -49,6 +48,8 @@ static void count(struct retained *retained, struct slice key, const struct reta
     bucket->count = adds ? bucket->count + 1 : bucket->count - 1;
     bucket->bytes =
         adds ? bucket->bytes + note->bytes : bucket->bytes - min_u64(note->bytes, bucket->bytes);
+    bucket->marked = adds ? bucket->marked + note->marked
+                          : bucket->marked - min_u64(note->marked, bucket->marked);
     if (bucket->count == 0)
         free(map_remove(&retained->buckets, name));
 }
@@ -64,7 +65,12 @@ void retained_on_commit(struct core *core, const struct replica_op *op)
 
 size_t retained_chunk_count(const struct core *core)
 {
-    return core->retained->chunks.count;
+    size_t chunks = core->retained->chunks.count;
+    MAP_EACH(entry, &core->retained->buckets)
+    {
+        chunks += ((const struct retained_bucket *)entry->value)->marked;
+    }
+    return chunks;
 }
 
 uint64_t retained_bytes(const struct core *core)
@@ -126,6 +132,8 @@ void retained_note_add(struct replica_work *work, struct retained_note note)
     wire_put_U64(&value, note.span.first_us);
     wire_put_U64(&value, note.deleted_us);
     wire_put_U64(&value, note.bytes);
+    if (note.marked != 0)
+        wire_put_U64(&value, 1);
     batch_put_blob(&work->batch, TOYSTORE_META, buf_slice(&key), buf_take(&value));
     buf_free(&key);
     note_change(work, note, true);
@@ -152,8 +160,11 @@ bool retained_note_decode(struct slice meta_key, struct slice value, struct reta
         return wire_get_U64(&cursor, &ret_note->deleted_us);
     ret_note->span.last_us = read_big_endian(meta_key.data + head - 16);
     ret_note->since_us = read_big_endian(meta_key.data + head - 8);
-    return wire_get_U64(&cursor, &ret_note->span.first_us) &&
-           wire_get_U64(&cursor, &ret_note->deleted_us) && wire_get_U64(&cursor, &ret_note->bytes);
+    if (!wire_get_U64(&cursor, &ret_note->span.first_us) ||
+        !wire_get_U64(&cursor, &ret_note->deleted_us) || !wire_get_U64(&cursor, &ret_note->bytes))
+        return false;
+    ret_note->marked = cursor.at != cursor.end;
+    return true;
 }
 
 void retained_restore(struct core *core, struct slice meta_key, struct slice value)
@@ -182,12 +193,20 @@ struct retained_note retained_version_note(const struct core *core, const struct
     return note;
 }
 
+static bool was_marked(struct replica_op *op)
+{
+    const struct record *record =
+        key_is_immutable(op->work.key) ? chunk_decode(&op->work.arena, op->before) : NULL;
+    return record != NULL && record->chunk.deleted_us != 0;
+}
+
 void retained_on_write(struct core *core, struct replica_op *op)
 {
     struct replica_work *work = &op->work;
     const struct reg *reg = &work->record.reg;
     if (work->drop) { /* the partition has moved: its notes would be counted until they are due */
-        if (op->past_count_before > 0 || map_get(&core->retained->chunks, work->key) != NULL)
+        if (op->past_count_before > 0 || map_get(&core->retained->chunks, work->key) != NULL ||
+            was_marked(op))
             core->retained->visit_all = true;
         return;
     }
@@ -200,71 +219,4 @@ void retained_on_write(struct core *core, struct replica_op *op)
             op->past_before[before].since_us != reg->past[i].since_us)
             retained_note_add(work, retained_version_note(core, work, i));
     }
-}
-
-/* ---- deleted chunks ---- */
-
-static const struct reg *decode_immutable(struct replica_work *work, struct slice bytes)
-{
-    struct record *record = arena_alloc(&work->arena, sizeof *record);
-    return bytes.size > 0 && record_decode(&work->arena, bytes, record) == 0 && record->has_register
-               ? &record->reg
-               : NULL;
-}
-
-static const struct reg *decode_tombstone(struct replica_work *work, struct slice bytes)
-{
-    const struct reg *reg =
-        bytes.size <= IMMUTABLE_TOMBSTONE_MAX ? decode_immutable(work, bytes) : NULL;
-    return reg != NULL && reg->version.kind == TOYSTORE_TOMBSTONE ? reg : NULL;
-}
-
-bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
-                         uint64_t deleted_us, struct retained_note *ret_note)
-{
-    const struct reg *reg = decode_immutable(work, chunk);
-    if (reg == NULL || reg->version.kind == TOYSTORE_TOMBSTONE)
-        return false;
-    /* The key of a chunk names its file. That of a copy names a version, whose file is inside. */
-    struct op_id named = key_file(work->key), file = op_from_public(reg->version.attributes.file);
-    const struct retention *plan = &core->retention;
-    *ret_note = (struct retained_note){
-        .since_us = reg->version.time_us, .deleted_us = deleted_us, .bytes = chunk.size};
-    uint64_t from_us = max_u64(reg->version.time_us,
-                               retention_visible_from(plan, file.sequence != 0 ? &file : &named));
-    return !retention_forgets(plan, &named, &file, deleted_us) &&
-           retention_needs(plan, from_us, deleted_us, &ret_note->span);
-}
-
-/* Returns true if the chunk stays, and then adds its note. */
-static bool retain(struct core *core, struct replica_work *work, struct slice chunk,
-                   uint64_t deleted_us)
-{
-    struct retained_note note;
-    if (!retained_chunk_note(core, work, chunk, deleted_us, &note))
-        return false;
-    retained_note_add(work, note);
-    return true;
-}
-
-enum toystore_status retained_immutable(struct core *core, struct replica_work *work,
-                                        struct slice bytes, struct blob *in)
-{
-    if (retention_is_off(&core->retention) || !protocol_allows(core, PROTOCOL_PAST))
-        return replica_immutable(work, bytes, in);
-    const struct reg *deletion = decode_tombstone(work, bytes);
-    bool noted = map_get(&core->retained->chunks, work->key) != NULL;
-    if (deletion != NULL) {
-        uint64_t deleted_us = deletion->version.time_us;
-        /* A snapshot that this node confirms later must lie after the deletion. */
-        snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = deleted_us});
-        /* A corrupt copy keeps nothing, and its replica recovers only once it is replaced. */
-        if (!work->damaged && (noted || retain(core, work, work->entry.record, deleted_us)))
-            return TOYSTORE_OK;
-        return replica_immutable(work, bytes, in);
-    }
-    deletion = decode_tombstone(work, work->entry.record);
-    if (deletion != NULL && retain(core, work, bytes, deletion->version.time_us))
-        work->entry.record = slice_of(NULL, 0);
-    return replica_immutable(work, bytes, in);
 }

@@ -20,10 +20,11 @@ void retained_free(struct retained *retained);
 /* Reads back a note with either prefix. */
 void retained_restore(struct core *core, struct slice meta_key, struct slice value);
 
-/* Like replica_immutable(), but a tombstone does not replace a chunk that a snapshot shows, and
- * such a chunk replaces a tombstone that arrived first. All replicas thus end up with the chunk. */
-enum toystore_status retained_immutable(struct core *core, struct replica_work *work,
-                                        struct slice bytes, struct blob *in);
+/* Merges work->incoming into the record of an immutable key. A tombstone replaces a chunk unless a
+ * snapshot shows the chunk, whichever of the two arrived first. A chunk that stays is marked with
+ * the earliest time of its deletion, so the fact reaches every later replica. Returns OK, or
+ * INVALID for a malformed record. */
+enum toystore_status retained_immutable(struct core *core, struct replica_work *work);
 
 /* ---- counting ---- */
 

@@ -6,12 +6,14 @@
 #include "core/replica/retained.h"
 #include "rules/old_versions.h"
 
-/* Stored as META_RETAINED, span.last_us, since_us, key -> span.first_us, deleted_us, bytes. */
+/* Stored as META_RETAINED, span.last_us, since_us, key -> span.first_us, deleted_us, bytes,
+ * and a 1 if `marked`. */
 struct retained_note {
     struct snapshot_span span; /* zero: no known snapshot needs the item; it is due */
     uint64_t since_us;         /* the stamp of the version, or when the chunk was made */
     uint64_t deleted_us;       /* of a chunk */
     uint64_t bytes;
+    uint64_t marked; /* 1: of a chunk whose record has the time of deletion too */
 };
 
 /* A note that a commit adds or removes. The counters follow only if the commit succeeds. */
@@ -25,9 +27,13 @@ struct retained_change {
 struct retained_bucket {
     struct snapshot_span span;
     uint64_t count, bytes;
+    uint64_t marked; /* of `count`, the marked chunks */
 };
 
-enum { RETAINED_PAGE_NOTES = 64 };
+enum {
+    RETAINED_PAGE_NOTES = 64,
+    VERSION_OVERHEAD_BYTES = 150 /* of a version in its record, besides the value */
+};
 
 struct retained_sweep {
     enum { SWEEP_IDLE, SWEEP_DUE, SWEEP_ALL_V4, SWEEP_ALL } state;
@@ -43,7 +49,9 @@ struct retained_sweep {
 
 struct retained {
     struct map buckets; /* span -> struct retained_bucket */
-    struct map chunks;  /* the keys of deleted chunks that have a note; a set */
+    struct map chunks;  /* the keys of deleted chunks that are not marked, as before protocol
+                           version 5; a set */
+    bool marking_begun; /* a sweep has set out to mark those */
     uint64_t changes;   /* counts added notes */
     bool visit_all;     /* the next sweep visits every note */
     struct retained_sweep sweep;
@@ -65,6 +73,13 @@ struct retained_note retained_version_note(const struct core *core, const struct
 /* Returns true, with a note, if a snapshot needs the encoded `chunk`, deleted at `deleted_us`. */
 bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
                          uint64_t deleted_us, struct retained_note *ret_note);
+/* Makes `chunk` the key's record, marked as deleted if the note says so. */
+void retained_chunk_keep(struct replica_work *work, struct slice chunk,
+                         const struct retained_note *note);
+/* Replaces the key's record with a tombstone of the current era. */
+void retained_chunk_free(struct core *core, struct replica_work *work, uint64_t deleted_us);
+/* Returns the earlier of two times of deletion, of which 0 means none. */
+uint64_t retained_earlier(uint64_t a_us, uint64_t b_us);
 
 /* Adds notes for the old versions that a write adds to a register. */
 void retained_on_write(struct core *core, struct replica_op *op);

@@ -2,8 +2,9 @@
  * snapshot needs becomes a tombstone. A register with such versions is handed to `trim`, and its
  * note stays due until a later visit finds the version gone. A commit that fails leaves its note
  * for the next sweep. */
+#include "core/members/protocol.h"
 #include "core/replica/retained_priv.h"
-#include "core/view/view.h"
+#include "rules/chunk.h"
 #include "rules/key.h"
 
 #include <stdlib.h>
@@ -66,31 +67,20 @@ static void refile(struct core *core, struct replica_work *work, const struct re
         retained_note_add(work, *now);
 }
 
-static struct slice encode_tombstone(struct core *core, struct replica_work *work,
-                                     uint64_t deleted_us)
-{
-    struct view view = view_of(core, view_partition_of(core, work->key));
-    struct record record = {.has_register = true, .reg.born = view_era(view)};
-    struct buf out = {0};
-    record.reg.version.kind = TOYSTORE_TOMBSTONE;
-    record.reg.version.time_us = deleted_us;
-    record.reg.version.checksum = version_checksum(&record.reg.version);
-    record_encode(&out, &record);
-    struct slice bytes = arena_copy(&work->arena, buf_slice(&out));
-    buf_free(&out);
-    return bytes;
-}
-
 static void chunk_work(struct core *core, struct replica_work *work)
 {
-    uint64_t deleted_us = core->retained->sweep.notes[work->index].deleted_us;
+    const struct record *record = chunk_decode(&work->arena, work->entry.record);
+    uint64_t deleted_us = retained_earlier(core->retained->sweep.notes[work->index].deleted_us,
+                                           record != NULL ? record->chunk.deleted_us : 0);
     struct retained_note note;
     if (work->damaged) /* the note waits until the chunk is repaired */
         return;
     bool needed = retained_chunk_note(core, work, work->entry.record, deleted_us, &note);
     refile(core, work, needed ? &note : NULL);
-    if (!needed && work->entry.record.size > 0)
-        replica_immutable(work, encode_tombstone(core, work, deleted_us), NULL);
+    if (needed)
+        retained_chunk_keep(work, work->entry.record, &note);
+    else if (record != NULL && record->reg.version.kind != TOYSTORE_TOMBSTONE)
+        retained_chunk_free(core, work, deleted_us);
 }
 
 /* Sets work->handle if the register has a version to lose. */
@@ -170,7 +160,8 @@ static void on_page(struct core *core, const struct core_event *event, struct re
             continue;
         sweep->open++;
         if (key_is_immutable(key))
-            replica_run_raw(core, key, chunk_work, on_visited, 0, i);
+            replica_run_immutable(core, key, &(struct replica_incoming){.background = true},
+                                  chunk_work, on_visited, 0, i);
         else
             replica_run(core, key, register_work, on_visited, 0, i);
     }
@@ -205,6 +196,10 @@ void retained_sweep(struct core *core, retained_trim_fn *trim)
     struct retained *retained = core->retained;
     if (retained->sweep.state != SWEEP_IDLE || !core->retention.known)
         return;
+    if (!retained->marking_begun && protocol_allows(core, PROTOCOL_BODIES)) {
+        retained->marking_begun = true;
+        retained->visit_all = retained->visit_all || retained->chunks.count > 0;
+    }
     unsigned state = retained->visit_all ? SWEEP_ALL_V4 : SWEEP_DUE;
     retained->visit_all = false;
     retained->sweep.trim = trim;

@@ -5,6 +5,7 @@
 
 #include "core/replica/tree_priv.h"
 #include "core/state/state.h"
+#include "rules/chunk.h"
 
 #include <stdlib.h>
 
@@ -61,7 +62,7 @@ void trees_size(struct core *core, uint32_t partitions)
 struct hash128 tree_digest(struct slice key, struct slice record)
 {
     /* the key's own hash first: equal records under two keys must not cancel each other out */
-    struct hash128 parts[2] = {hash128(key), hash128(record)};
+    struct hash128 parts[2] = {hash128(key), chunk_hash(record)};
     return hash128(slice_of(parts, sizeof parts));
 }
 

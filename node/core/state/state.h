@@ -36,8 +36,8 @@ struct core_hooks {
     void (*collected)(struct core *core, uint32_t partition, struct era era);
     /* The stored copy of the key was found damaged. */
     void (*damaged)(struct core *core, struct slice key);
-    /* A commit has listed a chunk's body as missing. */
-    void (*body_wanted)(struct core *core);
+    /* A commit has listed a body as missing. If `key` is not empty, an fsync waits for that one. */
+    void (*body_wanted)(struct core *core, struct slice key);
     /* The data directory is of a time before that start of this node, which is over. */
     void (*outdated)(struct core *core, uint64_t nonce);
     /* A request that concerns snapshots: see history_ask(). */
@@ -117,6 +117,7 @@ struct core {
     struct graves *graves;
     struct retained *retained;
     struct filler *filler;
+    struct convert *convert;
     struct collect *collect;
     struct reports *reports;
     struct retire *retire;

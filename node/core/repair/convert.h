@@ -1,0 +1,26 @@
+/* convert: once protocol version 5 is active, rewrites the chunks that were stored before it as
+ * heads and bodies, in the background (PROTOCOL 8). */
+#ifndef TOYSTORE_CORE_CONVERT_H
+#define TOYSTORE_CORE_CONVERT_H
+
+#include "core/state/state.h"
+
+#define META_CONVERT "convert"
+
+struct convert_status {
+    enum {
+        CONVERT_WAITING, /* for protocol version 5 */
+        CONVERT_RUNNING,
+        CONVERT_STALLED, /* a chunk cannot be written, or read; it is tried again */
+        CONVERT_DONE
+    } state;
+    unsigned permille;
+};
+
+struct convert *convert_new(void);
+void convert_free(struct convert *convert);
+void convert_restore(struct core *core, struct slice value); /* reads back META_CONVERT */
+void convert_start(struct core *core);
+struct convert_status convert_status(const struct core *core);
+
+#endif

@@ -1,0 +1,407 @@
+/* filler: walks the body store's list of missing bodies, several at a time. For each it reads the
+ * head, asks the replicas and then all other storage nodes in turn, verifies the body against the
+ * head, and attaches it if the head is still there. A body that nobody supplies stays listed, and
+ * the next pass tries again. */
+#include "core/repair/filler.h"
+
+#include "core/members/members.h"
+#include "core/replica/replica.h"
+#include "core/state/body_store.h"
+#include "core/view/view.h"
+#include "rules/chunk.h"
+
+#include <stdlib.h>
+
+enum {
+    FILLS_MAX = 16,
+    FILL_PAGE = 256,
+    FILL_QUEUE_MAX = SYNC_KEYS_MAX + FILL_PAGE,
+    GATHER_MS = 20, /* before a pass, so that it finds many heads of a rebalance at once */
+    RETRY_MIN_MS = 1000,
+    RETRY_MAX_MS = 30000,
+    RETRY_PASSES = 4 /* the pause after a failed pass is at least this many times its duration */
+};
+
+struct fill {
+    struct list link; /* in filler->queue, until it starts */
+    pool_handle handle;
+    struct blob *key, *head, *frame;
+    node_id *sources;
+    size_t source_count, next_source;
+    enum { FILL_QUEUED, FILL_RUNNING } state;
+    bool unanswered; /* a node that may have the body did not say */
+};
+
+struct lost_keys {
+    struct blob *keys[FILLER_LOST_MAX];
+    size_t count;
+};
+
+struct filler {
+    enum { PASS_IDLE, PASS_LISTING, PASS_FILLING, PASS_ENDING } state;
+    struct pool fills;
+    struct map by_key; /* key -> struct fill, queued or running */
+    struct list queue;
+    unsigned running;
+    struct blob *after; /* the position in the list */
+    struct timer timer;
+    uint64_t began_us, not_before_us;
+    unsigned retry_ms; /* 0: the last pass left nothing that it should have filled */
+    uint64_t missing;  /* in the last report */
+    enum { AGAIN_NO, AGAIN_SOON, AGAIN_NOW } again; /* was asked for during this pass */
+    struct filler_status status, pass;              /* of the last pass, and of this one */
+    struct lost_keys lost, pass_lost;
+};
+
+static void pump(struct core *core);
+
+struct filler *filler_new(void)
+{
+    struct filler *filler = base_alloc(sizeof *filler);
+    pool_init(&filler->fills, sizeof(struct fill), FILL_QUEUE_MAX);
+    list_init(&filler->queue);
+    return filler;
+}
+
+static void lost_clear(struct lost_keys *lost)
+{
+    while (lost->count > 0)
+        blob_unref(&lost->keys[--lost->count]);
+}
+
+static void fill_clear(struct fill *fill)
+{
+    blob_unref(&fill->key);
+    blob_unref(&fill->head);
+    blob_unref(&fill->frame);
+    free(fill->sources);
+}
+
+void filler_free(struct filler *filler)
+{
+    struct fill *fill;
+    POOL_EACH(fill, &filler->fills)
+    {
+        fill_clear(fill);
+    }
+    pool_free(&filler->fills);
+    map_free(&filler->by_key);
+    blob_unref(&filler->after);
+    lost_clear(&filler->lost);
+    lost_clear(&filler->pass_lost);
+    free(filler);
+}
+
+/* ---- one body ---- */
+
+static void fill_delete(struct filler *filler, struct fill *fill)
+{
+    map_remove(&filler->by_key, blob_slice(fill->key));
+    fill_clear(fill);
+    pool_delete(&filler->fills, fill->handle);
+}
+
+static void fill_end(struct core *core, struct fill *fill)
+{
+    core->filler->running--;
+    fill_delete(core->filler, fill);
+    pump(core);
+}
+
+static void fill_fail(struct core *core, struct fill *fill)
+{
+    struct filler *filler = core->filler;
+    struct lost_keys *lost = &filler->pass_lost;
+    if (filler->state == PASS_IDLE)
+        filler_wake(core);
+    else if (fill->unanswered)
+        filler->pass.unavailable++;
+    else if (filler->pass.lost++ < FILLER_LOST_MAX)
+        lost->keys[lost->count++] = blob_ref(fill->key);
+    fill_end(core, fill);
+}
+
+static void only_read(struct core *core, struct replica_work *work)
+{
+    (void)core, (void)work;
+}
+
+static void fill_on_stored(struct core *core, struct replica_work *work)
+{
+    struct filler *filler = core->filler;
+    if (work->status == 0)
+        filler->status.filled += work->has_body;
+    else if (work->status == -EBUSY)
+        filler->pass.unavailable++;
+    else
+        filler->pass.no_space = true;
+    fill_end(core, pool_get(&filler->fills, work->handle));
+}
+
+static void ask_next(struct core *core, struct fill *fill);
+
+static bool body_fits(const struct fill *fill, struct slice body)
+{
+    struct arena arena = {0};
+    const struct record *head = chunk_decode(&arena, blob_slice(fill->head));
+    bool fits = head != NULL && chunk_body_fits(head, body);
+    arena_free(&arena);
+    return fits;
+}
+
+static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                          const struct rpc_answer *answer)
+{
+    struct fill *fill = pool_get(&core->filler->fills, handle);
+    struct body_reply reply;
+    (void)index;
+    if (answer->status != TOYSTORE_OK || !body_reply_decode(answer->result, &reply))
+        reply = (struct body_reply){.status = TOYSTORE_UNAVAILABLE};
+    if (reply.status != TOYSTORE_OK || !body_fits(fill, reply.body)) {
+        fill->unanswered |= reply.status != TOYSTORE_OK && reply.status != TOYSTORE_NOT_FOUND;
+        ask_next(core, fill);
+        return;
+    }
+    fill->frame = blob_ref(answer->frame);
+    const struct replica_incoming fetched = {.record = blob_slice(fill->head),
+                                             .body = reply.body,
+                                             .in = fill->frame,
+                                             .background = true};
+    replica_run_immutable(core, blob_slice(fill->key), &fetched, only_read, fill_on_stored, handle,
+                          0);
+}
+
+static void ask_next(struct core *core, struct fill *fill)
+{
+    while (fill->next_source < fill->source_count && !core->stopping) {
+        node_id source = fill->sources[fill->next_source++];
+        if (members_alive(core, source)) {
+            rpc_call(core, source, METHOD_BODY,
+                     RPC_PARAMS(body_request, {.key = blob_slice(fill->key)}), BODY_TIMEOUT_MS,
+                     fill_on_reply, fill->handle, 0);
+            return;
+        }
+        fill->unanswered = true;
+    }
+    fill->unanswered |= core->stopping;
+    fill_fail(core, fill);
+}
+
+/* The replicas, starting at one that depends on the key, so that they share the load. Then all
+ * other storage nodes: a former replica or a fallback node may have the only copy. */
+static void list_sources(struct core *core, struct fill *fill, const struct electorate *replicas)
+{
+    uint64_t first = hash64(blob_slice(fill->key));
+    fill->sources = base_alloc((replicas->member_count + members_count(core)) * sizeof(node_id));
+    for (unsigned i = 0; i < replicas->member_count; i++) {
+        node_id id = replicas->members[i];
+        if (id != core->id && !gone_is(core, id))
+            fill->sources[fill->source_count++] = id;
+    }
+    if (fill->source_count > 1) {
+        node_id chosen = fill->sources[first % fill->source_count];
+        fill->sources[first % fill->source_count] = fill->sources[0];
+        fill->sources[0] = chosen;
+    }
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        bool left_empty = member->state == TOYSTORE_LEFT && !member->keeps;
+        if (member->storing && !left_empty && member->id != core->id && !gone_is(core, member->id) &&
+            electorate_index(replicas, member->id) < 0)
+            fill->sources[fill->source_count++] = member->id;
+    }
+}
+
+static void fill_on_head(struct core *core, struct replica_work *work)
+{
+    struct fill *fill = pool_get(&core->filler->fills, work->handle);
+    struct electorate replicas;
+    view_electorate_key(core, work->key, 0, 0, &replicas);
+    core->filler->pass.unavailable += work->status != 0 || work->damaged;
+    bool lacks = work->status == 0 && !work->has_body && chunk_body_size(work->entry.record) > 0;
+    if (!lacks || electorate_index(&replicas, core->id) < 0) {
+        core->filler->pass.skipped += lacks;
+        fill_end(core, fill);
+        return;
+    }
+    fill->head = blob_copy(work->entry.record);
+    list_sources(core, fill, &replicas);
+    ask_next(core, fill);
+}
+
+/* Returns NULL if the queue is full. */
+static struct fill *fill_queue(struct filler *filler, struct slice key)
+{
+    pool_handle handle;
+    struct fill *fill = map_get(&filler->by_key, key);
+    if (fill != NULL || (fill = pool_new(&filler->fills, &handle)) == NULL)
+        return fill;
+    *fill = (struct fill){.handle = handle, .key = blob_copy(key)};
+    map_put(&filler->by_key, key, fill);
+    list_push_back(&filler->queue, &fill->link);
+    return fill;
+}
+
+/* ---- passes ---- */
+
+static void list_on_page(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct filler *filler = core->filler;
+    (void)resume;
+    filler->pass.unavailable += event->status != 0;
+    for (size_t i = 0; i < event->pair_count; i++)
+        filler->pass.unavailable += fill_queue(filler, event->pairs[i].value) == NULL;
+    blob_unref(&filler->after);
+    bool more = event->status == 0 && event->more && event->pair_count > 0;
+    if (more)
+        filler->after = blob_copy(event->pairs[event->pair_count - 1].key);
+    filler->state = more ? PASS_FILLING : PASS_ENDING;
+    pump(core);
+}
+
+static void pass_on_timer(struct core *core, struct timer *timer)
+{
+    struct filler *filler = core->filler;
+    (void)timer;
+    filler->state = PASS_FILLING;
+    filler->again = AGAIN_NO;
+    filler->began_us = core->now_us;
+    filler->pass = (struct filler_status){0};
+    blob_unref(&filler->after);
+    pump(core);
+}
+
+static void schedule(struct core *core, uint64_t at_us)
+{
+    struct filler *filler = core->filler;
+    if (filler->timer.node.slot == 0 || at_us < filler->timer.node.at)
+        timer_set(core, &filler->timer, at_us, pass_on_timer);
+}
+
+static void pass_end(struct core *core)
+{
+    struct filler *filler = core->filler;
+    const struct filler_status *pass = &filler->pass;
+    bool failed = pass->lost > 0 || pass->unavailable > 0 || pass->no_space;
+    if (pass->lost > filler->status.lost)
+        core_log(core, LOG_ERROR,
+                 "no node has a readable copy of %llu chunks; `toystore repair` names the files",
+                 (unsigned long long)pass->lost);
+    filler->status.lost = pass->lost;
+    filler->status.unavailable = pass->unavailable;
+    filler->status.skipped = pass->skipped;
+    filler->status.no_space = pass->no_space;
+    filler->status.passes++;
+    lost_clear(&filler->lost);
+    filler->lost = filler->pass_lost;
+    filler->pass_lost.count = 0;
+    filler->state = PASS_IDLE;
+    filler->retry_ms =
+        failed ? (unsigned)min_u64(max_u64(2ull * filler->retry_ms, RETRY_MIN_MS), RETRY_MAX_MS) : 0;
+    uint64_t pause_us = max_u64(RETRY_MIN_MS * 1000ull,
+                                min_u64(RETRY_PASSES * (core->now_us - filler->began_us),
+                                        RETRY_MAX_MS * 1000ull));
+    filler->not_before_us = failed ? core->now_us + pause_us : 0;
+    if (failed)
+        schedule(core, max_u64(filler->not_before_us, core->now_us + filler->retry_ms * 1000ull));
+    if (filler->again == AGAIN_NOW)
+        filler_retry(core);
+    else if (filler->again == AGAIN_SOON)
+        filler_wake(core);
+}
+
+static void pump(struct core *core)
+{
+    static const struct replica_incoming listed = {.listed = true, .background = true};
+    struct filler *filler = core->filler;
+    bool gives_up = core->stopping || (filler->state != PASS_IDLE && filler->pass.no_space);
+    while (!list_empty(&filler->queue) && (gives_up || filler->running < FILLS_MAX)) {
+        struct fill *fill = container_of(list_pop_front(&filler->queue), struct fill, link);
+        if (gives_up) {
+            fill_delete(filler, fill);
+            continue;
+        }
+        fill->state = FILL_RUNNING;
+        filler->running++;
+        replica_run_immutable(core, blob_slice(fill->key), &listed, only_read, fill_on_head,
+                              fill->handle, 0);
+    }
+    if (filler->state == PASS_FILLING && gives_up)
+        filler->state = PASS_ENDING;
+    if (filler->state == PASS_FILLING && list_empty(&filler->queue)) {
+        filler->state = PASS_LISTING;
+        body_list_missing(core, blob_slice(filler->after), FILL_PAGE,
+                          resume_to(list_on_page, 0, 0));
+    } else if (filler->state == PASS_ENDING && filler->running == 0) {
+        pass_end(core);
+    }
+}
+
+/* ---- the interface ---- */
+
+static bool can_fill(const struct core *core)
+{
+    return core->config.storing && core->started && !core->stopping &&
+           view_partition_count(core) > 0;
+}
+
+void filler_wake(struct core *core)
+{
+    struct filler *filler = core->filler;
+    if (!can_fill(core))
+        return;
+    if (filler->state == PASS_IDLE)
+        schedule(core, max_u64(filler->not_before_us, core->now_us + GATHER_MS * 1000ull));
+    else if (filler->again == AGAIN_NO)
+        filler->again = AGAIN_SOON;
+}
+
+void filler_retry(struct core *core)
+{
+    struct filler *filler = core->filler;
+    if (!can_fill(core))
+        return;
+    if (filler->state == PASS_IDLE)
+        schedule(core, core->now_us + GATHER_MS * 1000ull);
+    else
+        filler->again = AGAIN_NOW;
+}
+
+void filler_hurry(struct core *core, struct slice key)
+{
+    struct filler *filler = core->filler;
+    struct fill *fill = can_fill(core) ? fill_queue(filler, key) : NULL;
+    if (fill == NULL || fill->state != FILL_QUEUED)
+        return;
+    list_remove(&fill->link);
+    list_push_back(filler->queue.next, &fill->link); /* before the first */
+    pump(core);
+}
+
+/* While the number of missing bodies stays the same, the pause after a failed pass holds. */
+void filler_on_report(struct core *core, const struct body_report *report)
+{
+    struct filler *filler = core->filler;
+    if (report->missing > 0 && (report->missing != filler->missing || filler->retry_ms == 0))
+        filler_wake(core);
+    filler->missing = report->missing;
+}
+
+void filler_on_member(struct core *core, const struct member *member)
+{
+    if (member->storing && core->filler->retry_ms != 0)
+        filler_retry(core);
+}
+
+struct filler_status filler_status(const struct core *core)
+{
+    struct filler_status status = core->filler->status;
+    status.running = core->filler->state != PASS_IDLE;
+    return status;
+}
+
+struct slice filler_lost_key(const struct core *core, size_t index)
+{
+    const struct lost_keys *lost = &core->filler->lost;
+    return index < lost->count ? blob_slice(lost->keys[index]) : slice_of(NULL, 0);
+}

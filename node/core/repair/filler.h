@@ -1,0 +1,37 @@
+/* filler: fetches the bodies that this node's heads lack (PROTOCOL 8). A bad sector, a failed disk,
+ * a missed write and a new replica are all this one case. */
+#ifndef TOYSTORE_CORE_FILLER_H
+#define TOYSTORE_CORE_FILLER_H
+
+#include "core/state/state.h"
+
+enum { FILLER_LOST_MAX = 1024 };
+
+struct filler_status {
+    uint64_t filled;      /* bodies fetched since the node started */
+    uint64_t passes;      /* finished passes over the missing bodies */
+    uint64_t lost;        /* in the last pass: no storage node had the body, and all answered */
+    uint64_t unavailable; /* in the last pass: no node supplied it, but some did not answer */
+    uint64_t skipped;     /* in the last pass: this node is no replica of the chunk */
+    bool no_space;        /* the last pass stopped because the disks are full or failing */
+    bool running;
+};
+
+struct filler *filler_new(void);
+void filler_free(struct filler *filler);
+
+/* Schedules a pass over the missing bodies. While some cannot be filled, passes are spaced out. */
+void filler_wake(struct core *core);
+/* Starts a pass at once, or as soon as the current one ends, as for `toystore repair`. */
+void filler_retry(struct core *core);
+/* Fetches this body before the others, because an fsync waits for it. */
+void filler_hurry(struct core *core, struct slice key);
+void filler_on_report(struct core *core, const struct body_report *report);
+void filler_on_member(struct core *core, const struct member *member); /* it is alive */
+
+struct filler_status filler_status(const struct core *core);
+/* Returns the key of one of the first FILLER_LOST_MAX bodies that filler_status.lost counts, or an
+ * empty slice after the last. The slice is valid until the next event. */
+struct slice filler_lost_key(const struct core *core, size_t index);
+
+#endif

@@ -1,0 +1,187 @@
+/* replica_body: keeps a chunk's body in step with its head during an operation (PROTOCOL 8).
+ *
+ * Before the work function runs, records with a large value are split, so that it sees only heads.
+ * The body store is asked whether it has the body, and a body that is at hand and needed is staged.
+ * The commit then attaches that body, lists the body as missing, or frees it, as the resulting
+ * record requires. If a body cannot be staged, its head is not written either. */
+#include "core/members/protocol.h"
+#include "core/replica/replica_priv.h"
+#include "core/state/body_store.h"
+#include "rules/chunk.h"
+
+static bool split(struct core *core, struct replica_op *op, struct slice *record,
+                  struct slice *ret_body)
+{
+    size_t body_min = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
+    return protocol_allows(core, PROTOCOL_BODIES) &&
+           chunk_split(&op->work.arena, *record, body_min, record, ret_body);
+}
+
+static void take_in_hand(struct op_body *body, struct slice head, struct slice bytes,
+                         struct blob *in)
+{
+    body->head = head;
+    body->bytes = bytes;
+    body->in = in;
+}
+
+void replica_body_loaded(struct core *core, struct replica_op *op)
+{
+    struct slice *record = &op->work.entry.record, bytes;
+    if (op->depth == REPLICA_READ || !split(core, op, record, &bytes))
+        return;
+    op->body.state = BODY_IN_RECORD;
+    take_in_hand(&op->body, *record, bytes, op->stored);
+}
+
+/* ---- before the work ---- */
+
+static void begin_work(struct core *core, struct replica_op *op)
+{
+    op->work.has_body = op->body.state == BODY_STORED || op->body.state == BODY_IN_RECORD;
+    replica_work(core, op);
+}
+
+static void stage_on_done(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
+    op->body.stage_status = event->status;
+    op->body.staged = event->status == 0;
+    op->body.ticket = event->ticket;
+    begin_work(core, op);
+}
+
+static bool is_tombstone(struct replica_work *work, struct slice bytes)
+{
+    const struct record *record =
+        bytes.size <= IMMUTABLE_TOMBSTONE_MAX ? chunk_decode(&work->arena, bytes) : NULL;
+    return record != NULL && record->reg.version.kind == TOYSTORE_TOMBSTONE;
+}
+
+/* Returns true if the key is sure to end as a tombstone, so that staging would be wasted. */
+static bool is_doomed(const struct core *core, struct replica_work *work)
+{
+    return retention_is_off(&core->retention) &&
+           (is_tombstone(work, work->incoming) || is_tombstone(work, work->entry.record));
+}
+
+static void stage_if_needed(struct core *core, struct replica_op *op)
+{
+    struct op_body *body = &op->body;
+    if (!body->may_stage || body->bytes.size == 0 || body->state == BODY_STORED ||
+        is_doomed(core, &op->work)) {
+        begin_work(core, op);
+        return;
+    }
+    /* The commit frees the value file, which may be durable: so must the body be. */
+    unsigned converts = body->state == BODY_IN_RECORD ? BODY_DURABLE | BODY_REPLACES : 0;
+    body_stage(core, op->work.key, body->bytes, body->in, body->flags | converts,
+               resume_to(stage_on_done, op->handle, 0));
+}
+
+static void check_on_done(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
+    op->body.state = event->status == 0         ? BODY_STORED
+                     : event->status == -ENOENT ? BODY_UNKNOWN_TO_STORE
+                                                : BODY_MISSING;
+    stage_if_needed(core, op);
+}
+
+void replica_body_prepare(struct core *core, struct replica_op *op)
+{
+    struct replica_work *work = &op->work;
+    struct op_body *body = &op->body;
+    struct slice bytes;
+    if (op->depth == REPLICA_READ) {
+        replica_work(core, op);
+        return;
+    }
+    if (body->may_stage && split(core, op, &work->incoming, &bytes)) {
+        if (body->state != BODY_IN_RECORD)
+            take_in_hand(body, work->incoming, bytes, work->incoming_in);
+    }
+    bool may_have_body = work->damaged || body->state == BODY_MISSING ||
+                         (body->state != BODY_IN_RECORD && chunk_body_size(work->entry.record) > 0);
+    if (may_have_body)
+        body_check(core, work->key, body->flags & BODY_DURABLE,
+                   resume_to(check_on_done, op->handle, 0));
+    else
+        stage_if_needed(core, op);
+}
+
+/* ---- after the work ---- */
+
+static bool same_body(struct replica_work *work, struct slice head, struct slice other_head)
+{
+    if (slice_equal(head, other_head))
+        return true;
+    const struct record *a = chunk_decode(&work->arena, head);
+    const struct record *b = chunk_decode(&work->arena, other_head);
+    return a != NULL && b != NULL && a->chunk.body_size == b->chunk.body_size &&
+           a->reg.version.checksum == b->reg.version.checksum;
+}
+
+static void change_body(struct replica_op *op, enum body_change_kind kind)
+{
+    batch_body(&op->work.batch, kind, op->work.key, op->body.ticket);
+    op->work.write = op->work.write || !op->work.drop;
+    op->work.has_body = kind == BODY_ATTACH;
+    op->body.wanted = kind == BODY_WANT || kind == BODY_RENEW;
+    op->body.staged = op->body.staged && kind != BODY_ATTACH;
+    op->body.state = kind == BODY_ATTACH ? BODY_STORED : op->body.state;
+}
+
+/* The key ends with a head. Returns an error if the body that goes with it cannot be stored. */
+static int follow_head(struct replica_op *op)
+{
+    struct replica_work *work = &op->work;
+    struct op_body *body = &op->body;
+    bool in_hand = body->bytes.size > 0 && same_body(work, work->entry.record, body->head);
+    bool replaced = chunk_body_size(op->before) > 0 && body->state != BODY_IN_RECORD &&
+                    !same_body(work, work->entry.record, op->before);
+    int stage_error = body->stage_status != 0 ? body->stage_status : -EIO;
+    if (in_hand && body->staged)
+        change_body(op, BODY_ATTACH);
+    else if (in_hand && body->state == BODY_IN_RECORD)
+        return work->write ? stage_error : 0;
+    else if (in_hand && (body->state != BODY_STORED || replaced))
+        return stage_error;
+    else if (replaced)
+        change_body(op, BODY_RENEW);
+    else if (body->state != BODY_STORED && body->state != BODY_MISSING)
+        change_body(op, BODY_WANT);
+    return 0;
+}
+
+int replica_body_collect(struct core *core, struct replica_op *op)
+{
+    struct replica_work *work = &op->work;
+    struct op_body *body = &op->body;
+    int status = 0;
+    if (op->depth == REPLICA_READ)
+        return 0;
+    if (!work->drop && chunk_body_size(work->entry.record) > 0)
+        status = follow_head(op);
+    else if ((body->state == BODY_STORED || body->state == BODY_MISSING) &&
+             (work->drop || !work->damaged))
+        change_body(op, BODY_REMOVE);
+    if (body->staged)
+        body_unstage(core, body->ticket);
+    work->unconverted = body->state == BODY_IN_RECORD && !work->write && !work->drop;
+    return status;
+}
+
+void replica_body_init(struct replica_op *op, const struct replica_incoming *incoming)
+{
+    op->work.incoming = incoming->record;
+    op->work.incoming_in = incoming->in;
+    op->body.may_stage = true;
+    op->body.flags =
+        (incoming->durable ? BODY_DURABLE : 0) | (incoming->background ? BODY_BACKGROUND : 0);
+    op->body.state = incoming->listed ? BODY_MISSING : BODY_NONE;
+    if (incoming->body.size == 0)
+        return;
+    take_in_hand(&op->body, incoming->record, incoming->body, incoming->in);
+    op->work.incoming = slice_of(NULL, 0);
+}

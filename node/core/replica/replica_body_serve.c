@@ -1,0 +1,179 @@
+/* replica_body_serve: the requests that concern bodies (PROTOCOL 8). Get and Part of a head read
+ * the body after the key's queue has been left, so a slow disk delays no other operation. Body
+ * serves a replica that fills in its copy. Keeps tells a former replica that it may drop its own. */
+#include "core/replica/replica_priv.h"
+#include "core/state/body_store.h"
+#include "core/view/view.h"
+#include "rules/chunk.h"
+#include "rules/key.h"
+#include "wire/pack.h"
+
+/* ---- Get and Part ---- */
+
+/* Encodes a replica_reply whose record is encoded in place, to copy the body only once. */
+static void reply_with_record(struct core *core, const struct replica_request *request,
+                              const struct record *record)
+{
+    struct buf out = {0};
+    buf_reserve(&out, record->reg.version.value.size + record->reg.version.extra.size + 2048);
+    pack_array(&out, 5);
+    wire_put_U32(&out, TOYSTORE_OK);
+    wire_put_VIEW(&out, view_of(core, request->partition));
+    wire_put_BALLOT(&out, view_partition(core, request->partition)->promised);
+    wire_put_BOOL(&out, false);
+    size_t begun = pack_bytes_begin(&out);
+    record_encode(&out, record);
+    pack_bytes_end(&out, begun);
+    rpc_reply(core, &request->origin, &out);
+}
+
+static void get_on_body(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
+    struct arena arena = {0};
+    const struct record *head = chunk_decode(&arena, blob_slice(request->head));
+    if (event->status == 0 && head != NULL) {
+        struct record record = chunk_join(head, blob_slice(event->bytes));
+        if (request->method == METHOD_PART)
+            replica_cut_part(&request->part, &record.reg.version);
+        reply_with_record(core, request, &record);
+    } else if (event->status == -EBUSY) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many reads wait for the disk");
+    } else {
+        RPC_REPLY(core, &request->origin, replica_reply,
+                  {.status = TOYSTORE_UNKNOWN, .view = view_of(core, request->partition)});
+    }
+    arena_free(&arena);
+    replica_request_free(core, request);
+}
+
+void replica_reply_with_body(struct core *core, struct replica_request *request,
+                             const struct replica_work *work)
+{
+    request->head = blob_copy(work->entry.record);
+    body_load(core, work->key, 0, resume_to(get_on_body, request->handle, 0));
+}
+
+/* ---- Body ---- */
+
+static void body_reply(struct core *core, struct replica_request *request,
+                       enum toystore_status status, struct slice body)
+{
+    RPC_REPLY(core, &request->origin, body_reply, {.status = status, .body = body});
+    replica_request_free(core, request);
+}
+
+static void body_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
+    enum toystore_status status = event->status == 0        ? TOYSTORE_OK
+                                  : event->status == -EBUSY ? TOYSTORE_BUSY
+                                                            : TOYSTORE_NOT_FOUND;
+    body_reply(core, request, status, blob_slice(event->bytes));
+}
+
+static void only_read(struct core *core, struct replica_work *work)
+{
+    (void)core, (void)work;
+}
+
+/* The body may have outlived a corrupt head. A chunk that is not yet converted has it inside. */
+static void body_on_record(struct core *core, struct replica_work *work)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, work->handle);
+    const struct record *record = chunk_decode(&work->arena, work->entry.record);
+    if (work->status != 0)
+        body_reply(core, request, TOYSTORE_BUSY, slice_of(NULL, 0));
+    else if (work->damaged || (record != NULL && record->chunk.body_size > 0))
+        body_load(core, work->key, BODY_BACKGROUND, resume_to(body_on_loaded, work->handle, 0));
+    else if (record != NULL && record->reg.version.value.size > 0)
+        body_reply(core, request, TOYSTORE_OK, record->reg.version.value);
+    else
+        body_reply(core, request, TOYSTORE_NOT_FOUND, slice_of(NULL, 0));
+}
+
+static bool is_chunk_key(struct slice key)
+{
+    char error[160];
+    return key_check(key, error, sizeof error) == TOYSTORE_OK && key_is_immutable(key);
+}
+
+void replica_serve_body(struct core *core, const struct rpc_request *request)
+{
+    struct body_request body;
+    if (!body_request_decode(request->params, &body) || !is_chunk_key(body.key)) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed request for a body");
+        return;
+    }
+    struct replica_request *own = replica_request_new(core, request);
+    if (own != NULL)
+        replica_read(core, body.key, only_read, body_on_record, own->handle, 0);
+}
+
+/* ---- Keeps ---- */
+
+static void keeps_work(struct core *core, struct replica_work *work)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, work->handle);
+    bool lacks_body = chunk_body_size(work->entry.record) > 0 && !work->has_body;
+    bool keeps = !work->damaged && work->entry.record.size > 0 && !lacks_body;
+    request->results[work->index] = keeps ? TOYSTORE_OK : TOYSTORE_UNKNOWN;
+    work->durable = keeps;
+}
+
+static void keeps_on_key(struct core *core, struct replica_work *work)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, work->handle);
+    struct buf results = {0};
+    if (work->status != 0)
+        request->results[work->index] = TOYSTORE_UNKNOWN;
+    if (--request->open > 0)
+        return;
+    for (uint32_t i = 0; i < request->keeps.keys.count; i++)
+        wire_put_U32(&results, request->results[i]);
+    RPC_REPLY(core, &request->origin, keeps_reply,
+              {.status = replica_still(core, request),
+               .view = view_of(core, request->partition),
+               .results = {request->keeps.keys.count, buf_slice(&results)}});
+    buf_free(&results);
+    replica_request_free(core, request);
+}
+
+static bool keeps_decode(struct core *core, const struct rpc_request *request,
+                         struct keeps_request *ret)
+{
+    struct slice key;
+    if (!keeps_request_decode(request->params, ret) || ret->keys.count == 0 ||
+        ret->keys.count > KEEPS_KEYS_MAX)
+        return false;
+    struct cursor keys = cursor_of(ret->keys.items);
+    for (uint32_t i = 0; i < ret->keys.count; i++)
+        if (!wire_get_BYTES(&keys, &key) || !is_chunk_key(key) ||
+            view_partition_of(core, key) != ret->partition)
+            return false;
+    return true;
+}
+
+void replica_serve_keeps(struct core *core, const struct rpc_request *request)
+{
+    struct keeps_request keeps;
+    struct slice key;
+    if (!keeps_decode(core, request, &keeps)) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Keeps request");
+        return;
+    }
+    if (!replica_admit(core, request, keeps.partition, &keeps.view))
+        return;
+    struct replica_request *own = replica_request_new(core, request);
+    if (own == NULL)
+        return;
+    own->keeps = keeps;
+    own->partition = keeps.partition;
+    own->view = keeps.view;
+    own->open = keeps.keys.count;
+    own->results = base_alloc(keeps.keys.count * sizeof *own->results);
+    struct cursor keys = cursor_of(keeps.keys.items);
+    const struct replica_incoming nothing = {.durable = true, .background = true};
+    for (uint32_t i = 0; i < keeps.keys.count && wire_get_BYTES(&keys, &key); i++)
+        replica_run_immutable(core, key, &nothing, keeps_work, keeps_on_key, own->handle, i);
+}

@@ -1,0 +1,119 @@
+/* retained_chunk: decides what becomes of an immutable key when a record for it arrives: the chunk,
+ * a tombstone, or the chunk marked as deleted and kept for snapshots (PROTOCOL 8 and 12). */
+#include "core/members/protocol.h"
+#include "core/replica/retained_priv.h"
+#include "core/view/view.h"
+#include "rules/chunk.h"
+#include "rules/key.h"
+
+/* A record, encoded and decoded. `record` is NULL if there is none. */
+struct copy {
+    struct slice bytes;
+    const struct record *record;
+};
+
+static bool is_tombstone(struct copy copy)
+{
+    return copy.record != NULL && copy.record->reg.version.kind == TOYSTORE_TOMBSTONE;
+}
+
+static bool is_chunk(struct copy copy)
+{
+    return copy.record != NULL && !is_tombstone(copy);
+}
+
+static uint64_t deleted_at(struct copy copy)
+{
+    if (copy.record == NULL)
+        return 0;
+    return is_tombstone(copy) ? copy.record->reg.version.time_us : copy.record->chunk.deleted_us;
+}
+
+uint64_t retained_earlier(uint64_t a_us, uint64_t b_us)
+{
+    return a_us == 0 || b_us == 0 ? a_us + b_us : min_u64(a_us, b_us);
+}
+
+bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
+                         uint64_t deleted_us, struct retained_note *ret_note)
+{
+    const struct record *record = chunk_decode(&work->arena, chunk);
+    if (record == NULL || record->reg.version.kind == TOYSTORE_TOMBSTONE)
+        return false;
+    const struct version *version = &record->reg.version;
+    /* The key of a chunk names its file. That of a copy names a version, whose file is inside. */
+    struct op_id named = key_file(work->key), file = op_from_public(version->attributes.file);
+    const struct retention *plan = &core->retention;
+    *ret_note =
+        (struct retained_note){.since_us = version->time_us,
+                               .deleted_us = deleted_us,
+                               .bytes = version->value.size + version->extra.size +
+                                        record->chunk.body_size + VERSION_OVERHEAD_BYTES,
+                               .marked = deleted_us != 0 && protocol_allows(core, PROTOCOL_BODIES)};
+    uint64_t from_us = max_u64(version->time_us,
+                               retention_visible_from(plan, file.sequence != 0 ? &file : &named));
+    return !retention_forgets(plan, &named, &file, deleted_us) &&
+           retention_needs(plan, from_us, deleted_us, &ret_note->span);
+}
+
+void retained_chunk_keep(struct replica_work *work, struct slice chunk,
+                         const struct retained_note *note)
+{
+    struct slice bytes =
+        note->marked != 0 ? chunk_mark_deleted(&work->arena, chunk, note->deleted_us) : chunk;
+    if (!slice_equal(bytes, work->entry.record))
+        replica_set_immutable(work, bytes, chunk_decode(&work->arena, bytes));
+}
+
+void retained_chunk_free(struct core *core, struct replica_work *work, uint64_t deleted_us)
+{
+    struct view view = view_of(core, view_partition_of(core, work->key));
+    struct record record = {.has_register = true, .reg.born = view_era(view)};
+    struct buf out = {0};
+    record.reg.version.kind = TOYSTORE_TOMBSTONE;
+    record.reg.version.time_us = deleted_us;
+    record.reg.version.checksum = version_checksum(&record.reg.version);
+    record_encode(&out, &record);
+    replica_set_immutable(work, arena_copy(&work->arena, buf_slice(&out)), &record);
+    buf_free(&out);
+}
+
+/* Returns true if the deleted chunk stays. It then has a note. */
+static bool retain(struct core *core, struct replica_work *work, struct copy own, struct copy chunk,
+                   uint64_t deleted_us)
+{
+    struct retained_note note;
+    if (retention_is_off(&core->retention) || !protocol_allows(core, PROTOCOL_PAST))
+        return false;
+    /* A snapshot that this node confirms later must lie after the deletion. */
+    snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = deleted_us});
+    /* The note of an unmarked chunk may have an earlier time, so the sweep decides. */
+    if (is_chunk(own) && map_get(&core->retained->chunks, work->key) != NULL)
+        return true;
+    if (!retained_chunk_note(core, work, chunk.bytes, deleted_us, &note))
+        return false;
+    if (!is_chunk(own) || deleted_at(own) == 0)
+        retained_note_add(work, note);
+    retained_chunk_keep(work, chunk.bytes, &note);
+    return true;
+}
+
+enum toystore_status retained_immutable(struct core *core, struct replica_work *work)
+{
+    struct copy incoming = {work->incoming, chunk_decode(&work->arena, work->incoming)};
+    struct copy own = {work->entry.record, chunk_decode(&work->arena, work->entry.record)};
+    if (incoming.record == NULL)
+        return TOYSTORE_INVALID;
+    bool own_wins = own.record != NULL && chunk_stays(&own.record->reg, &incoming.record->reg);
+    struct copy winner = own_wins ? own : incoming, loser = own_wins ? incoming : own;
+    struct copy chunk = is_chunk(winner) ? winner : loser;
+    uint64_t deleted_us = retained_earlier(deleted_at(own), deleted_at(incoming));
+    bool deleted = is_tombstone(winner) || deleted_us != 0;
+    if (deleted && retain(core, work, own, chunk, deleted_us))
+        return TOYSTORE_OK;
+    if (deleted && !is_tombstone(winner))
+        retained_chunk_free(core, work, deleted_us);
+    else if (!own_wins)
+        replica_set_immutable(work, incoming.bytes, incoming.record);
+    return TOYSTORE_OK;
+}

@@ -1,0 +1,112 @@
+/* chunk: see chunk.h. */
+#include "rules/chunk.h"
+
+enum { ARRAY_OF_THREE = 0x93 }; /* the first byte of every record */
+
+static bool has_chunk_format(struct slice bytes)
+{
+    return bytes.size > 2 && bytes.data[0] == ARRAY_OF_THREE &&
+           bytes.data[1] == RECORD_FORMAT_CHUNK;
+}
+
+static struct chunk_fields fields_of(struct slice bytes)
+{
+    struct arena arena = {0};
+    struct record record = {0};
+    if (has_chunk_format(bytes) && record_decode(&arena, bytes, &record) != 0)
+        record.chunk = (struct chunk_fields){0};
+    arena_free(&arena);
+    return record.chunk;
+}
+
+const struct record *chunk_decode(struct arena *arena, struct slice bytes)
+{
+    struct record *record = arena_alloc(arena, sizeof *record);
+    bool valid = record_decode(arena, bytes, record) == 0 && record->has_register &&
+                 record->sloppy_count == 0 && ballot_none(&record->reg.ballot);
+    return valid ? record : NULL;
+}
+
+uint64_t chunk_body_size(struct slice bytes)
+{
+    return fields_of(bytes).body_size;
+}
+
+/* Encodes `record`, which was decoded from `original` and has been given chunk fields. */
+static struct slice encode_changed(struct arena *arena, struct record *record,
+                                   struct slice original)
+{
+    struct buf out = {0};
+    if (!has_chunk_format(original))
+        record->chunk.plain = hash128(original);
+    record_encode(&out, record);
+    struct slice bytes = arena_copy(arena, buf_slice(&out));
+    buf_free(&out);
+    return bytes;
+}
+
+bool chunk_split(struct arena *arena, struct slice bytes, size_t body_min, struct slice *ret_head,
+                 struct slice *ret_body)
+{
+    const struct record *whole = bytes.size > body_min ? chunk_decode(arena, bytes) : NULL;
+    if (whole == NULL || whole->reg.version.value.size < body_min ||
+        whole->reg.version.value.size > RECORD_SIZE_MAX ||
+        whole->reg.version.kind == TOYSTORE_TOMBSTONE)
+        return false;
+    struct record head = *whole;
+    *ret_body = whole->reg.version.value;
+    head.chunk.body_size = ret_body->size;
+    head.reg.version.value = slice_of(NULL, 0);
+    *ret_head = encode_changed(arena, &head, bytes);
+    return true;
+}
+
+struct record chunk_join(const struct record *head, struct slice body)
+{
+    struct record plain = *head;
+    plain.chunk = (struct chunk_fields){0};
+    plain.reg.version.value = body;
+    return plain;
+}
+
+bool chunk_body_fits(const struct record *head, struct slice body)
+{
+    struct version version = head->reg.version;
+    version.value = body;
+    return body.size == head->chunk.body_size && version_checksum(&version) == version.checksum;
+}
+
+struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us)
+{
+    const struct record *record = chunk_decode(arena, bytes);
+    assert(record != NULL && record->reg.version.kind != TOYSTORE_TOMBSTONE && deleted_us != 0);
+    if (record->chunk.deleted_us == deleted_us)
+        return bytes;
+    struct record marked = *record;
+    marked.chunk.deleted_us = deleted_us;
+    return encode_changed(arena, &marked, bytes);
+}
+
+struct hash128 chunk_hash(struct slice bytes)
+{
+    struct chunk_fields fields = fields_of(bytes);
+    if (fields.deleted_us == 0)
+        return fields.body_size != 0 ? fields.plain : hash128(bytes);
+    uint8_t marked[sizeof fields.plain.bytes + sizeof fields.deleted_us];
+    memcpy(marked, fields.plain.bytes, sizeof fields.plain.bytes);
+    for (size_t i = 0; i < sizeof fields.deleted_us; i++)
+        marked[sizeof fields.plain.bytes + i] = (uint8_t)(fields.deleted_us >> (8 * i));
+    return hash128(slice_of(marked, sizeof marked));
+}
+
+bool chunk_stays(const struct reg *stored, const struct reg *incoming)
+{
+    bool gone = stored->version.kind == TOYSTORE_TOMBSTONE;
+    bool goes = incoming->version.kind == TOYSTORE_TOMBSTONE;
+    int order = gone && goes ? era_compare(stored->born, incoming->born) : 0;
+    if (gone != goes)
+        return gone;
+    if (order == 0)
+        order = compare_u64(incoming->version.time_us, stored->version.time_us);
+    return order > 0 || (order == 0 && stored->version.node <= incoming->version.node);
+}

@@ -1,0 +1,101 @@
+/* fault_disk: sectors and whole disks of the body store fail, at one node at a time. */
+#include "sim/fault.h"
+#include "sim/files.h"
+#include "sim/sim.h"
+
+static uint64_t between(struct sim *sim, uint64_t low, uint64_t high)
+{
+    return sim_between(sim, STREAM_FAULT, low, high);
+}
+
+/* Returns NULL if no node may lose anything now. */
+static struct sim_node *victim(struct sim *sim)
+{
+    struct sim_node *node = fault_pick(sim, NODE_UP);
+    return node != NULL && node->storing && fault_may_forget(sim, node) ? node : NULL;
+}
+
+static void scrub(struct sim *sim, struct sim_event *event)
+{
+    struct sim_node *node = &sim->nodes[event->who];
+    if (body_model_scrub(&node->bodies))
+        bodies_report(sim, node);
+}
+
+static void spoil(struct sim *sim, struct sim_node *node, struct model_body *body)
+{
+    if (body == NULL || body->state != MODEL_INTACT)
+        return;
+    trace_say(sim, node, "has a bad sector in %.*s", (int)body->key->size, body->key->data);
+    body->state = MODEL_BAD_UNNOTICED;
+    sim_at(sim, sim->now_us + between(sim, 10 * MS, 5 * SECOND), scrub)->who = node->index;
+}
+
+void fault_sector(struct sim *sim)
+{
+    struct sim_node *node = victim(sim);
+    const struct disk_space *index = node != NULL ? &node->disk.spaces[DISK_BODIES] : NULL;
+    if (index == NULL || index->count == 0)
+        return;
+    struct slice key = blob_slice(index->pairs[between(sim, 0, index->count - 1)].key);
+    spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));
+}
+
+/* Every copy of one chunk's body. Reads of it must fail, and everything else must go on. */
+void fault_all_sectors(struct sim *sim)
+{
+    char room[128];
+    if (sim->files->chunk_count == 0)
+        return;
+    unsigned index = (unsigned)between(sim, 0, sim->files->chunk_count - 1);
+    struct slice key = slice_public(files_chunk_key(index, room));
+    sim->files->chunks[index].ruined = true;
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));
+    }
+}
+
+/* Event fields: a is the disk, b its next state. */
+static void disk_changes(struct sim *sim, struct sim_event *event)
+{
+    struct sim_node *node = &sim->nodes[event->who];
+    if (node->bodies.disks[event->a] == DISK_OK) /* the machine was replaced */
+        return;
+    trace_say(sim, node, "disk %u is %s", (unsigned)event->a,
+              event->b == DISK_OK ? "back" : "given up");
+    node->bodies.disks[event->a] = (enum disk_state)event->b;
+    bodies_report(sim, node);
+}
+
+static void change_later(struct sim *sim, const struct sim_node *node, unsigned disk,
+                         enum disk_state state, uint64_t after_us)
+{
+    struct sim_event *event = sim_at(sim, sim->now_us + after_us, disk_changes);
+    event->who = node->index;
+    event->a = disk;
+    event->b = state;
+}
+
+/* A loose cable, or a dead disk, which a new one may replace. Each node keeps one that works. */
+void fault_disk(struct sim *sim)
+{
+    struct sim_node *node = victim(sim);
+    unsigned disk = (unsigned)between(sim, 1, MODEL_DISKS - 1);
+    if (node == NULL || node->bodies.disks[disk] != DISK_OK)
+        return;
+    bool dies = sim_chance(sim, STREAM_FAULT, 600);
+    uint64_t absent_us = between(sim, 50 * MS, 2 * SECOND);
+    trace_say(sim, node, "disk %u %s", disk, dies ? "dies" : "is unplugged");
+    node->bodies.disks[disk] = DISK_ABSENT;
+    for (size_t i = 0; dies && i < node->bodies.count; i++)
+        if (node->bodies.bodies[i].disk == disk)
+            node->bodies.bodies[i].state = MODEL_BAD_UNNOTICED;
+    bodies_report(sim, node);
+    change_later(sim, node, disk, dies ? DISK_FAILED : DISK_OK, absent_us);
+    if (!dies || sim_chance(sim, STREAM_FAULT, 300))
+        return;
+    uint64_t replaced_us = absent_us + between(sim, 1 * MS, 3 * SECOND);
+    sim_at(sim, sim->now_us + replaced_us, scrub)->who = node->index;
+    change_later(sim, node, disk, DISK_OK, replaced_us);
+}
