@@ -967,6 +967,14 @@ static void keep(void *arg, struct toystore_bytes value)
     cluster.stored = blob_copy(slice_of(value.data, value.size));
 }
 
+void cluster_corrupt(unsigned node, const char *key)
+{
+    struct toystore_store *store = cluster.nodes[node].store;
+    struct toystore_write write = {
+        .space = TOYSTORE_RECORDS, .key = bytes_text(key), .value = bytes_text("not a record")};
+    assert_int_equal(store->ops->write(store, &write, 1), 0);
+}
+
 bool cluster_stored(unsigned node, const char *key, struct entry *ret_entry,
                     struct record *ret_record)
 {

@@ -109,6 +109,8 @@ struct core *cluster_core(unsigned node);
 node_id cluster_id(unsigned node);
 /* Who owns a key, by rank: node numbers; returns how many. */
 unsigned cluster_owners(const char *key, unsigned ret_nodes[CLUSTER_MAX]);
+/* Overwrites the node's record of the key with bytes that fail the checksum. */
+void cluster_corrupt(unsigned node, const char *key);
 /* What a node's store holds for a key; false: nothing. The record is valid until the next call. */
 bool cluster_stored(unsigned node, const char *key, struct entry *ret_entry,
                     struct record *ret_record);

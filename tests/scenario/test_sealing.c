@@ -308,6 +308,25 @@ static void ending_a_hold_frees_its_versions(void **state)
         assert_int_equal(retained_bytes(cluster_core(node)), 0);
 }
 
+/* No replica can repair the record. Its note must not stay due, or no purge would ever start. */
+static void a_corrupt_only_copy_keeps_no_versions(void **state)
+{
+    (void)state;
+    cluster_start(1);
+    cluster_run_ms(MINUTE_MS - (unsigned)(core_cluster_us(cluster_core(0)) / 1000 % MINUTE_MS) +
+                   10000);
+    put_all(0, "old");
+    uint64_t time_us = take(0, "");
+    put_all(0, "new");
+    cluster_run_ms(1000);
+    cluster_corrupt(0, "k0");
+    snapshot_call(0, (struct snapshot_request){.action = SNAPSHOT_UNHOLD, .time_us = time_us});
+    cluster_run_ms(30000);
+    assert_int_not_equal(cluster_get(0, "k0")->status, TOYSTORE_OK);
+    assert_int_equal(retained_bytes(cluster_core(0)), 0);
+    assert_true(retained_is_swept(cluster_core(0)));
+}
+
 static void a_node_that_hears_nothing_stops_believing_that_history_is_off(void **state)
 {
     (void)state;
@@ -339,6 +358,7 @@ int main(void)
         TEST(a_put_that_one_replica_missed_stays_in_the_snapshot),
         TEST(a_held_snapshot_stays_and_an_expired_one_is_an_error),
         TEST(ending_a_hold_frees_its_versions),
+        cmocka_unit_test_teardown(a_corrupt_only_copy_keeps_no_versions, end),
         cmocka_unit_test_teardown(a_node_that_hears_nothing_stops_believing_that_history_is_off,
                                   end),
     };

@@ -89,8 +89,12 @@ static void register_work(struct core *core, struct replica_work *work)
     const struct retained_note *before = &core->retained->sweep.notes[work->index];
     const struct reg *reg = &work->record.reg;
     size_t count = work->record.has_register ? reg->past_count : 0, index = 0;
-    if (work->damaged)
+    if (work->damaged) {
+        /* A repair adds the notes again. Without one, a due note would hold up every purge. */
+        if (before->bytes != 0 && pin_is_gone(core, before->span.last_us))
+            refile(core, work, NULL);
         return;
+    }
     if (before->bytes == 0) { /* of protocol version 4, with one note for all versions */
         refile(core, work, NULL);
         for (size_t i = 0; i < count; i++)
