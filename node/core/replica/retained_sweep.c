@@ -67,14 +67,29 @@ static void refile(struct core *core, struct replica_work *work, const struct re
         retained_note_add(work, *now);
 }
 
+/* The only copy of a chunk is never repaired, so its note alone decides how long it stays. */
+static void corrupt_chunk_work(struct core *core, struct replica_work *work)
+{
+    struct retained_note note = core->retained->sweep.notes[work->index];
+    if (note.bytes == 0) /* of protocol version 4, without a span */
+        return;
+    bool needed =
+        retention_needs(&core->retention, note.span.first_us, note.span.last_us + 1, &note.span);
+    refile(core, work, needed ? &note : NULL);
+    if (!needed)
+        retained_chunk_free(core, work, note.deleted_us);
+}
+
 static void chunk_work(struct core *core, struct replica_work *work)
 {
     const struct record *record = chunk_decode(&work->arena, work->entry.record);
     uint64_t deleted_us = retained_earlier(core->retained->sweep.notes[work->index].deleted_us,
                                            record != NULL ? record->chunk.deleted_us : 0);
     struct retained_note note;
-    if (work->damaged) /* the note waits until the chunk is repaired */
+    if (work->damaged) {
+        corrupt_chunk_work(core, work);
         return;
+    }
     bool needed = retained_chunk_note(core, work, work->entry.record, deleted_us, &note);
     refile(core, work, needed ? &note : NULL);
     if (needed)
