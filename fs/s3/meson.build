@@ -26,11 +26,7 @@ s3_sources = files(
   'server.c',
   'stream.c',
   )
-if import('fs').exists('bucket/meson.build')
-  subdir('bucket')
-else
-  s3_sources += files('no_buckets.c')
-endif
+subdir('bucket')
 subdir('object')
 
 # The format of the access keys, which the command line shares.

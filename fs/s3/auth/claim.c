@@ -124,6 +124,9 @@ bool s3_claim_read(struct s3_head *head, int64_t now_s, struct s3_claim *ret)
               s3_head_query(head, "X-Amz-Signature");
     bool v2 = s3_head_query(head, "AWSAccessKeyId") || s3_head_query(head, "Signature");
     *ret = (struct s3_claim){.scheme = S3_UNSIGNED};
+    /* A browser sends its preflight to a URL that was presigned for another method. */
+    if (strcmp(head->method, "OPTIONS") == 0)
+        return true;
     if ((header != NULL) + v4 + v2 > 1)
         return s3_refuse_with(head, S3_INVALID_ARGUMENT,
                               "A request can have only one signature, in its header or its URL.");
