@@ -98,9 +98,22 @@ static bool useful(const struct core *core, const struct hold *hold, unsigned me
 
 /* ---- one taking ---- */
 
+enum { SMALL_BYTES = 128 << 10, WINDOW_GROWTH = 3 };
+
+/* Small partitions are limited by round trips, large ones by memory and bandwidth. Keys are spread
+ * by hash, so the size of one partition predicts that of the next. */
+static void adapt_window(struct move *move, const struct hold *hold, bool succeeded)
+{
+    if (!succeeded || hold->bytes > SMALL_BYTES)
+        move->holds_window = max_size(move->holds_window / 2, HOLDS_LARGE_MAX);
+    else
+        move->holds_window = min_size(move->holds_window + WINDOW_GROWTH, HOLDS_MAX);
+}
+
 void hold_end(struct core *core, struct hold *hold, unsigned again_ms)
 {
     struct move *move = core->move;
+    adapt_window(move, hold, again_ms == 0);
     for (unsigned i = 0; i < hold->electorate.member_count; i++)
         if (hold->syncs[i] != 0)
             sync_cancel(core, hold->syncs[i]);
@@ -293,7 +306,7 @@ void move_hold(struct core *core)
     uint32_t count = view_partition_count(core), first = move->cursor;
     if (!core->config.storing || count == 0 || grants_linger(core))
         return;
-    for (uint32_t i = 0; i < count && move->holds.count < HOLDS_MAX; i++) {
+    for (uint32_t i = 0; i < count && move->holds.count < move->holds_window; i++) {
         uint32_t partition = (first + i) % count;
         const struct approval *approval = &move->approvals[partition];
         if (!due(core, partition))
@@ -317,6 +330,7 @@ void move_hold_repeat(struct core *core, uint32_t partition)
 
 void move_holds_init(struct move *move)
 {
+    move->holds_window = HOLDS_LARGE_MAX;
     pool_init(&move->holds, sizeof(struct hold), HOLDS_MAX);
     pool_init(&move->takes, sizeof(struct take), TAKES_MAX);
 }

@@ -28,6 +28,7 @@ struct hold {
     uint64_t syncs[ELECTORATE_MAX];
     bool strict; /* what it has on disk is no source's copy before it has taken the first's */
     bool failed;
+    uint64_t bytes;         /* of the keys and records that differed */
     struct map suspects;    /* key -> struct suspect */
     unsigned suspects_open; /* being dropped */
 };

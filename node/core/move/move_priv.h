@@ -15,9 +15,10 @@ enum {
     CHOOSE_OTHERS_MS = 2000, /* members that are not the lowest wait so much longer, jittered */
     COPIES_LOOK_PROBES = 5,  /* probe intervals after which the wanted copies are asked for again */
     CHOOSE_DOUBLINGS_MAX = 4, /* of both, after proposals in vain: many at once are all in vain */
-    HOLDS_MAX = 32,           /* partitions being taken at once */
+    HOLDS_LARGE_MAX = 32,     /* partitions being taken at once, ... */
+    HOLDS_MAX = 512,          /* ... and small ones, which cost only round trips */
     HOLD_RETRY_MS = 300,      /* a taking that failed is tried again after */
-    TAKES_MAX = 4096,         /* records being taken at once, of all partitions */
+    TAKES_MAX = 16384,        /* records being taken at once, of all partitions */
     GIVE_RETRY_MS = 1000,     /* partitions to give up are looked for again after */
     RAISES_MAX = 1024,        /* Raise requests of others being served */
     RECOVER_RETRY_MS = 300    /* owners that were not ready are asked again after */
@@ -86,6 +87,7 @@ struct move {
     uint64_t *not_before_us; /* a partition: taken no sooner; UINT64_MAX while it is */
     uint32_t cursor;         /* where the search for what is due goes on */
     struct pool holds, takes;
+    size_t holds_window; /* how many may run now: from HOLDS_LARGE_MAX to HOLDS_MAX */
     struct view_held *held; /* taken, to be fsynced with the next commit */
     size_t held_count, held_capacity;
     struct view_held *noting; /* being fsynced */
