@@ -366,8 +366,8 @@ struct toystore_changed {
 /* On the node's thread. */
 typedef void toystore_change_fn(void *arg, const struct toystore_changed *changed);
 void toystore_on_change(struct toystore *node, toystore_change_fn *change, void *arg);
-/* Reports as JSON from local memory: "members", "ring", "status", "metrics", or "locate KEY".
- * malloc()ed; NULL: no such report. */
+/* Reports as JSON from local memory: "members", "ring", "status", "metrics", "disks", or
+ * "locate KEY". malloc()ed; NULL: no such report. */
 char *toystore_report(struct toystore *node, const char *what);
 
 /* ---- for a program that lives on the node's thread (the mount) ------------------------------ */

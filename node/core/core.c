@@ -16,6 +16,7 @@
 #include "core/members/protocol.h"
 #include "core/move/move.h"
 #include "core/quota/counter.h"
+#include "core/repair/body_status.h"
 #include "core/repair/convert.h"
 #include "core/repair/entropy.h"
 #include "core/repair/filler.h"
@@ -77,6 +78,7 @@ struct core *core_new(const struct core_config *config)
     core->retained = retained_new();
     core->filler = filler_new();
     core->convert = convert_new();
+    core->body_status = body_status_new();
     core->collect = collect_new();
     core->reports = reports_new();
     core->history = history_new();
@@ -104,6 +106,7 @@ void core_free(struct core *core)
     sum_serves_free(core->sum_serves);
     filler_free(core->filler);
     convert_free(core->convert);
+    body_status_free(core->body_status);
     entropy_free(core->entropy);
     hints_end(core->hints);
     hints_free(core->hints);
@@ -240,8 +243,10 @@ static void on_event(struct core *core, const struct core_event *event)
     case EVENT_BODY:
     case EVENT_FILE_RESULT:
     case EVENT_ROOM:
-        if (event->type == EVENT_ROOM && event->bodies != NULL)
+        if (event->type == EVENT_ROOM && event->bodies != NULL) {
             filler_on_report(core, event->bodies);
+            body_status_on_report(core, event->bodies);
+        }
         if (event->resume.fn != NULL)
             event->resume.fn(core, event, event->resume);
         else if (event->type == EVENT_ROOM && core->started)
@@ -357,6 +362,8 @@ static bool needs_store(enum wire_method method)
     case METHOD_STORED:
     case METHOD_USE:
     case METHOD_ROUND:
+    case METHOD_DRAIN:
+    case METHOD_MISSING:
     case METHOD_ENDED:
     case METHOD_LOOK:
     case METHOD_SIZES:
@@ -422,6 +429,8 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_SIZES] = report_sizes_handle,
     [METHOD_REPORT] = report_handle,
     [METHOD_ROUND] = entropy_round_handle,
+    [METHOD_DRAIN] = report_drain_handle,
+    [METHOD_MISSING] = body_status_handle_missing,
 };
 
 static void dispatch(struct core *core, const struct rpc_request *request)

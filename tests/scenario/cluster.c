@@ -427,12 +427,18 @@ static void commit(unsigned node, const struct action *action)
     batch_free(&indexed);
 }
 
-void cluster_report_bodies(unsigned node)
+static void report_room(unsigned node, struct resume resume)
 {
     struct test_node *own = &cluster.nodes[node];
     struct core_event *event = deliver(node, EVENT_ROOM, 10);
+    event->resume = resume;
     event->room_size = event->room_free = 1 << 30;
     event->bodies = body_model_report(&own->bodies, &own->body_index);
+}
+
+void cluster_report_bodies(unsigned node)
+{
+    report_room(node, (struct resume){0});
 }
 
 static void serve_body(unsigned node, const struct action *action)
@@ -591,6 +597,9 @@ static void act(unsigned node, struct action *action)
         break;
     case ACTION_BODY:
         serve_body(node, action);
+        break;
+    case ACTION_ROOM:
+        report_room(node, action->resume);
         break;
     case ACTION_PURGE:
         deliver(node, EVENT_PURGED, 10)->resume = action->resume;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/move/move_priv.h"
 
 struct change_parked {
@@ -434,6 +435,24 @@ static bool judge(struct core *core, const struct core_change *in, struct change
     return may_remove(core, in, parked->node, refusal, parked->message);
 }
 
+/* The other conditions are checked again, since the member may have returned meanwhile. */
+static void force_on_answers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                             size_t count)
+{
+    struct change_parked *parked = pool_get(&core->move->changes, handle);
+    struct refusal refusal;
+    refusal.status =
+        move_force_judge(core, answers, count, refusal.message, sizeof refusal.message);
+    if (refusal.status == TOYSTORE_OK && may_remove(core, &(struct core_change){.force = true},
+                                                    parked->node, &refusal, parked->message)) {
+        if (carry_out(core, parked, resume_to(kept, handle, 0)))
+            return;
+        refuse(&refusal, TOYSTORE_BUSY, "too many membership changes are pending; try again");
+    }
+    answer(core, parked, refusal.status, refusal.message);
+    pool_delete(&core->move->changes, handle);
+}
+
 static void change(struct core *core, struct change_parked parked, const struct core_change *in)
 {
     struct refusal refusal = {.status = TOYSTORE_BUSY,
@@ -446,6 +465,11 @@ static void change(struct core *core, struct change_parked parked, const struct 
         *slot = parked;
         if (parked.through != 0) {
             forward(core, &parked, in, handle);
+            return;
+        }
+        if (parked.forced && !in->accept_loss && !gone_is(core, parked.node) &&
+            protocol_allows(core, PROTOCOL_BODIES)) {
+            move_force_ask(core, force_on_answers, handle);
             return;
         }
         if (carry_out(core, &parked, resume_to(kept, handle, 0)))

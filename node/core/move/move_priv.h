@@ -87,7 +87,7 @@ struct move {
     uint64_t *not_before_us; /* a partition: taken no sooner; UINT64_MAX while it is */
     uint32_t cursor;         /* where the search for what is due goes on */
     struct pool holds, takes;
-    size_t holds_window; /* how many may run now: from HOLDS_LARGE_MAX to HOLDS_MAX */
+    size_t holds_window;    /* how many may run now: from HOLDS_LARGE_MAX to HOLDS_MAX */
     struct view_held *held; /* taken, to be fsynced with the next commit */
     size_t held_count, held_capacity;
     struct view_held *noting; /* being fsynced */
@@ -128,6 +128,12 @@ void move_copies_look(struct core *core); /* asks how many are wanted, when that
 void move_copies_put(struct core *core, uint32_t copies, ask_done_fn *done, uint64_t handle);
 /* move_change.c */
 void move_changes_init(struct move *move);
+/* move_force.c */
+/* Asks this node and all reachable storage nodes which chunk bodies they lack. */
+void move_force_ask(struct core *core, members_done_fn *done, uint64_t handle);
+/* Returns OK, CONFLICT if a forced removal could lose a chunk, or BUSY if that is not known yet. */
+enum toystore_status move_force_judge(const struct core *core, const struct rpc_answer *answers,
+                                      size_t count, char *message, size_t size);
 /* move_wish.c */
 void move_place_changed(struct core *core); /* after the layout, or at the start */
 void move_wishes_encode(struct core *core, struct buf *items, uint32_t *ret_count);

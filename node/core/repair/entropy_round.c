@@ -2,10 +2,13 @@
  * with every other owner, and every own copy is read again; then how far it is. Enters from
  * core.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked. */
 #include "base/json.h"
+#include "core/repair/body_status.h"
 #include "core/repair/entropy_priv.h"
+#include "core/repair/filler.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
+#include "core/state/body_store.h"
 #include "core/view/view.h"
 
 static void begin(struct core *core)
@@ -15,6 +18,8 @@ static void begin(struct core *core)
     core_log(core, LOG_INFO, "starting a round of repair, as requested");
     entropy_pump(core);
     scrub_begin(core);
+    body_scrub(core);
+    filler_retry(core);
     retire_sweep_again(core);
 }
 
@@ -57,16 +62,22 @@ void entropy_progress(struct core *core, struct entropy_progress *ret)
     }
 }
 
-void entropy_round_handle(struct core *core, const struct rpc_request *request)
+/* The slowest disk decides when the scrub ends. */
+static unsigned body_scrub_permille(const struct body_report *report)
 {
-    struct round_request ask;
+    unsigned least = 1000;
+    for (size_t i = 0; report->scrub_asked && i < report->disk_count; i++)
+        if (report->disks[i].bodies > 0 && report->disks[i].scrub_permille > 0)
+            least = (unsigned)min_u64(least, report->disks[i].scrub_permille);
+    return report->scrub_asked && least == 1000 ? 0 : least;
+}
+
+/* `outdated`: the last report of the body store may be from before its scrub began. */
+static void reply(struct core *core, const struct rpc_origin *origin, bool outdated)
+{
+    const struct body_report *report = body_status_report(core);
+    struct body_counts bodies = body_status_counts(core);
     struct entropy_progress progress;
-    if (!round_request_decode(request->params, &ask)) {
-        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Round");
-        return;
-    }
-    if (ask.begin)
-        begin(core);
     entropy_progress(core, &progress);
     struct buf out = {0};
     struct json json = {.out = &out};
@@ -76,14 +87,44 @@ void entropy_round_handle(struct core *core, const struct rpc_request *request)
     json_u64(&json, "left", progress.left);
     json_u64(&json, "absent", progress.absent);
     json_u64(&json, "recovering", progress.recovering);
-    json_bool(&json, "reading", progress.reading);
-    json_u64(&json, "read_permille", progress.permille);
+    json_bool(&json, "reading", progress.reading || report->scrub_asked || outdated);
+    json_u64(&json, "read_permille",
+             min_u64(report->scrub_asked && !progress.reading ? 1000 : progress.permille,
+                     body_scrub_permille(report)));
     json_u64(&json, "read", progress.read);
-    json_u64(&json, "damaged", core->replica->damaged);
-    json_u64(&json, "mended", core->replica->mended);
-    json_u64(&json, "damaged_now", tree_marked_count(core));
+    json_u64(&json, "damaged", core->replica->damaged + bodies.corrupt);
+    json_u64(&json, "mended", core->replica->mended + bodies.repaired);
+    json_u64(&json, "damaged_now", tree_marked_count(core) + bodies.lost);
+    json_u64(&json, "chunks_missing", bodies.missing);
+    json_u64(&json, "chunks_to_fetch", bodies.to_fetch);
+    json_u64(&json, "chunks_blocked", bodies.blocked);
+    json_u64(&json, "fetch_passes", filler_status(core).passes);
     json_close(&json, '}');
-    RPC_REPLY(core, &request->origin, report_reply,
-              {.status = TOYSTORE_OK, .json = buf_slice(&out)});
+    RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
     buf_free(&out);
+}
+
+/* The first reply has the counters from before the round, which the caller subtracts. */
+static void begin_on_measured(struct core *core, const struct rpc_origin *origin,
+                              const struct core_event *event)
+{
+    (void)event;
+    begin(core);
+    reply(core, origin, true);
+}
+
+static void progress_on_measured(struct core *core, const struct rpc_origin *origin,
+                                 const struct core_event *event)
+{
+    reply(core, origin, event == NULL && body_status_can_measure(core));
+}
+
+void entropy_round_handle(struct core *core, const struct rpc_request *request)
+{
+    struct round_request round;
+    if (round_request_decode(request->params, &round))
+        body_status_refresh(core, &request->origin,
+                            round.begin ? begin_on_measured : progress_on_measured);
+    else
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Round");
 }

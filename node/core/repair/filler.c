@@ -108,6 +108,16 @@ static void fill_end(struct core *core, struct fill *fill)
     pump(core);
 }
 
+/* No restore can replace such a chunk, so it must not be reported as a loss of the current file. */
+static bool is_only_in_snapshots(const struct fill *fill)
+{
+    struct arena arena = {0};
+    const struct record *head = chunk_decode(&arena, blob_slice(fill->head));
+    bool deleted = head != NULL && head->chunk.deleted_us != 0;
+    arena_free(&arena);
+    return deleted;
+}
+
 static void fill_fail(struct core *core, struct fill *fill)
 {
     struct filler *filler = core->filler;
@@ -116,6 +126,8 @@ static void fill_fail(struct core *core, struct fill *fill)
         filler_wake(core);
     else if (fill->unanswered)
         filler->pass.unavailable++;
+    else if (is_only_in_snapshots(fill))
+        filler->pass.skipped++;
     else if (filler->pass.lost++ < FILLER_LOST_MAX)
         lost->keys[lost->count++] = blob_ref(fill->key);
     fill_end(core, fill);
@@ -206,8 +218,8 @@ static void list_sources(struct core *core, struct fill *fill, const struct elec
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
         bool left_empty = member->state == TOYSTORE_LEFT && !member->keeps;
-        if (member->storing && !left_empty && member->id != core->id && !gone_is(core, member->id) &&
-            electorate_index(replicas, member->id) < 0)
+        if (member->storing && !left_empty && member->id != core->id &&
+            !gone_is(core, member->id) && electorate_index(replicas, member->id) < 0)
             fill->sources[fill->source_count++] = member->id;
     }
 }
@@ -297,10 +309,11 @@ static void pass_end(struct core *core)
     filler->pass_lost.count = 0;
     filler->state = PASS_IDLE;
     filler->retry_ms =
-        failed ? (unsigned)min_u64(max_u64(2ull * filler->retry_ms, RETRY_MIN_MS), RETRY_MAX_MS) : 0;
-    uint64_t pause_us = max_u64(RETRY_MIN_MS * 1000ull,
-                                min_u64(RETRY_PASSES * (core->now_us - filler->began_us),
-                                        RETRY_MAX_MS * 1000ull));
+        failed ? (unsigned)min_u64(max_u64(2ull * filler->retry_ms, RETRY_MIN_MS), RETRY_MAX_MS)
+               : 0;
+    uint64_t pause_us =
+        max_u64(RETRY_MIN_MS * 1000ull,
+                min_u64(RETRY_PASSES * (core->now_us - filler->began_us), RETRY_MAX_MS * 1000ull));
     filler->not_before_us = failed ? core->now_us + pause_us : 0;
     if (failed)
         schedule(core, max_u64(filler->not_before_us, core->now_us + filler->retry_ms * 1000ull));

@@ -1,13 +1,19 @@
 /* corrupt_files: finds the files to which this node's unrepaired corrupt copies belong. The Merkle
  * trees have the tokens of these copies. Each token is resolved to its key, and the key of a chunk
- * or extent page to the file record, which lists the file's names. */
+ * or extent page to the file record, which lists the file's names. The keys of unreadable bodies
+ * come from the filler and the body store. */
 #include "core/report/corrupt_files.h"
 #include "core/report/paths.h"
 
 #include "base/arena.h"
+#include "base/hash.h"
 #include "core/ask/ask.h"
+#include "core/repair/body_status.h"
+#include "core/repair/filler.h"
 #include "core/replica/tree.h"
+#include "core/state/body_store.h"
 #include "core/state/state.h"
+#include "core/view/view.h"
 #include "rules/key.h"
 #include "wire/file_names.h"
 
@@ -19,6 +25,10 @@ enum { TOKENS_MAX = 64 /* copies resolved in one round */ };
 struct corrupt_files {
     struct hash128 tokens[TOKENS_MAX]; /* of the current or last round */
     size_t count, at;
+    struct blob
+        *keys[FILLER_LOST_MAX]; /* of unreadable bodies that this round has yet to resolve */
+    size_t key_count;
+    uint64_t bodies_digest; /* of the set of unreadable bodies in the current or last round */
     bool busy;
     struct corrupt_file_list found, published;
 };
@@ -39,6 +49,8 @@ void corrupt_files_free(struct corrupt_files *damage)
 {
     files_free(&damage->found);
     files_free(&damage->published);
+    while (damage->key_count > 0)
+        blob_unref(&damage->keys[--damage->key_count]);
     free(damage);
 }
 
@@ -54,13 +66,13 @@ static void resolve_next(struct core *core);
 static void add_name(struct core *core, struct slice name)
 {
     struct corrupt_file_list *files = &core->reports->damage->found;
-    char *text = base_string(name);
     for (size_t i = 0; i < files->count; i++)
-        if (strcmp(files->names[i], text) == 0 || files->count == CORRUPT_FILES_MAX) {
-            free(text); /* another part of the same file, or the list is full */
-            return;
-        }
-    files->names[files->count++] = text;
+        if (slice_equal(slice_str(files->names[i]), name))
+            return; /* another part of the same file */
+    if (files->count == CORRUPT_FILES_MAX)
+        files->is_partial = true;
+    else
+        files->names[files->count++] = base_string(name);
 }
 
 /* Returns .toystore/files/FILEID for the key of a chunk or extent page, and any other key as is. */
@@ -98,24 +110,32 @@ static void record_on_get(struct core *core, uint64_t handle, const struct toyst
     resolve_next(core);
 }
 
-static void token_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+static void resolve_key(struct core *core, struct slice key)
 {
-    struct hash128 digest;
-    struct slice key;
     char text[sizeof KEY_FILES + OP_TEXT_SIZE];
-    (void)resume;
-    if (event->status != 0 || !token_decode(blob_slice(event->bytes), &digest, &key)) {
-        resolve_next(core); /* repaired or deleted in the meantime */
-        return;
-    }
     struct slice record = file_record_key(key, text);
     if (!key_has_prefix(record, KEY_FILES)) {
         add_name(core, key);
         resolve_next(core);
         return;
     }
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = {record.data, record.size}};
+    /* One replica is enough for a name, and the others may be down. */
+    struct toystore_request request = {.type = TOYSTORE_GET,
+                                       .key = {record.data, record.size},
+                                       .r = 1,
+                                       .deadline_ms = REPLICA_TIMEOUT_MS};
     ask(core, &request, NULL, record_on_get, 0);
+}
+
+static void token_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct hash128 digest;
+    struct slice key;
+    (void)resume;
+    if (event->status == 0 && token_decode(blob_slice(event->bytes), &digest, &key))
+        resolve_key(core, key);
+    else
+        resolve_next(core); /* repaired or deleted in the meantime */
 }
 
 static void publish_on_paths(struct core *core)
@@ -130,6 +150,12 @@ static void publish_on_paths(struct core *core)
 static void resolve_next(struct core *core)
 {
     struct corrupt_files *damage = core->reports->damage;
+    if (damage->key_count > 0) {
+        struct blob *key = damage->keys[--damage->key_count];
+        resolve_key(core, blob_slice(key));
+        blob_unref(&key);
+        return;
+    }
     if (damage->at == damage->count) {
         paths_find(core, damage->found.names, damage->found.count, publish_on_paths);
         return;
@@ -139,18 +165,61 @@ static void resolve_next(struct core *core)
               resume_to(token_on_loaded, 0, 0));
 }
 
+/* ---- starting a round ---- */
+
+static void missing_on_listed(struct core *core, const struct core_event *event,
+                              struct resume resume)
+{
+    struct corrupt_files *damage = core->reports->damage;
+    (void)resume;
+    for (size_t i = 0; i < event->pair_count && i < TOKENS_MAX; i++)
+        damage->keys[damage->key_count++] = blob_copy(event->pairs[i].value);
+    resolve_next(core);
+}
+
+/* Returns 0 if the node has no corrupt body that it has failed to repair. */
+static uint64_t digest_bodies(const struct core *core)
+{
+    struct body_counts counts = body_status_counts(core);
+    uint64_t digest = counts.lost;
+    for (size_t i = 0; counts.lost > 0 && filler_lost_key(core, i).size > 0; i++)
+        digest += hash64(filler_lost_key(core, i));
+    if (counts.lost == 0 && counts.blocked > 0 && counts.corrupt > counts.repaired)
+        digest = counts.corrupt << 32 | 1;
+    return digest;
+}
+
+static bool has_changed(const struct core *core)
+{
+    const struct corrupt_files *damage = core->reports->damage;
+    struct hash128 tokens[TOKENS_MAX];
+    size_t count = tree_marks(core, tokens, TOKENS_MAX);
+    return count != damage->count || memcmp(tokens, damage->tokens, count * sizeof *tokens) != 0 ||
+           digest_bodies(core) != damage->bodies_digest;
+}
+
+bool corrupt_files_are_current(const struct core *core)
+{
+    return !core->reports->damage->busy && !has_changed(core);
+}
+
 void corrupt_files_update(struct core *core)
 {
     struct corrupt_files *damage = core->reports->damage;
-    struct hash128 tokens[TOKENS_MAX];
-    size_t count = tree_marks(core, tokens, TOKENS_MAX);
-    bool same =
-        count == damage->count && memcmp(tokens, damage->tokens, count * sizeof *tokens) == 0;
-    if (damage->busy || same || !core->ready)
+    if (damage->busy || !core->ready || !has_changed(core))
         return;
-    memcpy(damage->tokens, tokens, count * sizeof *tokens);
-    damage->count = count;
-    damage->at = 0;
+    uint64_t lost = body_status_counts(core).lost;
+    damage->count = tree_marks(core, damage->tokens, TOKENS_MAX);
+    damage->bodies_digest = digest_bodies(core);
     damage->busy = true;
-    resolve_next(core);
+    damage->found.has_lost = lost > 0;
+    damage->found.is_partial = lost > FILLER_LOST_MAX;
+    /* Corrupt records can still be repaired, unless there is no other replica. */
+    damage->at = lost > 0 && layout_owner_count(view_newest(core)) > 1 ? damage->count : 0;
+    for (size_t i = 0; lost > 0 && filler_lost_key(core, i).size > 0; i++)
+        damage->keys[damage->key_count++] = blob_copy(filler_lost_key(core, i));
+    if (lost == 0 && damage->bodies_digest != 0)
+        body_list_missing(core, slice_of(NULL, 0), TOKENS_MAX, resume_to(missing_on_listed, 0, 0));
+    else
+        resolve_next(core);
 }

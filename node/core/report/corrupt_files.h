@@ -1,10 +1,11 @@
-/* corrupt_files: the list of files of which this node has a corrupt copy. */
+/* corrupt_files: the list of files of which this node has a corrupt copy. If no node can supply
+ * some of its chunks, the list has only the files of those. */
 #ifndef TOYSTORE_CORE_REPORT_CORRUPT_FILES_H
 #define TOYSTORE_CORE_REPORT_CORRUPT_FILES_H
 
 #include "core/report/report.h"
 
-enum { CORRUPT_FILES_MAX = 16 };
+enum { CORRUPT_FILES_MAX = 256 };
 
 /* Listed in place of a name that cannot be determined. */
 #define CORRUPT_FILE_UNNAMED "a file whose record cannot be read"
@@ -12,6 +13,8 @@ enum { CORRUPT_FILES_MAX = 16 };
 struct corrupt_file_list {
     char *names[CORRUPT_FILES_MAX];
     size_t count;
+    bool has_lost;   /* the list is that of the lost chunks */
+    bool is_partial; /* there may be more files */
 };
 
 struct corrupt_files *corrupt_files_new(void);
@@ -20,5 +23,7 @@ void corrupt_files_free(struct corrupt_files *damage);
 void corrupt_files_update(struct core *core);
 /* Returns the result of the last update, which has at most CORRUPT_FILES_MAX names. */
 const struct corrupt_file_list *corrupt_files_get(const struct core *core);
+/* Whether that result is for the present set of corrupt copies. */
+bool corrupt_files_are_current(const struct core *core);
 
 #endif

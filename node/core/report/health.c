@@ -1,13 +1,13 @@
 /* health: health checks, each with a message that names the remedy; see health.h. The periodic
  * check also measures this node's disk. */
-#include "core/report/health.h"
+#include "core/report/health_priv.h"
 
 #include "base/json.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
+#include "core/repair/body_status.h"
 #include "core/report/corrupt_files.h"
-#include "core/replica/tree.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"
 
@@ -52,27 +52,37 @@ void health_checks_free(struct health_checks *troubles)
 
 /* ---- the checks ---- */
 
-struct sink {
-    health_warning_fn *callback;
-    void *arg;
-};
-
-__attribute__((format(printf, 4, 5))) static void emit(const struct sink *sink, const char *what,
-                                                       const struct member *member,
-                                                       const char *format, ...)
+static bool is_one_of(const char *what, const char *const *kinds)
 {
-    struct health_warning trouble = {.what = what, .member = member->id};
+    while (*kinds != NULL && strcmp(*kinds, what) != 0)
+        kinds++;
+    return *kinds != NULL;
+}
+
+void health_emit(const struct health_sink *sink, const char *what, const struct member *member,
+                 const char *format, ...)
+{
+    static const char *const holding[] = {"disk_full", "chunks_no_space", NULL};
+    static const char *const ending[] = {"copies_mending",
+                                         "names_mending",
+                                         "machine_slow",
+                                         "chunks_missing",
+                                         "conversion_stalled",
+                                         "disk_absent",
+                                         NULL};
+    struct health_warning trouble = {.what = what,
+                                     .member = member->id,
+                                     .holds = is_one_of(what, holding),
+                                     .ends = is_one_of(what, ending),
+                                     .advisory = strcmp(what, "bad_sectors") == 0};
     va_list args;
     va_start(args, format);
     vsnprintf(trouble.text, sizeof trouble.text, format, args);
     va_end(args);
-    trouble.holds = strcmp(what, "disk_full") == 0;
-    trouble.ends = strcmp(what, "copies_mending") == 0 || strcmp(what, "names_mending") == 0 ||
-                   strcmp(what, "machine_slow") == 0;
     sink->callback(sink->arg, &trouble);
 }
 
-static void find_full_disks(const struct core *core, const struct sink *sink)
+static void find_full_disks(const struct core *core, const struct health_sink *sink)
 {
     char names[330];
     for (size_t i = 0; i < members_count(core); i++) {
@@ -80,102 +90,67 @@ static void find_full_disks(const struct core *core, const struct sink *sink)
         if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
             continue;
         if (history_describe_named_space(core, names, sizeof names))
-            emit(sink, "disk_full", member,
-                 "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
-                 "(toystore snapshot --release NAME), delete files, or add a node",
-                 member->name, names);
+            health_emit(
+                sink, "disk_full", member,
+                "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
+                "(toystore snapshot --release NAME), delete files, or add a node",
+                member->name, names);
         else
-            emit(sink, "disk_full", member,
-                 "the disk of %s is full and accepts no more writes; delete files (toystore rm "
-                 "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
-                 member->name, member->gossip.host);
+            health_emit(
+                sink, "disk_full", member,
+                "the disk of %s is full and accepts no more writes; delete files (toystore rm "
+                "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
+                member->name, member->gossip.host);
     }
 }
 
-static void find_expired_snapshots(const struct core *core, const struct sink *sink)
+static void find_expired_snapshots(const struct core *core, const struct health_sink *sink)
 {
     char text[400];
     if (history_describe_expiry(core, text, sizeof text))
-        emit(sink, "snapshots_expired", &(struct member){.id = 0}, "%s", text);
+        health_emit(sink, "snapshots_expired", &(struct member){.id = 0}, "%s", text);
 }
 
-enum { FILES_NAMED = 3 };
-
-/* Formats the names as "a, b, c and others". */
-static void format_file_names(const struct corrupt_file_list *files, char *ret, size_t size)
-{
-    size_t used = 0;
-    for (size_t i = 0; i < files->count && i < FILES_NAMED; i++)
-        used += (size_t)snprintf(ret + used, size - used, "%s%.100s", i > 0 ? ", " : "",
-                                 files->names[i]);
-    if (files->count > FILES_NAMED)
-        snprintf(ret + used, size - used, " and others");
-}
-
-static void find_damage(const struct core *core, const struct sink *sink)
-{
-    const struct corrupt_file_list *files = corrupt_files_get(core);
-    const struct layout *newest = view_newest(core);
-    char names[FILES_NAMED * 104 + 20];
-    if (files->count == 0 || tree_marked_count(core) == 0 || newest == NULL)
-        return;
-    format_file_names(files, names, sizeof names);
-    if (layout_owner_count(newest) > 1)
-        emit(
-            sink, "copies_mending", &core->self,
-            "%s has corrupt copies of %s; it repairs them from the other replicas as soon as those "
-            "answer (toystore repair waits for that)",
-            core->self.name, names);
-    else if (strcmp(files->names[0], CORRUPT_FILE_UNNAMED) == 0)
-        emit(sink, "copies_damaged", &core->self,
-             "%s has the only copy of %s, and it is corrupt: reading it in a mount fails with "
-             "Input/output error; restore it from a backup (toystore restore FILE), or delete it "
-             "there (rm)",
-             core->self.name, names);
-    else
-        emit(sink, "copies_damaged", &core->self,
-             "%s has the only copy of %s, and it is corrupt; restore it from a backup (toystore "
-             "restore FILE), or delete it (toystore rm '%.100s')",
-             core->self.name, names, files->names[0]);
-}
-
-static void find_damaged_store(const struct core *core, const struct sink *sink)
+static void find_damaged_store(const struct core *core, const struct health_sink *sink)
 {
     if (core->reports->troubles->damaged)
-        emit(sink, "store_damaged", &core->self,
-             "part of the database of %s cannot be read; restart the node to salvage the rest "
-             "(systemctl restart toystored)",
-             core->self.name);
+        health_emit(
+            sink, "store_damaged", &core->self,
+            "part of the database of %s cannot be read; restart the node to salvage the rest "
+            "(systemctl restart toystored)",
+            core->self.name);
     if (core->reports->troubles->names_missing)
-        emit(sink, "names_mending", &core->self,
-             "part of the directory index of %s cannot be read; the node is rebuilding it from the "
-             "files, and listings may fail until then",
-             core->self.name);
+        health_emit(
+            sink, "names_mending", &core->self,
+            "part of the directory index of %s cannot be read; the node is rebuilding it from the "
+            "files, and listings may fail until then",
+            core->self.name);
 }
 
-static void find_slow_machine(const struct core *core, const struct sink *sink)
+static void find_slow_machine(const struct core *core, const struct health_sink *sink)
 {
     if (core->reports->troubles->late >= LATE_CHECKS)
-        emit(
+        health_emit(
             sink, "machine_slow", &core->self,
             "the machine of %s is too slow for its load, and requests are waiting; run less on it, "
             "or give it more processors",
             core->self.name);
 }
 
-static void find_quarantine(const struct core *core, const struct sink *sink)
+static void find_quarantine(const struct core *core, const struct health_sink *sink)
 {
     const char *path = core->reports->troubles->quarantine;
     if (path != NULL)
-        emit(sink, "kept_aside", &core->self,
-             "%s repaired its database at startup, and the original is in %.200s; once you know "
-             "that no data is missing, delete it (rm -r %.200s)",
-             core->self.name, path, path);
+        health_emit(
+            sink, "kept_aside", &core->self,
+            "%s repaired its database at startup, and the original is in %.200s; once you know "
+            "that no data is missing, delete it (rm -r %.200s)",
+            core->self.name, path, path);
 }
 
 /* Warns about dead members that are out of the ring but not permanently removed. They may have the
  * only copy of a write, so they block tombstone collection and protocol upgrades. */
-static void find_blocking_members(const struct core *core, const struct sink *sink)
+static void find_blocking_members(const struct core *core, const struct health_sink *sink)
 {
     size_t count = 0;
     const struct layout *newest = view_newest(core), *oldest = view_oldest(core);
@@ -185,7 +160,7 @@ static void find_blocking_members(const struct core *core, const struct sink *si
         if (member == NULL || members_alive(core, members[i]) || layout_find(newest, members[i]) ||
             layout_find(oldest, members[i]))
             continue;
-        emit(
+        health_emit(
             sink, "member_waited_for", member,
             "%s is out of the ring and dead, but may have the only copy of some writes, so garbage "
             "collection and upgrades wait for it; start it once more, or if it will never return, "
@@ -195,15 +170,16 @@ static void find_blocking_members(const struct core *core, const struct sink *si
     free(members);
 }
 
-static void find_outside(struct core *core, const struct sink *sink)
+static void find_outside(struct core *core, const struct health_sink *sink)
 {
     const struct member *self = &core->self;
     const struct layout *newest = view_newest(core);
     if (core->config.storing && newest && move_came_outside(core))
-        emit(sink, "member_outside", self,
-             "%s has left the ring and stores nothing; make it a storage node again (toystore "
-             "--node %s:%u join), or stop it",
-             self->name, self->rpc.host, self->rpc.port);
+        health_emit(
+            sink, "member_outside", self,
+            "%s has left the ring and stores nothing; make it a storage node again (toystore "
+            "--node %s:%u join), or stop it",
+            self->name, self->rpc.host, self->rpc.port);
 }
 
 /* Returns a storage node that has left or was removed and could rejoin, or NULL. */
@@ -217,7 +193,7 @@ static const struct member *find_former_member(const struct core *core)
     return NULL;
 }
 
-static void find_too_few_members(const struct core *core, const struct sink *sink)
+static void find_too_few_members(const struct core *core, const struct health_sink *sink)
 {
     const struct layout *newest = view_newest(core);
     char remedy[300];
@@ -233,17 +209,18 @@ static void find_too_few_members(const struct core *core, const struct sink *sin
                  "add a node (toystored --data DIR --seed %s), or keep fewer copies (toystore "
                  "config copies N)",
                  core->self.gossip.host);
-    emit(sink, "few_members", &(struct member){.id = 0},
-         "only %zu storage node%s left for %u copies, so writes will stop if one more fails; %s",
-         newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
+    health_emit(
+        sink, "few_members", &(struct member){.id = 0},
+        "only %zu storage node%s left for %u copies, so writes will stop if one more fails; %s",
+        newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
 }
 
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
-    struct sink sink = {callback, arg};
+    struct health_sink sink = {callback, arg};
     find_full_disks(core, &sink);
     find_expired_snapshots(core, &sink);
-    find_damage(core, &sink);
+    health_check_data(core, &sink);
     find_damaged_store(core, &sink);
     find_slow_machine(core, &sink);
     find_quarantine(core, &sink);
@@ -262,6 +239,7 @@ static void report_warning(void *arg, const struct health_warning *trouble)
     json_hex64(json, "member", trouble->member);
     json_bool(json, "holds", trouble->holds);
     json_bool(json, "ends", trouble->ends);
+    json_bool(json, "advisory", trouble->advisory);
     json_text(json, "text", trouble->text);
     json_close(json, '}');
 }
@@ -308,7 +286,8 @@ static void log_all(struct core *core)
 
 void health_on_disk_measured(struct core *core, const struct core_event *event)
 {
-    if (event->status == 0)
+    corrupt_files_update(core);
+    if (event->status == 0 && core->config.on_disk)
         condition_heard(&core->condition, &(struct condition){.disk_size = event->room_size,
                                                               .disk_free = event->room_free});
     core->reports->troubles->damaged = event->damaged;
@@ -341,7 +320,7 @@ static void check(struct core *core, struct timer *timer)
         note_late(core->reports->troubles, core->now_us - timer->node.at);
     timer_set(core, timer, core->now_us + CHECK_INTERVAL_PROBES * swim_interval_us(core), check);
     corrupt_files_update(core);
-    if (core->config.on_disk)
+    if (core->config.on_disk || body_status_can_measure(core))
         disk_room(core, resume_to(check_on_disk_result, 0, 0));
     else
         log_all(core);

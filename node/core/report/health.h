@@ -10,6 +10,7 @@ struct health_warning {
     node_id member;   /* the affected member, or 0 */
     bool holds;       /* blocks other pending work until it is fixed */
     bool ends;        /* resolves itself, so a caller may wait for it */
+    bool advisory;    /* everything works, so `status` does not fail for it */
     char text[600];   /* one line for people: the problem and the command that fixes it */
 };
 

@@ -9,6 +9,7 @@
 #include "core/lease/key_cache.h"
 #include "core/version/negotiate.h"
 #include "core/move/move.h"
+#include "core/repair/body_status.h"
 #include "core/repair/entropy.h"
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"
@@ -38,7 +39,7 @@ struct reports *reports_new(void)
     pool_init(&reports->stats, report_stat_size, REPORTS_MAX);
     pool_init(&reports->plans, report_plan_size, REPORTS_MAX);
     pool_init(&reports->samples, report_sample_size, REPORTS_MAX);
-    pool_init(&reports->measured, sizeof(struct rpc_origin), REPORTS_MAX);
+    pool_init(&reports->drains, sizeof(struct rpc_origin), REPORTS_MAX);
     return reports;
 }
 
@@ -57,7 +58,7 @@ void reports_free(struct reports *reports)
     clear(&reports->stats, report_stat_clear);
     clear(&reports->plans, report_plan_clear);
     clear(&reports->samples, report_sample_clear);
-    pool_free(&reports->measured);
+    pool_free(&reports->drains);
     free(reports);
 }
 
@@ -199,7 +200,7 @@ static void report_status(struct core *core, struct json *json)
     json_u64(json, "partitions_led", counts.led);
     json_u64(json, "keys", counts.keys);
     json_u64(json, "requests_served", core->rpc->served);
-    json_u64(json, "copies_damaged_now", tree_marked_count(core));
+    json_u64(json, "copies_damaged_now", tree_marked_count(core) + body_status_counts(core).lost);
     json_u64(json, "conflicts_stored", core->replica->conflicts);
     json_u64(json, "hints", hints_count(core, 0));
     hints_report(core, json);
@@ -209,6 +210,7 @@ static void report_status(struct core *core, struct json *json)
     json_u64(json, "repair_lag_ms", repair.lag_us / 1000);
     json_u64(json, "scrub_permille", repair.permille);
     report_movements(core, json);
+    report_disk_fields(core, json);
     collect_report(core, json);
     retire_report(core, json);
     health_report(core, json);
@@ -249,8 +251,9 @@ static void report_metrics(struct core *core, struct json *json)
     json_u64(json, "repair_lag_ms", repair.lag_us / 1000);
     json_u64(json, "scrub_passes", repair.passes);
     json_u64(json, "scrub_read", repair.read);
-    json_u64(json, "copies_damaged", core->replica->damaged);
-    json_u64(json, "copies_mended", core->replica->mended);
+    json_u64(json, "copies_damaged", core->replica->damaged + body_status_counts(core).corrupt);
+    json_u64(json, "copies_mended", core->replica->mended + body_status_counts(core).repaired);
+    json_u64(json, "chunks_scrubbed", body_status_report(core)->scrubbed);
     retire_report(core, json);
     key_cache_report(core, json);
     times_report(core, json);
@@ -311,6 +314,8 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
         report_status(core, &json);
     else if (slice_equal(what, slice_str("metrics")))
         report_metrics(core, &json);
+    else if (slice_equal(what, slice_str("disks")))
+        report_disks(core, &json);
     else if (slice_equal(what, slice_str("moments")))
         history_moments(core, &json);
     else if (slice_equal(what, slice_str("locate")))
@@ -332,26 +337,25 @@ static void reply(struct core *core, const struct rpc_origin *origin, struct sli
     buf_free(&out);
 }
 
-static void status_measured(struct core *core, const struct core_event *event, struct resume resume)
+static void status_on_measured(struct core *core, const struct rpc_origin *origin,
+                               const struct core_event *event)
 {
-    const struct rpc_origin *origin = pool_get(&core->reports->measured, resume.handle);
-    health_on_disk_measured(core, event);
+    if (event != NULL)
+        health_on_disk_measured(core, event);
     reply(core, origin, slice_str("status"), slice_of(NULL, 0));
-    pool_delete(&core->reports->measured, resume.handle);
 }
 
-/* What stands on the disk now, not when it was last looked at. */
-static void reply_status(struct core *core, const struct rpc_origin *origin)
+static void disks_on_measured(struct core *core, const struct rpc_origin *origin,
+                              const struct core_event *event)
 {
-    pool_handle handle;
-    struct rpc_origin *kept =
-        core->started && core->config.on_disk ? pool_new(&core->reports->measured, &handle) : NULL;
-    if (kept == NULL) {
-        reply(core, origin, slice_str("status"), slice_of(NULL, 0));
-        return;
-    }
-    *kept = *origin;
-    disk_room(core, resume_to(status_measured, handle, 0));
+    if (event != NULL)
+        health_on_disk_measured(core, event);
+    reply(core, origin, slice_str("disks"), slice_of(NULL, 0));
+}
+
+void report_reply_disks(struct core *core, const struct rpc_origin *origin)
+{
+    body_status_refresh(core, origin, disks_on_measured);
 }
 
 void report_handle(struct core *core, const struct rpc_request *request)
@@ -386,7 +390,9 @@ void report_handle(struct core *core, const struct rpc_request *request)
     if (collects)
         collect_asked(core);
     if (collects || slice_equal(ask.what, slice_str("status")))
-        reply_status(core, &request->origin);
+        body_status_refresh(core, &request->origin, status_on_measured);
+    else if (slice_equal(ask.what, slice_str("disks")))
+        report_reply_disks(core, &request->origin);
     else
         reply(core, &request->origin, ask.what, ask.argument);
 }

@@ -14,7 +14,7 @@ struct reports {
     struct paths *paths;
     struct health_checks *troubles;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
-    struct pool measured;              /* whose status waits for a look at the disk */
+    struct pool drains;                /* of struct rpc_origin (report_disks.c) */
 };
 struct reports *reports_new(void);
 void reports_free(struct reports *reports);
@@ -28,6 +28,9 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
 void report_handle(struct core *core, const struct rpc_request *request);
 /* "stat": asks every owner of the key what it keeps, answers when all have, or their time is up. */
 void report_stat(struct core *core, const struct rpc_request *request, struct slice key);
+/* Answers with the report "disks", after a new measurement. */
+void report_reply_disks(struct core *core, const struct rpc_origin *origin);
+void report_drain_handle(struct core *core, const struct rpc_request *request);
 
 /* "plan": what a change of the layout would move, when all have said what they have. */
 void report_plan(struct core *core, const struct rpc_request *request, struct slice change);
@@ -45,5 +48,8 @@ void report_why(const struct core *core, struct json *json, const struct layout 
 /* Parts of "status" (report_move.c): who does not answer; what moves, and who leaves. */
 void report_absent(const struct core *core, struct json *json);
 void report_movements(struct core *core, struct json *json);
+/* The report "disks", and its fields without the node's name, for "status". */
+void report_disks(const struct core *core, struct json *json);
+void report_disk_fields(const struct core *core, struct json *json);
 
 #endif

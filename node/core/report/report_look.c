@@ -5,6 +5,7 @@
 #include "core/replica/tree.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
+#include "rules/chunk.h"
 
 #include "core/replica/replica_priv.h"
 
@@ -65,7 +66,7 @@ static void sample_end(struct core *core, struct sample *sample, pool_handle han
 static void key_work(struct core *core, struct replica_work *work)
 {
     struct sample *sample = pool_get(&core->reports->samples, work->handle);
-    sample->bytes += work->key.size + work->entry.record.size;
+    sample->bytes += work->key.size + work->entry.record.size + chunk_body_size(work->entry.record);
     sample->read++;
 }
 

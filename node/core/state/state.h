@@ -118,6 +118,7 @@ struct core {
     struct retained *retained;
     struct filler *filler;
     struct convert *convert;
+    struct body_status *body_status;
     struct collect *collect;
     struct reports *reports;
     struct retire *retire;

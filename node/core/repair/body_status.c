@@ -1,0 +1,147 @@
+/* body_status: see body_status.h. The filler's numbers are those of its last pass, and chunks may
+ * have been deleted since, so each is limited by what the body store says is missing now. */
+#include "core/repair/body_status.h"
+
+#include "core/repair/filler.h"
+
+#include <stdlib.h>
+
+enum { REFRESHES_MAX = 256, BAD_SECTORS_SHOWN_S = 86400 };
+
+struct refresh {
+    struct rpc_origin origin;
+    body_status_reply_fn *reply;
+};
+
+struct body_status {
+    struct body_report report;
+    bool has_report;
+    uint64_t corrupt_found_us; /* when report.corrupt last grew */
+    uint64_t repaired;
+    uint64_t filled; /* the filler's count at the last report */
+    uint64_t fills;  /* fetched bodies that may be repairs, and are not counted as such yet */
+    struct pool refreshes;
+};
+
+struct body_status *body_status_new(void)
+{
+    struct body_status *status = base_alloc(sizeof *status);
+    pool_init(&status->refreshes, sizeof(struct refresh), REFRESHES_MAX);
+    return status;
+}
+
+void body_status_free(struct body_status *status)
+{
+    pool_free(&status->refreshes);
+    free(status);
+}
+
+static uint64_t count_on_absent_disks(const struct body_report *report)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < report->disk_count; i++)
+        count += report->disks[i].state == DISK_ABSENT ? report->disks[i].bodies : 0;
+    return min_u64(count, report->missing);
+}
+
+/* The store does not say why a body is missing. A corrupt body therefore counts as repaired only if
+ * a body was fetched after it was found, and fewer are still missing than were corrupt. */
+static void count_repairs(struct body_status *status, struct filler_status filler)
+{
+    const struct body_report *report = &status->report;
+    uint64_t listed = report->missing - count_on_absent_disks(report);
+    uint64_t unrepaired = report->corrupt - min_u64(status->repaired, report->corrupt);
+    uint64_t open = min_u64(unrepaired, listed - min_u64(filler.skipped, listed));
+    status->fills = min_u64(status->fills + filler.filled - status->filled, unrepaired);
+    status->filled = filler.filled;
+    uint64_t repairs = min_u64(status->fills, unrepaired - open);
+    status->repaired += repairs;
+    status->fills -= repairs;
+}
+
+void body_status_on_report(struct core *core, const struct body_report *report)
+{
+    struct body_status *status = core->body_status;
+    if (report->corrupt > status->report.corrupt)
+        status->corrupt_found_us = core->now_us;
+    status->report = *report;
+    status->has_report = true;
+    count_repairs(status, filler_status(core));
+}
+
+const struct body_report *body_status_report(const struct core *core)
+{
+    return &core->body_status->report;
+}
+
+struct body_counts body_status_counts(const struct core *core)
+{
+    const struct body_report *report = body_status_report(core);
+    struct filler_status filler = filler_status(core);
+    struct body_counts counts = {.corrupt = report->corrupt,
+                                 .repaired = core->body_status->repaired,
+                                 .on_absent_disks = count_on_absent_disks(report)};
+    uint64_t listed = report->missing - counts.on_absent_disks;
+    counts.lost = min_u64(filler.lost, listed);
+    counts.to_fetch = listed - min_u64(counts.lost + filler.skipped, listed);
+    counts.missing = counts.on_absent_disks + counts.lost + counts.to_fetch;
+    counts.blocked = min_u64(filler.no_space ? UINT64_MAX : filler.unavailable, counts.to_fetch);
+    return counts;
+}
+
+bool body_status_has_bad_sectors(const struct core *core)
+{
+    const struct body_status *status = core->body_status;
+    return status->report.corrupt > 0 &&
+           core->now_us - status->corrupt_found_us < BAD_SECTORS_SHOWN_S * 1000000ULL;
+}
+
+/* ---- requests that need current numbers ---- */
+
+bool body_status_can_measure(const struct core *core)
+{
+    return core->started && (core->config.on_disk || core->body_status->has_report);
+}
+
+static void refresh_on_measured(struct core *core, const struct core_event *event,
+                                struct resume resume)
+{
+    struct pool *refreshes = &core->body_status->refreshes;
+    struct refresh refresh = *(struct refresh *)pool_get(refreshes, resume.handle);
+    pool_delete(refreshes, resume.handle);
+    refresh.reply(core, &refresh.origin, event);
+}
+
+void body_status_refresh(struct core *core, const struct rpc_origin *origin,
+                         body_status_reply_fn *reply)
+{
+    pool_handle handle;
+    struct refresh *refresh =
+        body_status_can_measure(core) ? pool_new(&core->body_status->refreshes, &handle) : NULL;
+    if (refresh == NULL) {
+        reply(core, origin, NULL);
+        return;
+    }
+    *refresh = (struct refresh){*origin, reply};
+    disk_room(core, resume_to(refresh_on_measured, handle, 0));
+}
+
+static void reply_missing(struct core *core, const struct rpc_origin *origin,
+                          const struct core_event *event)
+{
+    struct body_counts counts = body_status_counts(core);
+    bool is_current = event != NULL || !body_status_can_measure(core);
+    RPC_REPLY(core, origin, missing_reply,
+              {.status = is_current ? TOYSTORE_OK : TOYSTORE_BUSY,
+               .blocked = counts.blocked,
+               .untried = counts.to_fetch - counts.blocked + counts.on_absent_disks});
+}
+
+void body_status_handle_missing(struct core *core, const struct rpc_request *request)
+{
+    struct missing_request missing;
+    if (missing_request_decode(request->params, &missing))
+        body_status_refresh(core, &request->origin, reply_missing);
+    else
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Missing");
+}

@@ -1,0 +1,42 @@
+/* body_status: the body store's last report, combined with the filler's progress. The reports, the
+ * health warnings, `toystore repair` and the check before a forced removal all use these numbers.
+ */
+#ifndef TOYSTORE_CORE_BODY_STATUS_H
+#define TOYSTORE_CORE_BODY_STATUS_H
+
+#include "core/rpc/rpc.h"
+#include "core/state/state.h"
+
+/* Numbers of chunks. `missing` is the sum of the next three. */
+struct body_counts {
+    uint64_t corrupt, repaired; /* since the node started */
+    uint64_t missing;           /* this node should have the body, and cannot read it */
+    uint64_t on_absent_disks;   /* not fetched yet, since the disk may return */
+    uint64_t lost;              /* no storage node has the body */
+    uint64_t to_fetch;          /* the filler has yet to fetch them from other nodes */
+    uint64_t blocked;           /* of to_fetch: a node did not answer, or the disks are full */
+};
+
+struct body_status *body_status_new(void);
+void body_status_free(struct body_status *status);
+void body_status_on_report(struct core *core, const struct body_report *report);
+
+/* Returns the last report, which is all zero before the first one. */
+const struct body_report *body_status_report(const struct core *core);
+struct body_counts body_status_counts(const struct core *core);
+/* Whether the node has found a corrupt body within the last day. */
+bool body_status_has_bad_sectors(const struct core *core);
+
+/* Whether disk_room() tells anything about this node's store. */
+bool body_status_can_measure(const struct core *core);
+/* Gets a new report and calls `reply`, which must answer the request. `reply` is called at once,
+ * with `event` NULL, if the store cannot be measured or too many requests are waiting. */
+typedef void body_status_reply_fn(struct core *core, const struct rpc_origin *origin,
+                                  const struct core_event *event);
+void body_status_refresh(struct core *core, const struct rpc_origin *origin,
+                         body_status_reply_fn *reply);
+
+/* Serves the RPC method Missing. */
+void body_status_handle_missing(struct core *core, const struct rpc_request *request);
+
+#endif

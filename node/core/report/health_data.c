@@ -1,0 +1,170 @@
+/* health_data: the health checks of this node's disks and of the data on them. A node reports each
+ * kind of warning once, with all the disks or the first files that it concerns. */
+#include "core/members/members.h"
+#include "core/repair/body_status.h"
+#include "core/repair/convert.h"
+#include "core/repair/filler.h"
+#include "core/replica/tree.h"
+#include "core/report/corrupt_files.h"
+#include "core/report/health_priv.h"
+#include "core/view/view.h"
+
+#include <stdio.h>
+
+enum { FILES_NAMED = 3, LIST_SIZE = 340 };
+
+/* Formats the names as "a, b, c and others". */
+static void format_file_names(const struct corrupt_file_list *files, char ret[LIST_SIZE])
+{
+    size_t used = 0;
+    for (size_t i = 0; i < files->count && i < FILES_NAMED; i++)
+        used += (size_t)snprintf(ret + used, LIST_SIZE - used, "%s%.100s", i > 0 ? ", " : "",
+                                 files->names[i]);
+    if (files->count > FILES_NAMED)
+        snprintf(ret + used, LIST_SIZE - used, " and others");
+}
+
+static void find_only_copies(const struct core *core, const struct health_sink *sink,
+                             const char *names, const char *first)
+{
+    if (strcmp(first, CORRUPT_FILE_UNNAMED) == 0)
+        health_emit(sink, "copies_damaged", &core->self,
+                    "%s has the only copy of %s, and it is corrupt: reading it in a mount fails "
+                    "with Input/output error; restore it from a backup (toystore restore FILE), or "
+                    "delete it there (rm)",
+                    core->self.name, names);
+    else
+        health_emit(sink, "copies_damaged", &core->self,
+                    "%s has the only copy of %s, and it is corrupt; restore it from a backup "
+                    "(toystore restore FILE), or delete it (toystore rm '%.100s')",
+                    core->self.name, names, first);
+}
+
+static void find_corrupt_files(const struct core *core, const struct health_sink *sink)
+{
+    const struct corrupt_file_list *files = corrupt_files_get(core);
+    const struct layout *newest = view_newest(core);
+    struct body_counts counts = body_status_counts(core);
+    bool repairs =
+        tree_marked_count(core) > 0 || (counts.blocked > 0 && counts.corrupt > counts.repaired);
+    char names[LIST_SIZE];
+    if (files->count == 0 || newest == NULL || (files->has_lost ? counts.lost == 0 : !repairs))
+        return;
+    format_file_names(files, names);
+    if (layout_owner_count(newest) == 1)
+        find_only_copies(core, sink, names, files->names[0]);
+    else if (files->has_lost)
+        health_emit(
+            sink, "copies_damaged", &core->self,
+            "no node has a readable copy of a part of %s; reconnect any absent disk, or "
+            "restore from a backup (toystore restore FILE); toystore repair lists the files",
+            names);
+    else
+        health_emit(sink, "copies_mending", &core->self,
+                    "%s has corrupt copies of %s; it repairs them from the other replicas as soon "
+                    "as those answer (toystore repair waits for that)",
+                    core->self.name, names);
+}
+
+static bool is_absent(const struct disk_report *disk)
+{
+    return disk->state == DISK_ABSENT;
+}
+
+static bool has_failed(const struct disk_report *disk)
+{
+    return disk->state == DISK_FAILED;
+}
+
+static bool has_bad_sectors(const struct disk_report *disk)
+{
+    return disk->corrupt > 0 && disk->state == DISK_OK;
+}
+
+static bool cannot_drain(const struct disk_report *disk)
+{
+    return disk->state == DISK_DRAINING && disk->problem[0] != 0;
+}
+
+/* Formats the matching disks as "/a (problem), /b". Returns false if there are none. */
+static bool format_disks(const struct core *core, bool (*matches)(const struct disk_report *disk),
+                         char ret[LIST_SIZE])
+{
+    const struct body_report *report = body_status_report(core);
+    size_t used = 0;
+    for (size_t i = 0; i < report->disk_count && used < LIST_SIZE; i++) {
+        const struct disk_report *disk = &report->disks[i];
+        bool says_why = disk->problem[0] != 0;
+        if (matches(disk))
+            used += (size_t)snprintf(ret + used, LIST_SIZE - used, "%s%s%s%s%s", used ? ", " : "",
+                                     disk->path, says_why ? " (" : "", disk->problem,
+                                     says_why ? ")" : "");
+    }
+    return used > 0;
+}
+
+static void find_bad_disks(const struct core *core, const struct health_sink *sink)
+{
+    const struct member *self = &core->self;
+    struct body_counts counts = body_status_counts(core);
+    char disks[LIST_SIZE];
+    if (format_disks(core, is_absent, disks))
+        health_emit(
+            sink, "disk_absent", self,
+            "%s cannot use the disk %s; mount or reconnect it, or after 10 minutes the node "
+            "fetches its chunks from the other replicas",
+            self->name, disks);
+    if (format_disks(core, has_failed, disks))
+        health_emit(sink, "disk_failed", self,
+                    "%s has given up the disk %s, and fetches its chunks from the other replicas; "
+                    "replace the disk, or remove its --disk option (see toystore-trouble(7))",
+                    self->name, disks);
+    if (counts.to_fetch == counts.blocked && format_disks(core, cannot_drain, disks))
+        health_emit(sink, "drain_stalled", self,
+                    "%s cannot drain the disk %s; it continues when that is resolved", self->name,
+                    disks);
+    if (body_status_has_bad_sectors(core) && format_disks(core, has_bad_sectors, disks))
+        health_emit(sink, "bad_sectors", self,
+                    "%s has found unreadable chunks on the disk %s within the last day; check the "
+                    "disk (smartctl), and if it is failing, drain it (toystore disks drain)",
+                    self->name, disks);
+}
+
+static bool is_any_node_down(const struct core *core)
+{
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (member->storing && !members_alive(core, member->id) && !gone_is(core, member->id))
+            return true;
+    }
+    return false;
+}
+
+static void find_missing_chunks(const struct core *core, const struct health_sink *sink)
+{
+    const struct member *self = &core->self;
+    if (body_status_counts(core).blocked == 0)
+        return;
+    if (filler_status(core).no_space)
+        health_emit(sink, "chunks_no_space", self,
+                    "%s cannot fetch its missing chunks, because its disks are 95 %% full or "
+                    "failing; delete files, or add a disk (--disk) or a node",
+                    self->name);
+    else if (is_any_node_down(core))
+        health_emit(sink, "chunks_missing", self,
+                    "%s lacks chunks that only a node that does not answer can have; start the "
+                    "nodes that are down (toystore disks shows the numbers)",
+                    self->name);
+}
+
+void health_check_data(const struct core *core, const struct health_sink *sink)
+{
+    find_corrupt_files(core, sink);
+    find_bad_disks(core, sink);
+    find_missing_chunks(core, sink);
+    if (convert_status(core).state == CONVERT_STALLED)
+        health_emit(sink, "conversion_stalled", &core->self,
+                    "%s cannot convert its chunks to pack files, and keeps trying; free some space "
+                    "on its disks, and check them (toystore disks)",
+                    core->self.name);
+}

@@ -1,0 +1,21 @@
+/* health_priv: what health.c and health_data.c share. */
+#ifndef TOYSTORE_CORE_REPORT_HEALTH_PRIV_H
+#define TOYSTORE_CORE_REPORT_HEALTH_PRIV_H
+
+#include "core/report/health.h"
+
+struct health_sink {
+    health_warning_fn *callback;
+    void *arg;
+};
+
+/* The text is also a label of a metric, so it should not contain a number that keeps changing. */
+__attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink *sink,
+                                                       const char *what,
+                                                       const struct member *member,
+                                                       const char *format, ...);
+
+/* health_data.c: this node's disks, and its corrupt, missing and unconverted data. */
+void health_check_data(const struct core *core, const struct health_sink *sink);
+
+#endif

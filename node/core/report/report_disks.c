@@ -1,0 +1,126 @@
+/* report_disks: this node's disks and missing chunks, as the report "disks" and as a part of
+ * "status"; and the RPC method Drain, which answers with that report. */
+#include "base/json.h"
+#include "core/repair/body_status.h"
+#include "core/repair/convert.h"
+#include "core/repair/filler.h"
+#include "core/report/corrupt_files.h"
+#include "core/report/report.h"
+#include "core/state/body_store.h"
+
+#include <stdio.h>
+
+static void put_disk(struct json *json, const struct disk_report *disk)
+{
+    static const char *const states[] = {[DISK_OK] = "ok",
+                                         [DISK_ABSENT] = "absent",
+                                         [DISK_FAILED] = "failed",
+                                         [DISK_DRAINING] = "draining",
+                                         [DISK_DRAINED] = "drained"};
+    bool is_readable = disk->state != DISK_ABSENT && disk->state != DISK_FAILED;
+    json_open(json, NULL, '{');
+    json_text(json, "path", disk->path);
+    json_text(json, "state", states[disk->state]);
+    json_u64(json, "size_bytes", disk->size);
+    json_u64(json, "free_bytes", disk->free);
+    json_u64(json, "chunks", disk->bodies);
+    json_u64(json, "chunk_bytes", disk->body_bytes);
+    json_u64(json, "missing_chunks", is_readable ? 0 : disk->bodies);
+    json_u64(json, "corrupt_chunks", disk->corrupt);
+    json_i64(json, "last_scrub_s", disk->scrubbed_s);
+    json_u64(json, "scrub_permille", disk->scrub_permille);
+    json_text(json, "problem", disk->problem);
+    json_close(json, '}');
+}
+
+/* The list is null while the names are being looked up. */
+static void put_lost_files(const struct core *core, struct json *json)
+{
+    const struct corrupt_file_list *files = corrupt_files_get(core);
+    bool any = body_status_counts(core).lost > 0;
+    if (any && !corrupt_files_are_current(core)) {
+        json_null(json, "lost_files");
+        return;
+    }
+    json_open(json, "lost_files", '[');
+    for (size_t i = 0; any && i < files->count; i++)
+        json_text(json, NULL, files->names[i]);
+    json_close(json, ']');
+    json_text(json, "lost_files_listed", any && files->is_partial ? "some" : "all");
+}
+
+void report_disk_fields(const struct core *core, struct json *json)
+{
+    static const char *const conversions[] = {[CONVERT_WAITING] = "waiting",
+                                              [CONVERT_RUNNING] = "running",
+                                              [CONVERT_STALLED] = "stalled",
+                                              [CONVERT_DONE] = "done"};
+    const struct body_report *report = body_status_report(core);
+    struct body_counts counts = body_status_counts(core);
+    struct convert_status conversion = convert_status(core);
+    json_open(json, "disks", '[');
+    for (size_t i = 0; i < report->disk_count; i++)
+        put_disk(json, &report->disks[i]);
+    json_close(json, ']');
+    json_u64(json, "chunks_missing", counts.missing);
+    json_u64(json, "chunks_to_fetch", counts.to_fetch);
+    json_u64(json, "chunks_blocked", counts.blocked);
+    json_u64(json, "chunks_lost", counts.lost);
+    json_u64(json, "chunks_fetched", filler_status(core).filled);
+    put_lost_files(core, json);
+    json_text(json, "conversion", conversions[conversion.state]);
+    json_u64(json, "conversion_permille", conversion.permille);
+}
+
+void report_disks(const struct core *core, struct json *json)
+{
+    json_open(json, NULL, '{');
+    json_text(json, "name", core->self.name);
+    json_hex64(json, "id", core->id);
+    report_disk_fields(core, json);
+    json_close(json, '}');
+}
+
+/* ---- Drain ---- */
+
+static void drain_on_started(struct core *core, const struct core_event *event,
+                             struct resume resume)
+{
+    struct pool *drains = &core->reports->drains;
+    struct rpc_origin origin = *(struct rpc_origin *)pool_get(drains, resume.handle);
+    char text[200];
+    pool_delete(drains, resume.handle);
+    if (event->status == 0) {
+        report_reply_disks(core, &origin);
+    } else if (event->status == -ENOENT) {
+        rpc_fail(core, &origin, TOYSTORE_NOT_FOUND,
+                 "the node has no such disk; use a path from toystore disks");
+    } else if (event->status == -ENOSPC) {
+        rpc_fail(core, &origin, TOYSTORE_NO_SPACE,
+                 "the node's other disks have too little free space; add a disk (--disk), or "
+                 "decommission the node (toystore leave)");
+    } else {
+        snprintf(text, sizeof text, "cannot start to drain the disk (error %d); see the node's log",
+                 -event->status);
+        rpc_fail(core, &origin, TOYSTORE_IO, text);
+    }
+}
+
+void report_drain_handle(struct core *core, const struct rpc_request *request)
+{
+    struct drain_request drain;
+    pool_handle handle;
+    if (!drain_request_decode(request->params, &drain) || drain.path.size == 0 ||
+        drain.path.size >= DISK_PATH_MAX || memchr(drain.path.data, 0, drain.path.size) != NULL) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID,
+                 "invalid path of a disk; use one from toystore disks");
+        return;
+    }
+    struct rpc_origin *origin = pool_new(&core->reports->drains, &handle);
+    if (origin == NULL) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests; try again");
+        return;
+    }
+    *origin = request->origin;
+    body_drain(core, drain.path, resume_to(drain_on_started, handle, 0));
+}
