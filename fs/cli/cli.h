@@ -78,6 +78,8 @@ int run_rm(struct cli *cli);
 int run_ls(struct cli *cli);
 /* config.c: */
 int run_config(struct cli *cli);
+/* disks.c: */
+int run_disks(struct cli *cli);
 /* du.c: */
 int run_du(struct cli *cli);
 /* quota.c: */

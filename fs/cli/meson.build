@@ -25,6 +25,7 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'cmd/change.c',
   'cmd/cluster.c',
   'cmd/config.c',
+  'cmd/disks.c',
   'cmd/du.c',
   'cmd/forget.c',
   'cmd/history.c',

@@ -45,6 +45,16 @@ static bool named(const json_t *names, const char *name)
     return false;
 }
 
+/* Whether the node is fetching chunks, and is not just waiting for a dead node or for space. */
+static bool fetches_chunks(const json_t *report)
+{
+    const json_t *troubles = json_object_get(report, "troubles");
+    bool waits = json_array_size(json_object_get(report, "absent")) > 0;
+    for (size_t i = 0; i < json_array_size(troubles); i++)
+        waits = waits || strcmp(text(json_array_get(troubles, i), "what"), "chunks_no_space") == 0;
+    return number(report, "chunks_to_fetch") > (waits ? number(report, "chunks_blocked") : 0);
+}
+
 /* Who does not answer takes nothing, and what it would have taken is kept for it. */
 static bool moves(const json_t *report)
 {
@@ -53,7 +63,7 @@ static bool moves(const json_t *report)
     if (json_is_true(json_object_get(report, "moving")) ||
         json_array_size(json_object_get(report, "leaving")) != 0 ||
         number(report, "partitions_unheld") != 0 || strcmp(text(report, "place"), "leaving") == 0 ||
-        strcmp(text(report, "place"), "joining") == 0)
+        strcmp(text(report, "place"), "joining") == 0 || fetches_chunks(report))
         return true;
     json_array_foreach(json_object_get(report, "movements"), index, movement)
     {
@@ -68,14 +78,18 @@ static void take_troubles(struct health *health, const json_t *report)
 {
     size_t index;
     json_t *trouble;
-    if (!health->troubles)
+    if (!health->troubles) {
         health->troubles = json_object();
+        health->notes = json_object();
+    }
     json_array_foreach(json_object_get(report, "troubles"), index, trouble)
     {
         char key[80];
         snprintf(key, sizeof key, "%s %s", text(trouble, "what"), text(trouble, "member"));
-        if (!json_object_get(health->troubles, key))
-            json_object_set(health->troubles, key, json_object_get(trouble, "text"));
+        json_t *list =
+            json_is_true(json_object_get(trouble, "advisory")) ? health->notes : health->troubles;
+        if (!json_object_get(list, key))
+            json_object_set(list, key, json_object_get(trouble, "text"));
         health->ends = health->ends || json_is_true(json_object_get(trouble, "ends"));
         health->holds = health->holds || json_is_true(json_object_get(trouble, "holds"));
     }
@@ -157,6 +171,20 @@ static void judge_refusal(struct health *health, const json_t *report)
     not_well(health, "%s is refused by %s", text(report, "name"), text(report, "refused_by"));
 }
 
+static void judge_chunks(struct health *health, const json_t *report)
+{
+    const char *name = text(report, "name");
+    long long count = number(report, "chunks_to_fetch");
+    health->lacks_chunks = health->lacks_chunks || count != 0;
+    if (count != 0)
+        not_well(health, "%s has %lld chunk%s left to fetch from other nodes", name, count,
+                 count == 1 ? "" : "s");
+    if (strcmp(text(report, "conversion"), "running") == 0 && number(report, "keys") != 0)
+        json_object_set_new(health->notes, text(report, "id"),
+                            json_sprintf("%s is converting its chunks to pack files: %lld %% done",
+                                         name, number(report, "conversion_permille") / 10));
+}
+
 static void judge(struct health *health, const json_t *report)
 {
     take_troubles(health, report);
@@ -188,6 +216,7 @@ static void judge(struct health *health, const json_t *report)
     if (strcmp(text(report, "place"), "leaving") == 0 ||
         strcmp(text(report, "place"), "joining") == 0)
         not_well(health, "%s has not finished joining or leaving", name);
+    judge_chunks(health, report);
     if (number(report, "keys_to_give") != 0)
         not_well(health, "%s has %lld key%s left to hand over to other nodes", name,
                  number(report, "keys_to_give"), number(report, "keys_to_give") == 1 ? "" : "s");
@@ -262,7 +291,8 @@ void health_free(struct health *health)
 {
     free(health->status);
     json_decref(health->troubles);
-    health->troubles = NULL;
+    json_decref(health->notes);
+    health->troubles = health->notes = NULL;
     health->status = NULL;
 }
 
@@ -307,6 +337,11 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
         if (text(item, "name")[0] != 0) /* else it was removed, and takes nothing */
             add_bar(out, terminal, text(item, "name"), number(item, "partitions_taken"),
                     number(item, "partitions_owned"));
+    }
+    if (fetches_chunks(own)) {
+        snprintf(line, sizeof line, "%s has %lld chunks to fetch", text(own, "name"),
+                 number(own, "chunks_to_fetch"));
+        add(out, line);
     }
     if (number(own, "keys_to_give") != 0 || number(own, "hints") != 0) {
         snprintf(line, sizeof line,

@@ -16,6 +16,8 @@ struct health {
     bool alive;             /* the node answered */
     char why[700];          /* what is not done yet, or missing; empty: nothing */
     json_t *troubles;       /* a line for each, by what it is */
+    json_t *notes;          /* the same for what is no fault: advisory warnings, a conversion */
+    bool lacks_chunks;      /* a node has yet to fetch some */
     bool holds;             /* until one of them is mended, what waits goes on waiting */
     bool ends;              /* one of them by itself */
     bool moves;             /* something does, and not for want of members that do not answer */

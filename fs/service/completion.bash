@@ -71,8 +71,9 @@ _toystore_arguments() { # WORD
     history-0 | undelete-0 | backup-1 | restore-1) _toystore_keys "$1" ;;
     snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;
     backup-0 | restore-0) _toystore_files "$1" ;;
-    remove-0 | replace-[01]) _toystore_members "$1" ;;
     key-0) mapfile -t COMPREPLY < <(compgen -W "add ls rm" -- "$1") ;;
+    disks-0) mapfile -t COMPREPLY < <(compgen -W drain -- "$1") ;;
+    remove-0 | replace-[01] | disks-1) _toystore_members "$1" ;;
     config-0) mapfile -t COMPREPLY < <(compgen -W "$(_toystore_ask config | sed 's/ .*//')" -- "$1") ;;
     config-1) [[ " ${typed[*]} " != *" history "* ]] || mapfile -t COMPREPLY < <(compgen -W "on off" -- "$1") ;;
     esac

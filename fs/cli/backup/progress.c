@@ -20,8 +20,11 @@ static void draw(const struct progress *progress, const char *end)
     uint64_t filled = total ? progress->done_bytes * WIDTH / total : WIDTH;
     for (unsigned i = 0; i < WIDTH; i++)
         bar[i] = i < filled ? '#' : '.';
-    fprintf(stderr, "\r%s [%s] %" PRIu64 " files, %" PRIu64 " of %" PRIu64 " MiB%s", progress->verb,
-            bar, progress->files, progress->done_bytes >> 20, total >> 20, end);
+    char files[40] = "";
+    if (!progress->bytes_only)
+        snprintf(files, sizeof files, "%" PRIu64 " files, ", progress->files);
+    fprintf(stderr, "\r%s [%s] %s%" PRIu64 " of %" PRIu64 " MiB%s", progress->verb, bar, files,
+            progress->done_bytes >> 20, total >> 20, end);
 }
 
 void progress_update(struct progress *progress)

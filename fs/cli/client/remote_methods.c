@@ -68,6 +68,14 @@ bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_s
     return call_and_wait(remote, METHOD_ROUND, &params, report_on_reply, ret_status, ret_text);
 }
 
+bool remote_drain(struct remote *remote, const char *path, enum toystore_status *ret_status,
+                  char **ret_text)
+{
+    struct buf params = {0};
+    drain_request_encode(&params, &(struct drain_request){.path = slice_str(path)});
+    return call_and_wait(remote, METHOD_DRAIN, &params, report_on_reply, ret_status, ret_text);
+}
+
 static void change_on_reply(struct pending *pending, const struct frame *frame)
 {
     struct method_call *call = pending->done_arg;

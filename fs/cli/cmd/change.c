@@ -18,6 +18,7 @@ enum {
     UNKNOWN = 4,
     POLL_MS = 250,
     JOIN_S = 60,
+    FORCE_NO_WAIT_MS = 10000,
     LAST_ASK_MS = 2000
 };
 
@@ -62,6 +63,8 @@ static void say_all(const struct health *health)
 {
     const char *key;
     json_t *line;
+    json_object_foreach(health->notes, key, line)
+        fprintf(stderr, "toystore: %s\n", json_string_value(line));
     json_object_foreach(health->troubles, key, line)
         fprintf(stderr, "toystore: %s\n", json_string_value(line));
     if (health->why[0] != 0)
@@ -139,14 +142,33 @@ static int refused(enum toystore_status status)
     }
 }
 
+/* A node answers a forced removal with BUSY until it knows that no chunk would be lost. */
+static bool send_change(struct remote *remote, const char *what, const char *member,
+                        const struct change_options *options, enum toystore_status *ret_status,
+                        char **ret_message)
+{
+    int64_t end = now_ms() + FORCE_NO_WAIT_MS;
+    for (unsigned tries = 0;; tries++) {
+        if (!remote_change(remote, what, member, options->force, options->accept_loss, ret_status,
+                           ret_message))
+            return false;
+        if (*ret_status != TOYSTORE_BUSY || !options->force || (options->no_wait && now_ms() > end))
+            return true;
+        if (tries == 1000 / POLL_MS && !options->no_wait)
+            fprintf(stderr, "toystore: %s: waiting: %s\n", member, *ret_message);
+        free(*ret_message);
+        *ret_message = NULL;
+        pause_a_little();
+    }
+}
+
 static int ask(struct remote *remote, const char *node, const char *what, const char *member,
                const struct change_options *options)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
     int result = DONE;
-    if (!remote_change(remote, what, member, options->force, options->accept_loss, &status,
-                       &message)) {
+    if (!send_change(remote, what, member, options, &status, &message)) {
         fprintf(stderr,
                 "toystore: %s: %s; the node may have accepted the change, and it is safe to repeat "
                 "the command\n",
@@ -199,6 +221,14 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
                     "toystore: the change was accepted and continues in the cluster; to follow it, "
                     "run %s\n",
                     again);
+        }
+        if (over && status == DONE && health.lacks_chunks && done != has_left) {
+            health.why[0] = 0;
+            say_all(&health);
+            fputs("toystore: the change is made, but some chunks could not be copied yet; see "
+                  "toystore disks\n",
+                  stderr);
+            status = NOT_WELL;
         }
         if (!over && !health.moves && health.why[0] != 0 && !explained) {
             fprintf(stderr, "toystore: waiting: %s\n", health.why);

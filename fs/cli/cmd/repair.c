@@ -20,7 +20,8 @@ struct site {
     long long read_before, damaged_before, mended_before;
     long long done_before; /* what of it was done at the last look */
     time_t moved_s;        /* when that was more than before */
-    char *trouble;         /* what it says of damaged copies */
+    long long passes_before; /* of the node's fetching of missing chunks */
+    json_t *troubles;      /* lines that say what could not be repaired; NULL: nothing */
     bool done;
 };
 
@@ -82,6 +83,7 @@ static void site_begin(struct round *round, struct site *site)
     site->read_before = number(site->progress, "read");
     site->damaged_before = number(site->progress, "damaged");
     site->mended_before = number(site->progress, "mended");
+    site->passes_before = number(site->progress, "fetch_passes");
 }
 
 static void find_sites(struct round *round, json_t *members)
@@ -116,8 +118,8 @@ static void print_site(const struct site *site, bool json)
     long long left = number(p, "left"), compared = number(p, "partitions") - left;
     if (json)
         printf("{\"name\": \"%s\", \"compared\": %lld, \"left\": %lld, \"read\": %lld, "
-               "\"damaged\": %lld, \"mended\": %lld}\n",
-               text(p, "name"), compared, left, read, damaged, mended);
+               "\"damaged\": %lld, \"mended\": %lld, \"chunks_missing\": %lld}\n",
+               text(p, "name"), compared, left, read, damaged, mended, number(p, "chunks_missing"));
     else
         printf(WORDING("%s: %lld partitions compared, %lld waiting for unreachable replicas, %lld "
                        "values scrubbed, %lld corrupt, %lld repaired\n",
@@ -155,7 +157,7 @@ static void show(const struct round *round)
 static bool stands_still(struct site *site)
 {
     const json_t *p = site->progress;
-    long long done = number(p, "mended") - number(p, "left") - number(p, "damaged_now");
+    long long done = number(p, "mended") - number(p, "left") - number(p, "damaged_now") - number(p, "chunks_to_fetch");
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     if (site->moved_s == 0 || done != site->done_before ||
@@ -165,37 +167,73 @@ static bool stands_still(struct site *site)
     return now.tv_sec - site->moved_s >= STILL_S;
 }
 
-/* Others' copies take the place of damaged ones soon after these were read. True: they have, or
- * will not. */
+/* Whether the node has tried each of its missing chunks since the repair began. */
+static bool has_fetched(const struct site *site)
+{
+    const json_t *p = site->progress;
+    return number(p, "chunks_missing") == 0 ||
+           (number(p, "fetch_passes") > site->passes_before &&
+            number(p, "chunks_to_fetch") == number(p, "chunks_blocked"));
+}
+
+static bool concerns_data(const json_t *trouble)
+{
+    const char *what = text(trouble, "what");
+    return strncmp(what, "copies_", 7) == 0 || strncmp(what, "chunks_", 7) == 0 ||
+           strcmp(what, "disk_absent") == 0;
+}
+
+static void add_lost_files(struct site *site, const json_t *report)
+{
+    const json_t *files = json_object_get(report, "lost_files");
+    for (size_t i = 0; i < json_array_size(files); i++)
+        json_array_append_new(site->troubles,
+                              json_sprintf("%s: no readable copy: %s", text(report, "name"),
+                                           json_string_value(json_array_get(files, i))));
+    if (strcmp(text(report, "lost_files_listed"), "some") == 0)
+        json_array_append_new(site->troubles,
+                              json_sprintf("%s: there may be more such files; restore or delete "
+                                           "these, and repeat the command",
+                                           text(report, "name")));
+}
+
+/* Corrupt copies are repaired soon after they were read. Returns true if they have been, or will
+ * not be; site->troubles then says why. */
 static bool is_mended(struct site *site, bool still)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *told = NULL;
+    long long missing = number(site->progress, "chunks_missing");
+    char *body = NULL;
     bool ends = true;
-    size_t i;
-    json_t *one;
-    free(site->trouble);
-    site->trouble = NULL;
-    if (number(site->progress, "damaged_now") == 0)
+    json_decref(site->troubles);
+    site->troubles = json_array();
+    if (number(site->progress, "damaged_now") == 0 && missing == 0)
         return true;
-    bool alive = remote_report(site->remote, "status", slice_str(""), &status, &told);
-    json_t *report = alive && status == TOYSTORE_OK ? json_loads(told, 0, NULL) : NULL;
-    if (report == NULL) {
-        char line[ADDRESS_SIZE + 100];
-        snprintf(line, sizeof line,
-                 "%s has corrupt data and returned no status; see toystore status", site->address);
-        site->trouble = base_string(slice_str(line));
-    }
-    json_array_foreach(json_object_get(report, "troubles"), i, one)
-    {
-        if (strncmp(text(one, "what"), "copies_", 7) != 0 || site->trouble != NULL)
+    bool alive = remote_report(site->remote, "status", slice_str(""), &status, &body);
+    json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    const json_t *troubles = json_object_get(report, "troubles");
+    if (report == NULL)
+        json_array_append_new(
+            site->troubles,
+            json_sprintf("%s has corrupt data and returned no status; see toystore status",
+                         site->address));
+    for (size_t i = 0; i < json_array_size(troubles); i++) {
+        const json_t *trouble = json_array_get(troubles, i);
+        if (!concerns_data(trouble))
             continue;
-        site->trouble = base_string(slice_str(text(one, "text")));
-        ends = json_is_true(json_object_get(one, "ends"));
+        json_array_append_new(site->troubles, json_string(text(trouble, "text")));
+        ends = ends && json_is_true(json_object_get(trouble, "ends")) &&
+               strcmp(text(trouble, "what"), "disk_absent") != 0;
     }
+    add_lost_files(site, report);
+    if (missing > 0 && json_array_size(site->troubles) == 0)
+        json_array_append_new(site->troubles,
+                              json_sprintf("%s still lacks %lld chunks; see toystore disks",
+                                           text(site->progress, "name"), missing));
+    bool is_naming = json_is_null(json_object_get(report, "lost_files"));
     json_decref(report);
-    free(told);
-    return !ends || still;
+    free(body);
+    return (!ends && !is_naming) || still;
 }
 
 /* An owner that takes a damaged copy from the others recovers its partition, and is compared then.
@@ -206,7 +244,7 @@ static bool is_done(struct site *site)
     bool still = stands_still(site);
     long long vain = number(p, "absent") + (still ? number(p, "recovering") : 0);
     return number(p, "left") <= vain && !json_is_true(json_object_get(p, "reading")) &&
-           is_mended(site, still);
+           has_fetched(site) && is_mended(site, still);
 }
 
 /* One look at everybody. False: nothing is left to wait for. */
@@ -237,7 +275,7 @@ static int end(struct round *round, bool json, bool terminal)
         struct site *site = &round->sites[i];
         if (terminal && site->progress != NULL)
             print_site(site, json);
-        status |= number(site->progress, "left") > 0 || site->trouble != NULL;
+        status |= number(site->progress, "left") > 0 || json_array_size(site->troubles) > 0;
         long long recovering = number(site->progress, "recovering");
         if (recovering > 0)
             fprintf(stderr,
@@ -245,9 +283,9 @@ static int end(struct round *round, bool json, bool terminal)
                     "recovering %s; repeat the command later\n",
                     text(site->progress, "name"), recovering, recovering == 1 ? " was" : "s were",
                     recovering == 1 ? "it" : "them");
-        if (site->trouble != NULL)
-            fprintf(stderr, "toystore: %s\n", site->trouble);
-        free(site->trouble);
+        for (size_t j = 0; j < json_array_size(site->troubles); j++)
+            fprintf(stderr, "toystore: %s\n", json_string_value(json_array_get(site->troubles, j)));
+        json_decref(site->troubles);
         json_decref(site->progress);
         if (site->remote != NULL)
             remote_close(site->remote);

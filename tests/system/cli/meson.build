@@ -7,6 +7,7 @@ cli_tests = [
   'bad_options',
   'command_line',
   'completion',
+  'disks_command',
   'du',
   'quota',
   'ring_plan',
