@@ -184,6 +184,48 @@ static void add_absent(struct metrics_page *page, const json_t *absent)
     }
 }
 
+static const struct metric disk_metrics[] = {
+    {"state", "store_disk_state", GAUGE, 1, "1 for each disk of this node, with its state."},
+    {"size_bytes", "store_disk_size_bytes", GAUGE, 1, "Size of the disk's file system."},
+    {"free_bytes", "store_disk_free_bytes", GAUGE, 1, "Space on the disk that is free for chunks."},
+    {"chunks", "store_disk_chunks", GAUGE, 1, "Chunks on the disk."},
+    {"missing_chunks", "store_disk_missing_chunks", GAUGE, 1, "Chunks of a disk that is absent."},
+    {"corrupt_chunks", "store_disk_corrupt_chunks", COUNTER, 1,
+     "Chunks on the disk that were found corrupt or unreadable."},
+    {"last_scrub_s", "store_disk_last_scrub_timestamp_seconds", GAUGE, 1,
+     "End of the disk's last scrub, as Unix time; 0 if there was none."},
+};
+
+/* A failed disk and its replacement can have the same path. Samples must differ in their labels, so
+ * only the last disk of a path gets them. */
+static bool is_superseded(const json_t *disks, size_t index)
+{
+    const json_t *path = json_object_get(json_array_get(disks, index), "path");
+    for (size_t i = index + 1; i < json_array_size(disks); i++)
+        if (json_equal(path, json_object_get(json_array_get(disks, i), "path")))
+            return true;
+    return false;
+}
+
+static void add_disk_metric(struct metrics_page *page, const struct metric *metric,
+                            const json_t *disks)
+{
+    metrics_describe(page, metric->name, metric->kind, metric->help);
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        const json_t *disk = json_array_get(disks, i);
+        const char *word = json_string_value(json_object_get(disk, metric->field));
+        if (is_superseded(disks, i))
+            continue;
+        metrics_printf(page, "toystore_%s%s{path=\"", metric->name,
+                       metric->kind == COUNTER ? "_total" : "");
+        add_label(page, json_string_value(json_object_get(disk, "path")));
+        if (word != NULL)
+            metrics_printf(page, "\",%s=\"%s\"} 1\n", metric->field, word);
+        else
+            metrics_printf(page, "\"} %llu\n", (unsigned long long)number(disk, metric->field));
+    }
+}
+
 static void add_oldest_hint(struct metrics_page *page, const json_t *hints_for)
 {
     size_t index;
@@ -234,6 +276,9 @@ static void add_field(struct metrics_page *page, const char *name, json_t *value
         add_troubles(page, value);
     else if (strcmp(name, "absent") == 0)
         add_absent(page, value);
+    else if (strcmp(name, "disks") == 0)
+        for (size_t i = 0; i < ARRAY_COUNT(disk_metrics); i++)
+            add_disk_metric(page, &disk_metrics[i], value);
     else if (strcmp(name, "hints_for") == 0)
         add_oldest_hint(page, value);
     else if (strcmp(name, "version") == 0)
