@@ -22,6 +22,13 @@ groups:
         expr: toystore_disk_free_bytes < 0.15 * toystore_disk_bytes
         for: 15m
         annotations: {summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"}
+      - alert: ToystoreChunksMissing
+        expr: toystore_chunks_missing > 0 and increase(toystore_chunks_fetched_total[15m]) == 0
+        for: 15m
+        annotations: {summary: "{{ $labels.instance }} lacks {{ $value }} chunks and fetches none"}
+      - alert: ToystoreScrubOld
+        expr: time() - (toystore_store_disk_last_scrub_timestamp_seconds > 0) > 35 * 86400
+        annotations: {summary: "{{ $labels.path }} of {{ $labels.instance }} has not been scrubbed for 35 days"}
       - alert: ToystoreWritesMissed
         expr: toystore_hints_oldest_seconds > 900
         annotations: {summary: "{{ $labels.instance }} has had undelivered hints for 15 minutes"}

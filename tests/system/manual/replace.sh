@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# The operations guide: replacing a disk and a node, and changing an address.
+# The operations guide: replacing a data directory and a node, and changing an address.
 # shellcheck source=tests/system/manual/machines.sh
 . "$(dirname "$0")/machines.sh"
 
 deploy
 old=$(member_id 10.0.0.2 alive)
 on 10.0.0.2 'systemctl kill toystored && find /var/lib/toystore/node -mindepth 1 -delete'
-follow operations.md "Replace a disk" 01
+follow operations.md "Replace the data directory" 01
 has_new_id() { member_id 10.0.0.2 alive | grep -qx '[0-9a-f]\{16\}' && [ "$(member_id 10.0.0.2 '(?!alive).*')" = "$old" ]; }
 wait_for 60 has_new_id || die "members does not tell the old node from the new one"
 placeholders=([OLD_ID]=$old [NEW_ID]=$(member_id 10.0.0.2 alive))
-follow operations.md "Replace a disk" 02
+follow operations.md "Replace the data directory" 02
 files_are_intact 10.0.0.2
 
 destroy_machine 10.0.0.3
