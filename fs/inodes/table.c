@@ -39,6 +39,8 @@ void inodes_free(struct fs *fs)
         if (inode == NULL)
             continue;
         inode->lookups = 0;
+        free(inode->lock_hints); /* the inode of the rename lock is never released */
+        inode->lock_hints = NULL;
         inode_hold(inode);
         inode_release(inode);
     }
