@@ -1,0 +1,4 @@
+foreach name : ['objects', 'races', 'trouble']
+  test('s3_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600,
+       env: system_env)
+endforeach
