@@ -13,3 +13,5 @@ test('bench', find_program('bash'), args: [files('run'), '--quick', '--on', 'one
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_network', find_program('bash'), args: [files('run'), '--network', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_s3', find_program('bash'), args: [files('run'), '--s3', '--quick'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
