@@ -8,6 +8,8 @@
 
 void chunk_refs_free(struct chunk_refs *named)
 {
+    for (size_t i = 0; i < named->capacity; i++)
+        free(named->places[i].ranges);
     free(named->places);
     *named = (struct chunk_refs){0};
 }
@@ -42,6 +44,14 @@ static void grow(struct chunk_refs *named)
     free(old.places);
 }
 
+static void add_range(struct chunk_ref_slot *slot, const struct extent *extent)
+{
+    size_t count = slot->range_count++;
+    if ((count & (count - 1)) == 0) /* the capacity is the next power of two */
+        slot->ranges = base_realloc(slot->ranges, max_size(2 * count, 1) * sizeof *slot->ranges);
+    slot->ranges[count] = (struct file_range){extent->offset, extent->offset + extent->size};
+}
+
 static void add_refs(struct chunk_refs *named, const struct extent *extents, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -55,7 +65,14 @@ static void add_refs(struct chunk_refs *named, const struct extent *extents, siz
             slot->chunk = *chunk;
             named->used++;
         }
-        slot->times++;
+        if (slot->times++ == 0) {
+            slot->size = extents[i].segment->size;
+            slot->generation = named->generation;
+            named->allocated += slot->size;
+        }
+        slot->referenced += extents[i].size;
+        if (slot->generation == named->generation)
+            add_range(slot, &extents[i]);
     }
 }
 
@@ -68,8 +85,13 @@ static void drop_refs(struct chunk_refs *named, const struct extent *extents, si
             continue;
         struct chunk_ref_slot *slot = slot_of(named, &segment->chunk);
         assert(slot->times > 0);
-        if (--slot->times == 0)
-            segments_add(unused, segment);
+        slot->referenced -= extents[i].size;
+        if (--slot->times > 0)
+            continue;
+        named->allocated -= slot->size;
+        free(slot->ranges);
+        *slot = (struct chunk_ref_slot){.chunk = segment->chunk};
+        segments_add(unused, segment);
     }
 }
 
@@ -80,12 +102,12 @@ bool chunk_refs_has(const struct chunk_refs *named, const struct toystore_op *ch
 
 void chunk_refs_count(struct chunk_refs *named, const struct extent_map *version)
 {
-    if (named->counted)
+    if (named->generation > 0)
         return;
+    named->generation = 1;
     for (size_t i = 0; i < version->page_count; i++)
         add_refs(named, version->pages[i]->items, version->pages[i]->count);
     add_refs(named, version->top.items, version->top.count);
-    named->counted = true;
 }
 
 void chunk_refs_replace(struct chunk_refs *named, const struct extent_map *old,
@@ -93,6 +115,7 @@ void chunk_refs_replace(struct chunk_refs *named, const struct extent_map *old,
 {
     const struct extent_page *page;
     chunk_refs_count(named, old);
+    named->generation++;
     for (size_t at[2] = {0}; (page = extent_map_differs(now, old, at)) != NULL;)
         add_refs(named, page->items, page->count);
     add_refs(named, now->top.items, now->top.count);
@@ -102,4 +125,51 @@ void chunk_refs_replace(struct chunk_refs *named, const struct extent_map *old,
             segments_add(unused, page->stored);
     }
     drop_refs(named, old->top.items, old->top.count, unused);
+}
+
+/* ---- sparse chunks ---- */
+
+/* Subtracts from the chunks' referenced bytes those that the top layer overrides, or adds them
+ * again. */
+static void discount_overridden(struct chunk_refs *named, const struct extent_map *version,
+                                bool undo)
+{
+    const struct extent_map pages = {.pages = version->pages, .page_count = version->page_count};
+    struct extent piece;
+    for (size_t i = 0; i < version->top.count; i++) {
+        uint64_t at = version->top.items[i].offset, end = at + version->top.items[i].size;
+        for (; extent_map_piece(&pages, at, &piece) && piece.offset < end;
+             at = piece.offset + piece.size) {
+            uint32_t size = (uint32_t)min_u64(piece.size, end - piece.offset);
+            slot_of(named, &piece.segment->chunk)->referenced += undo ? size : -size;
+        }
+    }
+}
+
+static int compare_liveness(const void *left, const void *right)
+{
+    const struct sparse_chunk *a = left, *b = right;
+    uint64_t a_share = (uint64_t)a->live * b->slot->size;
+    uint64_t b_share = (uint64_t)b->live * a->slot->size;
+    if (a_share != b_share)
+        return a_share < b_share ? -1 : 1;
+    return (a->slot > b->slot) - (a->slot < b->slot);
+}
+
+size_t chunk_refs_sparse(struct chunk_refs *named, const struct extent_map *version, size_t first,
+                         size_t slots, struct sparse_chunk **ret)
+{
+    size_t count = 0;
+    slots = min_size(slots, named->capacity);
+    struct sparse_chunk *sparse = base_alloc((slots + 1) * sizeof *sparse);
+    discount_overridden(named, version, false);
+    for (size_t i = 0; i < slots; i++) {
+        const struct chunk_ref_slot *slot = &named->places[(first + i) & (named->capacity - 1)];
+        if (slot->times > 0 && 2 * (uint64_t)slot->referenced < slot->size)
+            sparse[count++] = (struct sparse_chunk){slot, slot->referenced};
+    }
+    discount_overridden(named, version, true);
+    qsort(sparse, count, sizeof *sparse, compare_liveness);
+    *ret = sparse;
+    return count;
 }

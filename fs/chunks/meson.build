@@ -2,6 +2,8 @@
 fs_names += [
   'chunks/burial.c',
   'chunks/chunk_refs.c',
+  'chunks/compaction.c',
+  'chunks/compaction_plan.c',
   'chunks/extent_lists.c',
   'chunks/extent_map.c',
   'chunks/extent_pages.c',

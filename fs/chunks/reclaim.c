@@ -16,6 +16,7 @@
 #include "chunks/reclaim.h"
 #include "chunks/extent_map.h"
 #include "chunks/file_record.h"
+#include "chunks/record_load.h"
 #include "chunks/segments.h"
 
 #include <stdlib.h>
@@ -57,6 +58,7 @@ struct remains {
     unsigned open;                     /* requests under way */
     unsigned tries;
     bool unnamed; /* of no version at all: nobody else knows of it */
+    bool anchored; /* this mount has durably put a version that uses none of the garbage */
     bool synced;  /* what is in its place */
     bool durable; /* and it was still there afterwards: the garbage may go */
 };
@@ -125,7 +127,7 @@ static void reclaim_synced(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_INDETERMINATE) { /* it is lost: what is in its place now? */
         extent_map_free(&remains->needed);
         remains->durable_record = (struct toystore_op){0};
-        remains->own = false;
+        remains->own = remains->anchored = false;
         failed(remains);
     } else if (result->status != TOYSTORE_OK) {
         failed(remains);
@@ -163,24 +165,6 @@ static void sync(struct remains *remains)
     free(texts);
 }
 
-/* A version of another mount: whatever is not clearly free of the garbage names it. */
-static bool names_garbage(const struct remains *remains, const struct toystore_version *version)
-{
-    struct file_record record;
-    if (file_record_decode(slice_from(version->value), &remains->file, &record) < 0)
-        return true;
-    bool named = record.page_count > 0;
-    for (size_t i = 0; i < record.extents.count; i++) {
-        LIST_EACH(link, &remains->garbage)
-        {
-            const struct piece *piece = container_of(link, struct piece, link);
-            named = named || op_equal(&piece->op, &record.extents.items[i].segment->chunk);
-        }
-    }
-    file_record_free(&record);
-    return named;
-}
-
 /* So are, for what earlier versions have left, those that this one was built over. */
 static void now_durable(struct remains *remains)
 {
@@ -196,6 +180,72 @@ static void now_durable(struct remains *remains)
     remains->durable = true;
 }
 
+/* The check that a version of another mount uses none of the garbage. It could if a power cut has
+ * brought back the replaced version, and that mount has built on it. */
+struct version_check {
+    struct remains *remains;
+    struct blob *value;
+    struct file_record record;
+    struct extent_map map;
+};
+
+static bool uses_garbage(const struct remains *remains, const struct extent_map *map)
+{
+    struct segments used = {0};
+    struct map keys = {0};
+    struct file_key key;
+    bool uses = false;
+    extent_map_new_chunks(map, &remains->needed, &used);
+    for (size_t i = 0; i < map->page_count; i++)
+        segments_add(&used, map->pages[i]->stored);
+    for (size_t i = 0; i < used.count; i++) {
+        segment_key(used.items[i], &key);
+        map_put(&keys, file_key_slice(&key), used.items[i]);
+    }
+    LIST_EACH(link, &remains->garbage)
+    {
+        piece_key(&key, container_of(link, struct piece, link));
+        uses = uses || map_get(&keys, file_key_slice(&key));
+    }
+    map_free(&keys);
+    segments_free(&used);
+    return uses;
+}
+
+static void check_on_loaded(void *arg, int error)
+{
+    struct version_check *check = arg;
+    struct remains *remains = check->remains;
+    remains->open--;
+    remains->fs->chunks->reclaiming--;
+    if (error < 0)
+        failed(remains);
+    else if (uses_garbage(remains, &check->map))
+        remains->tries = RECLAIM_TRIES;
+    else
+        now_durable(remains);
+    extent_map_free(&check->map);
+    file_record_free(&check->record);
+    blob_unref(&check->value);
+    free(check);
+    reclaim_run(remains->fs);
+}
+
+static void check_version(struct remains *remains, const struct toystore_version *version)
+{
+    struct version_check *check = base_alloc(sizeof *check);
+    *check = (struct version_check){remains, .value = blob_copy(slice_from(version->value))};
+    remains->open++;
+    remains->fs->chunks->reclaiming++;
+    if (file_record_decode(blob_slice(check->value), &remains->file, &check->record) < 0) {
+        check->record = (struct file_record){0};
+        check_on_loaded(check, -EIO);
+        return;
+    }
+    record_load(remains->fs, &remains->file, &check->record, &remains->needed, &check->map,
+                check_on_loaded, check);
+}
+
 static void reclaim_looked(void *arg, const struct toystore_result *result)
 {
     struct remains *remains = arg;
@@ -207,12 +257,15 @@ static void reclaim_looked(void *arg, const struct toystore_result *result)
     bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
     if (!answered || result->sloppy) {
         failed(remains);
+    } else if (!ours && remains->anchored) { /* the replaced version cannot return */
+        remains->durable = true;
     } else if (!ours && op_equal(&remains->record, &remains->asked_record)) { /* is it durable? */
         remains->record = remains->durable_record = op;
         remains->own = remains->synced = false;
         failed(remains);
-    } else if (ours && shown && !remains->own && names_garbage(remains, shown)) {
-        remains->tries = RECLAIM_TRIES;
+    } else if (ours && shown && !remains->own) {
+        check_version(remains, shown);
+        return;
     } else if (ours) {
         now_durable(remains);
     } /* else overtaken: by one of ours, or by who was faster */
@@ -318,13 +371,22 @@ void reclaim_unnamed(struct fs *fs)
         reclaim_run(fs);
 }
 
+void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg)
+{
+    waitq_add(&fs->chunks->unnamed_waiters, done, arg);
+    reclaim_run(fs);
+}
+
 void reclaim_run(struct fs *fs)
 {
+    bool deleting_unnamed = false;
     take_unnamed(fs);
     LIST_EACH(link, &fs->chunks->garbage)
     {
         struct remains *remains = container_of(link, struct remains, link);
         bool over = list_empty(&remains->garbage) || remains->tries >= RECLAIM_TRIES;
+        if (remains->unnamed && remains->tries == 0 && (remains->open > 0 || !over))
+            deleting_unnamed = true;
         if (remains->open == 0 && over)
             remains_free(remains);
         else if (fs->chunks->reclaiming < RECLAIM_OPEN_MAX && !over)
@@ -333,6 +395,8 @@ void reclaim_run(struct fs *fs)
     bool idle = fs->chunks->reclaiming == 0 && !list_empty(&fs->chunks->garbage);
     if (idle && fs->chunks->timer == 0)
         fs->chunks->timer = fs->face.after(fs->face.arg, RECLAIM_STEP_MS, reclaim_due, fs);
+    if (!deleting_unnamed)
+        waitq_wake(&fs->chunks->unnamed_waiters, 0);
     if (fs->chunks->finished && fs->chunks->burials == 0 && list_empty(&fs->chunks->garbage)) {
         void (*done)(void *arg) = fs->chunks->finished;
         fs->chunks->finished = NULL;
@@ -372,9 +436,11 @@ static struct remains *follow(struct fs *fs, const struct toystore_op *file,
             !op_equal(&remains->record, &replaced->old))
             continue;
         remains->record = replaced->now;
+        remains->anchored = remains->anchored || replaced->durable;
         last = remains;
     }
     bool joins = last && !last->synced && last->open == 0 && last->tries == 0 &&
+                 last->anchored == replaced->durable &&
                  reclaim_now_of(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
     return joins ? last : NULL;
 }
@@ -400,6 +466,7 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
     remains->since_ns = reclaim_now_of(fs);
     remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
     remains->record = remains->durable_record = replaced->now;
+    remains->anchored = replaced->durable;
     for (size_t i = 0; i < replaced->gone->count; i++)
         reclaim_add(remains, replaced->gone->items[i]);
     extent_map_free(&remains->needed);

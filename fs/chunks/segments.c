@@ -2,6 +2,7 @@
  *
  * Enters from writes, publications and reads; leaves to store/submit.c. */
 #include "chunks/segments.h"
+#include "chunks/file_record.h"
 
 #include "base/hash.h"
 
@@ -231,6 +232,21 @@ void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toyst
     if (stored)
         outbox_add(fs, outbox, segment->size);
     segment_send(fs, outbox, file, segment);
+}
+
+void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
+                      struct extent_page *page, bool durable)
+{
+    struct buf out = {0};
+    page_encode(&out, page->items, page->count);
+    if (page->stored)
+        segment_unref(page->stored);
+    page->stored = segment_of_bytes(buf_slice(&out));
+    page->stored->page = true;
+    page->stored->durable = durable;
+    page->durable = false;
+    segment_send(fs, outbox, file, page->stored);
+    buf_free(&out);
 }
 
 /* ---- in ---- */

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CHUNKS_SEGMENTS_H
 
 #include "chunks/link_buckets.h"
-#include "chunks/extents.h"
+#include "chunks/extent_map.h"
 #include "store/fs_priv.h"
 
 /* This module's state for one file system. */
@@ -17,7 +17,9 @@ struct chunks {
     struct waitq firm_held; /* syncs that wait for a hold */
     struct list garbage;    /* left by replaced versions, oldest first (reclaim.c) */
     struct list unnamed;    /* stored segments that were released before a record used them */
-    struct map settling;    /* link cleanups that others may join, by file record key */
+    struct waitq unnamed_waiters; /* see reclaim_unnamed_wait() */
+    uint64_t compact_again_ns;    /* no compaction starts before then (compaction.c) */
+    struct map settling;          /* link cleanups that others may join, by file record key */
     struct last_bucket last_bucket;
     unsigned names_in_record;     /* NAMES_IN_RECORD, except in tests */
     unsigned burials, reclaiming; /* link cleanups, and reclaim requests, in flight */
@@ -49,6 +51,9 @@ void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op
 /* Uploads a stored or failed segment again. Its data must be in memory. */
 void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                         struct segment *segment);
+/* Uploads the page under a new id, as page->stored. */
+void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
+                      struct extent_page *page, bool durable);
 enum { PARTS_A_CHUNK = 4 }; /* partial reads after which a chunk counts as randomly read */
 /* Sets the size of the cache for randomly read chunks. */
 void segments_keep(struct fs *fs, uint64_t bytes);

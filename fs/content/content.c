@@ -348,6 +348,14 @@ void content_drop_log(struct content *content, size_t count)
     changes_drop(&content->log, count);
     if (content->log.count > 0)
         return;
+    /* A file record has its own copy of the tail's bytes. Filled up, the tail would become a chunk
+     * that is mostly dead. */
+    if (content->tail && content->base.reference) {
+        segment_unref(content->tail);
+        content->tail = NULL;
+        content->tail_pieces = 0;
+        content->packing = PACK_TAIL;
+    }
     content->replacing = false;
     content->outbox->failed = 0;
     outbox_sent(content->fs, content->outbox, content->outbox->unsent);

@@ -265,6 +265,7 @@ static void keep_view(struct content *content)
 
 static void publication_free(struct publication *publication)
 {
+    compaction_release(publication->compaction, publication->error);
     blob_unref(&publication->extra);
     segments_free(&publication->chunks);
     image_free(&publication->target);

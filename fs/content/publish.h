@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_FS_CONTENT_PUBLISH_H
 #define TOYSTORE_FS_CONTENT_PUBLISH_H
 
+#include "chunks/compaction.h"
 #include "chunks/firm.h"
 #include "content/content.h"
 
@@ -16,6 +17,7 @@ typedef void publish_step_fn(struct publication *publication);
  *   CHUNKS       uploads the data that no chunk holds
  *   ANEW         uploads again what was stored for another FILEID or session
  *   PAGES        uploads the extent pages, if there are many extents
+ *   COMPACT      rewrites sparse chunks, if the file takes too much space
  *   SYNC_DATA    makes the new chunks durable, if the record replaces another
  *   RECORD       puts the file record
  *   RIVAL        reads the record that was there instead of the expected one
@@ -35,7 +37,8 @@ typedef void publish_step_fn(struct publication *publication);
     S(PREPARE, prepare, TO(NAME) | TO(CHUNKS) | TO(END))                                           \
     S(CHUNKS, publish_chunks, TO(ANEW) | TO(END))                                                  \
     S(ANEW, publish_anew, TO(PAGES) | TO(END))                                                     \
-    S(PAGES, publish_pages, TO(SYNC_DATA) | TO(END))                                               \
+    S(PAGES, publish_pages, TO(COMPACT) | TO(END))                                                 \
+    S(COMPACT, publish_compact, TO(SYNC_DATA))                                                     \
     S(SYNC_DATA, publish_sync_data, TO(RECORD))                                                    \
     S(RECORD, publish_record, TO(SYNC_RECORD) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))    \
     S(RIVAL, publish_rival, TO(RECORD) | TO(CHUNKS) | TO(CONFLICT) | TO(REBASE) | TO(END))         \
@@ -84,6 +87,9 @@ struct publication {
                                that it shares with the target, and perhaps some of these */
     size_t anew_at;         /* the first of them that content/publish_anew.c has not looked at */
     bool named;             /* the published version's chunks are counted for the target */
+    struct compaction *compaction; /* NULL: the file was not near its limit */
+    uint64_t compact_ns;           /* when the step COMPACT began */
+    bool compacted;                /* the target uses rewritten chunks */
 };
 
 /* Checks and traces the transition, and runs the step, which may free the publication. */
@@ -118,7 +124,9 @@ static inline bool publish_again(struct publication *publication)
 static inline void publish_durably(struct publication *publication,
                                    struct toystore_request *request)
 {
-    publication->durable = request->durable = publish_options_of(publication->content).durable;
+    /* After a compaction, a durable put proves that the old chunks may go (chunks/reclaim.c). */
+    request->durable = publish_options_of(publication->content).durable || publication->compacted;
+    publication->durable = request->durable;
 }
 
 /* A durable put of `key` may stand, and only its sync has failed: whoever has asked for that is
@@ -149,7 +157,7 @@ publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
 /* The callback of a load: continues with REBASE, or ends with the error. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
-publish_step_fn publish_chunks;
+publish_step_fn publish_chunks, publish_compact;
 /* content/publish_anew.c */
 publish_step_fn publish_anew;
 /* Does the version that is being replaced name the chunk? */

@@ -1,5 +1,6 @@
 /* publish_chunks: the publication step for data of a large file that is not in a chunk yet. A
- * little data becomes patches in the file record; more is uploaded as chunks. */
+ * little data becomes patches in the file record; more is uploaded as chunks. Also has the step
+ * that rewrites sparse chunks (chunks/compaction.h). */
 #include "content/pack.h"
 #include "content/publish.h"
 
@@ -96,4 +97,38 @@ void publish_chunks(struct publication *publication)
         segment_wait(chunk, chunks_on_uploaded, publication);
     }
     chunks_on_uploaded(publication, 0);
+}
+
+static void compact_on_done(void *arg, int error)
+{
+    struct publication *publication = arg;
+    /* The time was not the writer's, and must not use up its retries after a conflict. */
+    publication->until_ns += fs_now_ns(publication->fs) - publication->compact_ns;
+    if (error == 0) {
+        publication->compacted = true;
+        segments_free(&publication->chunks);
+        extent_map_new_chunks(&publication->target.extents,
+                              &publication->content->base.image.extents, &publication->chunks);
+    }
+    publish_next(publication, PUBLISH_SYNC_DATA);
+}
+
+void publish_compact(struct publication *publication)
+{
+    static const struct extent_map no_chunks;
+    struct published *base = &publication->content->base;
+    struct chunk_refs no_refs = {0};
+    struct compaction_input input = {.file = publication->content->file,
+                                     .base = base->reference ? &base->image.extents : &no_chunks,
+                                     .refs = base->reference ? &base->named : &no_refs,
+                                     .target = &publication->target.extents,
+                                     .chunks = &publication->chunks};
+    publication->compacted = false;
+    publication->compact_ns = publication->fs->face.now_ns(publication->fs->face.arg);
+    /* While the entry is pending, the base's counts may already be those of the target. */
+    if (base->name_pending || publication->named ||
+        !compaction_run(&publication->compaction, publication->fs, &input, compact_on_done,
+                        publication))
+        publish_next(publication, PUBLISH_SYNC_DATA);
+    chunk_refs_free(&no_refs);
 }

@@ -52,7 +52,7 @@ static void pages_on_uploaded(void *arg, int error)
     if (publication->error < 0)
         publish_end(publication, publication->error);
     else
-        publish_next(publication, PUBLISH_SYNC_DATA);
+        publish_next(publication, PUBLISH_COMPACT);
 }
 
 /* Returns true if the page was already sent for this file in the current session. A failed attempt
@@ -78,26 +78,12 @@ static bool should_store_durably(const struct publication *publication)
     return content->base.reference && count <= DURABLE_PAGES;
 }
 
-static void send_page(struct publication *publication, struct extent_page *page, bool durable)
-{
-    struct content *content = publication->content;
-    struct buf out = {0};
-    page_encode(&out, page->items, page->count);
-    if (page->stored)
-        segment_unref(page->stored);
-    page->stored = segment_of_bytes(buf_slice(&out));
-    page->stored->page = true;
-    page->stored->durable = durable;
-    page->durable = false;
-    segment_send(publication->fs, content->outbox, &content->file, page->stored);
-    buf_free(&out);
-}
-
 void publish_pages(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     struct extent_map *map = &publication->target.extents;
-    const struct extent_map *base = &publication->content->base.image.extents;
+    struct content *content = publication->content;
+    const struct extent_map *base = &content->base.image.extents;
     struct toystore_op now = fs_session(fs);
     arrange_extents(publication, map);
     publication->pending = 1;
@@ -107,7 +93,7 @@ void publish_pages(struct publication *publication)
     for (size_t at[2] = {0};
          publication->error == 0 && (page = extent_map_differs(map, base, at)) != NULL;) {
         if (!is_stored(publication, page, &now))
-            send_page(publication, page, durable);
+            extent_page_send(fs, content->outbox, &content->file, page, durable);
         if (page->stored->state != SEGMENT_SENDING)
             continue;
         publication->pending++;

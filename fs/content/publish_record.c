@@ -167,9 +167,22 @@ static void replaced(struct publication *publication, const struct toystore_op *
     if (!sloppy)
         reclaim_replaced(
             content->fs, &content->file,
-            &(struct replaced_record){*old, base->record_op, &gone, &publication->target.extents});
+            &(struct replaced_record){*old, base->record_op, &gone, &publication->target.extents,
+                                      publication->durable});
     segments_free(&gone);
     base->at_ns = fs_now_ns(content->fs); /* behind that: nothing here shows what was replaced */
+}
+
+/* Marks the new chunks and pages as used by a record, so that they outlive their segments. */
+static void mark_named(struct publication *publication)
+{
+    const struct extent_map *base = &publication->content->base.image.extents;
+    const struct extent_page *page;
+    for (size_t i = 0; i < publication->chunks.count; i++)
+        publication->chunks.items[i]->named = true;
+    for (size_t at[2] = {0};
+         (page = extent_map_differs(&publication->target.extents, base, at)) != NULL;)
+        page->stored->named = true;
 }
 
 static void record_put(void *arg, const struct toystore_result *result)
@@ -179,6 +192,8 @@ static void record_put(void *arg, const struct toystore_result *result)
     struct published *base = &content->base;
     struct file_key key;
     file_record_key(&key, &content->file);
+    if (result->status != TOYSTORE_CONFLICT) /* any other put may have been applied */
+        mark_named(publication);
     if (publish_unsynced(publication, file_key_slice(&key), result, record_put))
         return;
     if (result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_TOO_LATE) {
@@ -212,18 +227,6 @@ static void record_put(void *arg, const struct toystore_result *result)
     publication->put_record = result->op;
     publication->put_record_from = publication->made_from;
     publish_next(publication, PUBLISH_SYNC_RECORD);
-}
-
-/* From now on others may read of them, whatever becomes of the put. */
-static void mark_named(struct publication *publication)
-{
-    const struct extent_map *base = &publication->content->base.image.extents;
-    const struct extent_page *page;
-    for (size_t i = 0; i < publication->chunks.count; i++)
-        publication->chunks.items[i]->named = true;
-    for (size_t at[2] = {0};
-         (page = extent_map_differs(&publication->target.extents, base, at)) != NULL;)
-        page->stored->named = true;
 }
 
 static bool lists(const struct published *base, struct slice key)
@@ -293,7 +296,6 @@ void publish_record(struct publication *publication)
         return;
     }
     publication->made_from = made_from(base);
-    mark_named(publication);
     struct buf value = {0};
     encode_target(publication, &value);
     struct file_key key;
