@@ -13,11 +13,11 @@ static uint64_t waits_for(const struct fs *fs, uint64_t owner)
     LIST_EACH(file, &fs->locks->files)
     {
         const struct file_locks *locked = container_of(file, struct file_locks, link);
-        LIST_EACH(link, &locked->row)
+        LIST_EACH(link, &locked->queue)
         {
-            const struct lock_request *asking = container_of(link, struct lock_request, link);
-            if (asking->waits_for != 0 && asking->lock.owner == owner)
-                return asking->waits_for;
+            const struct lock_request *request = container_of(link, struct lock_request, link);
+            if (request->waits_for != 0 && request->lock.owner == owner)
+                return request->waits_for;
         }
     }
     return 0;
@@ -26,17 +26,17 @@ static uint64_t waits_for(const struct fs *fs, uint64_t owner)
 /* Returns true if waiting for `blocker` would deadlock, because its owner waits, directly or not,
  * for the requester. Like the kernel, this checks again whenever the blocking owner changes.
  * flock(2) has no EDEADLK. */
-static bool would_deadlock(const struct fs *fs, struct lock_request *asking,
+static bool would_deadlock(const struct fs *fs, struct lock_request *request,
                            const struct lock *blocker)
 {
-    uint64_t owner = blocker && !asking->lock.flock ? blocker->owner : 0;
-    if (asking->waits_for == owner)
+    uint64_t owner = blocker && !request->lock.flock ? blocker->owner : 0;
+    if (request->waits_for == owner)
         return false;
-    asking->waits_for = owner;
+    request->waits_for = owner;
     for (int i = 0; i < WAIT_CYCLE_MAX && owner != 0; i++) {
         owner = waits_for(fs, owner);
-        if (owner == asking->lock.owner) {
-            asking->waits_for = 0;
+        if (owner == request->lock.owner) {
+            request->waits_for = 0;
             return true;
         }
     }
@@ -59,18 +59,18 @@ static const struct lock_entry *find_remote_blocker(const struct file_locks *loc
 
 /* Returns true if the request must wait, so that waiters on other mounts have LOCK_YIELD_MS to take
  * a lock that this mount has just released. */
-static bool must_yield(struct file_locks *locked, const struct lock_request *asking)
+static bool must_yield(struct file_locks *locked, const struct lock_request *request)
 {
     uint64_t now_ns = fs_now_ns(locked->fs);
     bool wanted = false;
-    for (size_t i = 0; i < locked->others.count && asking->waits; i++) {
+    for (size_t i = 0; i < locked->others.count && request->waits; i++) {
         struct lock remote_lock = locked->others.items[i].lock;
         if (locked->others.items[i].what != LOCK_WANTED)
             continue;
         if (remote_lock.owner == 0) /* an older mount does not record which lock it waits for */
             remote_lock =
-                (struct lock){.flock = asking->lock.flock, .exclusive = true, .last = UINT64_MAX};
-        if (!locks_conflict(&remote_lock, &asking->lock) ||
+                (struct lock){.flock = request->lock.flock, .exclusive = true, .last = UINT64_MAX};
+        if (!locks_conflict(&remote_lock, &request->lock) ||
             lock_table_blocks(&locked->next, &remote_lock))
             continue;
         wanted = true;
@@ -96,13 +96,13 @@ static void record_wanted(struct file_locks *locked, const struct lock *lock)
 
 /* Asks the mount that holds the delegation to write out its locks. A non-blocking request fails
  * with -EAGAIN if that mount does not respond in time. */
-static int recall_delegation(struct file_locks *locked, const struct lock_request *asking)
+static int recall_delegation(struct file_locks *locked, const struct lock_request *request)
 {
-    record_wanted(locked, &asking->lock);
-    if (asking->waits)
+    record_wanted(locked, &request->lock);
+    if (request->waits)
         return STILL_WAITS;
     unsigned timeout_ms = locked->recall_timed_out ? LOCK_SILENT_MS : LOCK_TRY_MS;
-    if (lock_time_elapsed(locked, asking->since_ns, timeout_ms)) {
+    if (lock_time_elapsed(locked, request->since_ns, timeout_ms)) {
         locked->recall_timed_out = true;
         return -EAGAIN;
     }
@@ -110,42 +110,42 @@ static int recall_delegation(struct file_locks *locked, const struct lock_reques
     return STILL_WAITS;
 }
 
-static int decide_test(const struct file_locks *locked, struct lock_request *asking,
+static int decide_test(const struct file_locks *locked, struct lock_request *request,
                        const struct lock *blocker, bool remote)
 {
-    asking->blocked = blocker != NULL;
+    request->blocked = blocker != NULL;
     if (blocker == NULL)
         return 0;
-    asking->blocker = *blocker;
+    request->blocker = *blocker;
     if (remote) {
-        asking->blocker.pid = 0; /* the process is on another machine */
-        asking->blocker.exclusive = blocker->exclusive || locked->single_mount;
+        request->blocker.pid = 0; /* the process is on another machine */
+        request->blocker.exclusive = blocker->exclusive || locked->single_mount;
     }
     return 0;
 }
 
-static int decide_lock(struct file_locks *locked, struct lock_request *asking)
+static int decide_lock(struct file_locks *locked, struct lock_request *request)
 {
-    const struct lock *lock = &asking->lock, *local = lock_table_blocks(&locked->next, lock);
+    const struct lock *lock = &request->lock, *local = lock_table_blocks(&locked->next, lock);
     const struct lock_entry *remote = local ? NULL : find_remote_blocker(locked, lock);
-    if (asking->waits && would_deadlock(locked->fs, asking, local))
+    if (request->waits && would_deadlock(locked->fs, request, local))
         return -EDEADLK;
     bool pinned = remote && remote->what == LOCK_DELEGATED && remote->lock.exclusive;
     if (remote && remote->what == LOCK_DELEGATED && !pinned)
-        return recall_delegation(locked, asking);
+        return recall_delegation(locked, request);
     locked->recall_timed_out = false;
-    if (remote && locked->others_state == OTHERS_UNVERIFIED && (pinned || !asking->waits))
+    if (remote && locked->others_state == OTHERS_UNVERIFIED && (pinned || !request->waits))
         return STILL_WAITS; /* the holder's session may have ended; a query is in flight */
     const struct lock *blocker = local ? local : remote ? &remote->lock : NULL;
-    if (asking->asked == LOCK_OP_TEST)
-        return decide_test(locked, asking, blocker, remote != NULL);
+    if (request->type == LOCK_OP_TEST)
+        return decide_test(locked, request, blocker, remote != NULL);
     if (pinned)
         return -ENOLCK;
     if (blocker && lock->flock) /* as in flock(2), a conversion drops the old lock first */
         lock_table_drop(&locked->next, lock);
-    if (blocker && !asking->waits)
+    if (blocker && !request->waits)
         return -EAGAIN;
-    if (blocker || must_yield(locked, asking)) {
+    if (blocker || must_yield(locked, request)) {
         if (!local)
             record_wanted(locked, lock);
         return STILL_WAITS;
@@ -170,15 +170,15 @@ static void close_handle(struct lock_table *table, const struct lock *closed)
 static void apply_releases(struct file_locks *locked)
 {
     lock_table_copy(&locked->next, &locked->held);
-    LIST_EACH(link, &locked->row)
+    LIST_EACH(link, &locked->queue)
     {
-        struct lock_request *asking = container_of(link, struct lock_request, link);
-        bool unlocks = asking->asked == LOCK_OP_UNLOCK, closes = asking->asked == LOCK_OP_CLOSE;
+        struct lock_request *request = container_of(link, struct lock_request, link);
+        bool unlocks = request->type == LOCK_OP_UNLOCK, closes = request->type == LOCK_OP_CLOSE;
         if (unlocks)
-            lock_table_drop(&locked->next, &asking->lock);
+            lock_table_drop(&locked->next, &request->lock);
         else if (closes)
-            close_handle(&locked->next, &asking->lock);
-        asking->verdict = unlocks || closes ? 0 : STILL_WAITS;
+            close_handle(&locked->next, &request->lock);
+        request->verdict = unlocks || closes ? 0 : STILL_WAITS;
     }
 }
 
@@ -187,14 +187,14 @@ static bool decide_waiting(struct file_locks *locked)
 {
     bool shared = false;
     locked->next_wants = false;
-    LIST_EACH(link, &locked->row)
+    LIST_EACH(link, &locked->queue)
     {
-        struct lock_request *asking = container_of(link, struct lock_request, link);
-        if (asking->verdict != STILL_WAITS)
+        struct lock_request *request = container_of(link, struct lock_request, link);
+        if (request->verdict != STILL_WAITS)
             continue;
-        asking->verdict = asking->interrupted ? -EINTR : decide_lock(locked, asking);
-        shared = shared ||
-                 (asking->asked == LOCK_OP_LOCK && asking->verdict == 0 && !asking->lock.exclusive);
+        request->verdict = request->interrupted ? -EINTR : decide_lock(locked, request);
+        shared = shared || (request->type == LOCK_OP_LOCK && request->verdict == 0 &&
+                            !request->lock.exclusive);
     }
     return shared;
 }
@@ -211,10 +211,10 @@ void lock_decide(struct file_locks *locked)
 void lock_release(struct file_locks *locked, int error)
 {
     apply_releases(locked);
-    LIST_EACH(link, &locked->row)
+    LIST_EACH(link, &locked->queue)
     {
-        struct lock_request *asking = container_of(link, struct lock_request, link);
-        if (asking->verdict == STILL_WAITS)
-            asking->verdict = error;
+        struct lock_request *request = container_of(link, struct lock_request, link);
+        if (request->verdict == STILL_WAITS)
+            request->verdict = error;
     }
 }

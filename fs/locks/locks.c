@@ -24,7 +24,7 @@ static struct file_locks *locked_of(struct inode *inode)
     locked->single_mount = compat_is_sqlite_shm(inode_key(inode));
     locked->directory_count = locked_beside(fs, inode_key(inode));
     ++*locked->directory_count;
-    list_init(&locked->row);
+    list_init(&locked->queue);
     inode_hold(inode);
     inode->locked = locked;
     list_push_back(&fs->locks->files, &locked->link);
@@ -53,22 +53,22 @@ void file_locks_free(struct file_locks *locked)
 /* A granted lock whose reply waits for revalidation, so that its holder sees earlier writes. */
 struct grant {
     struct file_locks *locked;
-    struct lock_request *asking;
+    struct lock_request *request;
     unsigned delegations; /* locked->delegations at the start; 0: this mount had no delegation */
 };
 
-static void request_reply(struct lock_request *asking, int error)
+static void request_reply(struct lock_request *request, int error)
 {
-    if (asking->done)
-        asking->done(asking->arg, error, asking->blocked ? &asking->blocker : NULL);
-    free(asking);
+    if (request->done)
+        request->done(request->arg, error, request->blocked ? &request->blocker : NULL);
+    free(request);
 }
 
-static void request_enqueue(struct file_locks *locked, struct lock_request *asking)
+static void request_enqueue(struct file_locks *locked, struct lock_request *request)
 {
-    asking->since_ns = locked->used_ns = fs_now_ns(locked->fs);
-    asking->verdict = STILL_WAITS;
-    list_push_back(&locked->row, &asking->link);
+    request->since_ns = locked->used_ns = fs_now_ns(locked->fs);
+    request->verdict = STILL_WAITS;
+    list_push_back(&locked->queue, &request->link);
     lock_pass_run(locked);
 }
 
@@ -76,7 +76,7 @@ static void request_enqueue(struct file_locks *locked, struct lock_request *aski
 static void undo_grant(struct file_locks *locked, const struct lock *lock)
 {
     struct lock_request *unlock = base_alloc(sizeof *unlock);
-    *unlock = (struct lock_request){.asked = LOCK_OP_UNLOCK, .lock = *lock};
+    *unlock = (struct lock_request){.type = LOCK_OP_UNLOCK, .lock = *lock};
     request_enqueue(locked, unlock);
 }
 
@@ -87,12 +87,12 @@ static void grant_on_revalidated(void *arg, int error)
     locked->replying--;
     if (error == 0 && lock_is_delegated(locked) && grant->delegations == locked->delegations)
         locked->revalidated[locked->revalidated_count++ % LOCK_REVALIDATED_MAX] =
-            grant->asking->lock.pid;
-    if (error < 0 || grant->asking->done == NULL)
-        undo_grant(locked, &grant->asking->lock);
+            grant->request->lock.pid;
+    if (error < 0 || grant->request->done == NULL)
+        undo_grant(locked, &grant->request->lock);
     else
         lock_pass_run(locked);
-    request_reply(grant->asking, error < 0 ? -ENOLCK : 0);
+    request_reply(grant->request, error < 0 ? -ENOLCK : 0);
     free(grant);
 }
 
@@ -108,25 +108,25 @@ static bool is_revalidated(const struct file_locks *locked, uint32_t process)
 /* Replies to a granted request, after revalidating if necessary. While this mount holds the
  * delegation, no other mount writes under the lock. Each process must still revalidate once,
  * because it may have other files open than the process that locked first. */
-static void grant_begin(struct file_locks *locked, struct lock_request *asking)
+static void grant_begin(struct file_locks *locked, struct lock_request *request)
 {
-    if (lock_is_delegated(locked) && is_revalidated(locked, asking->lock.pid) && asking->done) {
-        request_reply(asking, 0);
+    if (lock_is_delegated(locked) && is_revalidated(locked, request->lock.pid) && request->done) {
+        request_reply(request, 0);
         return;
     }
     struct grant *grant = base_alloc(sizeof *grant);
-    *grant = (struct grant){locked, asking, lock_is_delegated(locked) ? locked->delegations : 0};
+    *grant = (struct grant){locked, request, lock_is_delegated(locked) ? locked->delegations : 0};
     locked->replying++;
     bool current = lock_is_delegated(locked) && locked->revalidated_count > 0;
-    lock_revalidate(locked->inode, current, asking->lock.pid, grant_on_revalidated, grant);
+    lock_revalidate(locked->inode, current, request->lock.pid, grant_on_revalidated, grant);
 }
 
-static void reply_to_request(struct file_locks *locked, struct lock_request *asking)
+static void reply_to_request(struct file_locks *locked, struct lock_request *request)
 {
-    if (asking->asked == LOCK_OP_LOCK && asking->verdict == 0)
-        grant_begin(locked, asking);
+    if (request->type == LOCK_OP_LOCK && request->verdict == 0)
+        grant_begin(locked, request);
     else
-        request_reply(asking, asking->verdict);
+        request_reply(request, request->verdict);
 }
 
 void locks_reply_to_decided(struct file_locks *locked)
@@ -134,12 +134,12 @@ void locks_reply_to_decided(struct file_locks *locked)
     struct list waiting, decided, *link;
     list_init(&waiting);
     list_init(&decided);
-    while ((link = list_pop_front(&locked->row)) != NULL) {
+    while ((link = list_pop_front(&locked->queue)) != NULL) {
         bool waits = container_of(link, struct lock_request, link)->verdict == STILL_WAITS;
         list_push_back(waits ? &waiting : &decided, link);
     }
     while ((link = list_pop_front(&waiting)) != NULL)
-        list_push_back(&locked->row, link);
+        list_push_back(&locked->queue, link);
     locked->replying++; /* keeps `locked` alive during the callbacks */
     while ((link = list_pop_front(&decided)) != NULL)
         reply_to_request(locked, container_of(link, struct lock_request, link));
@@ -153,7 +153,7 @@ void locks_on_session_state(struct fs *fs)
     LIST_EACH(link, &fs->locks->files)
     {
         struct file_locks *locked = container_of(link, struct file_locks, link);
-        if (!list_empty(&locked->row))
+        if (!list_empty(&locked->queue))
             lock_pass_schedule(locked, 0); /* deferred, because a pass may free `locked` */
     }
 }
@@ -204,34 +204,34 @@ bool locks_defer_writeback(struct inode *inode, const struct fs_lock *lock)
 
 /* Returns true for an unlock or close that cannot release any lock. It need not wait for the
  * record. */
-static bool releases_nothing(const struct inode *inode, const struct lock_request *asking)
+static bool releases_nothing(const struct inode *inode, const struct lock_request *request)
 {
-    bool releases = asking->asked == LOCK_OP_UNLOCK || asking->asked == LOCK_OP_CLOSE;
-    bool queued = inode->locked && !list_empty(&inode->locked->row);
-    return releases && !queued && !locks_held(inode, asking->lock.owner, asking->lock.handle);
+    bool releases = request->type == LOCK_OP_UNLOCK || request->type == LOCK_OP_CLOSE;
+    bool queued = inode->locked && !list_empty(&inode->locked->queue);
+    return releases && !queued && !locks_held(inode, request->lock.owner, request->lock.handle);
 }
 
-void locks_submit(struct inode *inode, struct lock_request *asking)
+void locks_submit(struct inode *inode, struct lock_request *request)
 {
-    if (releases_nothing(inode, asking))
-        request_reply(asking, 0);
+    if (releases_nothing(inode, request))
+        request_reply(request, 0);
     else
-        request_enqueue(locked_of(inode), asking);
+        request_enqueue(locked_of(inode), request);
 }
 
-void locks_interrupt(struct file_locks *locked, struct lock_request *asking)
+void locks_interrupt(struct file_locks *locked, struct lock_request *request)
 {
-    asking->interrupted = true;
-    if (lock_pass_active(locked) && asking->verdict == 0)
+    request->interrupted = true;
+    if (lock_pass_active(locked) && request->verdict == 0)
         return; /* it is being granted; undoing that would also drop the owner's earlier locks */
-    asking->done(asking->arg, -EINTR, NULL);
-    asking->done = NULL;
-    asking->waits_for = 0;
+    request->done(request->arg, -EINTR, NULL);
+    request->done = NULL;
+    request->waits_for = 0;
     if (locked->next_wants) /* the record may already grant it */
         locked->entries_state = ENTRIES_STALE;
     if (!lock_pass_active(locked)) {
-        list_remove(&asking->link);
-        free(asking);
+        list_remove(&request->link);
+        free(request);
     }
     lock_pass_run(locked);
 }
@@ -241,13 +241,13 @@ void locks_end(struct fs *fs)
     LIST_EACH(link, &fs->locks->files)
     {
         struct file_locks *locked = container_of(link, struct file_locks, link);
-        LIST_EACH(waiting, &locked->row)
+        LIST_EACH(waiting, &locked->queue)
         {
-            struct lock_request *asking = container_of(waiting, struct lock_request, link);
-            if (asking->done)
-                asking->done(asking->arg, -EIO, NULL);
-            asking->done = NULL;
-            asking->interrupted = true;
+            struct lock_request *request = container_of(waiting, struct lock_request, link);
+            if (request->done)
+                request->done(request->arg, -EIO, NULL);
+            request->done = NULL;
+            request->interrupted = true;
         }
         locked->unmounting = true;
         lock_pass_schedule(locked, 0);
@@ -259,7 +259,7 @@ void locks_free(struct fs *fs)
     LIST_EACH(link, &fs->locks->files)
     {
         struct file_locks *locked = container_of(link, struct file_locks, link);
-        LIST_EACH(waiting, &locked->row)
+        LIST_EACH(waiting, &locked->queue)
         free(container_of(waiting, struct lock_request, link));
         file_locks_free(locked);
     }

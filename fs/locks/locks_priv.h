@@ -20,7 +20,7 @@ enum {
     LOCK_REVALIDATED_MAX = 256 /* processes remembered as revalidated */
 };
 
-enum asked {
+enum lock_op_type {
     LOCK_OP_LOCK,
     LOCK_OP_TEST, /* find a conflicting lock, as F_GETLK does */
     LOCK_OP_UNLOCK,
@@ -30,8 +30,8 @@ enum asked {
 enum { STILL_WAITS = 1 }; /* a verdict; the others are 0 or a negative errno */
 
 struct lock_request {
-    struct list link; /* in locked->row */
-    enum asked asked;
+    struct list link; /* in locked->queue */
+    enum lock_op_type type;
     struct lock lock;
     struct lock blocker; /* LOCK_OP_TEST: the conflicting lock, if `blocked` */
     bool waits, blocked;
@@ -88,7 +88,7 @@ struct file_locks {
 
     /* Local locks and requests. */
     struct lock_table held;
-    struct list row;       /* queue of requests, oldest first */
+    struct list queue;     /* requests, oldest first */
     unsigned replying;     /* replies in progress, which keep this struct alive */
     bool recall_timed_out; /* the delegation's holder did not respond in time */
     uint64_t used_ns, yields_until_ns;
@@ -154,9 +154,9 @@ void file_locks_free(struct file_locks *locked);
 void locks_reply_to_decided(struct file_locks *locked);
 /* Queues the request and takes ownership of it. It is answered once, possibly before this
  * returns. */
-void locks_submit(struct inode *inode, struct lock_request *asking);
+void locks_submit(struct inode *inode, struct lock_request *request);
 /* Interrupts a waiting request with -EINTR, unless it is already being granted. */
-void locks_interrupt(struct file_locks *locked, struct lock_request *asking);
+void locks_interrupt(struct file_locks *locked, struct lock_request *request);
 
 /* ---- locks/decide.c ---- */
 /* Sets the verdict of every queued request, and computes locked->next. */

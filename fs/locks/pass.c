@@ -73,7 +73,7 @@ bool lock_returns_early(const struct file_locks *locked)
 
 static bool is_idle(const struct file_locks *locked)
 {
-    return locked->held.count == 0 && list_empty(&locked->row) &&
+    return locked->held.count == 0 && list_empty(&locked->queue) &&
            (locked->unmounting || lock_returns_early(locked) ||
             lock_time_elapsed(locked, locked->used_ns, LOCK_IDLE_MS));
 }
@@ -125,8 +125,8 @@ void lock_pass_schedule(struct file_locks *locked, uint64_t ms)
 /* With no work pending, frees `locked` if it is unused, or else arms its timer and its watch. */
 static void wait_for_work(struct file_locks *locked)
 {
-    if (locked->ownership == OWNS_NOTHING && locked->held.count == 0 && list_empty(&locked->row) &&
-        locked->replying == 0 && locked->watch == WATCH_NONE) {
+    if (locked->ownership == OWNS_NOTHING && locked->held.count == 0 &&
+        list_empty(&locked->queue) && locked->replying == 0 && locked->watch == WATCH_NONE) {
         file_locks_free(locked);
         return;
     }
@@ -134,7 +134,7 @@ static void wait_for_work(struct file_locks *locked)
         lock_pass_schedule(locked, LOCK_RETRY_MS);
     else if (lock_is_delegated(locked) && locked->held.count == 0)
         lock_pass_schedule(locked, lock_returns_early(locked) ? 0 : LOCK_IDLE_MS);
-    if (lock_is_delegated(locked) || !list_empty(&locked->row))
+    if (lock_is_delegated(locked) || !list_empty(&locked->queue))
         lock_watch(locked);
 }
 
@@ -142,8 +142,8 @@ static bool has_work(const struct file_locks *locked)
 {
     bool left = locked->ownership == OWNS_ENTRIES && locked->held.count == 0;
     bool ends = locked->unmounting && (locked->ownership != OWNS_NOTHING || locked->held.count > 0);
-    return !list_empty(&locked->row) || locked->entries_state != ENTRIES_CURRENT || left || ends ||
-           (lock_is_delegated(locked) && is_idle(locked));
+    return !list_empty(&locked->queue) || locked->entries_state != ENTRIES_CURRENT || left ||
+           ends || (lock_is_delegated(locked) && is_idle(locked));
 }
 
 /* Returns true if this mount holds a valid delegation, and may decide without the lock record. */

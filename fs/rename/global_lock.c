@@ -25,13 +25,13 @@ static struct inode *turn_inode(struct fs *fs)
     return fs->locks->turn;
 }
 
-static void submit_request(struct rename_lock *turn, enum asked asked,
+static void submit_request(struct rename_lock *turn, enum lock_op_type type,
                            void (*done)(void *arg, int error, const struct lock *blocker))
 {
-    struct lock_request *asking = base_alloc(sizeof *asking);
-    *asking = (struct lock_request){
-        .asked = asked, .lock = turn->lock, .waits = true, .done = done, .arg = turn};
-    locks_submit(turn_inode(turn->fs), asking);
+    struct lock_request *request = base_alloc(sizeof *request);
+    *request = (struct lock_request){
+        .type = type, .lock = turn->lock, .waits = true, .done = done, .arg = turn};
+    locks_submit(turn_inode(turn->fs), request);
 }
 
 static void acquire_retry(void *arg);

@@ -9,7 +9,7 @@
 
 struct lock_op {
     struct inode *inode; /* held */
-    enum asked asked;
+    enum lock_op_type type;
     struct fs_lock lock;
     bool waits;
     fs_done_fn *done;
@@ -52,13 +52,13 @@ static void lock_on_answer(void *arg, int error, const struct lock *blocker)
 
 static void lock_op_submit(struct lock_op *op)
 {
-    struct lock_request *asking = base_alloc(sizeof *asking);
-    *asking = (struct lock_request){.asked = op->asked,
-                                    .lock = lock_from_kernel(&op->lock),
-                                    .waits = op->waits,
-                                    .done = lock_on_answer,
-                                    .arg = op};
-    locks_submit(op->inode, asking);
+    struct lock_request *request = base_alloc(sizeof *request);
+    *request = (struct lock_request){.type = op->type,
+                                     .lock = lock_from_kernel(&op->lock),
+                                     .waits = op->waits,
+                                     .done = lock_on_answer,
+                                     .arg = op};
+    locks_submit(op->inode, request);
 }
 
 /* Continues after the new file, or the changes made under the lock, have been published. */
@@ -97,7 +97,7 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
     if (op == NULL)
         return;
     op->waits = waits;
-    op->asked = lock->type == FS_UNLOCK ? LOCK_OP_UNLOCK : LOCK_OP_LOCK;
+    op->type = lock->type == FS_UNLOCK ? LOCK_OP_UNLOCK : LOCK_OP_LOCK;
     struct content *content = inode->content;
     if (content && lock->type != FS_UNLOCK)
         content_note_lock(content);
@@ -119,7 +119,7 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
     struct lock_op *op = lock_op_new(fs, node, lock, done, arg);
     if (op == NULL)
         return;
-    op->asked = LOCK_OP_TEST;
+    op->type = LOCK_OP_TEST;
     lock_op_submit(op);
 }
 
@@ -128,13 +128,13 @@ void fs_lock_cancel(struct fs *fs, const void *arg)
     LIST_EACH(file, &fs->locks->files)
     {
         struct file_locks *locked = container_of(file, struct file_locks, link);
-        LIST_EACH(link, &locked->row)
+        LIST_EACH(link, &locked->queue)
         {
-            struct lock_request *asking = container_of(link, struct lock_request, link);
-            const struct lock_op *op = asking->arg;
-            if (asking->asked != LOCK_OP_LOCK || asking->done == NULL || op->arg != arg)
+            struct lock_request *request = container_of(link, struct lock_request, link);
+            const struct lock_op *op = request->arg;
+            if (request->type != LOCK_OP_LOCK || request->done == NULL || op->arg != arg)
                 continue;
-            locks_interrupt(locked, asking);
+            locks_interrupt(locked, request);
             return;
         }
     }
@@ -183,7 +183,7 @@ void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg)
 struct close_op {
     struct inode *inode; /* held */
     struct lock lock;    /* the locks to release */
-    enum asked asked;
+    enum lock_op_type type;
     struct fs_answer answer; /* the result of the close */
     fs_done_fn *done;
     void *arg;
@@ -204,17 +204,17 @@ static void close_on_flushed(void *arg, const struct fs_answer *answer)
 {
     struct close_op *op = arg;
     op->answer = *answer;
-    struct lock_request *asking = base_alloc(sizeof *asking);
-    *asking = (struct lock_request){
-        .asked = op->asked, .lock = op->lock, .done = close_on_unlocked, .arg = op};
-    locks_submit(op->inode, asking);
+    struct lock_request *request = base_alloc(sizeof *request);
+    *request = (struct lock_request){
+        .type = op->type, .lock = op->lock, .done = close_on_unlocked, .arg = op};
+    locks_submit(op->inode, request);
 }
 
-static struct close_op *close_op_new(struct inode *inode, enum asked asked, fs_done_fn *done,
+static struct close_op *close_op_new(struct inode *inode, enum lock_op_type type, fs_done_fn *done,
                                      void *arg)
 {
     struct close_op *op = base_alloc(sizeof *op);
-    *op = (struct close_op){.inode = inode, .asked = asked, .done = done, .arg = arg};
+    *op = (struct close_op){.inode = inode, .type = type, .done = done, .arg = arg};
     inode_hold(inode);
     return op;
 }
