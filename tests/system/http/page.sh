@@ -49,6 +49,7 @@ shows 'role="status" class="good">All is well</p>'
 shows 'href="?list"'
 [ "$(grep -o '<tr><th scope="row">' "$work/dom" | wc -l)" = 3 ] || fail "not three members"
 [ "$(grep -o 'class="arc pale"' "$work/dom" | wc -l)" = 3 ] || fail "not three arcs"
+shows "$work/d1<small>last scrub: never</small></th><td class=\"good\">ok"
 
 # Their names come in sentences, too.
 kill_node 2
