@@ -19,8 +19,8 @@ WORKERS, COUNTERS, VALUES = 4, 4, 100
 
 
 def pack(value):
-    if value is True:
-        return b'\xc3'
+    if isinstance(value, bool):
+        return b'\xc3' if value else b'\xc2'
     if isinstance(value, int):
         return b'\xce' + struct.pack('>I', value)
     if isinstance(value, str):
