@@ -9,6 +9,7 @@
 #include "host.h"
 #include "io/store/rocks.h"
 #include "options.h"
+#include "unmounted.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -102,6 +103,8 @@ static int open_once(const struct toystore_config *config, const struct options_
     struct host_found found = {.host = ""};
     options.data = config->data;
     options.disks = (const char *const *)more->disks;
+    options.disk_is_unmounted = unmounted_now;
+    options.disk_note_mount = unmounted_note;
     options.host_given = config->host;
     options.rpc_port = (uint16_t)config->rpc_port;
     options.gossip_port = (uint16_t)config->gossip_port;

@@ -123,6 +123,13 @@ int unmounted_check(const char *data, char *error, size_t error_size)
     return -ENODEV;
 }
 
+bool unmounted_now(const char *path)
+{
+    char note[PATH_MAX], was[PATH_MAX];
+    return note_path(path, note, sizeof note) && read_note(note, was, sizeof was) &&
+           !is_mount_point(was);
+}
+
 void unmounted_note(const char *data)
 {
     char path[PATH_MAX], note[PATH_MAX], was[PATH_MAX], draft[PATH_MAX + 32];

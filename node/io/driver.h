@@ -18,6 +18,8 @@ struct driver_options {
     const char *data;             /* the data directory for the full-disk check; NULL: none */
     const char *const *disks;     /* the paths of --disk, then NULL; NULL: none. Only driver_new()
                                      reads them */
+    bool (*disk_is_unmounted)(const char *path); /* see struct mount_notes; may be NULL */
+    void (*disk_note_mount)(const char *path);
     char host[HOST_SIZE_MAX];     /* numeric address to bind; may be a wildcard */
     char host_here[HOST_SIZE_MAX]; /* to listen on as well, where that can be done; "": none */
     const char *host_given;       /* as in the seeds, perhaps: a name; may be NULL */

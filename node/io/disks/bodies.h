@@ -42,6 +42,13 @@ struct bodies *plain_bodies_new(const struct bodies_host *host);
 
 /* ---- for store_rocksdb: the bodies are in pack files ---- */
 
+/* Notes, kept elsewhere, of where the file system of a directory was mounted. They protect a new
+ * disk until it has its DISK file. Any thread may call these; both may be NULL. */
+struct mount_notes {
+    bool (*is_unmounted)(const char *path);
+    void (*note)(const char *path);
+};
+
 struct packs_options {
     const char *data;         /* the data directory */
     const char *const *disks; /* absolute paths; ends with NULL; may be NULL */
@@ -50,6 +57,7 @@ struct packs_options {
     uint64_t random_seed;
     uint32_t probe_interval_ms;
     bool repaired; /* the database may have lost parts of the index */
+    struct mount_notes mounts;
 };
 
 /* Loads the tables of disks and packs, and looks at each disk. Fails, with a message, for a disk of

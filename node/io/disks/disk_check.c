@@ -159,6 +159,9 @@ static enum check_result check_directory(struct disk_check *check, int dir)
 void disk_check(struct disk_check *check)
 {
     check->fd = -1;
+    if (check->is_fresh && check->mounts.is_unmounted != NULL &&
+        check->mounts.is_unmounted(check->path))
+        check->is_fresh = false;
     if (check->purpose == CHECK_START && check->is_fresh)
         make_directories(check->path);
     int dir = open(check->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -169,6 +172,8 @@ void disk_check(struct disk_check *check)
         return;
     }
     check->result = check_directory(check, dir);
+    if (check->result == CHECKED_NEW && check->mounts.note != NULL)
+        check->mounts.note(check->path);
     if (check->result == CHECKED_OURS && check->renewed && unlinkat(dir, NEW_FILE, 0) == 0)
         fsync(dir);
     if (check->result == CHECKED_OURS && check->purpose < CHECK_ONLINE)

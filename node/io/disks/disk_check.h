@@ -4,6 +4,7 @@
 #ifndef TOYSTORE_IO_DISKS_DISK_CHECK_H
 #define TOYSTORE_IO_DISKS_DISK_CHECK_H
 
+#include "io/disks/bodies.h"
 #include "io/disks/pack_file.h"
 
 enum check_purpose {
@@ -33,6 +34,7 @@ struct disk_check {
     bool is_data;            /* the data directory, which has no DISK file */
     bool is_fresh;           /* an empty directory is a new disk */
     struct disk_label label; /* for a new disk */
+    struct mount_notes mounts;
 
     enum check_result result;
     int error;

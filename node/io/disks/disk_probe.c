@@ -92,7 +92,7 @@ static void check_failed(struct disk *disk, const struct disk_check *check)
     struct packs *packs = disk->packs;
     char text[320];
     describe(check, text, sizeof text);
-    bool is_mistake = disk->is_fresh || check->result == CHECKED_FOREIGN ||
+    bool is_mistake = check->is_fresh || check->result == CHECKED_FOREIGN ||
                       check->result == CHECKED_LOCKED || check->result == CHECKED_TOO_NEW;
     if (packs->state == PACKS_STARTING && is_mistake) {
         packs->refusal = check->error < 0 ? check->error : -EPROTO;
@@ -275,6 +275,7 @@ void disk_probe(struct disk *disk)
                                       .is_data = is_data,
                                       .is_fresh = disk->is_fresh,
                                       .label = packs->label,
+                                      .mounts = packs->mounts,
                                       .fd = -1}};
     /* Random, so that a disk which this node has forgotten is not taken for a later one. */
     do

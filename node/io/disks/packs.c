@@ -396,6 +396,7 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     *ret = &packs->bodies;
     packs->bodies.ops = &ops;
     packs->host = *host;
+    packs->mounts = options->mounts;
     packs->label.owner = options->node_id;
     snprintf(packs->label.cluster, sizeof packs->label.cluster, "%s", options->cluster);
     snprintf(packs->label.node, sizeof packs->label.node, "%s", options->node);

@@ -22,7 +22,7 @@ enum {
     HUNG_SYNC_MS = 300000,   /* the same for fsyncs and chores, which may be large */
     BODY_SYNC_MS = 25000,    /* an unsynced body is fsynced after this time */
     PROBE_WAIT_MS = 4000,    /* for a write that has no other disk */
-    INLINE_SLOW_MS = 10,     /* after a write this slow, the loop leaves writes to the thread */
+    INLINE_SLOW_MS = 10,     /* after a call this slow, the loop leaves such calls to the threads */
     CORRUPT_LINES_MAX = 20,  /* a dying disk must not flood the log */
     DISK_READS_MAX = 256,    /* queued on one disk; a quarter of them for background work */
     DISK_WRITES_MAX = 32,    /* the same, with an eighth */
@@ -129,6 +129,7 @@ struct disk {
     size_t tickets;
     bool can_read_cached, cannot_punch, writes_slowly;
     uint64_t device, inode, absent_since_ms;
+    uint64_t cached_reads_from_ms; /* one has blocked the loop, so none is tried until then */
     struct disk_space space;
     enum disk_state reported;
     char problem[sizeof((struct disk_report *)0)->problem];
@@ -177,6 +178,7 @@ struct packs {
     size_t disk_count;
     struct disk_label label; /* of this node's disks, without a number */
     bool quarantine;         /* aside-DATE exists */
+    struct mount_notes mounts;
     struct prng prng;
     uint32_t probe_interval_ms;
     int64_t wall_s;

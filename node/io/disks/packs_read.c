@@ -9,7 +9,7 @@
 
 #include "io/disks/packs.h"
 
-enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20 };
+enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20, CACHED_PAUSE_MS = 10000 };
 
 bool read_error_is_passing(int status)
 {
@@ -110,12 +110,17 @@ static void read_on_done(struct job *job)
 
 static bool load_cached(struct request *request, struct disk *disk)
 {
-    if (disk->dir == NULL || !disk->can_read_cached || request->place.state != PLACE_GOOD)
+    uint64_t began_ms = workers_now_ms();
+    if (disk->dir == NULL || !disk->can_read_cached || began_ms < disk->cached_reads_from_ms ||
+        request->place.state != PLACE_GOOD || lane_stuck_ms(disk->lanes[LANE_READ]) > STALLED_MS)
         return false;
     struct pack_name name = pack_name_of(disk, disk->dir, request->place.pack);
     request->body = blob_new(request->place.size);
     if (pack_read_cached(&name, request->place.offset, blob_slice(request->key), request->body) < 0)
         blob_unref(&request->body);
+    /* A miss may start read-ahead, which waits while the device's queue is full. */
+    if (workers_now_ms() - began_ms > INLINE_SLOW_MS)
+        disk->cached_reads_from_ms = began_ms + CACHED_PAUSE_MS;
     return request->body != NULL;
 }
 

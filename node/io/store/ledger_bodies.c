@@ -117,14 +117,16 @@ int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size)
     char *data = text_path(ledger->data);
     for (size_t end = strlen(data); end > 1 && data[end - 1] == '/'; end--)
         data[end - 1] = '\0';
-    const struct packs_options packs = {.data = data,
-                                        .disks = options->disks,
-                                        .cluster = options->core.cluster_name,
-                                        .node = options->core.name,
-                                        .node_id = stored_node_id(ledger),
-                                        .random_seed = ~options->core.random_seed,
-                                        .probe_interval_ms = options->core.probe_interval_ms,
-                                        .repaired = options->core.store_repaired};
+    const struct packs_options packs = {
+        .data = data,
+        .disks = options->disks,
+        .cluster = options->core.cluster_name,
+        .node = options->core.name,
+        .node_id = stored_node_id(ledger),
+        .random_seed = ~options->core.random_seed,
+        .probe_interval_ms = options->core.probe_interval_ms,
+        .repaired = options->core.store_repaired,
+        .mounts = {options->disk_is_unmounted, options->disk_note_mount}};
     int status = packs_open(&host, &packs, &bodies->packs, error, error_size);
     free(data);
     bodies->store = bodies->packs;

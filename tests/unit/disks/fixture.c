@@ -102,6 +102,13 @@ static void ignore(void *arg)
     (void)arg;
 }
 
+static bool is_unmounted(const char *path)
+{
+    char mark[500];
+    snprintf(mark, sizeof mark, "%s.unmounted", path);
+    return access(mark, F_OK) == 0;
+}
+
 static struct bodies_host open_host(const struct toystore_store_ops *ops)
 {
     assert_int_equal(
@@ -124,14 +131,15 @@ int open_packs(const char *disks)
     struct bodies_host host = open_host(&store_rocksdb);
     static uint64_t starts;
     snprintf(data, sizeof data, "%s", path_of("data"));
-    struct packs_options options = {data,
-                                    list,
-                                    "cluster",
-                                    "node",
-                                    fixture.node_id,
-                                    ++starts,
-                                    fixture.probe_interval_ms,
-                                    fixture.repaired};
+    struct packs_options options = {.data = data,
+                                    .disks = list,
+                                    .cluster = "cluster",
+                                    .node = "node",
+                                    .node_id = fixture.node_id,
+                                    .random_seed = ++starts,
+                                    .probe_interval_ms = fixture.probe_interval_ms,
+                                    .repaired = fixture.repaired,
+                                    .mounts = {is_unmounted, NULL}};
     int status = packs_open(&host, &options, &fixture.bodies, fixture.error, sizeof fixture.error);
     if (status < 0)
         crash();

@@ -196,6 +196,20 @@ static void a_clean_stop_leaves_nothing_to_verify(void **state)
     assert_int_equal(check(2, BODY_DURABLE), 0);
 }
 
+static void a_body_is_fsynced_unasked_after_a_while(void **state)
+{
+    (void)state;
+    start("a");
+    put(0, 0);
+    struct place place = place_of(0);
+    struct packs *packs = container_of(fixture.bodies, struct packs, bodies);
+    struct pack *pack = disk_by_number(packs, place.disk)->open;
+    assert_false(pack_has_synced(pack, place.offset));
+    pack->unsynced_since_ms -= 28000;
+    tick();
+    assert_true(pack_has_synced(pack, place.offset));
+}
+
 static void a_failed_fsync_is_not_forgotten(void **state)
 {
     uint64_t ticket;
@@ -369,6 +383,7 @@ int main(void)
         TEST(a_failed_commit_that_was_written_loses_no_body),
         TEST(a_torn_tail_does_not_count),
         TEST(a_clean_stop_leaves_nothing_to_verify),
+        TEST(a_body_is_fsynced_unasked_after_a_while),
         TEST(a_failed_fsync_is_not_forgotten),
         TEST(a_read_error_keeps_the_location),
         TEST(the_scrub_is_paced_and_goes_on_after_a_restart),

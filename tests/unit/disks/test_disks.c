@@ -33,6 +33,19 @@ static void nothing_is_written_before_it_is_allowed(void **state)
     assert_true(shell("test -z \"$(ls -A a)\" && test ! -e data/packs"));
 }
 
+static void a_new_disk_that_is_unmounted_before_its_first_use_is_absent(void **state)
+{
+    (void)state;
+    assert_true(shell("mkdir a && touch a.unmounted"));
+    start("ab");
+    put_range(COUNT, 0);
+    assert_int_equal(disk_report("a")->state, DISK_ABSENT);
+    assert_true(shell("test -z \"$(ls -A a)\" && rm a.unmounted"));
+    tick();
+    assert_int_equal(disk_report("a")->state, DISK_OK);
+    assert_true(shell("test -s a/DISK"));
+}
+
 static void bodies_go_to_disks_in_proportion_to_free_space(void **state)
 {
     uint64_t ticket;
@@ -296,6 +309,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(nothing_is_written_before_it_is_allowed),
+        TEST(a_new_disk_that_is_unmounted_before_its_first_use_is_absent),
         TEST(bodies_go_to_disks_in_proportion_to_free_space),
         TEST(only_a_conversion_may_use_the_reserve),
         TEST(a_failing_disk_fails_no_write),
