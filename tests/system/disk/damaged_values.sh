@@ -2,6 +2,7 @@
 # Value files on one node's disk that are cut short, changed or gone: readers get the whole value
 # from another replica, and the damaged copy is made good again.
 . "$(dirname "$0")/../lib.sh"
+export TOYSTORED=$BUILD/tests/system/toystored_old # from protocol version 5 on, chunks are in packs
 start_cluster 3
 head -c 700000 /dev/urandom >"$work/value"
 ts 1 put dir/file <"$work/value" || die "put: status $?"

@@ -10,14 +10,19 @@ put_all() { # I FROM TO
         ts "$1" put "k$n" "value $n" || die "put k$n"
     done
 }
+# The old directory has its packs on a disk of their own, which is copied with it.
+start_aged() {
+    if [ "$age" = old ]; then start_node 1 --disk "$work/d1/disk"; else start_node 1; fi
+}
 prepare() { # young or old: in the first run all is in the log, later most of it in tables
-    start_node 1
+    age=$1
+    start_aged
     wait_for 20 settled 1 1 || die "node 1 does not come up"
     put_all 1 0 20
     for n in 1 2 3; do ts 1 put "large$n" <"$work/large$n" || die "put large$n"; done
     stop_node 1
     [ "$1" = young ] || for run in 1 2; do
-        start_node 1
+        start_aged
         wait_for 20 settled 1 1 || die "node 1 does not come back"
         put_all 1 $((20 * run)) $((20 * run + 20))
         stop_node 1
@@ -31,7 +36,8 @@ files_of() { # SORT
     log) ls -S "$work"/d1/db/*.log | head -n 1 ;;
     table) ls -S "$work"/d1/db/*.sst | head -n 1 ;;
     table[0-9]) ls "$work"/d1/db/*.sst | sed -n "${1#table}p" ;;
-    value) find "$work/d1/values" -type f | head -n 1 ;;
+    pack) find "$work/d1" -path '*/packs/*' ;;
+    DISK) echo "$work/d1/disk/DISK" ;;
     START) ls "$work"/d1/START.* ;;
     CLUSTER | FORMAT | db.synced) echo "$work/d1/$1" ;;
     *) ls -t "$work/d1/db/$1"* | head -n 1 ;;
@@ -62,18 +68,19 @@ count_right() { # FILES: how many keys have their values, in $got; another value
 }
 up_or_over() { settled 1 1 || ! kill -0 "${pid_of[1]}" 2>/dev/null; }
 starts() {
-    start_node 1
+    start_aged
     wait_for 20 up_or_over && kill -0 "${pid_of[1]}" 2>/dev/null
 }
 row() { # AGE SORT HOW [LEAST]: so many keys must be right, or all
     local row="$*" before keys=23 got file
+    age=$1
     [ "$1" = young ] || keys=63
     rm -rf "$work/d1" "$work/n1.log"
     cp -a "$work/$1" "$work/d1"
     for file in $(files_of "$2"); do harm "$file" "$3"; done
     before=$(values "$work/d1")
     if ! starts; then # it must say what helps
-        LC_ALL=C sed -n "s/.*\(anew\|here\): //p" "$work/n1.log" | tail -n 1 >"$work/command"
+        LC_ALL=C sed -n "s/.*\(run\|recreate it\|recreate the file\): //p" "$work/n1.log" | tail -n 1 >"$work/command"
         [ -s "$work/command" ] || fail "$row: does not start, and names no command: $(tail -n 1 "$work/n1.log")"
         # shellcheck source=/dev/null
         . "$work/command"
@@ -81,6 +88,11 @@ row() { # AGE SORT HOW [LEAST]: so many keys must be right, or all
             fail "$row: '$(cat "$work/command")' does not help: $(tail -n 1 "$work/n1.log")"
             return
         fi
+    fi
+    if LC_ALL=C sed -n 's/.*recreate its file DISK: //p' "$work/n1.log" | grep . >"$work/command"; then
+        # shellcheck source=/dev/null
+        . "$work/command"
+        wait_for 20 grep -q 'disk .* is back' "$work/n1.log" || fail "$row: the new file DISK does not help"
     fi
     count_right $((keys - 3))
     [ "$got" -ge "${4:-$keys}" ] || fail "$row: $got keys of $keys are right"
@@ -113,6 +125,9 @@ row young log gone 0
 row old log middle 40
 row old table half 20
 row old table end
+row young pack half 21
+row old pack middle 62
+row old DISK half
 if [ -n "${TOYSTORE_LONG:-}" ]; then
     for how in start middle end half empty gone; do
         for age in young old; do
@@ -120,8 +135,10 @@ if [ -n "${TOYSTORE_LONG:-}" ]; then
                 row $age $sort $how
             done
             row $age log $how 0
-            row $age value $how "$([ $age = young ] && echo 22 || echo 62)"
+            case $how in half) lost=2 ;; empty | gone) lost=3 ;; *) lost=1 ;; esac
+            row $age pack $how $(($([ $age = young ] && echo 23 || echo 63) - lost))
         done
+        row old DISK $how
         for n in 1 2 3 4 5 6; do row old table$n $how 20; done
     done
 fi

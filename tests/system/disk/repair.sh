@@ -2,19 +2,19 @@
 # toystore repair: every storing member compares its partitions and reads its copies; what is damaged
 # is mended; what cannot be reached is told, by the exit status, too.
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/bodies.sh"
 start_cluster 3
 for i in 1 2 3; do
     head -c 100000 /dev/urandom >"$work/value$i"
     ts 1 put "dir/file$i" <"$work/value$i" || die "put: status $?"
 done
-value_files() { find "$work/d$1/values" -type f | sort; }
-whole() { [ "$(value_files "$1" | wc -l)" -ge 3 ]; }
+whole() { [ "$(count_bodies "$work/d$1")" -ge 3 ]; }
 wait_for 10 whole 2 || die "node 2 has no copies"
 
 # Changed behind the back of a running node.
-mapfile -t files < <(value_files 2)
-printf 'X' | dd of="${files[0]}" bs=1 seek=70000 conv=notrunc status=none
-rm "${files[1]}"
+mapfile -t stored < <(bodies "$work/d2")
+damage_body "${stored[0]}"
+erase_body "${stored[1]}"
 out=$(ts 3 repair 2>"$work/repair.err") || fail "repair: status $?: $out $(cat "$work/repair.err")"
 [ "$(wc -l <<<"$out")" = 3 ] || fail "not one line a member: $out"
 grep -q "^n2: .* partitions compared, 0 wait .* 2 damaged" <<<"$out" || fail "node 2's damage is not told: $out"
@@ -26,6 +26,8 @@ for i in 1 2 3; do
 done
 grep -q 'the stored copy of .* is damaged' "$work/n2.log" || fail "the log says nothing of damage"
 grep -q 'the damaged copy of .* is replaced' "$work/n2.log" || fail "the log says nothing of mending"
+has_good_copies() { [ "$(contents "$work/d2")" = "$(contents "$work/d1")" ]; }
+wait_for 30 has_good_copies || fail "node 2 has other bodies than node 1"
 
 # What a monitor reads: how far behind a round is, and the scrub.
 for name in repair_lag_ms repair_left scrub_permille hints keys_to_give partitions_recovering; do
@@ -38,9 +40,9 @@ wait_for 30 nothing_left || fail "a round does not end: $(ts 2 status --json)"
 
 # Partitions in which copies are damaged are taken from the others, and are waited for.
 for n in {1..30}; do ts 1 put "big$n" <"$work/value1" || fail "put big$n"; done
-all_there() { [ "$(value_files 3 | wc -l)" -ge 33 ]; }
+all_there() { [ "$(count_bodies "$work/d3")" -ge 33 ]; }
 wait_for 10 all_there || die "node 3 has no copies"
-for file in $(value_files 3); do printf 'X' | dd of="$file" bs=1 seek=70000 conv=notrunc status=none; done
+bodies "$work/d3" | while read -r body; do damage_body "$body"; done
 out=$(ts 1 repair 2>&1) || fail "repair ends with $?: $out"
 grep -q "^n3: 1024 partitions compared, 0 wait " <<<"$out" || fail "repair does not wait for node 3: $out"
 

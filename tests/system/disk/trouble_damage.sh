@@ -3,6 +3,7 @@
 # repair name the files and what to type, each time they are asked, also after a restart; that cures
 # it. Of three nodes the damaged copy is mended from the others.
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/bodies.sh"
 url=http://127.0.0.1:8001/.toystore
 start_node 1 --http 8001 --partitions 16
 wait_for 20 settled 1 1 || die "node 1 does not come up"
@@ -11,15 +12,13 @@ head -c 5000000 /dev/urandom >"$work/value"
 mkdir "$work/m/dir"
 cp "$work/value" "$work/m/dir/in parts" || die "cp"
 sync "$work/m/dir/in parts"
-files() { find "$work/d$1/values" -type f | sort; }
-damage() { printf 'X' | dd of="$1" bs=1 seek=70000 conv=notrunc status=none; }
+files() { bodies "$work/d$1"; }
 mapfile -t before < <(files 1)
 [ "${#before[@]}" -ge 3 ] || die "the file is not in parts: ${before[*]}"
-damage "${before[1]}"
+damage_body "${before[1]}"
 ts 1 put whole <<<"whole"
 ts 1 put one <"$work/value" || die "put"
-mapfile -t later < <(comm -13 <(printf '%s\n' "${before[@]}") <(files 1))
-damage "${later[0]}"
+damage_body "$(files 1 | sed -n "$((${#before[@]} + 1))p")"
 ts 1 status || fail "nobody has read the damaged copies yet"
 
 says() { # FILE WORDS...
@@ -52,13 +51,13 @@ for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layo
 ts 1 put one <"$work/value" || die "put to three"
 whole() { [ "$(files 3 | wc -l)" -ge 1 ]; }
 wait_for 10 whole || die "node 3 has no copy"
-damage "$(files 3 | head -n 1)"
+damage_body "$(files 3 | head -n 1)"
 ts 1 repair >"$work/out" 2>"$work/err" || fail "repair does not wait for what is mended: $(cat "$work/out" "$work/err")"
 grep -q "^n3: .* 1 damaged, 1 mended" "$work/out" || fail "repair tells no mending: $(cat "$work/out")"
 wait_for 30 ts 1 status || fail "not all is well"
 
 # While the other owners are away, the line says that they will mend it. They do.
-damage "$(files 3 | head -n 1)"
+damage_body "$(files 3 | tail -n 1)"
 stop_node 1
 stop_node 2
 ts 3 repair >/dev/null 2>&1 && fail "repair of a damaged copy without the other owners ends well"

@@ -17,7 +17,7 @@ follow operations.md "Restore an earlier version"
 on 10.0.0.1 mv /mnt/toy/report.old.txt /mnt/toy/report.txt
 files_are_intact 10.0.0.2
 
-stored_kib() { du -sk "$work/machine-10.0.0.2/var/lib/toystore/node/values" | awk '{print $1}'; }
+stored_kib() { du -sk "$work/machine-10.0.0.2/var/lib/toystore/node/packs" | awk '{print $1}'; }
 before=$(stored_kib)
 follow operations.md "Free space on a full disk"
 
