@@ -1,4 +1,5 @@
 disk_tests = [
+  'conversion',
   'damaged_database',
   'damaged_names',
   'damaged_small',
@@ -10,6 +11,7 @@ disk_tests = [
   'disk_rot',
   'power_loss',
   'repair',
+  'several_disks',
   'slow_disk',
   'trouble_damage',
   'trouble_disk',
