@@ -1,9 +1,10 @@
 """The faults. Each function breaks something, waits, and repairs it before it returns."""
 import os
 import signal
+import subprocess
 import time
 
-from cluster import say
+from cluster import SETTLE_S, Failure, mount_new_disk, say, wait_for
 
 WRITING_MOUNTS = ("a", "b")
 FULL_DISKS_UNTIL = 0.4  # of the run; holds yield to a full disk, and are checked afterwards
@@ -64,14 +65,39 @@ def set_wrong_clock(soak, rand):
 def fill_disk(soak, rand):
     if soak.progress() > FULL_DISKS_UNTIL:
         return
-    data = soak.cluster.data(rand.choice(soak.cluster.members))
-    disk = os.statvfs(data)
+    node = rand.choice(soak.cluster.members)
+    paths = rand.choice([[soak.cluster.data(node)], soak.cluster.disks(node)])
     soak.last_full_disk = float("inf")
-    with open(f"{data}/.filler", "wb") as filler:
-        os.posix_fallocate(filler.fileno(), 0, disk.f_bavail * disk.f_frsize - (8 << 20))
+    for path in paths:
+        disk = os.statvfs(path)
+        with open(f"{path}/.filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, max(1, disk.f_bavail * disk.f_frsize - (8 << 20)))
     linger(soak, rand, 30)
-    os.unlink(f"{data}/.filler")
+    for path in paths:
+        os.unlink(f"{path}/.filler")
     soak.last_full_disk = time.time()
+
+
+def pull_disk(soak, rand):
+    """The disk comes back, or a new one takes its place."""
+    cluster, node = soak.cluster, rand.choice(soak.cluster.members)
+    disk, shelf = rand.choice(cluster.disks(node)), f"{soak.work}/shelf"
+    wait_for(SETTLE_S, lambda: os.path.exists(f"{disk}/DISK"), f"{node} to use {disk}")
+    os.makedirs(shelf, exist_ok=True)
+    subprocess.run(["mount", "--bind", disk, shelf], check=True)
+    subprocess.run(["umount", "-l", disk], check=True)
+    linger(soak, rand, 30)
+    if os.listdir(disk):
+        raise Failure(f"{node} has written to the mount point {disk}")
+    if rand.random() < 0.5:
+        subprocess.run(["mount", "--bind", shelf, disk], check=True)
+    else:
+        mount_new_disk(disk)
+        with open(f"{disk}/NEW", "wb"):
+            pass
+    subprocess.run(["umount", "-l", shelf], check=True)
+    wait_for(SETTLE_S, lambda: not os.path.exists(f"{disk}/NEW") and cluster.has_all_chunks(node),
+             f"{node} to have the chunks of {disk} again")
 
 
 def add_or_remove_node(soak, rand):
@@ -109,11 +135,12 @@ FAULTS = {  # function -> how often it occurs in one round
     restart_all_nodes: 1,
     set_wrong_clock: 1,
     fill_disk: 1,
+    pull_disk: 2,
     add_or_remove_node: 1,
     replace_node: 1,
     change_replication_factor: 1,
 }
-ALWAYS = [add_or_remove_node, restart_all_nodes]  # even the shortest run includes these
+ALWAYS = [pull_disk, add_or_remove_node, restart_all_nodes]  # even the shortest run includes these
 
 
 def inject_faults(soak):
