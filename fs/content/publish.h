@@ -70,13 +70,13 @@ struct publication {
     const char *why; /* for the log, where the error does not say it */
     bool last_try;   /* another one would fail as well, or do it twice */
     bool was_born;
-    bool durable;                    /* the put under way is */
-    struct toystore_op unsynced;     /* it, when nobody could sync it in time: */
-    toystore_done_fn *put_done;      /* who is told whether it stands */
-    struct blob *extra;              /* of the entry that is being put */
-    bool replaces;                   /* the put of the record under way replaces the base's */
-    struct toystore_op made_from;    /* see chunks/file_record.h */
-    struct toystore_op put_record;   /* a record that this publication has put for a small file */
+    bool durable;                  /* the put under way is */
+    struct toystore_op unsynced;   /* it, when nobody could sync it in time: */
+    toystore_done_fn *put_done;    /* who is told whether it stands */
+    struct blob *extra;            /* of the entry that is being put */
+    bool replaces;                 /* the put of the record under way replaces the base's */
+    struct toystore_op made_from;  /* see chunks/file_record.h */
+    struct toystore_op put_record; /* a record that this publication has put for a small file */
     struct toystore_op put_record_from; /* the version of the entry that it was made from */
     bool included;                      /* the base already contains the frozen changes */
     bool others_record;              /* it stands in the place of one that another mount has put */

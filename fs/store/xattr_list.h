@@ -5,8 +5,8 @@
  * Numbers are little-endian, and names are non-empty and unique. An empty list has no bytes, and
  * equal attributes always have the same encoding. A regular file stores the list in its file
  * record. Directories, symlinks and special files store it in the `extra` of their entry, whose
- * first byte gives the format: 1 for forwarding pointers (identity/memory_of_names.c), 2 for extended
- * attributes. */
+ * first byte gives the format: 1 for forwarding pointers (identity/memory_of_names.c), 2 for
+ * extended attributes. */
 #ifndef TOYSTORE_FS_STORE_XATTR_LIST_H
 #define TOYSTORE_FS_STORE_XATTR_LIST_H
 
