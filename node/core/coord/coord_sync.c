@@ -34,6 +34,7 @@ struct sync_key {
 
 struct coord_sync {
     struct operation op;
+    uint32_t layout; /* the newest one when the members were asked */
     ask_done_fn *done;
     uint64_t done_handle;
     struct arena arena;
@@ -227,6 +228,9 @@ static bool any_open(const struct coord_sync *sync)
 /* Have q owners of every key, in every live layout as it is now, said that it is durable? */
 static bool all_synced(struct core *core, const struct coord_sync *sync)
 {
+    /* In a newer layout, a member may be a replica of a key that it was not asked about. */
+    if (sync->layout != view_newest(core)->number)
+        return false;
     for (size_t k = 0; k < sync->request.key_count; k++) {
         struct electorate electorate;
         uint32_t mask = 0;
@@ -306,6 +310,7 @@ static void sync_ask(struct core *core, struct operation *operation)
     struct coord_sync *sync = sync_of(operation);
     struct sync_member *before = sync->members;
     size_t before_count = sync->member_count;
+    sync->layout = view_newest(core)->number;
     sync->missed = false;
     sync->members = NULL;
     sync->member_count = 0;
