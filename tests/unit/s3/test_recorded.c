@@ -124,8 +124,6 @@ static void changed_signatures_and_paths_are_refused(void **state)
             continue;
         uint8_t *changed = bytes + offset_of(request, place) + strlen(place);
         *changed = *changed == '0' ? '1' : '0';
-        if (place[0] == '/') /* keep the slash, so that this is still an upload */
-            memcpy(changed - 1, "x/", 2);
         assert_int_equal(outcome(request, REPLAY_NOW_S), S3_SIGNATURE_MISMATCH);
     }
 }
