@@ -72,6 +72,7 @@ for client in reads writes; do
         [[ $(call "$work/$client" $words) == *"$not_for_that"* ]] || fail "$client: $words: $(call "$work/$client" $words)"
     done
     [[ $(call "$work/$client" Report status) == *"permits only the Coordinate methods"* ]] || fail "$client: Report"
+    [[ $(call "$work/$client" Drain "$work/d1") == *"permits only Report and"* ]] || fail "$client: Drain"
 done
 [[ $(call "$work/reads" CoordinatePut photos/four x) == *"$not_for_that"* ]] || fail "who reads writes"
 call "$work/writes" CoordinatePut photos/four four >/dev/null
