@@ -30,6 +30,7 @@ struct coord {
     struct map tried; /* op -> struct op: what a caller's op was first asked with */
     struct list tried_order;
     struct map read_loads; /* node id -> struct read_load (get/read_load.c) */
+    unsigned hedge_debt;   /* see may_hedge() in get/coord_fetch.c */
     struct map last; /* session and key, hashed -> struct last_put (coord_last.c) */
     struct list last_order;
     struct map last_forgotten; /* sessions of which some were forgotten */

@@ -77,6 +77,25 @@ static void frozen_replicas_do_not_count_as_hedges(void **state)
     }
 }
 
+static void wake(void *arg)
+{
+    (void)arg;
+    cluster_continue(1);
+}
+
+/* A third of the reads wait for a node that gets no processor for half a second. */
+static void a_short_stall_hedges_few_reads(void **state)
+{
+    (void)state;
+    unsigned client = start_with_chunks(3, CHUNKS);
+    cluster_pause(1);
+    cluster_after(500000, wake, NULL);
+    cluster_sent(METHOD_GET);
+    chunk_load_run(client, TOYSTORE_FETCH, CHUNKS, CHUNKS);
+    assert_in_range(cluster_sent(METHOD_GET), CHUNKS + 1, CHUNKS * 12 / 10);
+    cluster_stop();
+}
+
 static void queued_stores_are_not_repeated(void **state)
 {
     (void)state;
@@ -115,6 +134,7 @@ int main(void)
         cmocka_unit_test(a_disk_that_hangs_delays_few_reads),
         cmocka_unit_test(a_read_is_hedged_to_one_further_replica),
         cmocka_unit_test(frozen_replicas_do_not_count_as_hedges),
+        cmocka_unit_test(a_short_stall_hedges_few_reads),
         cmocka_unit_test(queued_stores_are_not_repeated),
         cmocka_unit_test(every_storage_node_is_asked_before_not_found),
     };

@@ -18,6 +18,8 @@ enum {
     QUEUED_MAX = 2,   /* reachable replicas that work on one read */
     HEDGE_FACTOR = 4, /* a read is hedged after this many times the latency of the other replica */
     HEDGE_AFTER_MS = 4 * HEDGE_MS_MIN,
+    HEDGE_COST = 16,
+    HEDGE_BURST = 32,
     UNREADABLE_PASSES = 2 /* a body that moves between two nodes can escape one pass */
 };
 
@@ -124,13 +126,23 @@ static void send_read(struct core *core, struct coord_fetch *fetch, unsigned mem
 }
 
 /* Whether the last read has waited for much longer than `member` would need. */
-static bool is_overdue(const struct core *core, const struct coord_fetch *fetch, unsigned member,
-                       unsigned least_ms)
+static bool is_overdue(const struct core *core, const struct coord_fetch *fetch, unsigned member)
 {
     uint64_t latency_us = read_load_latency_us(core, fetch->call.tally.electorate.members[member]);
     latency_us = max_u64(latency_us, 1000ULL * quorum_expected_latency_ms(core, &fetch->call));
     return core->now_us - fetch->last_sent_us >=
-           max_u64(1000ULL * least_ms, HEDGE_FACTOR * latency_us);
+           max_u64(1000ULL * HEDGE_AFTER_MS, HEDGE_FACTOR * latency_us);
+}
+
+/* On an overloaded machine every node stalls now and then, and hedging each stalled read would
+ * double the load. Beyond a burst, only one read in HEDGE_COST is therefore hedged early. */
+static bool may_hedge(struct core *core, const struct coord_fetch *fetch)
+{
+    unsigned *debt = &core->coord->hedge_debt;
+    if (*debt + HEDGE_COST > HEDGE_BURST * HEDGE_COST)
+        return core->now_us - fetch->last_sent_us >= 1000ULL * REPLICA_TIMEOUT_MS;
+    *debt += HEDGE_COST;
+    return true;
 }
 
 static void fetch_on_timer(struct core *core, struct timer *timer);
@@ -146,11 +158,11 @@ static void ask_next(struct core *core, struct coord_fetch *fetch)
         operation_move(core, &call->op, fetch->findings & FOUND_BUSY ? FETCH_PAUSE : FETCH_ALL);
         return;
     }
-    if (queued == 0) {
+    if (quorum_pending(call) == 0) {
         send_read(core, fetch, choose_replica(core, electorate, unasked));
     } else if (unasked != 0 && __builtin_popcount(queued) < QUEUED_MAX) {
         unsigned fastest = fastest_replica(core, electorate, unasked);
-        if (is_overdue(core, fetch, fastest, HEDGE_AFTER_MS))
+        if ((queued == 0 || is_overdue(core, fetch, fastest)) && may_hedge(core, fetch))
             send_read(core, fetch, fastest);
     } else if (unasked == 0 && (call->good | call->failed) != 0 &&
                core->now_us - fetch->last_sent_us >= 1000ULL * REPLICA_TIMEOUT_MS &&
@@ -351,6 +363,7 @@ void coord_fetch(struct core *core, const struct toystore_request *request, ask_
         quorum_new_for_request(core, &core->coord->fetches, &fetch_kind, request, done, handle);
     if (fetch == NULL)
         return;
+    core->coord->hedge_debt -= core->coord->hedge_debt > 0;
     fetch->call.waits_for_disk = true;
     fetch->offset = request->after;
     fetch->size = request->type == TOYSTORE_PART ? request->limit : 0;
