@@ -329,7 +329,12 @@ void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns);
 void unsynced_free(struct fs *fs);
 
 /* ---- inodes/second_look.c ---- */
-void second_look(struct fs *fs, struct slice directory); /* schedules a recheck after rmdir */
+enum removal_quorum {
+    REMOVAL_MAYBE_SLOPPY,
+    REMOVAL_STRICT
+}; /* of the listing that found it empty */
+/* Schedules a recheck after rmdir. */
+void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum);
 void second_looks_free(struct fs *fs);
 
 /* ---- handles ---- */

@@ -15,6 +15,7 @@ struct second_look {
     struct fs *fs;
     uint64_t timer;
     int64_t removed_ns;
+    enum removal_quorum quorum;
     bool may_be_reused; /* until directories move, a new one of that name has its entries there */
     struct inode *directory; /* held; NULL: not known here */
     struct slice key; /* owned: of a child that never was, so that its parent is the directory */
@@ -39,17 +40,20 @@ void second_looks_free(struct fs *fs)
     }
 }
 
-/* Returns true for an entry of a removed directory whose creation was never acknowledged. */
-static bool is_unacknowledged(const struct toystore_attributes *attributes)
+/* Returns true for an entry of a removed directory whose creation was never acknowledged. A sloppy
+ * listing may have missed an acknowledged one. */
+static bool is_unacknowledged(const struct second_look *look_again,
+                              const struct toystore_attributes *attributes)
 {
-    return (attributes->flags & FLAG_INSTALLED) && attributes->ctime_ns == attributes->atime_ns;
+    return look_again->quorum == REMOVAL_STRICT && (attributes->flags & FLAG_INSTALLED) &&
+           attributes->ctime_ns == attributes->atime_ns;
 }
 
 /* Entries that a later directory of that name has got are no sign of a put that was under way. */
 static bool is_needed(const struct second_look *look_again, const struct toystore_result *result)
 {
     for (size_t i = 0; i < result->entry_count; i++)
-        if (!is_unacknowledged(&result->entries[i].attributes) &&
+        if (!is_unacknowledged(look_again, &result->entries[i].attributes) &&
             (!look_again->may_be_reused ||
              result->entries[i].attributes.ctime_ns <= look_again->removed_ns))
             return true;
@@ -78,10 +82,11 @@ static void second_due(void *arg)
     fs_submit(look_again->fs, &request, second_listed, look_again);
 }
 
-void second_look(struct fs *fs, struct slice directory)
+void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum)
 {
     struct second_look *look_again = base_alloc(sizeof *look_again);
     look_again->fs = fs;
+    look_again->quorum = quorum;
     if (name_join(directory, slice_str("x"), &look_again->key) < 0) {
         free(look_again);
         return;

@@ -132,7 +132,7 @@ void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
                        const struct toystore_op *version, fs_done_fn *done, void *arg);
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
 /* Like fs_rmdir(), but -ECANCELED unless the directory has the extended attribute `mark` when it is
- * removed. `mark` must last until `done`. */
+ * removed. `mark` must last until `done`. Only for a face whose requests are all strict. */
 void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
                      fs_done_fn *done, void *arg);
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };
