@@ -56,10 +56,10 @@ void disk_fail(struct disk *disk, const char *what, int status)
 
 static void describe(const struct disk_check *check, char *text, size_t size)
 {
+    static const char unmounted[] = "it is not mounted, or has lost its file DISK. Mount it; or, "
+                                    "if it is a new and empty disk, create the file NEW in it";
     static const char *const texts[] = {
-        [CHECKED_UNMOUNTED] =
-            "it is not mounted, or has lost its file DISK. Mount it; or, if it is "
-            "a new and empty disk, create the file NEW in it",
+        [CHECKED_UNMOUNTED] = unmounted,
         [CHECKED_OCCUPIED] = "the directory holds other files; use an empty one",
         [CHECKED_CORRUPT] = "its file DISK is corrupt",
         [CHECKED_TOO_NEW] = "it was written by a newer toystore; install that version again",

@@ -73,7 +73,7 @@ static bool take_line(const char **at, const char *prefix, char ret_value[65])
 int disk_label_decode(struct slice bytes, struct disk_label *ret)
 {
     static const char hex[] = "0123456789abcdef";
-    char text[DISK_LABEL_MAX + 1] = "", version[65], id[65];
+    char text[DISK_LABEL_MAX + 1] = "", version[65] = "", id[65] = "";
     const char *at = text;
     if (bytes.size > 0)
         memcpy(text, bytes.data, min_size(bytes.size, DISK_LABEL_MAX));

@@ -256,8 +256,8 @@ void packs_flush(struct bodies *bodies)
 
 static void finish_all(struct list *requests)
 {
-    while (!list_empty(requests))
-        request_finish(container_of(requests->next, struct request, link), -ESHUTDOWN);
+    LIST_EACH(link, requests)
+    request_finish(container_of(link, struct request, link), -ESHUTDOWN);
 }
 
 void packs_close(struct bodies *bodies)

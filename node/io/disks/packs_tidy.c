@@ -149,7 +149,7 @@ static void chore_end(struct chore *chore, int status)
         disk->paused = disk->suspect = true;
         if (pack != NULL)
             pack_want_sweep(pack);
-    } else if (chore->kind == CHORE_LIST) {
+    } else if (pack == NULL) {
         disk->must_list = false;
         disk_save(disk);
     } else if (chore->kind == CHORE_UNLINK) {
