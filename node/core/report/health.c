@@ -52,29 +52,22 @@ void health_checks_free(struct health_checks *troubles)
 
 /* ---- the checks ---- */
 
-static bool is_one_of(const char *what, const char *const *kinds)
-{
-    while (*kinds != NULL && strcmp(*kinds, what) != 0)
-        kinds++;
-    return *kinds != NULL;
-}
-
-void health_emit(const struct health_sink *sink, const char *what, const struct member *member,
+void health_emit(const struct health_sink *sink, enum health_kind kind, const struct member *member,
                  const char *format, ...)
 {
-    static const char *const holding[] = {"disk_full", "chunks_no_space", NULL};
-    static const char *const ending[] = {"copies_mending",
-                                         "names_mending",
-                                         "machine_slow",
-                                         "chunks_missing",
-                                         "conversion_stalled",
-                                         "disk_absent",
-                                         NULL};
-    struct health_warning trouble = {.what = what,
+    static const struct {
+        const char *what;
+        enum { PLAIN, HOLDS, ENDS, ADVISORY } effect;
+    } kinds[] = {
+#define HEALTH(identifier, effect) {#identifier, effect},
+#include "core/report/health.def"
+#undef HEALTH
+    };
+    struct health_warning trouble = {.what = kinds[kind].what,
                                      .member = member->id,
-                                     .holds = is_one_of(what, holding),
-                                     .ends = is_one_of(what, ending),
-                                     .advisory = strcmp(what, "bad_sectors") == 0};
+                                     .holds = kinds[kind].effect == HOLDS,
+                                     .ends = kinds[kind].effect == ENDS,
+                                     .advisory = kinds[kind].effect == ADVISORY};
     va_list args;
     va_start(args, format);
     vsnprintf(trouble.text, sizeof trouble.text, format, args);
@@ -91,13 +84,13 @@ static void find_full_disks(const struct core *core, const struct health_sink *s
             continue;
         if (history_describe_named_space(core, names, sizeof names))
             health_emit(
-                sink, "disk_full", member,
+                sink, HEALTH_disk_full, member,
                 "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
                 "(toystore snapshot --release NAME), delete files, or add a node",
                 member->name, names);
         else
             health_emit(
-                sink, "disk_full", member,
+                sink, HEALTH_disk_full, member,
                 "the disk of %s is full and accepts no more writes; delete files (toystore rm "
                 "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
                 member->name, member->gossip.host);
@@ -108,20 +101,20 @@ static void find_expired_snapshots(const struct core *core, const struct health_
 {
     char text[400];
     if (history_describe_expiry(core, text, sizeof text))
-        health_emit(sink, "snapshots_expired", &(struct member){.id = 0}, "%s", text);
+        health_emit(sink, HEALTH_snapshots_expired, &(struct member){.id = 0}, "%s", text);
 }
 
 static void find_damaged_store(const struct core *core, const struct health_sink *sink)
 {
     if (core->reports->troubles->damaged)
         health_emit(
-            sink, "store_damaged", &core->self,
+            sink, HEALTH_store_damaged, &core->self,
             "part of the database of %s cannot be read; restart the node to salvage the rest "
             "(systemctl restart toystored)",
             core->self.name);
     if (core->reports->troubles->names_missing)
         health_emit(
-            sink, "names_mending", &core->self,
+            sink, HEALTH_names_mending, &core->self,
             "part of the directory index of %s cannot be read; the node is rebuilding it from the "
             "files, and listings may fail until then",
             core->self.name);
@@ -131,7 +124,7 @@ static void find_slow_machine(const struct core *core, const struct health_sink 
 {
     if (core->reports->troubles->late >= LATE_CHECKS)
         health_emit(
-            sink, "machine_slow", &core->self,
+            sink, HEALTH_machine_slow, &core->self,
             "the machine of %s is too slow for its load, and requests are waiting; run less on it, "
             "or give it more processors",
             core->self.name);
@@ -142,7 +135,7 @@ static void find_quarantine(const struct core *core, const struct health_sink *s
     const char *path = core->reports->troubles->quarantine;
     if (path != NULL)
         health_emit(
-            sink, "kept_aside", &core->self,
+            sink, HEALTH_kept_aside, &core->self,
             "%s repaired its database at startup, and the original is in %.200s; once you know "
             "that no data is missing, delete it (rm -r %.200s)",
             core->self.name, path, path);
@@ -161,7 +154,7 @@ static void find_blocking_members(const struct core *core, const struct health_s
             layout_find(oldest, members[i]))
             continue;
         health_emit(
-            sink, "member_waited_for", member,
+            sink, HEALTH_member_waited_for, member,
             "%s is out of the ring and dead, but may have the only copy of some writes, so garbage "
             "collection and upgrades wait for it; start it once more, or if it will never return, "
             "run: toystore --node %s:%u remove %016llx --force",
@@ -176,7 +169,7 @@ static void find_outside(struct core *core, const struct health_sink *sink)
     const struct layout *newest = view_newest(core);
     if (core->config.storing && newest && move_came_outside(core))
         health_emit(
-            sink, "member_outside", self,
+            sink, HEALTH_member_outside, self,
             "%s has left the ring and stores nothing; make it a storage node again (toystore "
             "--node %s:%u join), or stop it",
             self->name, self->rpc.host, self->rpc.port);
@@ -210,7 +203,7 @@ static void find_too_few_members(const struct core *core, const struct health_si
                  "config copies N)",
                  core->self.gossip.host);
     health_emit(
-        sink, "few_members", &(struct member){.id = 0},
+        sink, HEALTH_few_members, &(struct member){.id = 0},
         "only %zu storage node%s left for %u copies, so writes will stop if one more fails; %s",
         newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
 }

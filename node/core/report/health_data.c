@@ -28,13 +28,13 @@ static void find_only_copies(const struct core *core, const struct health_sink *
                              const char *names, const char *first)
 {
     if (strcmp(first, CORRUPT_FILE_UNNAMED) == 0)
-        health_emit(sink, "copies_damaged", &core->self,
+        health_emit(sink, HEALTH_copies_damaged, &core->self,
                     "%s has the only copy of %s, and it is corrupt: reading it in a mount fails "
                     "with Input/output error; restore it from a backup (toystore restore FILE), or "
                     "delete it there (rm)",
                     core->self.name, names);
     else
-        health_emit(sink, "copies_damaged", &core->self,
+        health_emit(sink, HEALTH_copies_damaged, &core->self,
                     "%s has the only copy of %s, and it is corrupt; restore it from a backup "
                     "(toystore restore FILE), or delete it (toystore rm '%.100s')",
                     core->self.name, names, first);
@@ -55,12 +55,12 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
         find_only_copies(core, sink, names, files->names[0]);
     else if (files->has_lost)
         health_emit(
-            sink, "copies_damaged", &core->self,
+            sink, HEALTH_copies_damaged, &core->self,
             "no node has a readable copy of a part of %s; reconnect any absent disk, or "
             "restore from a backup (toystore restore FILE); toystore repair lists the files",
             names);
     else
-        health_emit(sink, "copies_mending", &core->self,
+        health_emit(sink, HEALTH_copies_mending, &core->self,
                     "%s has corrupt copies of %s; it repairs them from the other replicas as soon "
                     "as those answer (toystore repair waits for that)",
                     core->self.name, names);
@@ -110,21 +110,21 @@ static void find_bad_disks(const struct core *core, const struct health_sink *si
     char disks[LIST_SIZE];
     if (format_disks(core, is_absent, disks))
         health_emit(
-            sink, "disk_absent", self,
+            sink, HEALTH_disk_absent, self,
             "%s cannot use the disk %s; mount or reconnect it, or after 10 minutes the node "
             "fetches its chunks from the other replicas",
             self->name, disks);
     if (format_disks(core, has_failed, disks))
-        health_emit(sink, "disk_failed", self,
+        health_emit(sink, HEALTH_disk_failed, self,
                     "%s has given up the disk %s, and fetches its chunks from the other replicas; "
                     "replace the disk, or remove its --disk option (see toystore-trouble(7))",
                     self->name, disks);
     if (counts.to_fetch == counts.blocked && format_disks(core, cannot_drain, disks))
-        health_emit(sink, "drain_stalled", self,
+        health_emit(sink, HEALTH_drain_stalled, self,
                     "%s cannot drain the disk %s; it continues when that is resolved", self->name,
                     disks);
     if (body_status_has_bad_sectors(core) && format_disks(core, has_bad_sectors, disks))
-        health_emit(sink, "bad_sectors", self,
+        health_emit(sink, HEALTH_bad_sectors, self,
                     "%s has found unreadable chunks on the disk %s within the last day; check the "
                     "disk (smartctl), and if it is failing, drain it (toystore disks drain)",
                     self->name, disks);
@@ -146,12 +146,12 @@ static void find_missing_chunks(const struct core *core, const struct health_sin
     if (body_status_counts(core).blocked == 0)
         return;
     if (filler_status(core).no_space)
-        health_emit(sink, "chunks_no_space", self,
+        health_emit(sink, HEALTH_chunks_no_space, self,
                     "%s cannot fetch its missing chunks, because its disks are 95 %% full or "
                     "failing; delete files, or add a disk (--disk) or a node",
                     self->name);
     else if (is_any_node_down(core))
-        health_emit(sink, "chunks_missing", self,
+        health_emit(sink, HEALTH_chunks_missing, self,
                     "%s lacks chunks that only a node that does not answer can have; start the "
                     "nodes that are down (toystore disks shows the numbers)",
                     self->name);
@@ -163,7 +163,7 @@ void health_check_data(const struct core *core, const struct health_sink *sink)
     find_bad_disks(core, sink);
     find_missing_chunks(core, sink);
     if (convert_status(core).state == CONVERT_STALLED)
-        health_emit(sink, "conversion_stalled", &core->self,
+        health_emit(sink, HEALTH_conversion_stalled, &core->self,
                     "%s cannot convert its chunks to pack files, and keeps trying; free some space "
                     "on its disks, and check them (toystore disks)",
                     core->self.name);

@@ -4,6 +4,12 @@
 
 #include "core/report/health.h"
 
+enum health_kind {
+#define HEALTH(identifier, effect) HEALTH_##identifier,
+#include "core/report/health.def"
+#undef HEALTH
+};
+
 struct health_sink {
     health_warning_fn *callback;
     void *arg;
@@ -11,7 +17,7 @@ struct health_sink {
 
 /* The text is also a label of a metric, so it should not contain a number that keeps changing. */
 __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink *sink,
-                                                       const char *what,
+                                                       enum health_kind kind,
                                                        const struct member *member,
                                                        const char *format, ...);
 
