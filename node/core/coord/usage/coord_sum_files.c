@@ -18,7 +18,8 @@ static int file_compare(const void *a, const void *b)
 static void remove_duplicates(struct sum_bucket *drawer)
 {
     size_t kept = 0;
-    qsort(drawer->files, drawer->count, sizeof *drawer->files, file_compare);
+    if (drawer->count > 0) /* `files` may be NULL */
+        qsort(drawer->files, drawer->count, sizeof *drawer->files, file_compare);
     for (size_t i = 0; i < drawer->count; i++)
         if (kept == 0 || !op_id_equal(&drawer->files[kept - 1].file, &drawer->files[i].file))
             drawer->files[kept++] = drawer->files[i];
