@@ -22,7 +22,8 @@ rm "$work/m/f"
 room() { df --output=avail -B1M "$work/m" | tail -n 1; }
 has_room() { [ "$(room)" -gt "$1" ]; }
 fill_to() { # MIB FILE: leaves so much room
-    wait_for 60 has_room 90 || fail "there is no room to begin with"
+    # The previous file's chunks must be gone, or deleting them would make room later.
+    wait_for 60 has_room "$((free / 1048576 - 20))" || fail "there is no room to begin with"
     fallocate -l "$(($(room) - $1))M" "$2"
 }
 for how in append pwrite; do
