@@ -130,13 +130,14 @@ static void resolve_intent(struct core *core, struct ask_snapshot *past)
 static void key_finish(struct core *core, struct ask_snapshot *past,
                        const struct toystore_result *result)
 {
-    if (!past->returns_intent && !rename_intent_decode(result, &past->arena, &past->intent)) {
-        fail_unreadable_intent(core, past, TOYSTORE_IO);
-    } else if (past->intent.state != MOVING_NONE) {
+    if (past->returns_intent || result->status != TOYSTORE_OK || result->version_count == 0 ||
+        !version_is_rename_intent(&result->versions[0])) {
+        request_finish(core, past, result);
+    } else if (rename_intent_decode(result, &past->arena, &past->intent)) {
         past->version = result->versions[0];
         resolve_intent(core, past);
     } else {
-        request_finish(core, past, result);
+        fail_unreadable_intent(core, past, TOYSTORE_IO);
     }
 }
 
