@@ -97,9 +97,7 @@ toystore_so = shared_library('toystore', link_whole: node_libs, dependencies: no
 
 jansson = dependency('jansson')
 subdir('http')
-if import('fs').exists('s3/meson.build')
-  subdir('s3')
-endif
+subdir('s3')
 
 # In this directory, since it serves files.
 toystored = executable('toystored', toystored_sources, include_directories: include,
