@@ -184,11 +184,39 @@ static void two_mounts_overwrite_one_file(void **state)
                 assert_int_equal(flush(mounts[i % 2], handles[i % 2]), 0);
             pass_ms(300);
         }
+        for (unsigned i = 0; syncs && i < 60; i++) { /* the record never stays unchanged */
+            write_block(mounts[i % 2], handles[i % 2], 0, 1);
+            sync_file(mounts[i % 2], handles[i % 2]);
+            pass_ms(300);
+        }
+        if (syncs)
+            assert_in_range(stored_percent(), 50, 219);
         release(a, handles[0]);
         release(b, handles[1]);
         assert_compact();
         end();
     }
+}
+
+static void chunks_are_freed_after_another_mount_has_published(void **state)
+{
+    (void)state;
+    begin((size_t)4 * MIB, 1);
+    uint64_t handle = open_file(a, "f", O_RDWR);
+    write_blocks(a, handle, 200, BLOCK); /* enough for extent pages */
+    sync_file(a, handle);
+    size = MIB;
+    struct stat attr = {.st_size = MIB};
+    fs_setattr(a, lookup(a, "f"), handle, &attr, FS_SET_SIZE, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(flush(a, handle), 0);
+    release(a, handle);
+    handle = open_file(b, "f", O_RDWR);
+    write_block(b, handle, 0, 1);
+    assert_int_equal(flush(b, handle), 0);
+    release(b, handle);
+    assert_compact();
+    end();
 }
 
 static void a_reader_of_an_old_version_follows_the_rewritten_bytes(void **state)
@@ -326,6 +354,7 @@ int main(void)
         cmocka_unit_test(appends_with_fsync_leave_no_dead_bytes),
         cmocka_unit_test(the_work_of_a_publication_does_not_grow_with_the_file),
         cmocka_unit_test(two_mounts_overwrite_one_file),
+        cmocka_unit_test(chunks_are_freed_after_another_mount_has_published),
         cmocka_unit_test(a_reader_of_an_old_version_follows_the_rewritten_bytes),
         cmocka_unit_test(a_full_disk_stops_the_rewriting_but_not_the_writer),
         cmocka_unit_test(a_hung_fetch_does_not_hold_up_the_writer),
