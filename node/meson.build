@@ -42,6 +42,7 @@ rules_names = [
   'rules/access_scope.c',
   'rules/chunk.c',
   'rules/electorate.c',
+  'rules/frames.c',
   'rules/history_edit.c',
   'rules/history_settings.c',
   'rules/judge.c',
@@ -55,12 +56,14 @@ rules_names = [
   'rules/rename_intent.c',
   'rules/retention.c',
   'rules/schedule.c',
+  'rules/shards.c',
+  'rules/stripe.c',
   'rules/tally.c',
   'rules/version.c',
   ]
 rules_sources = files(rules_names)
 rules_lib = static_library('rules', rules_sources, include_directories: include,
-  link_with: [wire_lib, base_lib], pic: true)
+  link_with: [wire_lib, base_lib], dependencies: [zstd, isal], pic: true)
 
 core_names = [
   'core/state/action.c',
@@ -115,6 +118,7 @@ core_names = [
   'core/replica/replica_body_serve.c',
   'core/replica/replica_commit.c',
   'core/replica/replica_from_index.c',
+  'core/replica/replica_link.c',
   'core/replica/replica_request.c',
   'core/replica/replica_rules.c',
   'core/replica/replica_transfer.c',
@@ -148,6 +152,7 @@ core_names = [
   'core/coord/put/coord_round.c',
   'core/coord/put/coord_sloppy.c',
   'core/coord/put/coord_store.c',
+  'core/coord/put/store_payload.c',
   'core/coord/quorum_call.c',
   'core/coord/usage/coord_quota.c',
   'core/coord/usage/coord_sum.c',
@@ -211,6 +216,7 @@ core_names = [
   'core/move/move_hold.c',
   'core/move/move_raise.c',
   'core/move/move_recover.c',
+  'core/move/move_stripe.c',
   'core/move/move_take.c',
   'core/move/move_tell.c',
   'core/move/move_wish.c',

@@ -200,8 +200,11 @@ enum toystore_request_type {
                        * it at most are told of, too. The value is a `sums` of wire/messages.def */
     TOYSTORE_USE,     /* tells what was added to a quota, `key`, and hears what is used of it. The value
                        * is a `use_request` of wire/messages.def, that of the answer a `use_reply` */
-    TOYSTORE_SNAPSHOT /* lists, takes or holds snapshots. The value is a `snapshot_request` of
-                       * wire/messages.def */
+    TOYSTORE_SNAPSHOT, /* lists, takes or holds snapshots. The value is a `snapshot_request` of
+                        * wire/messages.def */
+    TOYSTORE_LINK /* a STORE of a chunk that shares the contents of the chunk whose key is `value`.
+                   * The chunk's name is a variant of `op`, which the result's `op` has, also after
+                   * an error. UNAVAILABLE: copy the contents instead */
 };
 
 enum toystore_condition {

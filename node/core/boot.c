@@ -408,7 +408,7 @@ static void on_meta(struct core *core, const struct core_event *event, struct re
         return;
     }
     if (view_partition_count(core) > 0)
-        trees_size(core, view_partition_count(core));
+        trees_size(core, view_ring_size(core));
     scan_tokens(core, slice_of(NULL, 0));
 }
 

@@ -370,6 +370,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_SEAL:
     case METHOD_BODY:
     case METHOD_KEEPS:
+    case METHOD_LINK:
         return true;
     default:
         return false;
@@ -398,6 +399,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_SYNC] = replica_handle,
     [METHOD_BODY] = replica_handle,
     [METHOD_KEEPS] = replica_handle,
+    [METHOD_LINK] = replica_handle,
     [METHOD_LEAD] = lead_handle,
     [METHOD_TREE] = tree_handle,
     [METHOD_COMPARE] = tree_handle,

@@ -1,7 +1,14 @@
 /* chunk: see chunk.h. */
 #include "rules/chunk.h"
 
-enum { ARRAY_OF_THREE = 0x93 }; /* the first byte of every record */
+#include "rules/frames.h"
+#include "rules/shards.h"
+#include "wire/messages.h"
+
+enum {
+    ARRAY_OF_THREE = 0x93, /* the first byte of every record */
+    FRAMED_BODY_MIN = 4096 /* large chunks stay out of the database unless they compress to less */
+};
 
 static bool has_chunk_format(struct slice bytes)
 {
@@ -45,17 +52,28 @@ static struct slice encode_changed(struct arena *arena, struct record *record,
     return bytes;
 }
 
+static bool has_body_inside(const struct record *record, size_t body_min)
+{
+    struct slice value = record->reg.version.value;
+    if (record->chunk.stripe != 0)
+        return shard_is_intact(record, value);
+    if (record->chunk.frames.size > 0)
+        body_min = min_size(body_min, FRAMED_BODY_MIN);
+    return value.size >= body_min && value.size <= RECORD_SIZE_MAX &&
+           record->reg.version.kind != TOYSTORE_TOMBSTONE;
+}
+
 bool chunk_split(struct arena *arena, struct slice bytes, size_t body_min, struct slice *ret_head,
                  struct slice *ret_body)
 {
-    const struct record *whole = bytes.size > body_min ? chunk_decode(arena, bytes) : NULL;
-    if (whole == NULL || whole->reg.version.value.size < body_min ||
-        whole->reg.version.value.size > RECORD_SIZE_MAX ||
-        whole->reg.version.kind == TOYSTORE_TOMBSTONE)
+    bool worth_decoding = bytes.size > body_min || has_chunk_format(bytes);
+    const struct record *whole = worth_decoding ? chunk_decode(arena, bytes) : NULL;
+    if (whole == NULL || !has_body_inside(whole, body_min))
         return false;
     struct record head = *whole;
     *ret_body = whole->reg.version.value;
-    head.chunk.body_size = ret_body->size;
+    if (head.chunk.stripe == 0)
+        head.chunk.body_size = ret_body->size;
     head.reg.version.value = slice_of(NULL, 0);
     *ret_head = encode_changed(arena, &head, bytes);
     return true;
@@ -63,10 +81,49 @@ bool chunk_split(struct arena *arena, struct slice bytes, size_t body_min, struc
 
 struct record chunk_join(const struct record *head, struct slice body)
 {
-    struct record plain = *head;
-    plain.chunk = (struct chunk_fields){0};
-    plain.reg.version.value = body;
-    return plain;
+    struct record joined = *head;
+    joined.chunk.body_size = head->chunk.stripe != 0 ? head->chunk.body_size : 0;
+    joined.chunk.deleted_us = 0;
+    joined.chunk.origin = slice_of(NULL, 0);
+    joined.reg.version.value = body;
+    return joined;
+}
+
+void chunk_set_identity(struct record *record)
+{
+    const struct version *version = &record->reg.version;
+    struct buf identity = {0};
+    wire_put_OPID(&identity, version->op);
+    wire_put_U64(&identity, version->checksum);
+    wire_put_U64(&identity, version->time_us);
+    wire_put_U64(&identity, version->node);
+    record->chunk.plain = hash128(buf_slice(&identity));
+    buf_free(&identity);
+}
+
+struct record chunk_clone(const struct record *source, struct slice source_key,
+                          const struct op_id *name, uint64_t time_us)
+{
+    struct record clone = *source;
+    clone.reg.version.op = *name;
+    clone.reg.version.time_us = time_us;
+    clone.reg.version.node = 0; /* the replicas' copies of the source may differ in it */
+    clone.chunk.deleted_us = 0;
+    if (source->chunk.body_size != 0 && source->chunk.origin.size == 0)
+        clone.chunk.origin = source_key;
+    chunk_set_identity(&clone);
+    return clone;
+}
+
+bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint64_t size)
+{
+    struct slice *value = &record->reg.version.value, frames = record->chunk.frames;
+    record->chunk = (struct chunk_fields){0};
+    if (frames.size > 0)
+        return frames_read(arena, frames, *value, offset, size, value);
+    offset = min_u64(offset, value->size);
+    *value = slice_of(value->data + offset, min_u64(size, value->size - offset));
+    return true;
 }
 
 bool chunk_body_fits(const struct record *head, struct slice body)
@@ -91,7 +148,7 @@ struct hash128 chunk_hash(struct slice bytes)
 {
     struct chunk_fields fields = fields_of(bytes);
     if (fields.deleted_us == 0)
-        return fields.body_size != 0 ? fields.plain : hash128(bytes);
+        return fields.body_size != 0 || fields.frames.size != 0 ? fields.plain : hash128(bytes);
     uint8_t marked[sizeof fields.plain.bytes + sizeof fields.deleted_us];
     memcpy(marked, fields.plain.bytes, sizeof fields.plain.bytes);
     for (size_t i = 0; i < sizeof fields.deleted_us; i++)

@@ -12,16 +12,27 @@ const struct record *chunk_decode(struct arena *arena, struct slice bytes);
 /* Returns the size of the body if `bytes` is a head, and otherwise 0. */
 uint64_t chunk_body_size(struct slice bytes);
 
-/* If the record has a value of at least `body_min` bytes, returns true with the head, encoded in
- * `arena`, and the body, which points into `bytes`. */
+/* If the record has a value of at least `body_min` bytes, or an intact shard, returns true with the
+ * head, encoded in `arena`, and the body, which points into `bytes`. */
 bool chunk_split(struct arena *arena, struct slice bytes, size_t body_min, struct slice *ret_head,
                  struct slice *ret_body);
 
-/* Returns the plain record that `head` and `body` stand for. It borrows from both. */
+/* Returns the record that a reader gets for `head` and `body`. It borrows from both. */
 struct record chunk_join(const struct record *head, struct slice body);
 
 /* Returns true if `body` has the size and checksum that `head` names. */
 bool chunk_body_fits(const struct record *head, struct slice body);
+
+/* Sets the Merkle hash of a new record that has no plain form. */
+void chunk_set_identity(struct record *record);
+
+/* Returns the record of a new chunk that shares the contents of `source`, whose key is given. */
+struct record chunk_clone(const struct record *source, struct slice source_key,
+                          const struct op_id *name, uint64_t time_us);
+
+/* Replaces the value of `record`, which is no head, by a range of the chunk's contents, decoded
+ * into `arena`, and makes the record plain. Returns false if a frame is corrupt. */
+bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint64_t size);
 
 /* Returns the record with its time of deletion set, encoded in `arena`. */
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us);

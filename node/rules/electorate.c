@@ -22,7 +22,8 @@ static void cap_quorums(struct electorate *electorate, unsigned at)
     unsigned cap = max_unsigned(electorate->layouts[at].left, 1);
     unsigned *const sizes[] = {&electorate->layouts[at].maj, &electorate->layouts[at].w,
                                &electorate->layouts[at].r,   &electorate->layouts[at].q,
-                               &electorate->layouts[at].f,   &electorate->layouts[at].show};
+                               &electorate->layouts[at].f,   &electorate->layouts[at].show,
+                               &electorate->layouts[at].bodies};
     for (size_t i = 0; i < ARRAY_COUNT(sizes); i++)
         *sizes[i] = min_unsigned(*sizes[i], cap);
 }
@@ -30,12 +31,12 @@ static void cap_quorums(struct electorate *electorate, unsigned at)
 /* F and SHOW follow from the layout's own r and w: they must meet what others do, whatever this
  * request waits for. */
 static void set_quorums(struct electorate *electorate, unsigned at, const struct layout *layout,
-                        unsigned request_w, unsigned request_r)
+                        bool coded, unsigned request_w, unsigned request_r)
 {
     unsigned n = electorate->layouts[at].n;
     unsigned maj = n / 2 + 1;
-    unsigned w = min_unsigned(layout->w, n);
-    unsigned r = n == layout->n ? layout->r : n - w + 1;
+    unsigned w = coded ? maj : min_unsigned(layout->w, n);
+    unsigned r = coded ? maj : n == layout->n ? layout->r : n - w + 1;
     unsigned least = min_unsigned(min_unsigned(r, w), min_unsigned(maj, n - r + 1));
     electorate->layouts[at].maj = maj;
     electorate->layouts[at].f = n - least + 1;
@@ -45,6 +46,8 @@ static void set_quorums(struct electorate *electorate, unsigned at, const struct
     electorate->layouts[at].w = w;
     electorate->layouts[at].r = r;
     electorate->layouts[at].q = max_unsigned(w, maj);
+    electorate->layouts[at].bodies =
+        max_unsigned(electorate->layouts[at].q, coded ? layout_shard_quorum(layout) : 0);
 }
 
 static uint32_t add_member(struct electorate *electorate, node_id id)
@@ -80,7 +83,8 @@ void electorate_init(struct electorate *electorate, const struct layout *oldest,
         node_id owners[REPLICAS_MAX];
         size_t n = layout_owners(layouts[at], partition, owners);
         add_layout(electorate, at, layouts[at], owners, n);
-        set_quorums(electorate, at, layouts[at], request_w, request_r);
+        set_quorums(electorate, at, layouts[at], layout_is_coded(layouts[at], partition), request_w,
+                    request_r);
         cap_quorums(electorate, at);
     }
 }
@@ -94,7 +98,7 @@ void electorate_init_members(struct electorate *electorate, const struct layout 
     add_layout(electorate, 0, layout, members, n);
     unsigned maj = (unsigned)n / 2 + 1;
     electorate->layouts[0].maj = electorate->layouts[0].w = electorate->layouts[0].r = maj;
-    electorate->layouts[0].q = maj;
+    electorate->layouts[0].q = electorate->layouts[0].bodies = maj;
     electorate->layouts[0].f = electorate->layouts[0].show = (unsigned)n - maj + 1;
     cap_quorums(electorate, 0);
 }
@@ -116,6 +120,8 @@ static unsigned quorum_size(const struct electorate *electorate, unsigned at, en
         return electorate->layouts[at].maj;
     case QUORUM_ACCEPT:
         return electorate->layouts[at].q;
+    case QUORUM_BODIES:
+        return electorate->layouts[at].bodies;
     case QUORUM_MEET:
         return electorate->layouts[at].f;
     case QUORUM_SHOW:

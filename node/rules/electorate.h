@@ -11,6 +11,7 @@ enum quorum {
     QUORUM_READ,     /* r answers make a get */
     QUORUM_MAJORITY, /* maj promises make a prepare or a leadership */
     QUORUM_ACCEPT,   /* q = max(w, maj) acknowledgements make a put */
+    QUORUM_BODIES,   /* q bodies make a chunk safe; k - 1 more shards for a coded one */
     QUORUM_MEET,     /* F owners meet every quorum */
     QUORUM_SHOW      /* n - r + 1 owners show what a get may return */
 };
@@ -19,7 +20,7 @@ struct electorate {
     unsigned layout_count;
     struct {
         uint32_t number, mask; /* members of this layout, as bits of `members` */
-        unsigned n, maj, w, r, q, f, show;
+        unsigned n, maj, w, r, q, f, show, bodies;
         unsigned left;               /* of the n, less those that are gone for ever */
     } layouts[2];                    /* oldest first */
     node_id members[ELECTORATE_MAX]; /* rank order of the newest layout, then the others */

@@ -1,5 +1,7 @@
 /* key: the rules of keys, and where a key stands in the store's spaces. */
 #include "rules/key.h"
+
+#include "rules/layout.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
@@ -59,6 +61,35 @@ bool key_is_immutable(struct slice key)
     return key_has_prefix(key, KEY_CHUNKS) || key_has_prefix(key, KEY_PAGES);
 }
 
+enum { SEQUENCE_DIGITS = 16 };
+
+/* Returns the first digit of the sequence in a chunk's name, or -1. */
+static int format_digit(struct slice key)
+{
+    if (key.size != strlen(KEY_CHUNKS) + 2 * OP_TEXT_SIZE + 2 || !key_has_prefix(key, KEY_CHUNKS) ||
+        key.data[key.size - SEQUENCE_DIGITS - 1] != '-')
+        return -1;
+    int digit = key.data[key.size - SEQUENCE_DIGITS];
+    return digit >= '0' && digit <= '9' ? digit - '0' : digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
+}
+
+bool key_is_chunk(struct slice key)
+{
+    char error[160];
+    return format_digit(key) >= 0 && key_check(key, error, sizeof error) == TOYSTORE_OK;
+}
+
+uint64_t key_chunk_format(struct slice key)
+{
+    int digit = format_digit(key);
+    return digit > 0 ? (uint64_t)digit << 60 : 0;
+}
+
+bool key_is_coded(struct slice key)
+{
+    return (key_chunk_format(key) & CHUNK_CODED) != 0;
+}
+
 bool key_is_durable(struct slice key)
 {
     return key_has_prefix(key, KEY_LAYOUTS) || key_has_prefix(key, KEY_SESSIONS) ||
@@ -96,7 +127,12 @@ uint64_t key_cookie(struct slice name)
 
 struct hash128 key_token(struct slice key)
 {
-    return hash128(key);
+    struct hash128 token = hash128(key);
+    if (key_is_coded(key))
+        memset(token.bytes, 0xff, CODED_TOKEN_PREFIX);
+    else if (token_is_coded(&token))
+        token.bytes[CODED_TOKEN_PREFIX - 1]--;
+    return token;
 }
 
 void key_listing(struct buf *out, struct slice parent, uint64_t cookie, struct slice name)

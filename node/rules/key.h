@@ -19,11 +19,23 @@
 #define KEY_BACKUP   ".toystore/backup" /* when the last whole one was begun, in seconds */
 #define KEY_DIRS     ".toystore/dirs/"  /* then FILEID, then the name of an entry */
 
+/* The sequence in a chunk's name has 4 bits of format, 20 bits of salt, with which a clone finds the
+ * partition of its source, and a counter of 40 bits. Before protocol version 5 all but the counter
+ * are zero. */
+#define CHUNK_CODED        (1ULL << 63) /* erasure coded */
+#define CHUNK_UNCOMPRESSED (1ULL << 62)
+#define CHUNK_FORMAT_MASK  (15ULL << 60)
+#define CHUNK_COUNTER_MASK ((1ULL << CHUNK_SALT_SHIFT) - 1)
+enum { CHUNK_SALT_SHIFT = 40, CHUNK_SALTS = 1 << 20 };
+
 /* OK; INVALID, TOO_LARGE with the reason in `error`. The empty key is the root directory. */
 enum toystore_status key_check(struct slice key, char *error, size_t error_size);
 bool key_is_reserved(struct slice key);
 bool key_is_internal(struct slice key);  /* reserved, and no name of anybody's file */
 bool key_is_immutable(struct slice key); /* chunks and pages */
+bool key_is_chunk(struct slice key);     /* a valid key that key_part() could have made for one */
+uint64_t key_chunk_format(struct slice key); /* the format bits of its name; 0 if it is no chunk */
+bool key_is_coded(struct slice key);
 bool key_is_durable(struct slice key);   /* promises and ballots fsynced: layouts, sessions, history */
 bool key_has_prefix(struct slice key, const char *prefix);
 struct slice key_parent(struct slice key); /* "" for a top-level key */

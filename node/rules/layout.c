@@ -12,6 +12,9 @@
 #include "wire/cursor.h"
 #include "wire/pack.h"
 
+/* Format 2 is for a layout with a stripe. After the members it has k, next_point, and the members'
+ * points as bytes. */
+enum { LAYOUT_FORMAT_STRIPED = 2, LAYOUT_STRIPE_FIELDS = 3 };
 enum { LAYOUT_FORMAT = 1, LAYOUT_FIELDS = 8, LAYOUT_MEMBER_FIELDS = 4 };
 
 static int member_compare(const void *a, const void *b)
@@ -20,14 +23,27 @@ static int member_compare(const void *a, const void *b)
     return compare_u64(x->id, y->id);
 }
 
-static void layout_ring(struct layout *layout)
+static uint16_t *ring_of(const struct layout *layout, size_t n)
 {
-    size_t n = layout_owner_count(layout);
     struct ranker *ranker = ranker_new(layout);
-    layout->owners = base_alloc((size_t)layout->partitions * n * sizeof *layout->owners);
+    uint16_t *owners = base_alloc((size_t)layout->partitions * n * sizeof *owners);
     for (uint32_t p = 0; p < layout->partitions; p++)
-        ranker_walk(ranker, p, layout->owners + (size_t)p * n, n);
+        ranker_walk(ranker, p, owners + (size_t)p * n, n);
     ranker_free(ranker);
+    return owners;
+}
+
+static size_t coded_owner_count(const struct layout *layout)
+{
+    return min_size(min_size(layout->stripe + layout->n - 1, REPLICAS_MAX), layout->member_count);
+}
+
+void layout_set_stripe(struct layout *layout, uint32_t k, uint8_t next_point)
+{
+    assert(layout->stripe == 0 && k > 0 && k <= STRIPE_MAX);
+    layout->stripe = k;
+    layout->next_point = next_point;
+    layout->coded_owners = ring_of(layout, coded_owner_count(layout));
 }
 
 struct layout *layout_new(uint32_t number, const uint8_t cluster[CLUSTER_ID_SIZE],
@@ -47,7 +63,7 @@ struct layout *layout_new(uint32_t number, const uint8_t cluster[CLUSTER_ID_SIZE
     memcpy(layout->cluster, cluster, CLUSTER_ID_SIZE);
     layout->members = base_copy(members, member_count * sizeof *members);
     qsort(layout->members, member_count, sizeof *members, member_compare);
-    layout_ring(layout);
+    layout->owners = ring_of(layout, layout_owner_count(layout));
     return layout;
 }
 
@@ -57,6 +73,7 @@ void layout_free(struct layout *layout)
         return;
     free(layout->members);
     free(layout->owners);
+    free(layout->coded_owners);
     free(layout);
 }
 
@@ -64,8 +81,8 @@ void layout_free(struct layout *layout)
 
 void layout_encode(struct buf *out, const struct layout *layout)
 {
-    pack_array(out, LAYOUT_FIELDS);
-    pack_u64(out, LAYOUT_FORMAT);
+    pack_array(out, LAYOUT_FIELDS + (layout->stripe != 0 ? LAYOUT_STRIPE_FIELDS : 0));
+    pack_u64(out, layout->stripe != 0 ? LAYOUT_FORMAT_STRIPED : LAYOUT_FORMAT);
     pack_u64(out, layout->number);
     pack_bytes(out, slice_of(layout->cluster, CLUSTER_ID_SIZE));
     pack_u64(out, layout->partitions);
@@ -81,6 +98,13 @@ void layout_encode(struct buf *out, const struct layout *layout)
         pack_bool(out, member->gone);
         pack_bytes(out, slice_str(member->zone));
     }
+    if (layout->stripe == 0)
+        return;
+    pack_u64(out, layout->stripe);
+    pack_u64(out, layout->next_point);
+    pack_bytes_head(out, layout->member_count);
+    for (size_t i = 0; i < layout->member_count; i++)
+        buf_append(out, &layout->members[i].point, 1);
 }
 
 static bool read_number(struct cursor *cursor, uint32_t low, uint32_t high, uint32_t *ret)
@@ -109,13 +133,15 @@ static bool read_member(struct cursor *cursor, node_id after, struct layout_memb
 }
 
 /* The fields before the member list, into a layout that has no ring yet. */
-static bool read_head(struct cursor *cursor, struct layout *ret, uint32_t *ret_members)
+static bool read_head(struct cursor *cursor, struct layout *ret, uint32_t *ret_members,
+                      uint32_t *ret_format)
 {
-    uint32_t fields, format;
+    uint32_t fields;
     struct slice cluster;
     *ret = (struct layout){0};
-    if (!cursor_array(cursor, &fields) || fields != LAYOUT_FIELDS ||
-        !read_number(cursor, LAYOUT_FORMAT, LAYOUT_FORMAT, &format) ||
+    if (!cursor_array(cursor, &fields) ||
+        !read_number(cursor, LAYOUT_FORMAT, LAYOUT_FORMAT_STRIPED, ret_format) ||
+        fields != LAYOUT_FIELDS + (*ret_format == LAYOUT_FORMAT ? 0U : LAYOUT_STRIPE_FIELDS) ||
         !read_number(cursor, 1, UINT32_MAX, &ret->number) || !cursor_bytes(cursor, &cluster) ||
         cluster.size != CLUSTER_ID_SIZE ||
         !read_number(cursor, 1, PARTITIONS_MAX, &ret->partitions) ||
@@ -127,21 +153,44 @@ static bool read_head(struct cursor *cursor, struct layout *ret, uint32_t *ret_m
     return true;
 }
 
+static bool read_stripe(struct cursor *cursor, struct layout *head, struct layout_member *members,
+                        uint32_t count)
+{
+    bool used[UINT8_MAX + 1] = {false};
+    uint32_t next_point;
+    struct slice points;
+    if (!read_number(cursor, 1, STRIPE_MAX, &head->stripe) ||
+        !read_number(cursor, 0, UINT8_MAX, &next_point) || !cursor_bytes(cursor, &points) ||
+        points.size != count)
+        return false;
+    head->next_point = (uint8_t)next_point;
+    for (uint32_t i = 0; i < count; i++) {
+        if (used[points.data[i]])
+            return false;
+        used[members[i].point = points.data[i]] = true;
+    }
+    return true;
+}
+
 struct layout *layout_decode(struct slice bytes)
 {
     struct cursor cursor = cursor_of(bytes);
     struct layout head;
-    uint32_t count;
-    if (!read_head(&cursor, &head, &count))
+    uint32_t count, format;
+    if (!read_head(&cursor, &head, &count, &format))
         return NULL;
     struct layout_member *members = base_alloc(count * sizeof *members);
     struct layout *layout = NULL;
     bool good = true;
     for (uint32_t i = 0; good && i < count; i++)
         good = read_member(&cursor, i ? members[i - 1].id : 0, &members[i]);
+    if (good && format == LAYOUT_FORMAT_STRIPED)
+        good = read_stripe(&cursor, &head, members, count);
     if (good && cursor.at == cursor.end)
         layout = layout_new(head.number, head.cluster, head.partitions, head.n, head.w, head.r,
                             members, count);
+    if (layout != NULL && head.stripe != 0)
+        layout_set_stripe(layout, head.stripe, head.next_point);
     free(members);
     return layout;
 }
@@ -168,6 +217,21 @@ size_t layout_owner_count(const struct layout *layout)
     return min_size(layout->n, layout->member_count);
 }
 
+uint32_t layout_partition_count(const struct layout *layout)
+{
+    return layout->stripe != 0 ? 2 * layout->partitions : layout->partitions;
+}
+
+bool layout_is_coded(const struct layout *layout, uint32_t partition)
+{
+    return layout->stripe != 0 && partition >= layout->partitions;
+}
+
+unsigned layout_shard_quorum(const struct layout *layout)
+{
+    return layout->stripe + (unsigned)max_u64(layout->w, layout->n / 2 + 1) - 1;
+}
+
 void layout_majorities(uint32_t copies, size_t member_count, uint32_t *ret_w, uint32_t *ret_r)
 {
     enum { FEW = 3 }; /* members: these and fewer need two copies of each write */
@@ -179,10 +243,13 @@ void layout_majorities(uint32_t copies, size_t member_count, uint32_t *ret_w, ui
 size_t layout_owners(const struct layout *layout, uint32_t partition,
                      node_id ret_owners[REPLICAS_MAX])
 {
-    assert(partition < layout->partitions);
-    size_t n = layout_owner_count(layout);
+    assert(partition < 2 * layout->partitions);
+    bool coded = layout_is_coded(layout, partition);
+    size_t n = coded ? coded_owner_count(layout) : layout_owner_count(layout);
+    size_t row = partition < layout->partitions ? partition : partition - layout->partitions;
+    const uint16_t *owners = (coded ? layout->coded_owners : layout->owners) + row * n;
     for (size_t i = 0; i < n; i++)
-        ret_owners[i] = layout->members[layout->owners[(size_t)partition * n + i]].id;
+        ret_owners[i] = layout->members[owners[i]].id;
     return n;
 }
 
@@ -201,7 +268,7 @@ size_t layout_rank(const struct layout *layout, uint32_t partition, node_id *ret
     uint16_t ranked[MEMBERS_MAX];
     size_t count = min_size(max, layout->member_count);
     struct ranker *ranker = ranker_new(layout);
-    ranker_walk(ranker, partition, ranked, count);
+    ranker_walk(ranker, partition % layout->partitions, ranked, count);
     ranker_free(ranker);
     for (size_t i = 0; i < count; i++)
         ret_ranked[i] = layout->members[ranked[i]].id;
@@ -245,13 +312,16 @@ size_t layout_gains(const struct layout *from, const struct layout *to, node_id 
 
 bool partition_first_token(uint32_t partition, uint32_t partitions, struct hash128 *ret_token)
 {
-    if (partition >= partitions)
+    if (partition >= 2 * partitions)
         return false;
+    size_t prefix = partition >= partitions ? CODED_TOKEN_PREFIX : 0;
+    partition %= partitions;
     /* The smallest high half h with h * Q / 2^64 >= partition. */
     __extension__ unsigned __int128 start = (unsigned __int128)partition << 64;
     uint64_t high = (uint64_t)((start + partitions - 1) / partitions);
     *ret_token = (struct hash128){{0}};
-    for (int i = 7; i >= 0; i--, high >>= 8)
-        ret_token->bytes[i] = (uint8_t)high;
+    memset(ret_token->bytes, 0xff, prefix);
+    for (size_t i = 8; i-- > 0; high >>= 8)
+        ret_token->bytes[prefix + i] = (uint8_t)high;
     return true;
 }

@@ -14,7 +14,8 @@ enum {
     ZONE_SIZE_MAX = 64,
     WEIGHT_MAX = 10000,
     MEMBERS_MAX = 1024,   /* members of any kind that a node remembers */
-    PARTITIONS_MAX = 4096 /* Q at most */
+    PARTITIONS_MAX = 4096, /* Q at most */
+    CODED_TOKEN_PREFIX = 6 /* bytes of 0xff, with which the tokens of coded chunks begin */
 };
 
 struct layout_member {
@@ -22,6 +23,7 @@ struct layout_member {
     uint32_t weight;
     bool gone; /* removed by force: counts as away for ever */
     char zone[ZONE_SIZE_MAX + 1];
+    uint8_t point; /* in a layout with a stripe: which shard of a chunk it stores (shards.h) */
 };
 
 struct layout {
@@ -31,11 +33,16 @@ struct layout {
     size_t member_count;
     struct layout_member *members; /* sorted by id */
     uint16_t *owners;              /* the ring: partitions x layout_owner_count, members by index */
+    /* Erasure-coded chunks have partitions of their own, Q to 2Q - 1, with k + N - 1 owners. */
+    uint32_t stripe;        /* k; 0: there is no erasure coding */
+    uint8_t next_point;     /* where the search for a newcomer's point begins */
+    uint16_t *coded_owners; /* like `owners` */
 };
 
 struct layout *layout_new(uint32_t number, const uint8_t cluster[CLUSTER_ID_SIZE],
                           uint32_t partitions, uint32_t n, uint32_t w, uint32_t r,
                           const struct layout_member *members, size_t member_count);
+void layout_set_stripe(struct layout *layout, uint32_t k, uint8_t next_point);
 void layout_free(struct layout *layout);
 void layout_encode(struct buf *out, const struct layout *layout);
 struct layout *layout_decode(struct slice bytes); /* NULL: malformed */
@@ -43,6 +50,11 @@ struct layout *layout_decode(struct slice bytes); /* NULL: malformed */
 const struct layout_member *layout_find(const struct layout *layout, node_id id); /* or NULL */
 node_id *layout_ids(const struct layout *layout, size_t *ret_count); /* all members; to be freed */
 size_t layout_owner_count(const struct layout *layout);              /* n = min(N, members) */
+/* Q, or 2Q with a stripe. Without one, partition Q + p is empty and has the owners of p. */
+uint32_t layout_partition_count(const struct layout *layout);
+bool layout_is_coded(const struct layout *layout, uint32_t partition);
+/* The shards that acknowledge a coded chunk: k, plus as many spares as replicated chunks have. */
+unsigned layout_shard_quorum(const struct layout *layout);
 /* W and R where the number of copies was not left to the founder: majorities. W is one of the
  * owners that there are, so that fewer members than copies can do without one, as three can. */
 void layout_majorities(uint32_t copies, size_t member_count, uint32_t *ret_w, uint32_t *ret_r);
@@ -69,16 +81,23 @@ size_t layout_targets(const struct layout *layout, uint32_t partition,
 size_t layout_gains(const struct layout *from, const struct layout *to, node_id id,
                     uint8_t *ret_bitmap);
 
-static inline uint32_t partition_of(const struct hash128 *token, uint32_t partitions)
+static inline bool token_is_coded(const struct hash128 *token)
 {
-    uint64_t high = 0;
-    for (int i = 0; i < 8; i++)
-        high = high << 8 | token->bytes[i];
-    __extension__ unsigned __int128 product = (unsigned __int128)high * partitions;
-    return (uint32_t)(product >> 64);
+    return memcmp(token->bytes, "\xff\xff\xff\xff\xff\xff", CODED_TOKEN_PREFIX) == 0;
 }
 
-/* The first token of a partition (partition == partitions: none, returns false). */
+/* Below `partitions`; for the token of a coded chunk, below twice that. */
+static inline uint32_t partition_of(const struct hash128 *token, uint32_t partitions)
+{
+    bool coded = token_is_coded(token);
+    uint64_t high = 0;
+    for (int i = 0; i < 8; i++)
+        high = high << 8 | token->bytes[(coded ? CODED_TOKEN_PREFIX : 0) + i];
+    __extension__ unsigned __int128 product = (unsigned __int128)high * partitions;
+    return (uint32_t)(product >> 64) + (coded ? partitions : 0);
+}
+
+/* The first token of a partition. Returns false from partition 2 * `partitions` on. */
 bool partition_first_token(uint32_t partition, uint32_t partitions, struct hash128 *ret_token);
 
 #endif

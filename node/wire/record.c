@@ -3,7 +3,8 @@
  * when it has stood, and what stood before: what has neither is written in format 1, so that it is
  * the same bytes as ever. Format 3 adds `vouched` to the register and two stamps to each sloppy
  * put, and is used only if one of these is set. Format 4 is for an immutable key that is a head, or
- * deleted, or both: [4, register as in format 1, [body size, time of deletion, hash]]. */
+ * deleted, or both: [4, register as in format 1, and the six fields of
+ * struct chunk_fields]. Framed, coded and cloned chunks have it too. */
 #include "wire/record.h"
 
 #include "wire/messages.h"
@@ -46,7 +47,8 @@ static bool has_past(const struct reg *reg)
 
 static uint64_t format_of(const struct record *record)
 {
-    if (record->chunk.body_size != 0 || record->chunk.deleted_us != 0)
+    if (record->chunk.body_size != 0 || record->chunk.deleted_us != 0 ||
+        record->chunk.frames.size != 0)
         return RECORD_FORMAT_CHUNK;
     if (record->has_register && record->reg.vouched)
         return RECORD_FORMAT_STAMPED;
@@ -99,10 +101,13 @@ static void put_register(struct buf *out, uint64_t format, const struct reg *reg
 static void put_chunk(struct buf *out, const struct record *record)
 {
     put_register(out, RECORD_FORMAT, &record->reg);
-    pack_array(out, 3);
+    pack_array(out, 6);
     pack_u64(out, record->chunk.body_size);
     pack_u64(out, record->chunk.deleted_us);
     wire_put_HASH(out, record->chunk.plain);
+    pack_bytes(out, record->chunk.frames);
+    pack_u64(out, record->chunk.stripe);
+    pack_bytes(out, record->chunk.origin);
 }
 
 void record_encode(struct buf *out, const struct record *record)
@@ -269,11 +274,17 @@ static bool get_chunk(struct cursor *cursor, struct arena *arena, struct record 
     const struct version *version = &ret->reg.version;
     struct chunk_fields *chunk = &ret->chunk;
     ret->has_register = true;
-    return get_register(cursor, arena, RECORD_FORMAT, &ret->reg) && get_fields(cursor, 3) &&
-           cursor_u64(cursor, &chunk->body_size) && cursor_u64(cursor, &chunk->deleted_us) &&
-           wire_get_HASH(cursor, &chunk->plain) && ballot_none(&ret->reg.ballot) &&
-           version->kind != TOYSTORE_TOMBSTONE && chunk->body_size <= RECORD_SIZE_MAX &&
-           (chunk->body_size == 0 || version->value.size == 0);
+    if (!get_register(cursor, arena, RECORD_FORMAT, &ret->reg) || !get_fields(cursor, 6) ||
+        !cursor_u64(cursor, &chunk->body_size) || !cursor_u64(cursor, &chunk->deleted_us) ||
+        !wire_get_HASH(cursor, &chunk->plain) || !cursor_bytes(cursor, &chunk->frames) ||
+        !wire_get_U32(cursor, &chunk->stripe) || !cursor_bytes(cursor, &chunk->origin))
+        return false;
+    /* Only a head is coded or has an origin, and only a coded one can travel with its body. */
+    bool fits = chunk->body_size == 0 ? chunk->stripe == 0 && chunk->origin.size == 0
+                                      : chunk->stripe != 0 || version->value.size == 0;
+    return fits && ballot_none(&ret->reg.ballot) && version->kind != TOYSTORE_TOMBSTONE &&
+           chunk->body_size <= RECORD_SIZE_MAX && chunk->stripe <= STRIPE_MAX &&
+           chunk->origin.size <= TOYSTORE_KEY_SIZE_MAX;
 }
 
 static bool get_contents(struct cursor *cursor, struct arena *arena, uint64_t format,

@@ -16,6 +16,7 @@ typedef uint64_t node_id; /* 0: none */
 enum {
     SESSION_SIZE = 12,
     REPLICAS_MAX = 16,            /* N at most */
+    STRIPE_MAX = 15,              /* data shards of an erasure-coded chunk */
     RECENT_MAX = 16,              /* sessions remembered in a register's chain */
     PAST_VERSIONS_MAX = 128,      /* kept versions of a register */
     RECORD_SIZE_MAX = 1100 * 1024 /* an encoded record: a value and what stands around it */
@@ -128,7 +129,10 @@ struct sloppy {
 struct chunk_fields {
     uint64_t body_size;   /* not 0: the record is a head, and the value is a body of this size */
     uint64_t deleted_us;  /* not 0: deleted at this stamp, and kept only for snapshots */
-    struct hash128 plain; /* the hash of the encoded plain record */
+    struct hash128 plain; /* for Merkle trees: the hash of the plain record, if there was one */
+    struct slice frames;  /* not empty: the value is framed, and this is its table (frames.h) */
+    uint32_t stripe;      /* not 0: a body is a shard, and this many give the value (shards.h) */
+    struct slice origin;  /* not empty: the key of the chunk whose body this one shares */
 };
 
 /* What members exchange for a key. Zeroed: no record. */

@@ -17,6 +17,7 @@ fuzz_targets = {
   'messages': [wire_lib],
   'options': [options_lib],
   'fuse_wire': [kernel_lib, wire_lib],
+  'frames': [rules_lib],
   'record': [wire_lib],
   'right': [rules_lib],
   'secret': [secret_lib, base_lib],

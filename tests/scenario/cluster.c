@@ -942,10 +942,14 @@ enum toystore_status cluster_change(unsigned node, const char *what, node_id mem
                                               accept_loss});
 }
 
+enum toystore_status cluster_want(const char *what, unsigned node, const char *number)
+{
+    return change(node, &(struct core_change){.what = slice_str(what), .member = slice_str(number)});
+}
+
 enum toystore_status cluster_want_copies(unsigned node, const char *number)
 {
-    return change(node,
-                  &(struct core_change){.what = slice_str("copies"), .member = slice_str(number)});
+    return cluster_want("copies", node, number);
 }
 
 /* ---- what is there ---- */

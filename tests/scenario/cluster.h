@@ -86,7 +86,8 @@ void cluster_cancel(uint64_t timer);
 enum toystore_status cluster_change(unsigned node, const char *what, node_id member, bool force,
                                     bool accept_loss);
 
-/* As `toystore config copies` does. */
+/* As `toystore config WHAT NUMBER` does. */
+enum toystore_status cluster_want(const char *what, unsigned node, const char *number);
 enum toystore_status cluster_want_copies(unsigned node, const char *number);
 
 /* kill -9, and a start with what the store has. */

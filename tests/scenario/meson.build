@@ -9,6 +9,7 @@ foreach name : [
   'change',
   'chunks',
   'clocks',
+  'coded',
   'collect',
   'copies',
   'doubt',

@@ -23,7 +23,9 @@ static const char *chunk_key(unsigned number)
 static struct toystore_bytes chunk_value(unsigned number)
 {
     static uint8_t bytes[CHUNK_SIZE];
-    memset(bytes, (int)number + 1, sizeof bytes);
+    struct prng prng;
+    prng_seed(&prng, number);
+    prng_bytes(&prng, bytes, sizeof bytes);
     return (struct toystore_bytes){bytes, sizeof bytes};
 }
 

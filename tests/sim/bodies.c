@@ -61,13 +61,30 @@ static struct slice record_in(const struct blob *stored)
                                                                            : slice_of(NULL, 0);
 }
 
+static struct slice origin_of(const struct sim *sim, struct slice key)
+{
+    const struct blob *origin = map_get(&sim->origins, key);
+    return origin != NULL ? blob_slice(origin) : key;
+}
+
+void bodies_free(struct sim *sim)
+{
+    MAP_EACH(entry, &sim->origins)
+    {
+        struct blob *origin = entry->value;
+        blob_unref(&origin);
+    }
+    map_free(&sim->origins);
+}
+
 /* Returns true if the node has at some time had the body on a disk for sure, or a record of the key
  * that needs none. */
-static bool has_ever_kept(const struct sim_node *node, struct slice key)
+static bool has_ever_kept(const struct sim *sim, const struct sim_node *node, struct slice key)
 {
     for (size_t i = 0; i < node->bodies.count; i++)
         if (node->bodies.bodies[i].synced &&
-            slice_equal(blob_slice(node->bodies.bodies[i].key), key))
+            slice_equal(origin_of(sim, blob_slice(node->bodies.bodies[i].key)),
+                        origin_of(sim, key)))
             return true;
     return map_get(&node->bodiless, key) != NULL;
 }
@@ -79,16 +96,20 @@ static void check_drop(struct sim *sim, const struct sim_node *node, struct slic
     if (!was_head || !body_model_has(&node->bodies, &node->disk, key) ||
         view_newest(node->core) == NULL)
         return;
-    size_t count = layout_owners(view_newest(node->core), view_partition_of(node->core, key), owners);
+    size_t count =
+        layout_owners(view_newest(node->core), view_partition_of(node->core, key), owners);
     for (size_t i = 0; i < count; i++)
         for (unsigned other = 0; other < sim->node_count; other++)
-            if (sim->nodes[other].id == owners[i] && !has_ever_kept(&sim->nodes[other], key))
+            if (sim->nodes[other].id == owners[i] && !has_ever_kept(sim, &sim->nodes[other], key))
                 sim_fail(sim, "node %u drops the body of %.*s, which replica %u has never synced",
                          node->index, (int)key.size, (const char *)key.data, other);
 }
 
 void bodies_check_commit(struct sim *sim, struct sim_node *node, const struct batch *batch)
 {
+    if (batch->body.kind == BODY_SHARE &&
+        map_get(&sim->origins, blob_slice(batch->body.key)) == NULL)
+        map_put(&sim->origins, blob_slice(batch->body.key), blob_ref(batch->body.origin));
     for (size_t i = 0; i < batch->count; i++) {
         const struct batch_write *write = &batch->writes[i];
         struct slice key = blob_slice(write->key);
@@ -105,18 +126,37 @@ void bodies_check_synced(struct sim *sim, const struct sim_node *asked, struct s
 {
     unsigned copies = 0;
     for (unsigned i = 0; i < sim->node_count; i++)
-        copies += has_ever_kept(&sim->nodes[i], key);
-    if (copies < 2 && sim->plan.flavour == FLAVOUR_DISKS && !sim->members_have_left)
+        copies += has_ever_kept(sim, &sim->nodes[i], key);
+    unsigned needed = key_is_coded(key) ? sim->plan.stripe + 1 : 2;
+    if (copies < needed && sim->plan.checks_copies && !sim->members_have_left)
         sim_fail(sim, "node %u reports %.*s as durable, and %u nodes have synced its body",
                  asked->index, (int)key.size, (const char *)key.data, copies);
 }
 
-static bool any_node_has(const struct sim *sim, struct slice key)
+/* Returns true if the chunk could be put together from the nodes that are not gone for good. */
+static bool is_recoverable(const struct sim *sim, struct slice key)
 {
+    bool seen[UINT8_MAX + 1] = {false};
+    unsigned count = 0;
     for (unsigned i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
         const struct model_body *body = body_model_find(&node->bodies, &node->disk, key);
-        if (body != NULL && body->state == MODEL_INTACT && !node->removed)
+        if (body == NULL || body->state != MODEL_INTACT || node->removed)
+            continue;
+        count += !seen[body->bytes->data[0]];
+        seen[body->bytes->data[0]] = true;
+    }
+    return count >= (key_is_coded(key) ? sim->plan.stripe : 1);
+}
+
+/* Two replicas with the same shard would count twice in a quorum, and once in a read. */
+static bool shares_a_point(const struct sim *sim, const struct sim_node *node, struct slice key)
+{
+    const struct model_body *own = body_model_find(&node->bodies, &node->disk, key);
+    for (unsigned i = 0; own != NULL && key_is_coded(key) && i < node->index; i++) {
+        const struct model_body *other =
+            body_model_find(&sim->nodes[i].bodies, &sim->nodes[i].disk, key);
+        if (other != NULL && !sim->nodes[i].removed && other->bytes->data[0] == own->bytes->data[0])
             return true;
     }
     return false;
@@ -127,7 +167,7 @@ bool bodies_are_lacking(const struct sim *sim, const struct sim_node *node)
     const struct disk_space *index = &node->disk.spaces[DISK_BODIES];
     for (size_t at = 0; at < index->count; at++) {
         struct slice key = blob_slice(index->pairs[at].key);
-        if (!body_model_has(&node->bodies, &node->disk, key) && any_node_has(sim, key))
+        if (!body_model_has(&node->bodies, &node->disk, key) && is_recoverable(sim, key))
             return true;
     }
     return false;
@@ -155,6 +195,9 @@ static const char *check_node(const struct sim *sim, const struct sim_node *node
     for (size_t at = 0; at < index->count; at++)
         if (disk_get(&node->disk, TOYSTORE_RECORDS, blob_slice(index->pairs[at].key)) == NULL)
             return "has a body without a record";
+    for (size_t at = 0; at < index->count && !node->removed; at++)
+        if (shares_a_point(sim, node, blob_slice(index->pairs[at].key)))
+            return "has the same shard as another node";
     if (bodies_are_lacking(sim, node) && !node->removed)
         return "lacks a body that another node has";
     if (convert_status(node->core).state != CONVERT_DONE && view_newest(node->core) != NULL &&

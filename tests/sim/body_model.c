@@ -1,4 +1,5 @@
-/* body_model: see body_model.h. A value of the index is a ticket, or 0 for a missing body. */
+/* body_model: see body_model.h. A value of the index is a ticket, or 0 for a missing body, followed
+ * by the origin if the key has one. All keys that share a body have its ticket. */
 #include "sim/body_model.h"
 
 #include <stdio.h>
@@ -39,16 +40,47 @@ bool body_model_has(const struct body_model *model, const struct disk *index, st
     return seems_readable(model, body) && body->state == MODEL_INTACT;
 }
 
+static struct slice origin_of(const struct disk_pair *pair)
+{
+    size_t size = pair->value->size - sizeof(uint64_t);
+    return size > 0 ? slice_of(pair->value->data + sizeof(uint64_t), size) : blob_slice(pair->key);
+}
+
+static void put_entry(struct batch *batch, struct slice key, uint64_t ticket, struct slice origin)
+{
+    struct buf value = {0};
+    buf_append(&value, &ticket, sizeof ticket);
+    if (!slice_equal(key, origin))
+        buf_append(&value, origin.data, origin.size);
+    batch_put_blob(batch, DISK_BODIES, key, buf_take(&value));
+}
+
 void body_model_commit(const struct disk *index, const struct body_change *change,
                        struct batch *batch)
 {
+    const struct disk_space *space = &index->spaces[DISK_BODIES];
     struct slice key = blob_slice(change->key);
-    uint64_t ticket = change->kind == BODY_ATTACH ? change->ticket : 0;
+    bool known = disk_get(index, DISK_BODIES, key) != NULL;
+    bool sets = change->kind == BODY_ATTACH || change->kind == BODY_RENEW;
     if (change->kind == BODY_REMOVE)
         batch_remove(batch, DISK_BODIES, key);
-    else if (change->kind == BODY_ATTACH || change->kind == BODY_RENEW ||
-             (change->kind == BODY_WANT && disk_get(index, DISK_BODIES, key) == NULL))
-        batch_put(batch, DISK_BODIES, key, slice_of(&ticket, sizeof ticket));
+    if (change->kind == BODY_UNCHANGED || change->kind == BODY_REMOVE || (known && !sets))
+        return;
+    struct slice origin = known ? origin_of(&space->pairs[disk_find(index, DISK_BODIES, key)])
+                          : change->kind == BODY_SHARE ? blob_slice(change->origin)
+                                                       : key;
+    uint64_t ticket = change->kind == BODY_ATTACH ? change->ticket : 0;
+    for (size_t at = 0; at < space->count; at++) {
+        const struct disk_pair *pair = &space->pairs[at];
+        if (!slice_equal(origin_of(pair), origin))
+            continue;
+        if (sets)
+            put_entry(batch, blob_slice(pair->key), ticket, origin);
+        else
+            memcpy(&ticket, pair->value->data, sizeof ticket);
+    }
+    if (!known)
+        put_entry(batch, key, ticket, origin);
 }
 
 static void stage(struct body_model *model, const struct action *action, struct core_event *event)
@@ -78,7 +110,13 @@ static bool load_or_check(struct body_model *model, const struct disk *index,
         event->status = indexed == NULL ? -ENOENT : -ENODATA;
     } else if (action->body_call.kind == BODY_CHECK) {
         body->synced = body->synced || (action->body_call.flags & BODY_DURABLE) != 0;
+    } else if (action->body_call.size != 0) {
+        const struct body_call *call = &action->body_call;
+        event->bytes = blob_copy(slice_of(body->bytes->data + call->offset, call->size));
+        event->bytes->data[0] ^= body->state != MODEL_INTACT;
+        model->bytes_read += call->size;
     } else if (body->state == MODEL_INTACT) {
+        model->bytes_read += body->bytes->size;
         event->bytes = blob_ref(body->bytes);
     } else {
         body->state = MODEL_BAD;
@@ -98,7 +136,8 @@ static void list_missing(const struct body_model *model, const struct disk *inde
                          const struct action *action, struct core_event *event)
 {
     const struct disk_space *space = &index->spaces[DISK_BODIES];
-    struct scan_pair *pairs = base_alloc((min_size(action->limit, space->count) + 1) * sizeof *pairs);
+    struct scan_pair *pairs =
+        base_alloc((min_size(action->limit, space->count) + 1) * sizeof *pairs);
     event->type = EVENT_SCANNED;
     event->pairs = pairs;
     for (size_t at = 0; at < space->count && !event->more; at++) {
@@ -167,7 +206,8 @@ const struct body_report *body_model_report(struct body_model *model, const stru
 void body_model_sync(struct body_model *model)
 {
     for (size_t i = 0; i < model->count; i++)
-        model->bodies[i].synced = model->bodies[i].synced || seems_readable(model, &model->bodies[i]);
+        model->bodies[i].synced =
+            model->bodies[i].synced || seems_readable(model, &model->bodies[i]);
 }
 
 bool body_model_scrub(struct body_model *model)

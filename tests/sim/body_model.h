@@ -20,7 +20,7 @@ struct body_model {
     struct model_body *bodies; /* by ticket, which counts from 1; none is ever removed */
     size_t count;
     enum disk_state disks[MODEL_DISKS];
-    uint64_t corrupt, scrubbed;
+    uint64_t corrupt, scrubbed, bytes_read;
     struct body_report report;
 };
 

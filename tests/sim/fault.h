@@ -35,6 +35,7 @@
     F(SECTOR, fault_sector, "sector")                                                              \
     F(ALL_SECTORS, fault_all_sectors, "all-sectors")                                               \
     F(DISK, fault_disk, "disk")                                                                    \
+    F(STRIPE, fault_stripe, "stripe")                                                              \
     F(STALL, fault_stall, "stall")
 
 enum fault {
@@ -53,6 +54,7 @@ void fault_lose_hour(struct sim *sim);
 void fault_sector(struct sim *sim);
 void fault_all_sectors(struct sim *sim);
 void fault_disk(struct sim *sim);
+void fault_stripe(struct sim *sim);
 
 extern const char *const fault_names[FAULT_COUNT];
 

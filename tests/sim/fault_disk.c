@@ -3,6 +3,8 @@
 #include "sim/files.h"
 #include "sim/sim.h"
 
+#include <stdio.h>
+
 static uint64_t between(struct sim *sim, uint64_t low, uint64_t high)
 {
     return sim_between(sim, STREAM_FAULT, low, high);
@@ -48,8 +50,10 @@ void fault_all_sectors(struct sim *sim)
     if (sim->files->chunk_count == 0)
         return;
     unsigned index = (unsigned)between(sim, 0, sim->files->chunk_count - 1);
-    struct slice key = slice_public(files_chunk_key(index, room));
-    sim->files->chunks[index].ruined = true;
+    struct slice key = slice_public(files_chunk_key(sim, index, room));
+    for (unsigned i = 0; i < sim->files->chunk_count; i++) /* and its clones */
+        sim->files->chunks[i].ruined |=
+            sim->files->chunks[i].number == sim->files->chunks[index].number;
     for (unsigned i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));
@@ -98,4 +102,16 @@ void fault_disk(struct sim *sim)
     uint64_t replaced_us = absent_us + between(sim, 1 * MS, 3 * SECOND);
     sim_at(sim, sim->now_us + replaced_us, scrub)->who = node->index;
     change_later(sim, node, disk, DISK_OK, replaced_us);
+}
+
+/* An administrator switches erasure coding on, through any node. */
+void fault_stripe(struct sim *sim)
+{
+    char stripe[12];
+    struct sim_node *asked = fault_pick(sim, NODE_UP);
+    if (asked == NULL || !node_answers(asked))
+        return;
+    snprintf(stripe, sizeof stripe, "%u", sim->plan.stripe);
+    struct core_change change = {.what = slice_str("stripe"), .member = slice_str(stripe)};
+    node_change(sim, asked, &change);
 }

@@ -61,10 +61,18 @@ static struct toystore_bytes name_key(unsigned index, char room[128])
     return (struct toystore_bytes){name, strlen(name)};
 }
 
-struct toystore_bytes files_chunk_key(unsigned index, char room[128])
+static struct op_id chunk_name(const struct file_chunk *chunk)
 {
-    snprintf(room, 128, "%s%048u/%024u-%016u", KEY_CHUNKS, 1, 1, index + 1);
-    return (struct toystore_bytes){room, strlen(room)};
+    return (struct op_id){.session.bytes = {4}, .sequence = chunk->sequence};
+}
+
+struct toystore_bytes files_chunk_key(const struct sim *sim, unsigned index, char room[128])
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct op_id file = {.session.bytes = {4}, .sequence = 1};
+    struct op_id name = chunk_name(&sim->files->chunks[index]);
+    struct toystore_bytes key = key_part(text, KEY_CHUNKS, &file, &name);
+    return (struct toystore_bytes){memcpy(room, key.data, key.size), key.size};
 }
 
 /* Of some chunks more than RocksDB would keep inline. */
@@ -97,7 +105,7 @@ static void ask_sync(struct sim *sim, struct sim_node *node, struct file_client 
             keys[request->key_count] = name_key(i, rooms[request->key_count]), request->key_count++;
     for (unsigned i = 0; i < files->chunk_count; i++)
         if (client->syncs_chunk[i])
-            keys[request->key_count] = files_chunk_key(i, rooms[request->key_count]),
+            keys[request->key_count] = files_chunk_key(sim, i, rooms[request->key_count]),
             request->key_count++;
     node_call(sim, node, call_of(sim, client), request);
 }
@@ -105,7 +113,7 @@ static void ask_sync(struct sim *sim, struct sim_node *node, struct file_client 
 static void ask(struct sim *sim, struct sim_node *node, struct file_client *client, bool durable)
 {
     static const char *const words[] = {"put", "delete", "list", "store", "drop", "fetch", "sync"};
-    char room[128];
+    char room[128], source[128];
     uint8_t bytes[70000] = {0};
     struct file_chunk *chunk = &sim->files->chunks[client->index];
     struct toystore_request request = {.strict = sim->plan.strict, .durable = durable};
@@ -133,17 +141,21 @@ static void ask(struct sim *sim, struct sim_node *node, struct file_client *clie
     case FILE_STORE:
         chunk_bytes(chunk, bytes);
         request.value = (struct toystore_bytes){bytes, chunk->size};
-        request.type = TOYSTORE_STORE;
-        request.key = files_chunk_key(client->index, room);
+        request.type = chunk->source != 0 ? TOYSTORE_LINK : TOYSTORE_STORE;
+        request.key = files_chunk_key(sim, client->index, room);
+        if (chunk->source != 0) {
+            request.value = files_chunk_key(sim, chunk->source - 1, source);
+            request.op = op_to_public(chunk_name(chunk));
+        }
         break;
     case FILE_DROP:
         request.type = TOYSTORE_STORE;
         request.change = TOYSTORE_DELETE;
-        request.key = files_chunk_key(client->index, room);
+        request.key = files_chunk_key(sim, client->index, room);
         break;
     case FILE_FETCH:
         request.type = TOYSTORE_FETCH;
-        request.key = files_chunk_key(client->index, room);
+        request.key = files_chunk_key(sim, client->index, room);
         break;
     case FILE_SYNC:
         request.type = TOYSTORE_SYNC;
@@ -193,6 +205,16 @@ static bool draw_store(struct sim *sim, struct file_client *client)
                             .began = ++files->clock,
                             .number = ++files->numbers,
                             .size = chance(sim, 100) ? 60000 : between(sim, 8, 300)};
+    struct file_chunk *chunk = &files->chunks[client->index];
+    unsigned source = (unsigned)between(sim, 0, client->index);
+    chunk->sequence = chunk->number | (chance(sim, 200) ? CHUNK_UNCOMPRESSED : 0) |
+                      (sim->plan.stripe != 0 && chance(sim, 700) ? CHUNK_CODED : 0);
+    if (chance(sim, 300) && files->chunks[source].known == KNOWN_PRESENT) {
+        chunk->source = source + 1;
+        chunk->number = files->chunks[source].number;
+        chunk->size = files->chunks[source].size;
+        chunk->ruined = files->chunks[source].ruined;
+    }
     return true;
 }
 
@@ -204,6 +226,8 @@ static bool draw_chunk(struct sim *sim, struct file_client *client)
     client->index = (unsigned)between(sim, 0, files->chunk_count - 1);
     struct file_chunk *chunk = &files->chunks[client->index];
     client->kind = FILE_FETCH;
+    if (chunk->source != 0 && chunk->busy != 0) /* its name is not known yet */
+        return false;
     if (chunk->known == KNOWN_PRESENT && chunk->busy == 0 && chance(sim, 100)) {
         client->kind = FILE_DROP;
         chunk->busy++;

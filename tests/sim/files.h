@@ -27,6 +27,8 @@ struct file_chunk {
     uint64_t number; /* its bytes */
     size_t size;
     bool sloppy, durable;
+    uint64_t sequence; /* of its name */
+    unsigned source;   /* of a clone, plus one */
     bool ruined; /* all copies of its body were destroyed at some time */
 };
 
@@ -68,7 +70,7 @@ struct files {
 };
 
 const char *files_name(unsigned index, char room[32]); /* the key of a name */
-struct toystore_bytes files_chunk_key(unsigned index, char room[128]);
+struct toystore_bytes files_chunk_key(const struct sim *sim, unsigned index, char room[128]);
 bool files_chunk_is(const struct file_chunk *chunk, struct toystore_bytes value);
 
 /* files_check.c: notes an answer, and fails where it must not have been given. */

@@ -60,7 +60,7 @@ static void check_durable(struct sim *sim, const struct file_client *client, uns
     char room[128];
     if (!sim->files->chunks[index].sloppy)
         bodies_check_synced(sim, &sim->nodes[client->node],
-                            slice_public(files_chunk_key(index, room)));
+                            slice_public(files_chunk_key(sim, index, room)));
 }
 
 /* A store that failed may have left copies, which a fetch may find: nothing is known. */
@@ -71,10 +71,12 @@ static void take_chunk(struct sim *sim, struct file_client *client,
     enum known done = client->kind == FILE_STORE ? KNOWN_PRESENT : KNOWN_ABSENT;
     chunk->busy--;
     chunk->known = result->status == TOYSTORE_OK ? done : KNOWN_NOTHING;
+    if (client->kind == FILE_STORE && chunk->source != 0 && result->op.sequence != 0)
+        chunk->sequence = result->op.sequence;
     chunk->sloppy = chunk->sloppy || result->sloppy;
     chunk->durable = client->durable && result->status == TOYSTORE_OK;
     chunk->since = sim->files->clock;
-    if (chunk->durable)
+    if (chunk->durable && client->kind == FILE_STORE)
         check_durable(sim, client, client->index);
 }
 

@@ -83,6 +83,7 @@ void sim_free(struct sim *sim)
     sightings_free(sim->covered);
     sightings_free(sim->stood);
     map_free(&sim->hinted);
+    bodies_free(sim);
     retired_free(sim->retired);
     mounts_free(sim->mounts);
     movers_free(sim->movers);

@@ -132,6 +132,11 @@ static void phases(struct sim *sim)
         trace_say(sim, NULL, "the cluster stands");
         snapshots_configure(sim);
     }
+    if (sim->plan.stripe != 0 && sim->plan.weights[FAULT_STRIPE] == 0) {
+        fault_stripe(sim);
+        sim_loop_until(sim, sim->now_us + 5 * SECOND);
+        sim_wait_for(sim, check_settled, 120 * SECOND, "after the stripe was set");
+    }
     safety_phase(sim);
     liveness_phase(sim);
 }

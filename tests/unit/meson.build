@@ -3,6 +3,7 @@ unit_tests = {
   'base': [base_lib],
   'boot': [core_lib],
   'chunk': [rules_lib],
+  'frames': [rules_lib],
   'by_handle': [fs_lib, wire_lib],
   'caller': [kernel_lib],
   'client': [wire_lib],

@@ -3,6 +3,7 @@
  *
  * Enters from: raw.c, and who asks inside this node. Leaves to: ask_put.c, coord_get.c,
  * coord_list.c, coord_store.c, coord_sync.c. */
+#include "core/members/protocol.h"
 #include "core/ask/ask_priv.h"
 #include "core/view/view.h"
 
@@ -44,6 +45,9 @@ static enum toystore_status check_words(const struct toystore_request *request, 
               request->type == TOYSTORE_PART) &&
              !key_is_immutable(slice_public(request->key)))
         wrong = "not an immutable key";
+    else if (request->type == TOYSTORE_LINK &&
+             (!key_is_chunk(slice_public(request->key)) || !key_is_chunk(slice_public(request->value))))
+        wrong = "only a chunk can be linked, and only to a chunk";
     if (wrong) {
         snprintf(error, error_size, "%s", wrong);
         return TOYSTORE_INVALID;
@@ -56,6 +60,19 @@ static enum toystore_status check_words(const struct toystore_request *request, 
     return TOYSTORE_OK;
 }
 
+/* A client that has not yet heard of the stripe is told by the replicas of a read. */
+static const char *missing_feature(const struct core *core, const struct toystore_request *request)
+{
+    bool stores = request->type == TOYSTORE_STORE && request->change != TOYSTORE_DELETE;
+    struct slice key = slice_public(request->type == TOYSTORE_LINK ? request->value : request->key);
+    if ((request->type == TOYSTORE_LINK || (stores && key_chunk_format(key) != 0)) &&
+        !protocol_allows(core, PROTOCOL_FRAMES))
+        return "an older toystore is still in the cluster";
+    if (stores && key_is_coded(key) && (view_newest(core)->stripe == 0 || request->value.size == 0))
+        return "the cluster has no stripe for erasure coding; see toystore config stripe";
+    return NULL;
+}
+
 bool ask_check(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                uint64_t handle)
 {
@@ -66,6 +83,10 @@ bool ask_check(struct core *core, const struct toystore_request *request, ask_do
     if (status == TOYSTORE_OK && view_partition_count(core) == 0) {
         status = TOYSTORE_UNAVAILABLE;
         snprintf(error, sizeof error, "this node is not in a cluster yet");
+    }
+    if (status == TOYSTORE_OK && missing_feature(core, request) != NULL) {
+        status = TOYSTORE_UNAVAILABLE;
+        snprintf(error, sizeof error, "%s", missing_feature(core, request));
     }
     if (status != TOYSTORE_OK)
         ask_refuse(core, done, handle, status, error);
@@ -90,6 +111,7 @@ void ask(struct core *core, const struct toystore_request *request, const struct
         coord_list(core, request, done, handle);
         return;
     case TOYSTORE_STORE:
+    case TOYSTORE_LINK:
         coord_store(core, request,
                     request->op.sequence ? op_from_public(request->op) : core_op_new(core), done,
                     handle);

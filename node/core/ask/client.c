@@ -174,7 +174,8 @@ static int read_strict(uint32_t strict)
 static bool is_called(uint32_t type)
 {
     return type <= TOYSTORE_ROOM || type == TOYSTORE_GET_AT || type == TOYSTORE_LIST_AT ||
-           type == TOYSTORE_SUM || type == TOYSTORE_USE || type == TOYSTORE_SNAPSHOT;
+           type == TOYSTORE_SUM || type == TOYSTORE_USE || type == TOYSTORE_SNAPSHOT ||
+           type == TOYSTORE_LINK;
 }
 
 static bool read_call(struct arena *arena, struct slice params, struct toystore_request *request)

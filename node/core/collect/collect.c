@@ -35,12 +35,11 @@ void collect_free(struct collect *collect)
 bool collect_sized(struct core *core)
 {
     struct collect *collect = core->collect;
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_partition_slots(core);
     if (collect->partition_count == 0 && count != 0) {
         collect->asked = base_alloc(count);
         collect->to_drop = base_alloc(count);
         collect->not_before_us = base_alloc(count * sizeof *collect->not_before_us);
-        collect->partition_count = count;
         /* What a crash has left: what is of no older era than was collected stays. */
         for (uint32_t p = 0; p < count; p++) {
             struct grave_counts counts = grave_counts(core, p);
@@ -48,6 +47,7 @@ bool collect_sized(struct core *core)
                 core->config.storing && counts.old + counts.fresh + counts.covered != 0;
         }
     }
+    collect->partition_count = view_partition_count(core);
     return core->config.storing && collect->partition_count != 0;
 }
 

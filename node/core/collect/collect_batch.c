@@ -148,7 +148,9 @@ static void judge(struct core *core, struct collect_batch *batch)
     drop_stale_jobs(core, batch);
     for (unsigned i = 0; i < batch->count; i++) {
         struct collect_job *job = &batch->jobs[i];
-        job->ready = !job->failed && job->roots == layout_owner_count(view_newest(core));
+        node_id owners[REPLICAS_MAX];
+        job->ready =
+            !job->failed && job->roots == layout_owners(view_newest(core), job->partition, owners);
         any = any || tells(job);
     }
     if (!any)

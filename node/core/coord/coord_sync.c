@@ -240,7 +240,7 @@ static bool all_synced(struct core *core, const struct coord_sync *sync)
             if (member && member->synced)
                 mask |= 1u << i;
         }
-        if (!electorate_has(&electorate, mask, QUORUM_ACCEPT))
+        if (!electorate_has(&electorate, mask, QUORUM_BODIES))
             return false;
     }
     return true;

@@ -161,7 +161,7 @@ void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_
  */
 static bool blocks_every_quorum(const struct core *core, const node_id *fenced, size_t count)
 {
-    for (uint32_t partition = 0; partition < view_partition_count(core); partition++) {
+    for (uint32_t partition = 0; partition < view_ring_size(core); partition++) {
         struct electorate electorate;
         view_electorate(core, partition, 0, 0, &electorate);
         uint32_t others = 0;

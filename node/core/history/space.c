@@ -30,9 +30,9 @@ uint64_t space_kept_bytes(const struct core *core, const struct history_settings
 uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes)
 {
     uint64_t owned = 0;
-    for (uint32_t i = 0; own_bytes != 0 && i < view_partition_count(core); i++)
+    for (uint32_t i = 0; own_bytes != 0 && i < view_ring_size(core); i++)
         owned += view_owner(core, i, core->id);
-    return owned == 0 ? 0 : own_bytes * view_partition_count(core) / owned;
+    return owned == 0 ? 0 : own_bytes * view_ring_size(core) / owned;
 }
 
 /* The bytes that only snapshots without a name keep on this node. */

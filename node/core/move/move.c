@@ -118,7 +118,7 @@ static void say_waiting(struct core *core)
 static bool sized(struct core *core)
 {
     struct move *move = core->move;
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_partition_slots(core);
     if (move->not_before_us || count == 0)
         return count != 0;
     move->not_before_us = base_alloc(count * sizeof *move->not_before_us);

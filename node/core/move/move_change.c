@@ -17,7 +17,7 @@ struct change_parked {
     struct rpc_origin origin;
     node_id node;
     node_id through; /* whom it was given to; 0: it is this node's */
-    bool forced, joins;
+    bool forced, joins, stripes;
     uint32_t copies;   /* 0: it is about a member */
     char message[120]; /* with OK */
 };
@@ -181,6 +181,8 @@ static void count_short(const struct core *core, node_id leaver, bool forced, ui
                 away += !rpc_reachable(core, id);
             }
             unsigned w = (unsigned)min_u64(layout->w, n), acks = w > n / 2 ? w : n / 2 + 1;
+            if (layout_is_coded(layout, p)) /* fewer than k of the acknowledged shards are left */
+                acks = layout_shard_quorum(layout) - layout->stripe + 1;
             unsigned needed = all.layouts[at].f;
             lost = lost || gone >= acks;
             waits = waits || n - away < (needed < n - gone ? needed : n - gone);
@@ -211,6 +213,14 @@ static bool check_copies(const struct core *core, node_id id, const struct core_
     return true;
 }
 
+static bool keeps_stripes(const struct core *core, node_id leaver, uint32_t copies,
+                          struct refusal *refusal)
+{
+    char reason[200];
+    return move_stripe_allows(core, leaver, copies, reason, sizeof reason) ||
+           refuse(refusal, TOYSTORE_CONFLICT, "the cluster uses erasure coding: %s", reason);
+}
+
 static bool may_leave(struct core *core, struct refusal *refusal, char message[120])
 {
     if (!core->config.storing)
@@ -226,7 +236,7 @@ static bool may_leave(struct core *core, struct refusal *refusal, char message[1
         return refuse(refusal, TOYSTORE_CONFLICT,
                       "the last member cannot leave or be removed, because its data would have "
                       "nowhere to go; add a node first");
-    return true;
+    return keeps_stripes(core, core->id, 0, refusal);
 }
 
 /* With what it has: as an owner that is new it compares that with the others' before it counts. */
@@ -270,7 +280,8 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
         return refuse(refusal, TOYSTORE_CONFLICT,
                       "the last member cannot leave or be removed, because its data would have "
                       "nowhere to go; add a node first");
-    return check_copies(core, id, in, refusal);
+    return (in->force || keeps_stripes(core, id, 0, refusal)) &&
+           check_copies(core, id, in, refusal);
 }
 
 /* ---- the wish ---- */
@@ -327,6 +338,10 @@ static bool carry_out(struct core *core, const struct change_parked *parked, str
     struct move *move = core->move;
     if (parked->copies != 0) {
         move_copies_put(core, parked->copies, copies_kept, resume.handle);
+        return true;
+    }
+    if (parked->stripes) {
+        disk_commit(core, &(struct batch){0}, false, resume);
         return true;
     }
     if (parked->forced)
@@ -388,7 +403,7 @@ static void forward(struct core *core, const struct change_parked *parked,
     snprintf(id, sizeof id, "%016llx", (unsigned long long)parked->node);
     rpc_call(core, parked->through, METHOD_CHANGE,
              RPC_PARAMS(change_request, {.what = in->what,
-                                         .member = slice_str(id),
+                                         .member = parked->stripes ? in->member : slice_str(id),
                                          .force = in->force,
                                          .accept_loss = in->accept_loss}),
              PUT_DEADLINE_MS, forwarded, handle, 0);
@@ -402,11 +417,21 @@ static bool judge(struct core *core, const struct core_change *in, struct change
     parked->joins = slice_equal(in->what, slice_str("join"));
     if (parked->joins)
         return may_join(core, refusal, parked->message);
+    parked->stripes = slice_equal(in->what, slice_str("stripe"));
+    if (parked->stripes && !core->config.storing)
+        return may_forward(core, in, parked, refusal);
+    if (parked->stripes) {
+        char reason[300];
+        enum toystore_status status = move_stripe_request(core, in->member, reason, sizeof reason);
+        return status == TOYSTORE_OK || refuse(refusal, status, "%s", reason);
+    }
     if (slice_equal(in->what, slice_str("copies"))) {
         enum toystore_status status = move_copies_judge(core, in->member, &parked->copies,
                                                         parked->message, sizeof parked->message);
         if (status != TOYSTORE_OK)
             return refuse(refusal, status, "%s", parked->message);
+        if (!keeps_stripes(core, 0, parked->copies, refusal))
+            return false;
         return move_copies_are_safe(core, parked->copies) ||
                refuse(refusal, TOYSTORE_CONFLICT,
                       "cannot change copies to %u while a member is down: some keys would lose "

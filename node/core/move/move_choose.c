@@ -9,6 +9,7 @@
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 #include "rules/key.h"
+#include "rules/stripe.h"
 
 static void name_layout(char name[64], uint32_t number)
 {
@@ -114,11 +115,11 @@ static struct layout_member wanted(const struct core *core, struct layout_member
 static size_t next_members(const struct core *core, struct layout_member *ret)
 {
     const struct layout *now = view_newest(core);
-    size_t count = 0;
+    size_t count = 0, most = now->stripe != 0 ? POINTS_MAX : MEMBERS_MAX;
     for (size_t i = 0; i < now->member_count; i++)
         if (!move_unwanted(core, now->members[i].id))
             ret[count++] = wanted(core, now->members[i]);
-    for (size_t i = 0; i < members_count(core) && count < MEMBERS_MAX; i++) {
+    for (size_t i = 0; i < members_count(core) && count < most; i++) {
         const struct member *member = members_at(core, i);
         if (newcomer(core, member) && !move_unwanted(core, member->id))
             ret[count++] = wanted(core, (struct layout_member){.id = member->id});
@@ -138,6 +139,9 @@ static struct layout *next_layout(const struct core *core)
     struct copies copies = move_copies_next(core, count);
     struct layout *next = layout_new(now->number + 1, now->cluster, now->partitions, copies.n,
                                      copies.w, copies.r, members, count);
+    uint32_t stripe = move_stripe_next(core, members, count, copies.n);
+    if (stripe != 0)
+        stripe_assign(next, now, stripe);
     free(members);
     return next;
 }
@@ -178,7 +182,8 @@ static bool change_wanted(const struct core *core)
     size_t count = next_members(core, members);
     struct copies copies = move_copies_next(core, count);
     bool equal = count == now->member_count && /* those who stay are in order, newcomers behind */
-                 copies.n == now->n && copies.w == now->w && copies.r == now->r;
+                 copies.n == now->n && copies.w == now->w && copies.r == now->r &&
+                 move_stripe_next(core, members, count, copies.n) == now->stripe;
     for (size_t i = 0; equal && i < count; i++)
         equal = members[i].id == now->members[i].id &&
                 members[i].weight == now->members[i].weight &&

@@ -32,9 +32,18 @@ static struct give *give_of(struct core *core, uint64_t handle)
     return pool_get(&core->move->gives->attempts, handle);
 }
 
+/* Members may have left at the same time. Shards stay until a whole stripe exists elsewhere. */
+static bool has_enough_replicas(const struct core *core, const struct give *give)
+{
+    const struct layout *newest = view_newest(core);
+    return !layout_is_coded(newest, give->partition) ||
+           give->owner_count >=
+               (give->keeps ? layout_shard_quorum(newest) : newest->stripe + newest->n - 1);
+}
+
 static bool is_confirmed(struct core *core, const struct give *give, const struct give_item *item)
 {
-    return item->confirmations == give->owner_count &&
+    return item->confirmations == give->owner_count && has_enough_replicas(core, give) &&
            era_compare(give->era, view_era(view_of(core, give->partition))) == 0;
 }
 
@@ -160,7 +169,7 @@ static void page_scan(struct core *core, struct give *give)
         give_end(core, give, false);
         return;
     }
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_ring_size(core);
     bool last = !partition_first_token(give->partition + 1, count, &to);
     partition_first_token(give->partition, count, &first);
     if (give->after == NULL) {

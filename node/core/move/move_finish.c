@@ -32,7 +32,7 @@ void move_check_finish(struct core *core)
     const struct layout *newest = view_newest(core);
     if (!newest || view_oldest(core) == newest || core->move->finishing)
         return;
-    for (uint32_t i = 0; i < newest->partitions; i++)
+    for (uint32_t i = 0; i < layout_partition_count(newest); i++)
         if (!enough_hold(core, newest, i))
             return;
     core_log(core, LOG_INFO, "rebalance from layout %u is complete", view_oldest(core)->number);

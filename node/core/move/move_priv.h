@@ -100,6 +100,7 @@ struct move {
     uint64_t recover_at_us;
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
+    uint32_t stripe;    /* that this node was asked for; 0: none */
     /* move_give.c */
     struct gives *gives;
     struct hash128 *kept; /* a partition: its tree when all owners in reach had what it has */
@@ -115,6 +116,17 @@ void move_wake(struct core *core); /* looks at what is due, soon */
 /* move_choose.c */
 void move_choose(struct core *core);
 bool move_proposes_first(const struct core *core);
+/* move_stripe.c */
+/* Notes a request for the stripe `word`, or says in `message` why it is refused. */
+enum toystore_status move_stripe_request(struct core *core, struct slice word, char *message,
+                                         size_t message_size);
+/* Returns false, with the reason, if the cluster's stripe would not fit without `leaver`, or with
+ * `copies` replicas. Either may be 0. */
+bool move_stripe_allows(const struct core *core, node_id leaver, uint32_t copies, char *error,
+                        size_t error_size);
+/* The stripe of the next layout, if it has these members. */
+uint32_t move_stripe_next(const struct core *core, const struct layout_member *members,
+                          size_t count, uint32_t copies);
 /* move_copies.c */
 struct copies {
     uint32_t n, w, r;

@@ -35,7 +35,7 @@ void move_handle_raise(struct core *core, const struct rpc_request *request)
     struct raise_request in;
     pool_handle handle;
     const struct layout *newest = view_newest(core);
-    if (!raise_request_decode(request->params, &in) || in.items.count > PARTITIONS_MAX) {
+    if (!raise_request_decode(request->params, &in) || in.items.count > 2 * PARTITIONS_MAX) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Raise");
         return;
     }
@@ -54,7 +54,7 @@ void move_handle_raise(struct core *core, const struct rpc_request *request)
     struct cursor cursor = cursor_of(in.items.items);
     struct raise_item item;
     for (uint32_t i = 0; i < in.items.count && raise_item_read(&cursor, &item); i++)
-        if (item.partition < newest->partitions)
+        if (item.partition < layout_partition_count(newest))
             parked->asked[parked->count++] = (struct view_epoch){item.partition, item.epoch};
     view_raise_many(core, parked->asked, parked->count, resume_to(raises_noted, handle, 0));
 }

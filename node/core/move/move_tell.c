@@ -81,13 +81,14 @@ void move_tell(struct core *core)
 
 static void hear(struct core *core, struct holder *holder, const struct holding_request *in)
 {
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_partition_slots(core);
     if (!holder->bitmap) {
         holder->bitmap = base_alloc((count + 7) / 8);
         holder->epochs = base_alloc(count * sizeof *holder->epochs);
     }
     holder->oldest = in->oldest;
     holder->newest = in->newest;
+    memset(holder->bitmap, 0, (count + 7) / 8);
     memcpy(holder->bitmap, in->bitmap.data, in->bitmap.size);
     memset(holder->epochs, 0, count * sizeof *holder->epochs);
     struct cursor cursor = cursor_of(in->epochs.items);
@@ -118,7 +119,7 @@ static bool overtaken(struct core *core, struct holder *holder, const struct ses
 void move_handle_holding(struct core *core, const struct rpc_request *request)
 {
     struct holding_request in;
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_ring_size(core);
     enum toystore_status status = TOYSTORE_OK;
     if (!holding_request_decode(request->params, &in) || request->from == 0) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Holding");
@@ -131,7 +132,8 @@ void move_handle_holding(struct core *core, const struct rpc_request *request)
         status = TOYSTORE_BUSY; /* tell it again, until the layout is known here */
     }
     struct holder *holder = holder_of(core, request->from);
-    if (core->config.storing && count != 0 && in.bitmap.size != (count + 7) / 8)
+    if (core->config.storing && count != 0 && in.bitmap.size != (count + 7) / 8 &&
+        in.bitmap.size != (2 * count + 7) / 8)
         status = TOYSTORE_INVALID;
     else if (overtaken(core, holder, &request->session, in.version))
         status = TOYSTORE_BUSY; /* or it is gossip that comes late: then it is told again */

@@ -112,15 +112,15 @@ static void know_nothing(struct entropy_partition *partition)
 static bool entropy_sized(struct core *core)
 {
     struct entropy *entropy = core->entropy;
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_partition_slots(core);
     if (entropy->partition_count == 0 && count > 0) {
         entropy->partitions = base_alloc(count * sizeof *entropy->partitions);
-        entropy->partition_count = count;
         for (uint32_t i = 0; i < count; i++) {
             know_nothing(&entropy->partitions[i]);
             entropy->partitions[i].compared_us = core->now_us;
         }
     }
+    entropy->partition_count = view_partition_count(core);
     return core->config.storing && entropy->partition_count > 0;
 }
 

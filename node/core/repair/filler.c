@@ -1,7 +1,8 @@
 /* filler: walks the body store's list of missing bodies, several at a time. For each it reads the
  * head, asks the replicas and then all other storage nodes in turn, verifies the body against the
  * head, and attaches it if the head is still there. A body that nobody supplies stays listed, and
- * the next pass tries again. */
+ * the next pass tries again. For a coded chunk it gathers k shards, decodes and verifies the value,
+ * and computes this node's own shard. */
 #include "core/repair/filler.h"
 
 #include "core/members/members.h"
@@ -9,6 +10,7 @@
 #include "core/state/body_store.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
+#include "rules/shards.h"
 
 #include <stdlib.h>
 
@@ -25,7 +27,8 @@ enum {
 struct fill {
     struct list link; /* in filler->queue, until it starts */
     pool_handle handle;
-    struct blob *key, *head, *frame;
+    struct blob *key, *head, *frame; /* `frame` contains the body that is being stored */
+    struct shard_set *shards;        /* NULL until the first shard arrives */
     node_id *sources;
     size_t source_count, next_source;
     enum { FILL_QUEUED, FILL_RUNNING } state;
@@ -75,6 +78,9 @@ static void fill_clear(struct fill *fill)
     blob_unref(&fill->head);
     blob_unref(&fill->frame);
     free(fill->sources);
+    if (fill->shards != NULL)
+        shard_set_clear(fill->shards);
+    free(fill->shards);
 }
 
 void filler_free(struct filler *filler)
@@ -152,13 +158,40 @@ static void fill_on_stored(struct core *core, struct replica_work *work)
 
 static void ask_next(struct core *core, struct fill *fill);
 
-static bool body_fits(const struct fill *fill, struct slice body)
+/* Returns this node's shard once enough others have arrived, and otherwise NULL. */
+static struct blob *own_shard(const struct core *core, struct fill *fill, const struct record *head,
+                              struct slice shard, struct blob *in)
+{
+    struct buf own = {0};
+    int point = view_point(core, core->id);
+    if (fill->shards == NULL)
+        fill->shards = base_alloc(sizeof *fill->shards);
+    if (point < 0 || !shard_set_add(fill->shards, head, shard, in))
+        return NULL;
+    struct blob *value = shard_set_decode(fill->shards, head);
+    shard_set_clear(fill->shards);
+    if (value == NULL)
+        return NULL;
+    shard_encode(&own, blob_slice(value), head->chunk.stripe, (uint8_t)point);
+    blob_unref(&value);
+    return buf_take(&own);
+}
+
+/* Returns true if the reply's `*body` completes the fill. It is then the body to store, and lies in
+ * fill->frame. */
+static bool take_body(const struct core *core, struct fill *fill, struct slice *body,
+                      struct blob *in)
 {
     struct arena arena = {0};
     const struct record *head = chunk_decode(&arena, blob_slice(fill->head));
-    bool fits = head != NULL && chunk_body_fits(head, body);
+    if (head->chunk.stripe != 0) {
+        fill->frame = own_shard(core, fill, head, *body, in);
+        *body = blob_slice(fill->frame);
+    } else if (chunk_body_fits(head, *body)) {
+        fill->frame = blob_ref(in);
+    }
     arena_free(&arena);
-    return fits;
+    return fill->frame != NULL;
 }
 
 static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
@@ -169,12 +202,11 @@ static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
     (void)index;
     if (answer->status != TOYSTORE_OK || !body_reply_decode(answer->result, &reply))
         reply = (struct body_reply){.status = TOYSTORE_UNAVAILABLE};
-    if (reply.status != TOYSTORE_OK || !body_fits(fill, reply.body)) {
+    if (reply.status != TOYSTORE_OK || !take_body(core, fill, &reply.body, answer->frame)) {
         fill->unanswered |= reply.status != TOYSTORE_OK && reply.status != TOYSTORE_NOT_FOUND;
         ask_next(core, fill);
         return;
     }
-    fill->frame = blob_ref(answer->frame);
     const struct replica_incoming fetched = {.record = blob_slice(fill->head),
                                              .body = reply.body,
                                              .in = fill->frame,

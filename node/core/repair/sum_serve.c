@@ -211,7 +211,7 @@ static void reply_plain(struct core *core, const struct rpc_request *request,
  * partitions by these bitmaps. */
 static void reply_partitions(struct core *core, const struct rpc_request *request)
 {
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_ring_size(core);
     struct blob *bitmap = blob_new((count + 7) / 8);
     memset(bitmap->data, 0, bitmap->size);
     for (uint32_t p = 0; p < count; p++)
@@ -241,7 +241,7 @@ void sum_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     bool all_partitions = true;
-    for (uint32_t p = 0; p < view_partition_count(core); p++) {
+    for (uint32_t p = 0; p < view_ring_size(core); p++) {
         if (is_requested(&ask, p) && !sum_can_count(core, p)) {
             reply_plain(core, request, TOYSTORE_MUTE, slice_of(NULL, 0));
             return;

@@ -24,7 +24,7 @@ struct grave_slot {
 };
 
 struct graves {
-    struct grave_slot slots[PARTITIONS_MAX];
+    struct grave_slot slots[2 * PARTITIONS_MAX];
     uint64_t listed;
 };
 
@@ -217,7 +217,7 @@ void grave_restore(struct core *core, struct slice meta_key, struct slice value)
     }
     uint32_t partition =
         (uint32_t)meta_key.data[GRAVE_HEAD_SIZE - 2] << 8 | meta_key.data[GRAVE_HEAD_SIZE - 1];
-    if (partition >= PARTITIONS_MAX)
+    if (partition >= 2 * PARTITIONS_MAX)
         return;
     struct grave_slot *slot = &core->graves->slots[partition];
     slot->covered += grave.kind == GRAVE_COVERED;

@@ -8,13 +8,14 @@
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "rules/chunk.h"
+#include "rules/key.h"
 
 static bool split(struct core *core, struct replica_op *op, struct slice *record,
                   struct slice *ret_body)
 {
     size_t body_min = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
-    return protocol_allows(core, PROTOCOL_BODIES) &&
-           chunk_split(&op->work.arena, *record, body_min, record, ret_body);
+    bool may_split = protocol_allows(core, PROTOCOL_BODIES) || key_is_coded(op->work.key);
+    return may_split && chunk_split(&op->work.arena, *record, body_min, record, ret_body);
 }
 
 static void take_in_hand(struct op_body *body, struct slice head, struct slice bytes,
@@ -127,9 +128,18 @@ static void change_body(struct replica_op *op, enum body_change_kind kind)
     batch_body(&op->work.batch, kind, op->work.key, op->body.ticket);
     op->work.write = op->work.write || !op->work.drop;
     op->work.has_body = kind == BODY_ATTACH;
-    op->body.wanted = kind == BODY_WANT || kind == BODY_RENEW;
+    op->body.wanted = kind == BODY_WANT || kind == BODY_RENEW || kind == BODY_SHARE;
     op->body.staged = op->body.staged && kind != BODY_ATTACH;
     op->body.state = kind == BODY_ATTACH ? BODY_STORED : op->body.state;
+}
+
+/* A clone's body may be here already, under another key. */
+static void want_body(struct replica_op *op)
+{
+    struct slice origin = chunk_decode(&op->work.arena, op->work.entry.record)->chunk.origin;
+    change_body(op, origin.size > 0 ? BODY_SHARE : BODY_WANT);
+    if (origin.size > 0)
+        op->work.batch.body.origin = blob_copy(origin);
 }
 
 /* The key ends with a head. Returns an error if the body that goes with it cannot be stored. */
@@ -150,7 +160,7 @@ static int follow_head(struct replica_op *op)
     else if (replaced)
         change_body(op, BODY_RENEW);
     else if (body->state != BODY_STORED && body->state != BODY_MISSING)
-        change_body(op, BODY_WANT);
+        want_body(op);
     return 0;
 }
 

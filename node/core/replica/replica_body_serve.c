@@ -1,10 +1,12 @@
 /* replica_body_serve: the requests that concern bodies (PROTOCOL 8). Get and Part of a head read
  * the body after the key's queue has been left, so a slow disk delays no other operation. Body
- * serves a replica that fills in its copy. Keeps tells a former replica that it may drop its own. */
+ * serves a replica that fills in its copy. Keeps tells a former replica that it may drop its own.
+ */
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
+#include "rules/frames.h"
 #include "rules/key.h"
 #include "wire/pack.h"
 
@@ -27,31 +29,91 @@ static void reply_with_record(struct core *core, const struct replica_request *r
     rpc_reply(core, &request->origin, &out);
 }
 
+static void reply_unreadable(struct core *core, struct replica_request *request, int error)
+{
+    if (error == -EBUSY)
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many reads wait for the disk");
+    else
+        RPC_REPLY(core, &request->origin, replica_reply,
+                  {.status = TOYSTORE_UNKNOWN, .view = view_of(core, request->partition)});
+    replica_request_free(core, request);
+}
+
+/* Replies with `record`, which has its value, and frees the request. */
+static void reply_with_value(struct core *core, struct replica_request *request,
+                             struct arena *arena, struct record record)
+{
+    if (request->method == METHOD_PART) {
+        if (!chunk_cut(arena, &record, request->part.offset, request->part.size)) {
+            reply_unreadable(core, request, -EUCLEAN);
+            return;
+        }
+        record.reg.version.checksum = version_checksum(&record.reg.version);
+    }
+    reply_with_record(core, request, &record);
+    replica_request_free(core, request);
+}
+
 static void get_on_body(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
     struct arena arena = {0};
     const struct record *head = chunk_decode(&arena, blob_slice(request->head));
-    if (event->status == 0 && head != NULL) {
-        struct record record = chunk_join(head, blob_slice(event->bytes));
-        if (request->method == METHOD_PART)
-            replica_cut_part(&request->part, &record.reg.version);
+    if (event->status == 0)
+        reply_with_value(core, request, &arena, chunk_join(head, blob_slice(event->bytes)));
+    else
+        reply_unreadable(core, request, event->status);
+    arena_free(&arena);
+}
+
+/* Returns true if a Part can be answered from some of the body's frames. */
+static bool needs_some_frames(const struct replica_request *request, const struct record *head,
+                              struct frame_span *ret_span)
+{
+    return request->method == METHOD_PART && head->chunk.frames.size > 0 &&
+           frames_span(head->chunk.frames, request->part.offset, request->part.size, ret_span) &&
+           ret_span->stored_size > 0 && ret_span->stored_size < head->chunk.body_size &&
+           ret_span->stored_offset + ret_span->stored_size <= head->chunk.body_size;
+}
+
+static void part_on_frames(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
+    struct arena arena = {0};
+    struct record record = *chunk_decode(&arena, blob_slice(request->head));
+    struct version *version = &record.reg.version;
+    struct frame_span span;
+    if (event->status != 0) {
+        reply_unreadable(core, request, event->status);
+    } else if (needs_some_frames(request, &record, &span) &&
+               frames_decode(&arena, record.chunk.frames, &span, blob_slice(event->bytes),
+                             &version->value)) {
+        record.chunk = (struct chunk_fields){0};
+        version->checksum = version_checksum(version);
         reply_with_record(core, request, &record);
-    } else if (event->status == -EBUSY) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many reads wait for the disk");
-    } else {
-        RPC_REPLY(core, &request->origin, replica_reply,
-                  {.status = TOYSTORE_UNKNOWN, .view = view_of(core, request->partition)});
+        replica_request_free(core, request);
+    } else { /* the store verifies only whole bodies, and must notice the corruption */
+        body_load(core, request->key, 0, resume_to(get_on_body, request->handle, 0));
     }
     arena_free(&arena);
-    replica_request_free(core, request);
 }
 
 void replica_reply_with_body(struct core *core, struct replica_request *request,
                              const struct replica_work *work)
 {
-    request->head = blob_copy(work->entry.record);
-    body_load(core, work->key, 0, resume_to(get_on_body, request->handle, 0));
+    struct arena arena = {0};
+    const struct record *record = chunk_decode(&arena, work->entry.record);
+    struct frame_span span;
+    if (record->chunk.body_size > 0)
+        request->head = blob_copy(work->entry.record);
+    if (record->chunk.body_size == 0)
+        reply_with_value(core, request, &arena, *record);
+    else if (needs_some_frames(request, record, &span))
+        body_load_range(core, work->key, span.stored_offset, span.stored_size,
+                        resume_to(part_on_frames, request->handle, 0));
+    else
+        body_load(core, work->key, 0, resume_to(get_on_body, request->handle, 0));
+    arena_free(&arena);
 }
 
 /* ---- Body ---- */

@@ -176,6 +176,7 @@ struct replica_request {
         struct hint_put_request hint_put;
         struct transfer_request transfer;
         struct keeps_request keeps;
+        struct link_request link;
     };
     enum toystore_status status;
     node_id asker; /* of a put: who is told that it was accepted, */
@@ -184,8 +185,8 @@ struct replica_request {
     bool granted;                /* of a lease */
     struct transfer_item *items; /* of a transfer */
     uint32_t *results;
-    struct blob *head;       /* of a get, while the body is read */
-    struct slice key;        /* of a sync: the one that is looked at */
+    struct blob *head;       /* of a get, while the body is read; of a link, the new one */
+    struct slice key;        /* of a sync: the one that is looked at; of a get, its key */
     struct cursor keys, ops; /* of a sync: not looked at yet */
     struct op_id op;         /* what must be at the one that is looked at */
     uint32_t open;           /* records or keys to come */
@@ -202,11 +203,10 @@ void replica_transfer(struct core *core, const struct rpc_request *request);
 void replica_sync(struct core *core, const struct rpc_request *request);
 void replica_serve_body(struct core *core, const struct rpc_request *request);
 void replica_serve_keeps(struct core *core, const struct rpc_request *request);
-/* Answers a Get or Part whose record is a head, and frees the request. */
+/* Answers a Part, or a Get whose record is a head, and frees the request. */
 void replica_reply_with_body(struct core *core, struct replica_request *request,
                              const struct replica_work *work);
-/* Reduces the value to the requested part, and updates the checksum. */
-void replica_cut_part(const struct part_request *part, struct version *version);
+void replica_serve_link(struct core *core, const struct rpc_request *request);
 /* Returns true if `incoming`, which `from` does not know to be chosen, has a sealed stamp and must
  * be settled by a round instead of being stored. */
 bool replica_is_late(struct core *core, node_id from, const struct replica_work *work,

@@ -294,26 +294,6 @@ static void request_work(struct core *core, struct replica_work *work)
     }
 }
 
-void replica_cut_part(const struct part_request *part, struct version *version)
-{
-    uint64_t from = min_u64(part->offset, version->value.size);
-    version->value =
-        slice_of(version->value.data + from, min_u64(part->size, version->value.size - from));
-    version->checksum = version_checksum(version);
-}
-
-/* The record with what is wanted of its value. A tombstone is as it is. */
-static struct slice cut(const struct part_request *part, struct slice bytes, struct arena *arena,
-                        struct buf *out)
-{
-    struct record record = {0};
-    if (bytes.size == 0 || record_decode(arena, bytes, &record) != 0 || !record.has_register)
-        return bytes;
-    replica_cut_part(part, &record.reg.version);
-    record_encode(out, &record);
-    return buf_slice(out);
-}
-
 static bool leases(const struct replica_request *request)
 {
     return request->method == METHOD_LEASE || request->method == METHOD_WATCH;
@@ -333,17 +313,12 @@ static void request_reply(struct core *core, const struct replica_request *reque
                                 .settled = work->entry.settled,
                                 .record = shows ? work->entry.record : work->listed,
                                 .granted = request->granted};
-    struct buf out = {0}, part = {0};
-    struct arena arena = {0};
-    if (shows && request->method == METHOD_PART)
-        reply.record = cut(&request->part, reply.record, &arena, &part);
+    struct buf out = {0};
     if (leases(request))
         lease_reply_encode(&out, &reply);
     else
         replica_reply_encode(&out, &(struct replica_reply){reply.status, reply.view, reply.promised,
                                                            reply.settled, reply.record});
-    buf_free(&part);
-    arena_free(&arena);
     rpc_reply(core, &request->origin, &out);
 }
 
@@ -372,7 +347,8 @@ static void request_done(struct core *core, struct replica_work *work)
     if (work->status != 0)
         status = replica_status(work->status);
     if (status == TOYSTORE_OK && reads_chunk(request, work->key) &&
-        chunk_body_size(work->entry.record) > 0) {
+        (chunk_body_size(work->entry.record) > 0 ||
+         (request->method == METHOD_PART && has_chunk(work)))) {
         replica_reply_with_body(core, request, work);
         return;
     }
@@ -421,7 +397,7 @@ static bool decode(const struct rpc_request *request, struct replica_request *ow
             return false;
         own->view = own->part.view;
         *ret_key = own->part.key;
-        return key_is_immutable(*ret_key);
+        return key_is_immutable(*ret_key) && !key_is_coded(*ret_key);
     case METHOD_LEASE:
     case METHOD_WATCH:
         if (!lease_request_decode(request->params, &own->lease))
@@ -501,6 +477,9 @@ void replica_handle(struct core *core, const struct rpc_request *request)
     case METHOD_KEEPS:
         replica_serve_keeps(core, request);
         return;
+    case METHOD_LINK:
+        replica_serve_link(core, request);
+        return;
     default:
         break;
     }
@@ -514,6 +493,7 @@ void replica_handle(struct core *core, const struct rpc_request *request)
         replica_request_free(core, own);
         return;
     }
+    own->key = key;
     own->partition = view_partition_of(core, key);
     bool admitted = reads_chunk(own, key) ? admit_view(core, request, own->partition, &own->view)
                                           : replica_admit(core, request, own->partition, &own->view);

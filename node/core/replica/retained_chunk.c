@@ -34,6 +34,11 @@ uint64_t retained_earlier(uint64_t a_us, uint64_t b_us)
     return a_us == 0 || b_us == 0 ? a_us + b_us : min_u64(a_us, b_us);
 }
 
+static uint64_t local_body_size(const struct record *record)
+{
+    return record->chunk.body_size / max_u64(record->chunk.stripe, 1);
+}
+
 bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
                          uint64_t deleted_us, struct retained_note *ret_note)
 {
@@ -48,7 +53,7 @@ bool retained_chunk_note(const struct core *core, struct replica_work *work, str
         (struct retained_note){.since_us = version->time_us,
                                .deleted_us = deleted_us,
                                .bytes = version->value.size + version->extra.size +
-                                        record->chunk.body_size + VERSION_OVERHEAD_BYTES,
+                                        local_body_size(record) + VERSION_OVERHEAD_BYTES,
                                .marked = deleted_us != 0 && protocol_allows(core, PROTOCOL_BODIES)};
     uint64_t from_us = max_u64(version->time_us,
                                retention_visible_from(plan, file.sequence != 0 ? &file : &named));
@@ -98,11 +103,18 @@ static bool retain(struct core *core, struct replica_work *work, struct copy own
     return true;
 }
 
+/* A coded chunk is only ever stored as a head. A shard that is still inside was corrupt. */
+static bool fits_key(const struct record *chunk, struct slice key)
+{
+    return key_is_coded(key) ? chunk->chunk.stripe != 0 && chunk->reg.version.value.size == 0
+                             : chunk->chunk.stripe == 0;
+}
+
 enum toystore_status retained_immutable(struct core *core, struct replica_work *work)
 {
     struct copy incoming = {work->incoming, chunk_decode(&work->arena, work->incoming)};
     struct copy own = {work->entry.record, chunk_decode(&work->arena, work->entry.record)};
-    if (incoming.record == NULL)
+    if (incoming.record == NULL || (is_chunk(incoming) && !fits_key(incoming.record, work->key)))
         return TOYSTORE_INVALID;
     bool own_wins = own.record != NULL && chunk_stays(&own.record->reg, &incoming.record->reg);
     struct copy winner = own_wins ? own : incoming, loser = own_wins ? incoming : own;

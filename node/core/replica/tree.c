@@ -37,7 +37,7 @@ void trees_free(struct trees *trees)
 {
     if (trees == NULL)
         return;
-    for (uint32_t i = 0; i < trees->partitions; i++)
+    for (uint32_t i = 0; i < 2 * trees->partitions; i++)
         free(trees->trees[i]);
     free(trees->trees);
     map_free(&trees->marked);
@@ -54,7 +54,7 @@ void trees_size(struct core *core, uint32_t partitions)
         return;
     assert(trees->partitions == 0); /* Q is the cluster's, for ever */
     trees->partitions = partitions;
-    trees->trees = base_alloc(partitions * sizeof *trees->trees);
+    trees->trees = base_alloc((size_t)2 * partitions * sizeof *trees->trees);
 }
 
 /* ---- digests ---- */
@@ -170,7 +170,7 @@ void tree_scan_bucket(struct core *core, uint32_t partition, uint32_t bucket,
 static struct tree *tree_of(struct core *core, uint32_t partition)
 {
     struct trees *trees = core->trees;
-    assert(partition < trees->partitions);
+    assert(partition < 2 * trees->partitions);
     if (trees->trees[partition] == NULL)
         trees->trees[partition] = base_alloc(sizeof(struct tree));
     return trees->trees[partition];
@@ -179,7 +179,7 @@ static struct tree *tree_of(struct core *core, uint32_t partition)
 static const struct tree *tree_look(const struct core *core, uint32_t partition)
 {
     const struct trees *trees = core->trees;
-    return partition < trees->partitions ? trees->trees[partition] : NULL;
+    return partition < 2 * trees->partitions ? trees->trees[partition] : NULL;
 }
 
 void tree_update(struct core *core, uint32_t partition, const struct hash128 *token,

@@ -52,7 +52,7 @@ static void run_begin(struct core *core, struct sample *sample, pool_handle hand
 static void sample_end(struct core *core, struct sample *sample, pool_handle handle)
 {
     struct buf keys = {0};
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_ring_size(core);
     for (uint32_t p = 0; p < count; p++)
         wire_put_U64(&keys, tree_key_count(core, p));
     RPC_REPLY(core, &sample->origin, sizes_reply,

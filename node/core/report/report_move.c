@@ -48,7 +48,7 @@ static void put_movement(const struct core *core, struct json *json, const struc
                          node_id id)
 {
     uint64_t owned = 0, held = 0;
-    for (uint32_t p = 0; p < newest->partitions; p++)
+    for (uint32_t p = 0; p < layout_partition_count(newest); p++)
         if (layout_owns(newest, p, id)) {
             owned++;
             held += holder_holds(core, id, p);

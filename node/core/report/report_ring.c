@@ -164,6 +164,8 @@ static void put_layout(const struct core *core, struct json *json, const struct 
     report_cluster(json, "cluster", layout->cluster);
     json_u64(json, "partitions", layout->partitions);
     json_u64(json, "replicas", layout->n);
+    if (layout->stripe != 0)
+        json_u64(json, "stripe", layout->stripe);
     json_u64(json, "write_quorum", layout->w);
     json_u64(json, "read_quorum", layout->r);
     json_open(json, "members", '[');

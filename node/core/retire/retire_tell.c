@@ -69,7 +69,7 @@ static bool noted_by(const struct core *core, node_id id, size_t index)
 
 static bool in_force_at(struct core *core, size_t index)
 {
-    for (uint32_t p = 0; p < view_partition_count(core); p++) {
+    for (uint32_t p = 0; p < view_ring_size(core); p++) {
         struct electorate electorate;
         uint32_t noted = 0;
         view_electorate(core, p, 0, 0, &electorate);

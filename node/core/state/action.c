@@ -119,6 +119,7 @@ void batch_free(struct batch *batch)
     }
     free(batch->writes);
     blob_unref(&batch->body.key);
+    blob_unref(&batch->body.origin);
     *batch = (struct batch){0};
 }
 

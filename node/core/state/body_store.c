@@ -33,6 +33,14 @@ void body_load(struct core *core, struct slice key, unsigned flags, struct resum
     request(core, BODY_LOAD, key, flags, resume);
 }
 
+void body_load_range(struct core *core, struct slice key, uint64_t offset, uint64_t size,
+                     struct resume resume)
+{
+    struct body_call *call = &request(core, BODY_LOAD, key, 0, resume)->body_call;
+    call->offset = offset;
+    call->size = size;
+}
+
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume)
 {
     request(core, BODY_CHECK, key, flags, resume);
@@ -56,5 +64,5 @@ void body_drain(struct core *core, struct slice path, struct resume resume)
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket)
 {
     assert(batch->body.kind == BODY_UNCHANGED);
-    batch->body = (struct body_change){kind, blob_copy(key), ticket};
+    batch->body = (struct body_change){.kind = kind, .key = blob_copy(key), .ticket = ticket};
 }

@@ -5,6 +5,9 @@
  * That state changes in the batch that writes the head (struct body_change), so the two agree
  * after any crash. The store itself turns a body into a missing one when it cannot read it.
  *
+ * Keys can share a body (BODY_SHARE). It is then loaded, listed as missing and attached once for
+ * all of them, under any of these keys, and is freed when the last of them is removed.
+ *
  * Requests run off the event loop and may complete in any order. Each sees all commits whose action
  * came before it. A durable commit does not make bodies durable; only `durable` below does. */
 #ifndef TOYSTORE_CORE_BODY_STORE_H
@@ -24,6 +27,11 @@ void body_unstage(struct core *core, uint64_t ticket);
  * 0. Errors: -ENOENT if the store has nothing for the key; -ENODATA if the body is missing, has
  * just been found corrupt or is on an absent disk; -EBUSY if the disk's queue is full. */
 void body_load(struct core *core, struct slice key, unsigned flags, struct resume resume);
+
+/* Like body_load(), but reads only `size` bytes from `offset` on, and does not verify them. If they
+ * turn out to be corrupt, the caller calls body_load(), so that the store notices too. */
+void body_load_range(struct core *core, struct slice key, uint64_t offset, uint64_t size,
+                     struct resume resume);
 
 /* Like body_load(), but reads no body. With BODY_DURABLE, status 0 means that the body has been
  * fsynced; the index entry that locates it is durable after the next durable commit. */

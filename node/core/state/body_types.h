@@ -29,20 +29,24 @@ struct body_call {
     enum body_call_kind kind;
     unsigned flags;
     struct slice bytes;
+    uint64_t offset, size; /* of a load; size 0: the whole body */
     uint64_t ticket;
 };
 
 enum body_change_kind {
     BODY_UNCHANGED,
     BODY_ATTACH, /* the staged body becomes the key's; an earlier one is freed */
-    BODY_WANT,   /* the body is listed as missing, unless the key has a body, even on an absent disk */
+    BODY_WANT,   /* the body is listed as missing, unless the key has a body, even on an absent disk
+                  */
+    BODY_SHARE,  /* the key, which has nothing, now shares the body of all keys with this origin, or
+                    with the origin as their key; if there is none, it is listed as missing */
     BODY_RENEW,  /* any body is freed, and the body is listed as missing */
     BODY_REMOVE  /* any body is freed, and the key is no longer listed */
 };
 
 struct body_change {
     enum body_change_kind kind;
-    struct blob *key; /* owned */
+    struct blob *key, *origin; /* owned; the origin only with BODY_SHARE */
     uint64_t ticket;
 };
 

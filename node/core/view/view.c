@@ -72,8 +72,9 @@ void view_size_partitions(struct core *core, uint32_t partitions)
     struct views *views = core->views;
     if (views->slots)
         return;
-    views->partition_count = partitions;
-    views->slots = base_alloc(partitions * sizeof *views->slots);
+    views->ring_size = partitions;
+    views->partition_count = 2 * partitions;
+    views->slots = base_alloc(views->partition_count * sizeof *views->slots);
     core->hooks->partitions(core, partitions);
 }
 
@@ -104,7 +105,8 @@ void view_newest_changed(struct core *core)
 {
     const struct layout *newest = view_newest(core);
     core->self.layout_newest = newest->number;
-    core->partitions = core->views->partition_count;
+    core->views->live_count = layout_partition_count(newest);
+    core->partitions = core->views->ring_size;
     core->replicas = newest->n;
 }
 
@@ -127,7 +129,7 @@ static void restore_layouts(struct core *core, struct slice value)
 static void restore_layout(struct core *core, struct slice value)
 {
     struct layout *layout = layout_decode(value);
-    if (!layout || (core->views->slots && layout->partitions != core->views->partition_count)) {
+    if (!layout || (core->views->slots && layout->partitions != core->views->ring_size)) {
         core_log(core, LOG_ERROR, "cannot decode a layout in the data directory");
         layout_free(layout);
         return;
@@ -194,13 +196,32 @@ const struct layout *view_newest(const struct core *core)
 
 uint32_t view_partition_count(const struct core *core)
 {
-    return core->views->newest ? core->views->partition_count : 0;
+    return core->views->newest ? core->views->live_count : 0;
+}
+
+uint32_t view_ring_size(const struct core *core)
+{
+    return core->views->newest ? core->views->ring_size : 0;
+}
+
+uint32_t view_partition_slots(const struct core *core)
+{
+    return 2 * view_ring_size(core);
+}
+
+int view_point(const struct core *core, node_id id)
+{
+    const struct layout *layouts[] = {view_newest(core), view_oldest(core)};
+    for (size_t i = 0; i < ARRAY_COUNT(layouts); i++)
+        if (layouts[i]->stripe != 0 && layout_find(layouts[i], id) != NULL)
+            return layout_find(layouts[i], id)->point;
+    return -1;
 }
 
 uint32_t view_partition_of(const struct core *core, struct slice key)
 {
     struct hash128 token = key_token(key);
-    return partition_of(&token, core->views->partition_count);
+    return partition_of(&token, core->views->ring_size);
 }
 
 struct view view_of(const struct core *core, uint32_t partition)

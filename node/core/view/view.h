@@ -31,7 +31,12 @@ void views_restore(struct core *core, struct slice key, struct slice value);
 
 const struct layout *view_oldest(const struct core *core); /* NULL: not in a cluster yet */
 const struct layout *view_newest(const struct core *core);
-uint32_t view_partition_count(const struct core *core); /* Q; 0: not in a cluster yet */
+/* Q, or 2Q from the first layout with a stripe on; 0: not in a cluster yet. */
+uint32_t view_partition_count(const struct core *core);
+uint32_t view_ring_size(const struct core *core);       /* Q; 0 likewise */
+uint32_t view_partition_slots(const struct core *core); /* 2Q, to size tables; 0 likewise */
+/* The member's point in a live layout with a stripe, or -1. */
+int view_point(const struct core *core, node_id id);
 uint32_t view_partition_of(const struct core *core, struct slice key);
 struct view view_of(const struct core *core, uint32_t partition);
 /* The era in which the key's partition was collected last, as far as it is known here. */

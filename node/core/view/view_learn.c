@@ -71,7 +71,7 @@ static void install_write(struct core *core, uint64_t handle)
     views->oldest_coming = oldest;
     views->newest_coming = newest;
     struct batch batch = {0};
-    for (uint32_t i = 0; install->founds && i < views->partition_count; i++)
+    for (uint32_t i = 0; install->founds && i < views->ring_size; i++)
         view_save_partition(core, i, &batch);
     write_layout(&batch, view_layout(core, oldest));
     if (newest != oldest)
@@ -102,7 +102,7 @@ void view_found(struct core *core, struct layout *layout)
     struct views *views = core->views;
     uint32_t number = layout->number;
     view_size_partitions(core, layout->partitions);
-    for (uint32_t i = 0; i < views->partition_count; i++)
+    for (uint32_t i = 0; i < views->ring_size; i++)
         views->slots[i].now.held = views->slots[i].held_coming = (struct era){number, 0};
     view_keep_layout(core, layout);
     view_install(core, number, number, true, (struct resume){0});
@@ -119,7 +119,7 @@ static bool layout_fits(const struct core *core, const struct layout *layout)
 {
     const struct views *views = core->views;
     static const uint8_t none[CLUSTER_ID_SIZE];
-    if (views->slots && layout->partitions != views->partition_count)
+    if (views->slots && layout->partitions != views->ring_size)
         return false;
     return memcmp(core->self.cluster, none, CLUSTER_ID_SIZE) == 0 ||
            memcmp(core->self.cluster, layout->cluster, CLUSTER_ID_SIZE) == 0;

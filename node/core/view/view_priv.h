@@ -78,7 +78,9 @@ struct views {
     uint32_t oldest, newest;               /* numbers of the live layouts; 0: not in a cluster */
     uint32_t oldest_coming, newest_coming; /* being written: what is written later is no older */
     struct layout *layouts[VIEW_LAYOUTS_MAX];
-    uint32_t partition_count;
+    uint32_t ring_size;       /* Q */
+    uint32_t partition_count; /* of `slots`: 2Q */
+    uint32_t live_count;      /* see view_partition_count() */
     struct slot *slots;
     struct fetch fetch;
     struct pool waits, installs, raises, notings;

@@ -5,17 +5,22 @@
  * read is hedged to one further replica if that one should have answered long ago. If no replica
  * returns a copy, all other storage nodes are asked: they may be former replicas or hold a hint.
  *
+ * An erasure-coded chunk is read in the same way from k replicas at once, and decoded here.
+ *
  * In the masks of the quorum_call, `good` means that the replica has nothing for the key. */
 #include "core/coord/get/read_load.h"
 #include "core/coord/quorum_call.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/replica/replica.h"
+#include "rules/chunk.h"
+#include "rules/key.h"
+#include "rules/shards.h"
 
 #include <stdlib.h>
 
 enum {
-    QUEUED_MAX = 2,   /* reachable replicas that work on one read */
+    HEDGES_MAX = 1,   /* reachable replicas that work on a read beyond those that it needs */
     HEDGE_FACTOR = 4, /* a read is hedged after this many times the latency of the other replica */
     HEDGE_AFTER_MS = 4 * HEDGE_MS_MIN,
     HEDGE_COST = 16,
@@ -30,6 +35,7 @@ enum { QUORUM_STATES(FETCH), FETCH_ALL };
 
 static void fetch_ask(struct core *core, struct operation *operation);
 static void fetch_all(struct core *core, struct operation *operation);
+static void fetch_end(struct core *core, struct operation *operation);
 
 #define FETCH_ROWS(S)                                                                              \
     S(NEW, NULL, TO(ASK))                                                                          \
@@ -37,7 +43,7 @@ static void fetch_all(struct core *core, struct operation *operation);
     S(ALL, fetch_all, TO(PAUSE) | TO(STALE) | TO(DONE))                                            \
     S(PAUSE, quorum_pause, TO(ASK) | TO(DONE))                                                     \
     S(STALE, quorum_stale, TO(ASK) | TO(DONE))                                                     \
-    S(DONE, quorum_end, 0)
+    S(DONE, fetch_end, 0)
 
 /* A replica counts only if it was asked, and counts once. */
 static bool fetch_holds(struct operation *operation)
@@ -65,6 +71,7 @@ struct coord_fetch {
     uint64_t last_sent_us;
     unsigned findings;
     size_t outsiders_pending;
+    struct shard_set shards; /* of all attempts */
 };
 
 static struct coord_fetch *fetch_of(struct operation *operation)
@@ -147,6 +154,12 @@ static bool may_hedge(struct core *core, const struct coord_fetch *fetch)
 
 static void fetch_on_timer(struct core *core, struct timer *timer);
 
+static int replies_needed(const struct core *core, const struct coord_fetch *fetch)
+{
+    unsigned k = key_is_coded(fetch->call.key) ? view_newest(core)->stripe : 0;
+    return k > fetch->shards.count ? (int)(k - fetch->shards.count) : 1;
+}
+
 /* State ASK: sends the read to one more replica if that is due. */
 static void ask_next(struct core *core, struct coord_fetch *fetch)
 {
@@ -158,11 +171,14 @@ static void ask_next(struct core *core, struct coord_fetch *fetch)
         operation_move(core, &call->op, fetch->findings & FOUND_BUSY ? FETCH_PAUSE : FETCH_ALL);
         return;
     }
-    if (quorum_pending(call) == 0) {
-        send_read(core, fetch, choose_replica(core, electorate, unasked));
-    } else if (unasked != 0 && __builtin_popcount(queued) < QUEUED_MAX) {
+    int needed = replies_needed(core, fetch);
+    int lacking = needed - __builtin_popcount(quorum_pending(call));
+    if (lacking > 0 && unasked != 0) {
+        for (; lacking > 0 && unasked != 0; lacking--, unasked &= ~call->asked)
+            send_read(core, fetch, choose_replica(core, electorate, unasked));
+    } else if (unasked != 0 && __builtin_popcount(queued) < needed + HEDGES_MAX) {
         unsigned fastest = fastest_replica(core, electorate, unasked);
-        if ((queued == 0 || is_overdue(core, fetch, fastest)) && may_hedge(core, fetch))
+        if ((__builtin_popcount(queued) < needed || is_overdue(core, fetch, fastest)) && may_hedge(core, fetch))
             send_read(core, fetch, fastest);
     } else if (unasked == 0 && (call->good | call->failed) != 0 &&
                core->now_us - fetch->last_sent_us >= 1000ULL * REPLICA_TIMEOUT_MS &&
@@ -182,16 +198,6 @@ static void fetch_on_timer(struct core *core, struct timer *timer)
 
 /* ---- replies ---- */
 
-/* A replica that predates the Part method has returned the whole value. */
-static void cut(const struct coord_fetch *fetch, struct toystore_version *version)
-{
-    if (fetch->size == 0 || fetch->call.method == METHOD_PART)
-        return;
-    uint64_t from = min_u64(fetch->offset, version->value.size);
-    version->value.data = (const uint8_t *)version->value.data + from;
-    version->value.size = min_u64(fetch->size, version->value.size - from);
-}
-
 /* A replica that missed a chunk can have its tombstone while the others keep the chunk for a
  * snapshot. The tombstone then only says that this replica has nothing. */
 static bool may_be_kept_elsewhere(const struct core *core, struct slice bytes)
@@ -205,25 +211,46 @@ static bool may_be_kept_elsewhere(const struct core *core, struct slice bytes)
     return deleted;
 }
 
-/* Ends the fetch and returns true if the record is an intact value or a tombstone. */
-static bool take(struct core *core, struct coord_fetch *fetch, struct slice bytes)
+/* Turns the record into a plain one with the wanted part of the contents. Returns false if that is
+ * not possible, or not yet. `*ret_decoded` may then be a blob that the record borrows from. */
+static bool decode_value(struct coord_fetch *fetch, struct arena *arena, struct record *record,
+                         struct blob *frame, struct blob **ret_decoded)
+{
+    if (record->chunk.stripe != 0) {
+        if (!shard_set_add(&fetch->shards, record, record->reg.version.value, frame))
+            return false;
+        *ret_decoded = shard_set_decode(&fetch->shards, record);
+        shard_set_clear(&fetch->shards);
+        if (*ret_decoded == NULL)
+            return false;
+        record->reg.version.value = blob_slice(*ret_decoded);
+    } else if (record->chunk.body_size != 0) {
+        return false;
+    }
+    bool whole = fetch->size == 0 || fetch->call.method == METHOD_PART;
+    return chunk_cut(arena, record, whole ? 0 : fetch->offset, whole ? UINT64_MAX : fetch->size);
+}
+
+/* Ends the fetch and returns true if the record is a tombstone, or completes an intact value. */
+static bool take(struct core *core, struct coord_fetch *fetch, struct slice bytes,
+                 struct blob *frame)
 {
     struct arena arena = {0};
     struct record record = {0};
+    struct blob *decoded = NULL;
     struct toystore_result result = {.status = TOYSTORE_OK};
-    bool good = record_decode(&arena, bytes, &record) == 0 && record.chunk.body_size == 0;
+    bool good = record_decode(&arena, bytes, &record) == 0 && record.has_register;
+    bool gone = good && record.reg.version.kind == TOYSTORE_TOMBSTONE;
+    good = good && !gone && decode_value(fetch, &arena, &record, frame, &decoded);
     if (good) {
         result_versions(&arena, &record, &result);
         good = result.version_count == 1;
     }
-    struct toystore_version version = good ? result.versions[0] : (struct toystore_version){0};
-    cut(fetch, &version);
-    result.versions = &version;
-    bool gone = record.has_register && record.reg.version.kind == TOYSTORE_TOMBSTONE;
     if (gone)
         result = (struct toystore_result){.status = TOYSTORE_NOT_FOUND};
     if (good || gone)
         answer(core, &fetch->call, &result);
+    blob_unref(&decoded);
     arena_free(&arena);
     return good || gone;
 }
@@ -288,7 +315,7 @@ static void fetch_on_reply(struct core *core, uint64_t handle, uint64_t index,
         return;
     unsigned finding = finding_of(core, answer, &reply);
     if (finding == FOUND_UNREADABLE && reply.status == TOYSTORE_OK) {
-        if (take(core, fetch, reply.record))
+        if (take(core, fetch, reply.record, answer->frame))
             return;
         if (!outsider)
             quorum_unreadable(&fetch->call, index);
@@ -310,7 +337,7 @@ static void fetch_ask(struct core *core, struct operation *operation)
     quorum_begin(core, call);
     fetch->findings = 0;
     fetch->outsiders_pending = 0;
-    if (fetch->size > 0 && protocol_allows(core, PROTOCOL_PARTS))
+    if (fetch->size > 0 && protocol_allows(core, PROTOCOL_PARTS) && !key_is_coded(call->key))
         quorum_begin_request(call, METHOD_PART,
                              RPC_PARAMS(part_request, {.view = call->view,
                                                        .key = call->key,
@@ -348,6 +375,12 @@ static void fetch_all(struct core *core, struct operation *operation)
     conclude(core, fetch);
 }
 
+static void fetch_end(struct core *core, struct operation *operation)
+{
+    shard_set_clear(&fetch_of(operation)->shards);
+    quorum_end(core, operation);
+}
+
 static void view_taken(struct core *core, uint64_t handle)
 {
     quorum_on_view_adopted(core, pool_get(&core->coord->fetches, handle));
@@ -377,6 +410,11 @@ void coord_fetch_init(struct coord *coord)
 
 void coord_fetch_free_all(struct coord *coord)
 {
+    struct coord_fetch *fetch;
+    POOL_EACH(fetch, &coord->fetches)
+    {
+        shard_set_clear(&fetch->shards);
+    }
     quorum_free_all(&coord->fetches);
     read_load_free(&coord->read_loads);
 }

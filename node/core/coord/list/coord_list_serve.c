@@ -27,7 +27,7 @@ void coord_list_serve_free(struct coord *coord)
 
 static struct blob *own_partitions(struct core *core)
 {
-    uint32_t count = view_partition_count(core);
+    uint32_t count = view_ring_size(core);
     struct blob *bitmap = blob_new((count + 7) / 8);
     memset(bitmap->data, 0, bitmap->size);
     for (uint32_t p = 0; p < count; p++)

@@ -5,22 +5,17 @@
  * whose queue is full is sent the chunk again after a growing pause, while it is needed for the
  * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done. */
 #include "core/coord/get/coord_get.h"
-#include "core/members/protocol.h"
+#include "core/coord/put/store_payload.h"
 #include "core/retire/retire.h"
-#include "core/rpc/transfer.h"
-
-#include "wire/pack.h"
+#include "rules/key.h"
 
 enum { BUSY_DOUBLINGS_MAX = 4 };
 
 struct coord_store {
     struct quorum_call call;
-    struct op_id name;
-    struct blob *packed; /* the first Transfer, whose bytes the record stays in */
-    struct slice record;
-    uint64_t time_us; /* when it was made, or deleted */
+    struct store_payload payload;
     unsigned w;
-    bool strict, tombstone, no_space;
+    bool strict, no_space;
     uint32_t stored; /* owners that have it, while fallbacks are asked */
     uint32_t busy;   /* replicas whose disk queue was full */
     unsigned resends;
@@ -69,7 +64,7 @@ static void store_move(struct core *core, struct coord_store *store, unsigned st
 
 static void store_end(struct core *core, struct operation *operation)
 {
-    blob_unref(&store_of(operation)->packed);
+    payload_free(&store_of(operation)->payload);
     quorum_end(core, operation);
 }
 
@@ -77,7 +72,7 @@ static void answer(struct core *core, struct coord_store *store, enum toystore_s
                    unsigned next)
 {
     struct toystore_result result = {.status = status,
-                                     .op = op_to_public(store->name),
+                                     .op = op_to_public(store->payload.name),
                                      .sloppy = store->call.op.state == STORE_SLOPPY};
     quorum_answer(core, &store->call, &result);
     store_move(core, store, next);
@@ -91,6 +86,17 @@ static void on_deadline(struct core *core, struct timer *deadline)
 
 /* ---- owners ---- */
 
+static enum quorum quorum_of(const struct coord_store *store)
+{
+    return store->payload.kind == PAYLOAD_TOMBSTONE ? QUORUM_ACCEPT : QUORUM_BODIES;
+}
+
+/* Shards and links have no sloppy form. The caller stores a plain copy under another name. */
+static bool has_substitute(const struct coord_store *store)
+{
+    return store->payload.kind == PAYLOAD_SHARDS || store->payload.kind == PAYLOAD_LINK;
+}
+
 static void check(struct core *core, struct coord_store *store)
 {
     const struct quorum_call *call = &store->call;
@@ -100,15 +106,18 @@ static void check(struct core *core, struct coord_store *store)
             store_move(core, store, STORE_DONE);
         return;
     }
-    if (electorate_enough(&call->tally.electorate, call->good, store->w)) {
+    if (electorate_enough(&call->tally.electorate, call->good, store->w) &&
+        electorate_has(&call->tally.electorate, call->good, quorum_of(store))) {
         answer(core, store, TOYSTORE_OK, STORE_BEHIND);
         return;
     }
     open |= store->busy;
-    if (open != 0 && electorate_can(&call->tally.electorate, call->good, open, QUORUM_ACCEPT))
+    if (open != 0 && electorate_can(&call->tally.electorate, call->good, open, quorum_of(store)))
         return;
     if (store->no_space)
         answer(core, store, TOYSTORE_NO_SPACE, STORE_DONE);
+    else if (has_substitute(store))
+        answer(core, store, TOYSTORE_UNAVAILABLE, STORE_DONE);
     else
         store_move(core, store, store->strict ? STORE_PAUSE : STORE_SLOPPY);
 }
@@ -133,9 +142,10 @@ static void on_hint(struct core *core, uint64_t handle, uint64_t missing,
 {
     struct coord_store *store = pool_get(&core->coord->stores, handle);
     struct replica_reply reply;
-    if (answer->status != TOYSTORE_OK || !replica_reply_decode(answer->result, &reply) ||
-        reply.status != TOYSTORE_OK)
-        send_hint(core, store, (unsigned)missing, store->record, NULL);
+    bool noted = answer->status == TOYSTORE_OK && replica_reply_decode(answer->result, &reply) &&
+                 reply.status == TOYSTORE_OK;
+    if (!noted && !has_substitute(store))
+        send_hint(core, store, (unsigned)missing, store->payload.record, NULL);
     store->hints_open--;
     check(core, store);
 }
@@ -167,7 +177,7 @@ static void store_on_timer(struct core *core, struct timer *timer)
         uint32_t again = reachable & ~call->good & ~quorum_pending(call);
         call->asked &= ~again;
         call->failed &= ~again;
-        quorum_send(core, call, again);
+        payload_send(core, &store->payload, call, again);
         store->resends += store->busy != 0;
         store->busy = 0;
     }
@@ -199,68 +209,18 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
     check(core, store);
 }
 
-static struct transfer_request transfer_head(const struct coord_store *store)
+/* Returns true if enough replicas are reachable to store shards with their full redundancy. */
+static bool can_store_shards(const struct core *core, const struct quorum_call *call,
+                             uint32_t reachable)
 {
-    return (struct transfer_request){.view = store->call.view,
-                                     .partition = store->call.partition,
-                                     .reason = TRANSFER_IMMUTABLE,
-                                     .durable = store->call.durable};
-}
-
-/* The record is copied once: into the Transfer that goes to all owners, and from which this node's
- * own replica gives it to its store. The fields are those of transfer_item. */
-static void pack(struct coord_store *store, struct record *record, size_t value_size)
-{
-    struct version *version = &record->reg.version;
-    version->checksum = version_checksum(version);
-    struct buf out = {0};
-    buf_reserve(&out, value_size + store->call.key.size + 2048);
-    transfer_pack_head(&out, transfer_head(store));
-    pack_array(&out, 3);
-    pack_bytes(&out, store->call.key);
-    size_t begun = pack_bytes_begin(&out);
-    record_encode(&out, record);
-    pack_bytes_end(&out, begun);
-    size_t size = out.size - begun;
-    pack_bool(&out, false);
-    blob_unref(&store->packed);
-    store->packed = buf_take(&out);
-    store->record = slice_of(store->packed->data + begun, size);
-}
-
-/* Made in the era that it is asked for in: owners may have collected the partition in it since the
- * last try, and one of an older era would be dropped by one while others have the value. */
-static void pack_tombstone(struct coord_store *store)
-{
-    struct record record = {.has_register = true, .reg.born = view_era(store->call.view)};
-    record.reg.version.kind = TOYSTORE_TOMBSTONE;
-    record.reg.version.time_us = store->time_us;
-    pack(store, &record, 0);
-}
-
-static void pack_value(const struct core *core, struct coord_store *store,
-                       const struct toystore_request *request)
-{
-    struct record record = {.has_register = true};
-    record.reg.version = (struct version){.op = store->name,
-                                          .kind = TOYSTORE_INTERNAL,
-                                          .attributes = request->attributes,
-                                          .value = slice_public(request->value),
-                                          .extra = slice_public(request->extra),
-                                          .time_us = store->time_us,
-                                          .node = core->id};
-    pack(store, &record, request->value.size + request->extra.size);
-}
-
-/* For another attempt, under another view. */
-static struct blob *pack_again(struct coord_store *store)
-{
-    if (!store->tombstone)
-        return transfer_pack(
-            transfer_head(store),
-            &(struct transfer_item){.key = store->call.key, .record = store->record});
-    pack_tombstone(store);
-    return blob_ref(store->packed);
+    const struct electorate *electorate = &call->tally.electorate;
+    for (unsigned i = 0; i < electorate->layout_count; i++) {
+        const struct layout *layout = view_layout(core, electorate->layouts[i].number);
+        unsigned count = (unsigned)__builtin_popcount(reachable & electorate->layouts[i].mask);
+        if (layout->stripe == 0 || count < layout_shard_quorum(layout))
+            return false;
+    }
+    return true;
 }
 
 static void store_ask(struct core *core, struct operation *operation)
@@ -271,12 +231,15 @@ static void store_ask(struct core *core, struct operation *operation)
     store->no_space = false;
     store->busy = 0;
     quorum_begin(core, call);
-    bool first = call->question == 0;
-    quorum_begin_request(call, METHOD_TRANSFER, first ? blob_ref(store->packed) : pack_again(store),
-                    on_stored);
     uint32_t reachable = electorate_reachable(core, call->partition, electorate);
+    if (has_substitute(store) && key_is_coded(call->key) &&
+        !can_store_shards(core, call, reachable)) {
+        answer(core, store, TOYSTORE_UNAVAILABLE, STORE_DONE);
+        return;
+    }
+    payload_begin(&store->payload, call, on_stored);
     bool few = !electorate_has(electorate, reachable, QUORUM_ACCEPT);
-    quorum_send(core, call, few ? electorate_all(electorate) : reachable);
+    payload_send(core, &store->payload, call, few ? electorate_all(electorate) : reachable);
     timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, store_on_timer);
 }
 
@@ -331,7 +294,7 @@ static void store_sloppy(struct core *core, struct operation *operation)
             RPC_PARAMS(hint_put_request, {.view = call->view,
                                           .owner = electorate->members[__builtin_ctz(missing)],
                                           .key = call->key,
-                                          .record = store->record,
+                                          .record = store->payload.record,
                                           .durable = store->call.durable}));
     sloppy_check(core, store);
 }
@@ -346,42 +309,37 @@ static void view_taken(struct core *core, uint64_t handle)
 static const struct quorum_kind store_kind = {&store_table, PUT_DEADLINE_MS, on_deadline,
                                               view_taken};
 
-static uint64_t time_of(struct core *core, const struct toystore_request *request)
-{
-    if (!protocol_allows(core, PROTOCOL_PAST))
-        return 0;
-    if (request->after != 0)
-        return request->after;
-    /* The clock is below the stamp of any later put of this node, which may name the chunk, and not
-     * below that of the version that was seen to do without it. */
-    if (protocol_allows(core, PROTOCOL_SEALS))
-        return core->snapshot_clock.marks.clock_us;
-    /* Made: never later than the put that names it. Deleted: behind the put that does so no more.
-     */
-    return request->change == TOYSTORE_DELETE ? core_hybrid_us(core) : core_cluster_us(core);
-}
-
-void coord_store(struct core *core, const struct toystore_request *request, struct op_id op,
-                 ask_done_fn *done, uint64_t handle)
+static void store_start(struct core *core, const struct toystore_request *request, struct op_id op,
+                        ask_done_fn *done, uint64_t handle)
 {
     struct coord_store *store =
         quorum_new_for_request(core, &core->coord->stores, &store_kind, request, done, handle);
     if (!store)
         return;
-    store->name = op;
-    store->time_us = time_of(core, request);
     store->w = request->w;
     store->call.durable = request->durable;
     store->strict = request->exclusive || request_strict(core, request);
-    store->tombstone = request->change == TOYSTORE_DELETE;
-    store->call.waits_for_disk = !store->tombstone;
-    if (store->tombstone) {
-        pack_tombstone(store);
-    } else {
+    payload_init(core, &store->payload, &store->call, request, op);
+    store->call.waits_for_disk = store->payload.kind != PAYLOAD_TOMBSTONE;
+    if (store->payload.kind != PAYLOAD_TOMBSTONE)
         session_stores(core, &op.session);
-        pack_value(core, store, request);
-    }
     store_move(core, store, STORE_ASK);
+}
+
+void coord_store(struct core *core, const struct toystore_request *request, struct op_id op,
+                 ask_done_fn *done, uint64_t handle)
+{
+    struct toystore_request named = *request;
+    char key[PART_KEY_SIZE_MAX];
+    if (request->type == TOYSTORE_LINK) {
+        memcpy(key, request->key.data, request->key.size);
+        named.key.data = key;
+        if (!payload_name_link(core, slice_public(request->value), &op, key, request->key.size)) {
+            ask_refuse(core, done, handle, TOYSTORE_UNAVAILABLE, "no name fits the chunk");
+            return;
+        }
+    }
+    store_start(core, &named, op, done, handle);
 }
 
 void coord_store_init(struct coord *coord)
@@ -393,6 +351,6 @@ void coord_store_free_all(struct coord *coord)
 {
     struct coord_store *store;
     POOL_EACH(store, &coord->stores)
-    blob_unref(&store->packed);
+    payload_free(&store->payload);
     quorum_free_all(&coord->stores);
 }

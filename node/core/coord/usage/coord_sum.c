@@ -254,7 +254,7 @@ static void assign_partitions(struct coord_sum *sum, node_id id, struct slice of
 static bool assign_all_partitions(struct core *core, struct coord_sum *sum,
                                   const struct rpc_answer *answers, size_t count)
 {
-    uint32_t partitions = view_partition_count(core);
+    uint32_t partitions = view_ring_size(core);
     struct blob *unassigned = blob_new((partitions + 7) / 8);
     memset(unassigned->data, 0, unassigned->size);
     for (uint32_t p = 0; p < partitions; p++)

@@ -1,0 +1,200 @@
+/* store_payload: see store_payload.h. */
+#include "core/coord/put/store_payload.h"
+
+#include "core/members/protocol.h"
+#include "core/rpc/transfer.h"
+#include "rules/chunk.h"
+#include "rules/frames.h"
+#include "rules/key.h"
+#include "rules/shards.h"
+#include "wire/pack.h"
+
+static struct transfer_request transfer_head(const struct quorum_call *call)
+{
+    return (struct transfer_request){.view = call->view,
+                                     .partition = call->partition,
+                                     .reason = TRANSFER_IMMUTABLE,
+                                     .durable = call->durable};
+}
+
+/* Encodes the record in place in a Transfer, whose item has the fields of transfer_item. A value is
+ * thus copied once, and goes from here to the sockets and to this node's own disk. */
+static struct blob *pack_transfer(const struct quorum_call *call, const struct record *record,
+                                  struct slice *ret_record)
+{
+    const struct version *version = &record->reg.version;
+    struct buf out = {0};
+    buf_reserve(&out, version->value.size + version->extra.size + call->key.size + 4096);
+    transfer_pack_head(&out, transfer_head(call));
+    pack_array(&out, 3);
+    pack_bytes(&out, call->key);
+    size_t begun = pack_bytes_begin(&out);
+    record_encode(&out, record);
+    pack_bytes_end(&out, begun);
+    size_t size = out.size - begun;
+    pack_bool(&out, false);
+    struct blob *packed = buf_take(&out);
+    *ret_record = slice_of(packed->data + begun, size);
+    return packed;
+}
+
+static void set_record(struct store_payload *payload, const struct quorum_call *call,
+                       const struct record *record)
+{
+    blob_unref(&payload->packed);
+    payload->packed = pack_transfer(call, record, &payload->record);
+}
+
+/* It has the era of its attempt: the replicas may have collected the partition since the last one,
+ * and an older tombstone would be dropped by one of them while the others have the value. */
+static void pack_tombstone(struct store_payload *payload, const struct quorum_call *call)
+{
+    struct record record = {.has_register = true, .reg.born = view_era(call->view)};
+    record.reg.version.kind = TOYSTORE_TOMBSTONE;
+    record.reg.version.time_us = payload->time_us;
+    record.reg.version.checksum = version_checksum(&record.reg.version);
+    set_record(payload, call, &record);
+}
+
+static bool gets_frames(const struct core *core, const struct toystore_request *request)
+{
+    size_t least = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
+    return protocol_allows(core, PROTOCOL_FRAMES) && request->value.size >= least &&
+           request->extra.size == 0 && key_has_prefix(slice_public(request->key), KEY_CHUNKS);
+}
+
+static void pack_value(const struct core *core, struct store_payload *payload,
+                       const struct quorum_call *call, const struct toystore_request *request)
+{
+    struct arena arena = {0};
+    struct record record = {.has_register = true};
+    struct version *version = &record.reg.version;
+    *version = (struct version){.op = payload->name,
+                                .kind = TOYSTORE_INTERNAL,
+                                .attributes = request->attributes,
+                                .value = slice_public(request->value),
+                                .extra = slice_public(request->extra),
+                                .time_us = payload->time_us,
+                                .node = core->id};
+    if (gets_frames(core, request))
+        version->value = frames_encode(&arena, version->value,
+                                       (key_chunk_format(call->key) & CHUNK_UNCOMPRESSED) == 0,
+                                       &record.chunk.frames);
+    version->checksum = version_checksum(version);
+    if (record.chunk.frames.size > 0 || payload->kind == PAYLOAD_SHARDS)
+        chunk_set_identity(&record);
+    if (payload->kind == PAYLOAD_SHARDS) {
+        record.chunk.stripe = view_newest(core)->stripe;
+        record.chunk.body_size = version->value.size;
+    }
+    set_record(payload, call, &record);
+    arena_free(&arena);
+}
+
+static uint64_t time_of(struct core *core, const struct toystore_request *request)
+{
+    if (!protocol_allows(core, PROTOCOL_PAST))
+        return 0;
+    if (request->after != 0)
+        return request->after;
+    /* The clock is below the stamp of any later put of this node, which may name the chunk, and not
+     * below that of the version that was seen to do without it. */
+    if (protocol_allows(core, PROTOCOL_SEALS))
+        return core->snapshot_clock.marks.clock_us;
+    /* A chunk is never later than the put that names it, and its deletion follows the put that
+     * stops naming it. */
+    return request->change == TOYSTORE_DELETE ? core_hybrid_us(core) : core_cluster_us(core);
+}
+
+void payload_init(struct core *core, struct store_payload *payload, const struct quorum_call *call,
+                  const struct toystore_request *request, struct op_id name)
+{
+    *payload = (struct store_payload){.name = name, .time_us = time_of(core, request)};
+    if (request->type == TOYSTORE_LINK) {
+        payload->kind = PAYLOAD_LINK;
+        payload->source = blob_copy(slice_public(request->value));
+    } else if (request->change != TOYSTORE_DELETE) {
+        payload->kind = key_is_coded(call->key) ? PAYLOAD_SHARDS : PAYLOAD_VALUE;
+        pack_value(core, payload, call, request);
+    }
+}
+
+void payload_free(struct store_payload *payload)
+{
+    blob_unref(&payload->packed);
+    blob_unref(&payload->source);
+}
+
+void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered)
+{
+    struct blob *params = NULL;
+    switch (payload->kind) {
+    case PAYLOAD_TOMBSTONE:
+        pack_tombstone(payload, call);
+        params = blob_ref(payload->packed);
+        break;
+    case PAYLOAD_VALUE:
+        params = !payload->sent ? blob_ref(payload->packed)
+                                : transfer_pack(transfer_head(call),
+                                                &(struct transfer_item){.key = call->key,
+                                                                        .record = payload->record});
+        break;
+    case PAYLOAD_LINK:
+        params = RPC_PARAMS(link_request, {.view = call->view,
+                                           .key = call->key,
+                                           .source = blob_slice(payload->source),
+                                           .op = payload->name,
+                                           .time_us = payload->time_us,
+                                           .durable = call->durable});
+        break;
+    case PAYLOAD_SHARDS:
+        break;
+    }
+    payload->sent = true;
+    quorum_begin_request(call, payload->kind == PAYLOAD_LINK ? METHOD_LINK : METHOD_TRANSFER,
+                         params, answered);
+}
+
+static void send_shard(struct core *core, struct quorum_call *call, const struct record *whole,
+                       unsigned member)
+{
+    struct record record = *whole;
+    struct buf shard = {0};
+    struct slice encoded;
+    int point = view_point(core, call->tally.electorate.members[member]);
+    if (point < 0) /* it has left since this attempt began, which will end as stale */
+        return;
+    shard_encode(&shard, whole->reg.version.value, whole->chunk.stripe, (uint8_t)point);
+    record.reg.version.value = buf_slice(&shard);
+    quorum_send_one(core, call, member, pack_transfer(call, &record, &encoded));
+    buf_free(&shard);
+}
+
+void payload_send(struct core *core, const struct store_payload *payload, struct quorum_call *call,
+                  uint32_t members)
+{
+    struct arena arena = {0};
+    if (payload->kind != PAYLOAD_SHARDS) {
+        quorum_send(core, call, members);
+        return;
+    }
+    const struct record *whole = chunk_decode(&arena, payload->record);
+    for (members &= ~call->asked; members != 0; members &= members - 1)
+        send_shard(core, call, whole, (unsigned)__builtin_ctz(members));
+    arena_free(&arena);
+}
+
+bool payload_name_link(const struct core *core, struct slice source, struct op_id *name, char *text,
+                       size_t size)
+{
+    uint32_t partition = view_partition_of(core, source);
+    uint64_t base = (name->sequence & CHUNK_COUNTER_MASK) | key_chunk_format(source);
+    for (uint64_t salt = 0; salt < CHUNK_SALTS; salt++) {
+        name->sequence = base | salt << CHUNK_SALT_SHIFT;
+        for (size_t digit = 0; digit < 16; digit++)
+            text[size - 1 - digit] = "0123456789abcdef"[name->sequence >> (4 * digit) & 15];
+        if (view_partition_of(core, slice_of(text, size)) == partition)
+            return true;
+    }
+    return false;
+}

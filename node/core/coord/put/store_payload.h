@@ -1,0 +1,34 @@
+/* store_payload: the requests that coord_store.c sends to the replicas of an immutable key: a
+ * tombstone, a value, a different shard of the value to each, or a link to another chunk. */
+#ifndef TOYSTORE_CORE_STORE_PAYLOAD_H
+#define TOYSTORE_CORE_STORE_PAYLOAD_H
+
+#include "core/coord/quorum_call.h"
+
+struct store_payload {
+    enum { PAYLOAD_TOMBSTONE, PAYLOAD_VALUE, PAYLOAD_SHARDS, PAYLOAD_LINK } kind;
+    struct op_id name;
+    uint64_t time_us;    /* when it was made, or deleted */
+    struct blob *packed; /* contains `record`; of a value, it is the first Transfer */
+    struct slice record; /* encoded; for shards, with the whole value; for a link, empty */
+    struct blob *source; /* of a link: the key of the chunk that it shares */
+    bool sent;           /* `packed` was used for an attempt */
+};
+
+/* Compresses and encodes the request's value. `call` has its key and partition. */
+void payload_init(struct core *core, struct store_payload *payload, const struct quorum_call *call,
+                  const struct toystore_request *request, struct op_id name);
+void payload_free(struct store_payload *payload);
+
+/* Begins the request of a new attempt of `call`. */
+void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered);
+/* Sends it to those of `members` that have not been sent it. */
+void payload_send(struct core *core, const struct store_payload *payload, struct quorum_call *call,
+                  uint32_t members);
+
+/* Varies the sequence of `*name` until the chunk's key, `text`, lies in the partition of `source`,
+ * and updates both. Returns false if no such name exists, which is all but impossible. */
+bool payload_name_link(const struct core *core, struct slice source, struct op_id *name, char *text,
+                       size_t size);
+
+#endif

@@ -1,0 +1,35 @@
+/* shards: Reed-Solomon coding of a chunk's value over GF(2^8), with ISA-L (PROTOCOL 8).
+ *
+ * The value is cut into k parts of equal size, which are the coefficients of a polynomial. A
+ * member's shard is the polynomial's value at the member's *point*. Any k shards with different
+ * points give the value back. A shard is its point in one byte, a checksum in eight, and the data.
+ */
+#ifndef TOYSTORE_RULES_SHARDS_H
+#define TOYSTORE_RULES_SHARDS_H
+
+#include "base/buf.h"
+#include "wire/types.h"
+
+/* The size of each shard of a value of `value_size` bytes. */
+size_t shard_size(uint64_t value_size, unsigned k);
+/* Appends the shard of `value` at `point`. */
+void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point);
+/* Returns true if `shard` has the size that `head` implies, and its checksum fits. */
+bool shard_is_intact(const struct record *head, struct slice shard);
+
+/* Shards of one chunk, with different points. Zeroed, it is empty. */
+struct shard_set {
+    struct slice shards[STRIPE_MAX];
+    struct blob *in[STRIPE_MAX]; /* references to the blobs that contain them */
+    unsigned count;
+};
+
+/* Adds the shard, unless it is corrupt, its point is there already or the set has k. Returns true
+ * if the set has k afterwards. */
+bool shard_set_add(struct shard_set *set, const struct record *head, struct slice shard,
+                   struct blob *in);
+/* Decodes a set of k. Returns NULL unless the result has the head's checksum. */
+struct blob *shard_set_decode(const struct shard_set *set, const struct record *head);
+void shard_set_clear(struct shard_set *set);
+
+#endif

@@ -1,0 +1,19 @@
+/* stripe: which layouts may hold erasure-coded chunks, and the members' points (PROTOCOL 8). */
+#ifndef TOYSTORE_RULES_STRIPE_H
+#define TOYSTORE_RULES_STRIPE_H
+
+#include "rules/layout.h"
+
+enum { STRIPE_MIN = 2, POINTS_MAX = 256 };
+
+/* Returns true if `members` with `copies` replicas can hold stripes of `k` data shards, and survive
+ * as many failures as with replication. Otherwise `error` gives the reason. */
+bool stripe_fits(const struct layout_member *members, size_t count, uint32_t copies, uint32_t k,
+                 char *error, size_t error_size);
+
+/* Gives `next`, the successor of `previous`, the stripe `k`. Members keep their points. A newcomer
+ * gets the free point that has been unused the longest, because a former member may still have
+ * shards. `next` has at most POINTS_MAX members. */
+void stripe_assign(struct layout *next, const struct layout *previous, uint32_t k);
+
+#endif
