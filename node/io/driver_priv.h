@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "io/disks/sharing.h"
 #include "io/disks/bodies.h"
 #include "io/driver.h"
 #include "io/recovery/reindex.h"
@@ -84,6 +85,7 @@ struct ledger_names {
 struct ledger_bodies {
     struct bodies *store; /* NULL: a client */
     struct bodies *packs; /* the same, if it uses pack files; else NULL */
+    struct sharing sharing;
     uv_timer_t tick_timer, report_timer;
     uint64_t syncing, synced; /* see packs_sync_begins() */
     unsigned old_protocol_ticks;

@@ -28,6 +28,8 @@ struct bodies_ops {
     /* Writes to the store, and makes the changes in the same batch. Uses up their tickets. */
     int (*write)(struct bodies *bodies, const struct toystore_write *writes, size_t count,
                  const struct body_change *changes, size_t change_count);
+    /* Whether the key has a body, or is listed as missing. True if that cannot be read. */
+    bool (*knows)(struct bodies *bodies, struct slice key);
     void (*report)(struct bodies *bodies, struct body_report *ret);
     void (*free)(struct bodies *bodies); /* after workers_stop() */
 };

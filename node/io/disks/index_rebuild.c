@@ -4,6 +4,7 @@
  * interrupted, the next start repeats it. */
 #include "core/replica/tree.h"
 #include "io/disks/packs.h"
+#include "io/disks/sharing.h"
 #include "io/store/stores.h"
 #include "io/store/value_files.h"
 #include "rules/key.h"
@@ -26,7 +27,9 @@ static int remove_row(void *arg, struct slice key, struct slice value)
 
 enum record_kind { RECORD_OTHER, RECORD_HEAD, RECORD_UNKNOWN };
 
-static enum record_kind record_kind(struct toystore_store *store, struct slice key)
+/* `ret_origin`, unless it is NULL, gets the origin of a clone's head. */
+static enum record_kind record_kind(struct toystore_store *store, struct slice key,
+                                    struct blob **ret_origin)
 {
     struct value_reference file;
     struct blob *stored = NULL;
@@ -40,9 +43,33 @@ static enum record_kind record_kind(struct toystore_store *store, struct slice k
         return RECORD_OTHER;
     bool decoded = status == 0 && entry_decode(blob_slice(stored), &entry) == 0 &&
                    record_decode(&arena, entry.record, &record) == 0;
+    if (decoded && ret_origin != NULL && record.chunk.origin.size > 0)
+        *ret_origin = blob_copy(record.chunk.origin);
     blob_unref(&stored);
     arena_free(&arena);
     return !decoded ? RECORD_UNKNOWN : record.chunk.body_size != 0 ? RECORD_HEAD : RECORD_OTHER;
+}
+
+static struct sharing sharing_of(const struct index_update *update)
+{
+    return (struct sharing){update->packs->host.store, ROCKSDB_BODY_INDEX, true};
+}
+
+static int restore_sharing(void *arg, struct slice token, struct slice value)
+{
+    struct index_update *update = arg;
+    struct sharing sharing = sharing_of(update);
+    struct blob *origin = NULL;
+    struct hash128 digest;
+    struct slice key;
+    (void)token;
+    if (token_decode(value, &digest, &key) && key_is_immutable(key))
+        record_kind(sharing.store, key, &origin);
+    if (origin != NULL)
+        sharing_add(&sharing, &update->rows, key, blob_slice(origin),
+                    record_kind(sharing.store, blob_slice(origin), NULL) != RECORD_OTHER);
+    blob_unref(&origin);
+    return commit_if_large(update);
 }
 
 /* A body without its head stays in its pack, as a gap, for as long as aside-DATE exists. */
@@ -51,7 +78,8 @@ static int restore_place(void *arg, struct slice row, struct slice value)
     struct index_update *update = arg;
     struct slice key = slice_of(row.data + 1, row.size - 1);
     struct place place;
-    if (record_kind(update->packs->host.store, key) == RECORD_OTHER)
+    struct sharing sharing = sharing_of(update);
+    if (record_kind(sharing.store, key, NULL) == RECORD_OTHER && !sharing_is_origin(&sharing, key))
         return remove_row(update, row, value);
     if (!place_decode(value, &place) ||
         (place_located(&place) && disk_ensure(update->packs, place.disk) == NULL))
@@ -70,12 +98,15 @@ static int want_body(void *arg, struct slice token, struct slice value)
     (void)token;
     if (!token_decode(value, &digest, &key) || !key_is_immutable(key))
         return 0;
+    struct blob *origin = NULL;
+    if (record_kind(update->packs->host.store, key, &origin) != RECORD_HEAD)
+        return 0;
+    key = origin != NULL ? blob_slice(origin) : key;
     int status = update_find(update, key, &place);
-    if (status < 0 || place.state != PLACE_NONE ||
-        record_kind(update->packs->host.store, key) != RECORD_HEAD)
-        return status;
-    update_set(update, key, &place, &(struct place){.state = PLACE_MISSING});
-    return commit_if_large(update);
+    if (status == 0 && place.state == PLACE_NONE)
+        update_set(update, key, &place, &(struct place){.state = PLACE_MISSING});
+    blob_unref(&origin);
+    return status < 0 ? status : commit_if_large(update);
 }
 
 static int walk_rows(struct index_update *update, enum toystore_space space, struct slice prefix,
@@ -101,6 +132,8 @@ int index_rebuild(struct packs *packs)
     int status = walk_rows(&update, ROCKSDB_BODY_INDEX, slice_of(kinds, 1), remove_row);
     if (status == 0)
         status = walk_rows(&update, ROCKSDB_BODY_INDEX, slice_of(kinds + 1, 1), remove_row);
+    if (status == 0)
+        status = walk_rows(&update, TOYSTORE_TOKENS, slice_of(NULL, 0), restore_sharing);
     if (status == 0)
         status = walk_rows(&update, ROCKSDB_BODY_INDEX, slice_of(kinds + 2, 1), restore_place);
     if (status == 0)

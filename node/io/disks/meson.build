@@ -17,6 +17,7 @@ disks_sources = files(
   'packs_tidy.c',
   'packs_write.c',
   'plain_bodies.c',
+  'sharing.c',
   'workers.c',
   '../store/ledger_bodies.c',
   )

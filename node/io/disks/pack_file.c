@@ -133,24 +133,25 @@ int pack_read_body(const struct pack_name *name, int fd, uint32_t offset, struct
     return status < 0 ? status : verify(header, seed_of(name, offset), key, body);
 }
 
+int pack_read_part(int fd, off_t at, struct blob *part)
+{
+    struct iovec parts[2] = {{part->data, 0}, {part->data, part->size}};
+    return transfer(preadv, fd, parts, at);
+}
+
 #if defined(RWF_NOWAIT) && defined(SYS_openat2)
-int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
-                     struct blob *body)
+static int read_cached(const struct pack_name *name, const struct iovec parts[2], off_t at)
 {
     enum { ONLY_CACHED_NAMES = 0x20 }; /* RESOLVE_CACHED, since Linux 5.12 */
     const uint64_t how[3] = {O_RDONLY | O_CLOEXEC | O_NOATIME, 0, ONLY_CACHED_NAMES};
-    uint8_t header[PACK_HEADER_MAX];
     char relative[NAME_SIZE];
     relative_path(name, relative);
     int fd = (int)syscall(SYS_openat2, name->dir, relative, how, sizeof how);
     if (fd < 0)
         return -errno;
-    struct iovec parts[2] = {{header, PACK_HEADER_FIXED + key.size}, {body->data, body->size}};
-    ssize_t got = preadv2(fd, parts, 2, offset, RWF_NOWAIT);
+    ssize_t got = preadv2(fd, parts, 2, at, RWF_NOWAIT);
     close(fd);
-    if (got != (ssize_t)(parts[0].iov_len + body->size))
-        return -EAGAIN;
-    return verify(header, seed_of(name, offset), key, body);
+    return got == (ssize_t)(parts[0].iov_len + parts[1].iov_len) ? 0 : -EAGAIN;
 }
 
 /* FUSE and network file systems, whose open() waits for a server, refuse RWF_NOWAIT. */
@@ -160,10 +161,9 @@ bool pack_can_read_cached(int fd)
     return preadv2(fd, &(struct iovec){&byte, 1}, 1, 0, RWF_NOWAIT) >= 0 || errno == EAGAIN;
 }
 #else
-int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
-                     struct blob *body)
+static int read_cached(const struct pack_name *name, const struct iovec parts[2], off_t at)
 {
-    (void)name, (void)offset, (void)key, (void)body;
+    (void)name, (void)parts, (void)at;
     return -ENOSYS;
 }
 
@@ -173,6 +173,21 @@ bool pack_can_read_cached(int fd)
     return false;
 }
 #endif
+
+int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
+                     struct blob *body)
+{
+    uint8_t header[PACK_HEADER_MAX];
+    struct iovec parts[2] = {{header, PACK_HEADER_FIXED + key.size}, {body->data, body->size}};
+    int status = read_cached(name, parts, offset);
+    return status < 0 ? status : verify(header, seed_of(name, offset), key, body);
+}
+
+int pack_read_part_cached(const struct pack_name *name, off_t at, struct blob *part)
+{
+    struct iovec parts[2] = {{part->data, 0}, {part->data, part->size}};
+    return read_cached(name, parts, at);
+}
 
 /* ---- holes ---- */
 

@@ -36,6 +36,9 @@ int pack_read_body(const struct pack_name *name, int fd, uint32_t offset, struct
 int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
                      struct blob *body);
 /* Whether pack_read_cached() is certain not to block on the file system of this file. */
+/* Like those two, but fill `part` with the bytes from `at` on, and verify nothing. */
+int pack_read_part(int fd, off_t at, struct blob *part);
+int pack_read_part_cached(const struct pack_name *name, off_t at, struct blob *part);
 bool pack_can_read_cached(int fd);
 
 /* Frees the range, or overwrites it with zeros if the file system cannot punch holes. */

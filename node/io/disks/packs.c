@@ -89,6 +89,7 @@ static void packs_request(struct bodies *bodies, const struct action *action)
         request->resume = action->resume;
         request->body = blob_ref(action->body);
         request->bytes = call->bytes;
+        request->part = (struct pack_range){(uint32_t)call->offset, (uint32_t)call->size};
         if (call->kind == BODY_STAGE)
             stage_begin(request);
         else if (call->kind == BODY_DRAIN)
@@ -96,6 +97,12 @@ static void packs_request(struct bodies *bodies, const struct action *action)
         else
             read_begin(request);
     }
+}
+
+static bool packs_knows(struct bodies *bodies, struct slice key)
+{
+    struct place place;
+    return body_find(packs_of(bodies), key, &place) < 0 || place.state != PLACE_NONE;
 }
 
 /* ---- background work ---- */
@@ -391,7 +398,8 @@ static void search_packs(struct packs *packs)
 int packs_open(const struct bodies_host *host, const struct packs_options *options,
                struct bodies **ret, char *error, size_t error_size)
 {
-    static const struct bodies_ops ops = {packs_request, packs_write, packs_report, packs_free};
+    static const struct bodies_ops ops = {packs_request, packs_write, packs_knows, packs_report,
+                                          packs_free};
     struct packs *packs = base_alloc(sizeof *packs);
     *ret = &packs->bodies;
     packs->bodies.ops = &ops;

@@ -154,6 +154,7 @@ struct request {
     unsigned flags;
     struct blob *key, *body; /* `body` holds `bytes` */
     struct slice bytes;
+    struct pack_range part; /* of the body, for a load; size 0: all of it, verified */
     struct resume resume;
     void (*done)(struct request *request, int status); /* NULL: the core is answered */
     struct request **job_link; /* where its job points to it; see request_detach() */

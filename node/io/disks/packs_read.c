@@ -61,9 +61,15 @@ struct read_job {
     struct shared_fd *dir;
     struct pack_name name;
     struct place place;
+    struct pack_range part;
     struct blob *key, *body;
     int status;
 };
+
+static off_t part_offset(const struct place *place, struct slice key, struct pack_range part)
+{
+    return (off_t)place->offset + PACK_HEADER_FIXED + (off_t)key.size + part.offset;
+}
 
 static void read_run(struct job *job)
 {
@@ -72,9 +78,11 @@ static void read_run(struct job *job)
     read->status = fd;
     if (fd < 0)
         return;
-    read->body = blob_new(read->place.size);
-    read->status =
-        pack_read_body(&read->name, fd, read->place.offset, blob_slice(read->key), read->body);
+    struct slice key = blob_slice(read->key);
+    read->body = blob_new(read->part.size != 0 ? read->part.size : read->place.size);
+    read->status = read->part.size != 0
+                       ? pack_read_part(fd, part_offset(&read->place, key, read->part), read->body)
+                       : pack_read_body(&read->name, fd, read->place.offset, key, read->body);
     close(fd);
 }
 
@@ -87,7 +95,8 @@ static void read_end(struct read_job *read, struct request *request)
         request_finish(request, -EBUSY);
         return;
     }
-    if (!read->job.cancelled && read->dir == disk->dir)
+    if (!read->job.cancelled && read->dir == disk->dir &&
+        (read->part.size == 0 || read->status < 0))
         noted = note_read(disk, blob_slice(read->key), &read->place, read->status);
     if (read->job.cancelled || (read->status < 0 && noted == 1)) {
         read_begin(request);
@@ -115,8 +124,13 @@ static bool load_cached(struct request *request, struct disk *disk)
         request->place.state != PLACE_GOOD || lane_stuck_ms(disk->lanes[LANE_READ]) > STALLED_MS)
         return false;
     struct pack_name name = pack_name_of(disk, disk->dir, request->place.pack);
-    request->body = blob_new(request->place.size);
-    if (pack_read_cached(&name, request->place.offset, blob_slice(request->key), request->body) < 0)
+    struct slice key = blob_slice(request->key);
+    request->body = blob_new(request->part.size != 0 ? request->part.size : request->place.size);
+    int status = request->part.size != 0
+                     ? pack_read_part_cached(
+                           &name, part_offset(&request->place, key, request->part), request->body)
+                     : pack_read_cached(&name, request->place.offset, key, request->body);
+    if (status < 0)
         blob_unref(&request->body);
     /* A miss may start read-ahead, which waits while the device's queue is full. */
     if (workers_now_ms() - began_ms > INLINE_SLOW_MS)
@@ -146,6 +160,7 @@ static void load(struct request *request, struct disk *disk)
                               .dir = disk->dir != NULL ? shared_fd_ref(disk->dir)
                                                        : shared_fd_new(-1, disk->path),
                               .place = request->place,
+                              .part = request->part,
                               .key = blob_ref(request->key)};
     read->name = pack_name_of(disk, read->dir, request->place.pack);
     request->job_link = &read->request;

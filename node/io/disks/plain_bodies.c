@@ -103,7 +103,7 @@ static int load(struct plain_bodies *plain, struct slice key, struct blob **ret_
     if (status == -ENOENT)
         return row_get(plain, ROW_MISSING, key, NULL) == -ENOENT ? -ENOENT : -ENODATA;
     if (status == -EUCLEAN) {
-        struct body_change renew = {BODY_RENEW, blob_copy(key), 0};
+        struct body_change renew = {.kind = BODY_RENEW, .key = blob_copy(key)};
         plain->corrupt++;
         if (plain_write(&plain->bodies, NULL, 0, &renew, 1) == 0)
             plain->host.want_sync(plain->host.arg);
@@ -127,6 +127,17 @@ static int scan_missing(struct plain_bodies *plain, struct slice after, struct i
     return status;
 }
 
+static void keep_range(struct core_event *event, const struct body_call *call)
+{
+    struct blob *whole = event->bytes;
+    if (whole == NULL || call->size == 0)
+        return;
+    uint64_t offset = min_u64(call->offset, whole->size);
+    event->bytes =
+        blob_copy(slice_of(whole->data + offset, min_u64(call->size, whole->size - offset)));
+    blob_unref(&whole);
+}
+
 static void plain_request(struct bodies *bodies, const struct action *action)
 {
     struct plain_bodies *plain = plain_of(bodies);
@@ -146,6 +157,7 @@ static void plain_request(struct bodies *bodies, const struct action *action)
     case BODY_CHECK:
         event.status =
             load(plain, blob_slice(action->key), call->kind == BODY_LOAD ? &event.bytes : NULL);
+        keep_range(&event, call);
         break;
     case BODY_LIST_MISSING:
         event.status = scan_missing(plain, blob_slice(action->key), &page);
@@ -161,6 +173,11 @@ static void plain_request(struct bodies *bodies, const struct action *action)
         plain->host.answer(plain->host.arg, &event);
     blob_unref(&event.bytes);
     index_page_free(&page);
+}
+
+static bool plain_knows(struct bodies *bodies, struct slice key)
+{
+    return load(plain_of(bodies), key, NULL) != -ENOENT;
 }
 
 static void plain_report(struct bodies *bodies, struct body_report *ret)
@@ -190,7 +207,8 @@ static int count_row(void *arg, struct slice key, struct slice value)
 
 struct bodies *plain_bodies_new(const struct bodies_host *host)
 {
-    static const struct bodies_ops ops = {plain_request, plain_write, plain_report, plain_free};
+    static const struct bodies_ops ops = {plain_request, plain_write, plain_knows, plain_report,
+                                          plain_free};
     struct plain_bodies *plain = base_alloc(sizeof *plain);
     struct blob *prefix = row_key(ROW_MISSING, slice_of(NULL, 0));
     *plain = (struct plain_bodies){.bodies = {&ops}, .host = *host};

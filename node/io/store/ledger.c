@@ -228,6 +228,7 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
     if (action->batch.need == BATCH_REWRITES && space_is_short(ledger) &&
         added_bytes(&action->batch) > VALUE_FILE_MIN)
         waiter.durable = true;
+    bool shares = ledger_share_bodies(ledger, &action->batch);
     struct ledger_group *group = group_to_add(ledger);
     for (size_t i = 0; i < action->batch.count; i++)
         add_and_stage(ledger, group, &action->batch.writes[i]);
@@ -240,7 +241,7 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
     group->batches[group->batch_count++] = action->batch;
     action->batch = (struct batch){0};
     ledger_waiters_add(&group->waiters, waiter);
-    if (ledger->bytes >= LEDGER_BYTES_MAX)
+    if (shares || ledger->bytes >= LEDGER_BYTES_MAX)
         ledger_flush_all(ledger);
     else if (group->bytes >= BATCH_BYTES_MAX)
         ledger_flush(ledger);

@@ -35,6 +35,8 @@ void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
 
 /* ledger_bodies.c */
 /* Adds the batch's changes of bodies to the group, which must keep the batch. */
+/* Translates a batch whose body is shared. If it returns true, the batch must be written at once. */
+bool ledger_share_bodies(struct ledger *ledger, struct batch *batch);
 void ledger_body_changes(struct ledger_group *group, const struct batch *batch);
 void ledger_body_refused(struct ledger *ledger, const struct body_change *change); /* its commit */
 void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action);

@@ -16,10 +16,30 @@ enum {
     UPGRADE_TICKS = 10,   /* a new cluster agrees on its version within this time */
 };
 
+/* The core must get, for each missing body, a key that has a head. */
+static void answer_with_holders(struct ledger *ledger, const struct core_event *listed)
+{
+    struct core_event event = *listed;
+    struct arena arena = {0};
+    struct scan_pair *pairs = arena_alloc(&arena, (event.pair_count + 1) * sizeof *pairs);
+    for (size_t i = 0; i < event.pair_count; i++) {
+        struct blob *holder = sharing_holder(&ledger->bodies.sharing, listed->pairs[i].value);
+        pairs[i] = (struct scan_pair){listed->pairs[i].key, arena_copy(&arena, blob_slice(holder))};
+        blob_unref(&holder);
+    }
+    event.pairs = pairs;
+    driver_event(ledger->driver, &event);
+    arena_free(&arena);
+}
+
 static void on_answer(void *arg, struct core_event *event)
 {
     struct ledger *ledger = arg;
-    if (!ledger->driver->closing)
+    if (ledger->driver->closing)
+        return;
+    if (event->type == EVENT_SCANNED)
+        answer_with_holders(ledger, event);
+    else
         driver_event(ledger->driver, event);
 }
 
@@ -112,6 +132,7 @@ int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size)
     bodies->report_timer.data = bodies->tick_timer.data = ledger;
     if (ledger->store->ops != &store_rocksdb || ledger->data == NULL) {
         bodies->store = plain_bodies_new(&host);
+        sharing_open(&bodies->sharing, ledger->store, TOYSTORE_LISTING);
         return 0;
     }
     char *data = text_path(ledger->data);
@@ -130,6 +151,7 @@ int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size)
     int status = packs_open(&host, &packs, &bodies->packs, error, error_size);
     free(data);
     bodies->store = bodies->packs;
+    sharing_open(&bodies->sharing, ledger->store, ROCKSDB_BODY_INDEX);
     uint64_t tick_ms = packs_tick_ms(bodies->packs);
     uv_timer_start(&bodies->tick_timer, tick_on_timer, tick_ms, tick_ms);
     return status;
@@ -163,6 +185,19 @@ static bool change_is_pending(const struct ledger *ledger, struct slice key)
     return false;
 }
 
+static void request_by_origin(struct ledger *ledger, const struct action *action)
+{
+    struct action resolved = *action;
+    struct blob *key = sharing_resolve(&ledger->bodies.sharing, blob_slice(action->key));
+    resolved.key = key != NULL ? key : action->key;
+    if (key != NULL || action->body_call.kind == BODY_STAGE)
+        ledger->bodies.store->ops->request(ledger->bodies.store, &resolved);
+    else
+        on_answer(ledger, &(struct core_event){
+                              .type = EVENT_BODY, .resume = action->resume, .status = -ENOENT});
+    blob_unref(&key);
+}
+
 void ledger_body_action(struct ledger *ledger, const struct action *action)
 {
     struct bodies *store = ledger->bodies.store;
@@ -176,7 +211,10 @@ void ledger_body_action(struct ledger *ledger, const struct action *action)
     if (call->kind == BODY_LIST_MISSING || ((call->kind == BODY_LOAD || call->kind == BODY_CHECK) &&
                                             change_is_pending(ledger, blob_slice(action->key))))
         ledger_flush_all(ledger);
-    store->ops->request(store, action);
+    if (call->kind == BODY_STAGE || call->kind == BODY_LOAD || call->kind == BODY_CHECK)
+        request_by_origin(ledger, action);
+    else
+        store->ops->request(store, action);
 }
 
 void ledger_body_refused(struct ledger *ledger, const struct body_change *change)
@@ -199,16 +237,20 @@ static void add_change(struct ledger_group *group, struct body_change change)
 
 void ledger_body_changes(struct ledger_group *group, const struct batch *batch)
 {
-    if (batch->body.kind != BODY_UNCHANGED) {
+    if (batch->body.kind != BODY_UNCHANGED)
         add_change(group, batch->body);
-        return;
-    }
-    for (size_t i = 0; i < batch->count; i++) { /* no body outlives its head */
-        const struct batch_write *write = &batch->writes[i];
-        if (write->remove && write->space == TOYSTORE_RECORDS &&
-            key_is_immutable(blob_slice(write->key)))
-            add_change(group, (struct body_change){BODY_REMOVE, write->key, 0});
-    }
+}
+
+bool ledger_share_bodies(struct ledger *ledger, struct batch *batch)
+{
+    struct ledger_bodies *bodies = &ledger->bodies;
+    if (!sharing_concerns(&bodies->sharing, &batch->body))
+        return false;
+    ledger_flush_all(ledger);
+    sharing_translate(&bodies->sharing, batch,
+                      batch->body.kind == BODY_SHARE &&
+                          bodies->store->ops->knows(bodies->store, blob_slice(batch->body.origin)));
+    return true;
 }
 
 void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action)
