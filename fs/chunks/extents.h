@@ -12,7 +12,8 @@
 #include "base/waitq.h"
 
 enum {
-    CHUNK_SIZE_MAX = 256 * 1024,
+    CHUNK_SIZE_MAX = 256 * 1024,         /* of scattered writes; of all before protocol version 5 */
+    SEQUENTIAL_CHUNK_SIZE = 1024 * 1024, /* of sequential writes */
     INLINE_SIZE_MAX = 32 * 1024, /* a file of one record; the patches of a file record */
 };
 

@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+enum { PARTS_MIN = 4, PART_COST = 64 * 1024 /* a partial read fetches one frame */ };
+
 struct send {
     struct list link;
     struct fs *fs;
@@ -107,11 +109,16 @@ void segments_keep(struct fs *fs, uint64_t bytes)
     trim_cache(&fs->chunks->memory->kept);
 }
 
+bool segment_is_read_randomly(const struct segment *segment)
+{
+    return segment->parts >= max_size(PARTS_MIN, segment->size / PART_COST);
+}
+
 /* Pages are kept by who reads a version, until all of them are there, and not after that. */
 static void segment_used(struct fs *fs, struct segment *segment)
 {
     struct fs_memory *memory = fs->chunks->memory;
-    bool kept = segment->parts >= PARTS_A_CHUNK && memory->kept.max > CACHED_MAX;
+    bool kept = segment_is_read_randomly(segment) && memory->kept.max > CACHED_MAX;
     struct segment_cache *cache = kept ? &memory->kept : &memory->passing;
     if (segment->state != SEGMENT_STORED || segment->data == NULL || segment->page)
         return;
@@ -152,6 +159,7 @@ static void sent(void *arg, const struct toystore_result *result)
     struct segment *segment = send->segment;
     int error = error_of(result);
     fs->chunks->sending--;
+    fs->chunks->sending_bytes -= segment->size;
     if (error == 0) {
         segment->state = SEGMENT_STORED;
         segment->synced = segment->durable && !result->sloppy;
@@ -181,6 +189,7 @@ static void send_one(struct send *send)
         .deadline_ms = fs->config.timeout_ms,
     };
     fs->chunks->sending++;
+    fs->chunks->sending_bytes += send->segment->size;
     fs_submit(fs, &request, sent, send);
 }
 
@@ -188,7 +197,8 @@ static void send_one(struct send *send)
  * a thousand times. */
 static void send_more(struct fs *fs)
 {
-    while (fs->chunks->sending < SENDING_MAX && !list_empty(&fs->chunks->send_queue)) {
+    while (fs->chunks->sending < SENDING_MAX && fs->chunks->sending_bytes < SENDING_BYTES_MAX &&
+           !list_empty(&fs->chunks->send_queue)) {
         struct send *send =
             container_of(list_pop_front(&fs->chunks->send_queue), struct send, link);
         if (send->outbox->failed == 0) {

@@ -9,6 +9,7 @@
 /* This module's state for one file system. */
 struct chunks {
     unsigned sending;
+    size_t sending_bytes;
     struct list send_queue;               /* uploads that have not started */
     struct fs_memory *memory, own_memory; /* `memory` is `own_memory`, or the backend's budget */
     struct map durable;     /* versions of names and records that a sync has covered (firm.c) */
@@ -54,7 +55,8 @@ void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toyst
 /* Uploads the page under a new id, as page->stored. */
 void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                       struct extent_page *page, bool durable);
-enum { PARTS_A_CHUNK = 4 }; /* partial reads after which a chunk counts as randomly read */
+/* Returns true if partial reads have cost as much as fetching the whole chunk would. */
+bool segment_is_read_randomly(const struct segment *segment);
 /* Sets the size of the cache for randomly read chunks. */
 void segments_keep(struct fs *fs, uint64_t bytes);
 /* Downloads the segment's data. `done` may be NULL, and may be called before this returns. */

@@ -224,7 +224,7 @@ static void grow(struct segment *segment, size_t size)
     if (size <= segment->capacity)
         return;
     size_t capacity = max_size(segment->capacity * (size_t)2, size);
-    capacity = min_size(max_size(capacity, 4096), CHUNK_SIZE_MAX);
+    capacity = min_size(max_size(capacity, 4096), SEQUENTIAL_CHUNK_SIZE);
     segment->data = base_realloc(segment->data, capacity);
     segment->capacity = (uint32_t)capacity;
 }
@@ -243,15 +243,29 @@ static void close_tail(struct content *content)
     segment_unref(tail);
 }
 
+/* Returns the size at which the tail is full. Writers wait at DIRTY_MAX only while uploads are in
+ * progress, so memory beyond that is in the tails of many files, which must then stay small. */
+static size_t tail_limit(const struct content *content)
+{
+    const struct fs *fs = content->fs;
+    bool large = content->tail_pieces <= 1 && fs_allows(fs, PROTOCOL_FRAMES) &&
+                 fs->chunks->memory->unsent < DIRTY_MAX + 2 * SEQUENTIAL_CHUNK_SIZE;
+    return large ? SEQUENTIAL_CHUNK_SIZE : CHUNK_SIZE_MAX;
+}
+
 /* Bytes go to the end of the file's open segment, wherever in the file they belong. */
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how)
 {
     struct fs *fs = content->fs;
     while (data.size > 0) {
+        if (content->tail && offset != content->tail_end && content->tail->size >= CHUNK_SIZE_MAX)
+            close_tail(content);
         if (content->tail == NULL)
             content->tail = segment_new(0);
         struct segment *tail = content->tail;
-        size_t size = min_size(data.size, CHUNK_SIZE_MAX - tail->size);
+        content->tail_pieces += offset != content->tail_end;
+        size_t limit = tail->size < CHUNK_SIZE_MAX ? tail_limit(content) : SEQUENTIAL_CHUNK_SIZE;
+        size_t size = min_size(data.size, limit - tail->size);
         grow(tail, tail->size + size);
         memcpy(tail->data + tail->size, data.data, size);
         struct change change = {.type = how & WRITE_APPEND ? CHANGE_APPEND : CHANGE_WRITE,
@@ -261,13 +275,12 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
                                 .start = tail->size,
                                 .segment = segment_ref(tail)};
         tail->size += (uint32_t)size;
-        content->tail_pieces += offset != content->tail_end;
         content->tail_end = offset + size;
         content_change(content, change);
         outbox_add(fs, content->outbox, size);
         offset += size;
         data = slice_of(data.data + size, data.size - size);
-        if (tail->size == CHUNK_SIZE_MAX)
+        if (tail->size == limit)
             close_tail(content);
     }
 }

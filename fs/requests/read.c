@@ -252,8 +252,8 @@ static bool read_part(struct reading *reading)
     const struct image *view = &reading->content->view;
     uint64_t end = min_u64(reading->offset + reading->wanted, view->attributes.size);
     struct extent piece;
-    if (view->attributes.size <= CACHED_MAX / 2 || reading->wanted > PART_MAX ||
-        !extent_map_piece(&view->extents, reading->offset, &piece) ||
+    if (reading->wanted > PART_MAX || !extent_map_piece(&view->extents, reading->offset, &piece) ||
+        (view->attributes.size <= CACHED_MAX / 2 && piece.segment->size <= CHUNK_SIZE_MAX) ||
         piece.offset != reading->offset || piece.offset + piece.size < end ||
         piece.segment->state != SEGMENT_STORED || piece.segment->data || piece.segment->fetching ||
         piece.segment->size <= 2 * PART_MAX)
@@ -265,8 +265,11 @@ static bool read_part(struct reading *reading)
                                        .key = bytes_of(file_key_slice(&key)),
                                        .after = piece.start,
                                        .limit = (unsigned)reading->size};
-    bool room = view->attributes.size <= reading->fs->chunks->memory->kept.max / 2;
-    struct segment *whole = room && ++piece.segment->parts >= PARTS_A_CHUNK ? piece.segment : NULL;
+    bool room =
+        view->attributes.size <= max_size(reading->fs->chunks->memory->kept.max, CACHED_MAX) / 2;
+    if (room && !segment_is_read_randomly(piece.segment))
+        piece.segment->parts++;
+    struct segment *whole = room && segment_is_read_randomly(piece.segment) ? piece.segment : NULL;
     if (whole)
         segment_ref(whole);
     fs_submit(reading->fs, &request, part_fetched, reading);
@@ -296,9 +299,10 @@ static bool read_ahead(struct fs *fs, struct handle *handle, uint64_t offset, ui
     if (!sequential)
         return false;
     struct extent piece;
-    for (unsigned i = 0;
-         i < READ_AHEAD_CHUNKS && extent_map_piece(&handle->content->view.extents, end, &piece);
-         i++, end = piece.offset + piece.size)
+    for (uint64_t count = 0, bytes = 0;
+         count < READ_AHEAD_CHUNKS && bytes < READ_AHEAD_BYTES &&
+         extent_map_piece(&handle->content->view.extents, end, &piece);
+         count++, bytes += piece.size, end = piece.offset + piece.size)
         if (piece.segment->data == NULL && !piece.segment->fetching)
             segment_fetch(fs, piece.segment, NULL, NULL);
     return true;
