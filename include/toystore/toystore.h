@@ -202,9 +202,11 @@ enum toystore_request_type {
                        * is a `use_request` of wire/messages.def, that of the answer a `use_reply` */
     TOYSTORE_SNAPSHOT, /* lists, takes or holds snapshots. The value is a `snapshot_request` of
                         * wire/messages.def */
-    TOYSTORE_LINK /* a STORE of a chunk that shares the contents of the chunk whose key is `value`.
-                   * The chunk's name is a variant of `op`, which the result's `op` has, also after
-                   * an error. UNAVAILABLE: copy the contents instead */
+    TOYSTORE_LINK, /* a STORE of a chunk that shares the contents of the chunk whose key is `value`.
+                    * The chunk's name is a variant of `op`, which the result's `op` has, also after
+                    * an error. UNAVAILABLE: copy the contents instead */
+    TOYSTORE_FOOTPRINT /* the disk space of a chunk on all its replicas, in `attributes.size`. The
+                        * value is a key that is equal for chunks that share their contents */
 };
 
 enum toystore_condition {

@@ -371,6 +371,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_BODY:
     case METHOD_KEEPS:
     case METHOD_LINK:
+    case METHOD_HEAD:
         return true;
     default:
         return false;
@@ -400,6 +401,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_BODY] = replica_handle,
     [METHOD_KEEPS] = replica_handle,
     [METHOD_LINK] = replica_handle,
+    [METHOD_HEAD] = replica_handle,
     [METHOD_LEAD] = lead_handle,
     [METHOD_TREE] = tree_handle,
     [METHOD_COMPARE] = tree_handle,

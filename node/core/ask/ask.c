@@ -48,6 +48,8 @@ static enum toystore_status check_words(const struct toystore_request *request, 
     else if (request->type == TOYSTORE_LINK &&
              (!key_is_chunk(slice_public(request->key)) || !key_is_chunk(slice_public(request->value))))
         wrong = "only a chunk can be linked, and only to a chunk";
+    else if (request->type == TOYSTORE_FOOTPRINT && !key_is_chunk(slice_public(request->key)))
+        wrong = "not a chunk";
     if (wrong) {
         snprintf(error, error_size, "%s", wrong);
         return TOYSTORE_INVALID;
@@ -65,7 +67,8 @@ static const char *missing_feature(const struct core *core, const struct toystor
 {
     bool stores = request->type == TOYSTORE_STORE && request->change != TOYSTORE_DELETE;
     struct slice key = slice_public(request->type == TOYSTORE_LINK ? request->value : request->key);
-    if ((request->type == TOYSTORE_LINK || (stores && key_chunk_format(key) != 0)) &&
+    if ((request->type == TOYSTORE_LINK || request->type == TOYSTORE_FOOTPRINT ||
+         (stores && key_chunk_format(key) != 0)) &&
         !protocol_allows(core, PROTOCOL_FRAMES))
         return "an older toystore is still in the cluster";
     if (stores && key_is_coded(key) && (view_newest(core)->stripe == 0 || request->value.size == 0))
@@ -119,6 +122,9 @@ void ask(struct core *core, const struct toystore_request *request, const struct
     case TOYSTORE_FETCH:
     case TOYSTORE_PART:
         coord_fetch(core, request, done, handle);
+        return;
+    case TOYSTORE_FOOTPRINT:
+        coord_footprint(core, request, done, handle);
         return;
     case TOYSTORE_SYNC:
         coord_sync(core, request, done, handle);

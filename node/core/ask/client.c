@@ -175,7 +175,7 @@ static bool is_called(uint32_t type)
 {
     return type <= TOYSTORE_ROOM || type == TOYSTORE_GET_AT || type == TOYSTORE_LIST_AT ||
            type == TOYSTORE_SUM || type == TOYSTORE_USE || type == TOYSTORE_SNAPSHOT ||
-           type == TOYSTORE_LINK;
+           type == TOYSTORE_LINK || type == TOYSTORE_FOOTPRINT;
 }
 
 static bool read_call(struct arena *arena, struct slice params, struct toystore_request *request)

@@ -39,6 +39,8 @@ void coord_store(struct core *core, const struct toystore_request *request, stru
                  ask_done_fn *done, uint64_t handle);
 void coord_fetch(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                  uint64_t handle);
+void coord_footprint(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+                     uint64_t handle);
 void coord_sync(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                 uint64_t handle);
 void coord_members(struct core *core, const struct toystore_request *request, ask_done_fn *done,

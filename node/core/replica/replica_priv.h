@@ -206,6 +206,7 @@ void replica_serve_keeps(struct core *core, const struct rpc_request *request);
 /* Answers a Part, or a Get whose record is a head, and frees the request. */
 void replica_reply_with_body(struct core *core, struct replica_request *request,
                              const struct replica_work *work);
+void replica_serve_head(struct core *core, const struct rpc_request *request);
 void replica_serve_link(struct core *core, const struct rpc_request *request);
 /* Returns true if `incoming`, which `from` does not know to be chosen, has a sealed stamp and must
  * be settled by a round instead of being stored. */

@@ -477,6 +477,9 @@ void replica_handle(struct core *core, const struct rpc_request *request)
     case METHOD_KEEPS:
         replica_serve_keeps(core, request);
         return;
+    case METHOD_HEAD:
+        replica_serve_head(core, request);
+        return;
     case METHOD_LINK:
         replica_serve_link(core, request);
         return;
