@@ -1,5 +1,7 @@
 # The pure file layer, which the mount and the command line share: no FUSE, no libuv.
 fs_names = [
+  'classes/class_list.c',
+  'classes/classes.c',
   'content/content.c',
   'content/load.c',
   'content/log.c',
@@ -50,6 +52,7 @@ fs_names = [
   'rename/steps.c',
   'requests/attributes.c',
   'requests/change.c',
+  'requests/copy_range.c',
   'requests/dir_usage.c',
   'requests/export.c',
   'requests/export_gc.c',

@@ -5,10 +5,16 @@
 #include "chunks/file_record.h"
 
 #include "base/hash.h"
+#include "rules/key.h"
 
 #include <stdlib.h>
 
-enum { PARTS_MIN = 4, PART_COST = 64 * 1024 /* a partial read fetches one frame */ };
+enum {
+    PARTS_MIN = 4,
+    PART_COST = 64 * 1024, /* a partial read fetches one frame */
+    CODED_SIZE_MIN =
+        128 * 1024 /* smaller shards would cost more in heads and seeks than they save */
+};
 
 struct send {
     struct list link;
@@ -45,8 +51,22 @@ struct outbox *outbox_ref(struct outbox *outbox)
 
 void outbox_unref(struct outbox *outbox)
 {
-    if (--outbox->refs == 0)
-        free(outbox);
+    if (--outbox->refs > 0)
+        return;
+    blob_unref(&outbox->directory);
+    free(outbox);
+}
+
+void outbox_set_directory(struct outbox *outbox, struct slice prefix)
+{
+    blob_unref(&outbox->directory);
+    outbox->directory = blob_copy(prefix);
+}
+
+uint64_t chunk_class_format(struct chunk_class class, size_t size)
+{
+    return (class.layout == LAYOUT_CODED && size >= CODED_SIZE_MIN ? CHUNK_CODED : 0) |
+           (class.uncompressed ? CHUNK_UNCOMPRESSED : 0);
 }
 
 void outbox_add(struct fs *fs, struct outbox *outbox, size_t bytes)
@@ -133,6 +153,20 @@ static void segment_used(struct fs *fs, struct segment *segment)
 
 static void send_more(struct fs *fs);
 
+/* Has chunks/reclaim.c delete the segment's chunk, which no file record names. */
+static void discard_name(struct fs *fs, const struct segment *segment)
+{
+    struct segment *old = base_alloc(sizeof *old);
+    *old = (struct segment){.file = segment->file, .chunk = segment->chunk};
+    list_push_back(&fs->chunks->unnamed, &old->cached);
+}
+
+static void give_name(struct fs *fs, struct segment *segment, uint64_t format)
+{
+    segment->chunk = fs->face.op_new(fs->face.arg);
+    segment->chunk.sequence |= segment->page ? 0 : format;
+}
+
 static void send_end(struct send *send, int error)
 {
     struct fs *fs = send->fs;
@@ -160,6 +194,13 @@ static void sent(void *arg, const struct toystore_result *result)
     int error = error_of(result);
     fs->chunks->sending--;
     fs->chunks->sending_bytes -= segment->size;
+    if (error < 0 && error != -ENOSPC && (segment->chunk.sequence & CHUNK_CODED)) {
+        discard_name(fs, segment);
+        give_name(fs, segment, segment->chunk.sequence & CHUNK_UNCOMPRESSED);
+        list_push_back(&fs->chunks->send_queue, &send->link);
+        send_more(fs);
+        return;
+    }
     if (error == 0) {
         segment->state = SEGMENT_STORED;
         segment->synced = segment->durable && !result->sloppy;
@@ -216,7 +257,7 @@ void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op
     assert(segment->state == SEGMENT_MEMORY && segment->size > 0);
     segment->state = SEGMENT_SENDING;
     segment->file = *file;
-    segment->chunk = fs->face.op_new(fs->face.arg);
+    give_name(fs, segment, chunk_class_format(outbox->class, segment->size));
     segment->unnamed = &fs->chunks->unnamed;
     segment->checksum = hash64(slice_of(segment->data, segment->size));
     struct send *send = base_alloc(sizeof *send);
@@ -231,11 +272,8 @@ void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toyst
     assert(segment->data);
     bool stored = segment->state == SEGMENT_STORED;
     bool moves = !op_equal(&segment->file, file); /* nobody will read it under its old name */
-    if (segment->unnamed && (moves || !segment->named)) {
-        struct segment *old = base_alloc(sizeof *old);
-        *old = (struct segment){.file = segment->file, .chunk = segment->chunk};
-        list_push_back(segment->unnamed, &old->cached);
-    }
+    if (segment->unnamed && (moves || !segment->named))
+        discard_name(fs, segment);
     uncache(segment); /* what is sent must not be dropped */
     segment->state = SEGMENT_MEMORY;
     segment->synced = false;
@@ -257,6 +295,52 @@ void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystor
     page->durable = false;
     segment_send(fs, outbox, file, page->stored);
     buf_free(&out);
+}
+
+/* ---- shared ---- */
+
+struct chunk_link {
+    struct fs *fs;
+    struct toystore_op file;
+    struct segment *source; /* a reference, which keeps an unpublished chunk from being deleted */
+    void (*done)(void *arg, struct segment *linked);
+    void *arg;
+};
+
+static void link_on_stored(void *arg, const struct toystore_result *result)
+{
+    struct chunk_link link = *(struct chunk_link *)arg;
+    free(arg);
+    struct segment *linked =
+        segment_of_chunk(&link.file, &result->op, link.source->size, link.source->checksum);
+    segment_unref(link.source);
+    if (!op_none(&result->op)) /* after an error too, some replicas may have it */
+        linked->unnamed = &link.fs->chunks->unnamed;
+    if (result->status != TOYSTORE_OK) {
+        segment_unref(linked);
+        linked = NULL;
+    }
+    link.done(link.arg, linked);
+}
+
+void segment_link(struct fs *fs, const struct toystore_op *file, struct segment *source,
+                  void (*done)(void *arg, struct segment *linked), void *arg)
+{
+    enum { LINK_DEADLINE_MS = 5000 }; /* leaves the caller time to copy the bytes */
+    assert(source->state == SEGMENT_STORED && !source->page);
+    struct chunk_link link = {fs, *file, segment_ref(source), done, arg};
+    struct toystore_op name = fs->face.op_new(fs->face.arg);
+    struct file_key key;
+    struct file_key source_key;
+    chunk_key(&key, file, &name);
+    segment_key(source, &source_key);
+    struct toystore_request request = {.type = TOYSTORE_LINK,
+                                       .key = bytes_of(file_key_slice(&key)),
+                                       .op = name,
+                                       .kind = TOYSTORE_INTERNAL,
+                                       .value = bytes_of(file_key_slice(&source_key)),
+                                       .deadline_ms = LINK_DEADLINE_MS};
+    fs_submit(fs, &request, link_on_stored, base_copy(&link, sizeof link));
 }
 
 /* ---- in ---- */

@@ -167,6 +167,17 @@ static void set_xattr(struct image *image, const struct change *change)
     image->xattrs = xattrs;
 }
 
+/* Leaves the times alone, and everything that was written since the change was logged. */
+static void swap_chunk(struct extent_map *map, const struct change *change)
+{
+    struct extent piece;
+    for (uint64_t at = change->offset;
+         extent_map_piece(map, at, &piece) && piece.offset < change->offset + change->length;
+         at = piece.offset + piece.size)
+        if (op_equal(&piece.segment->chunk, &change->swapped))
+            extent_map_write(map, piece.offset, piece.size, change->segment, piece.start);
+}
+
 void image_apply(struct image *image, const struct change *change)
 {
     uint64_t *size = &image->attributes.size;
@@ -196,6 +207,9 @@ void image_apply(struct image *image, const struct change *change)
         break;
     case CHANGE_XATTR:
         set_xattr(image, change);
+        break;
+    case CHANGE_SWAP:
+        swap_chunk(&image->extents, change);
         break;
     }
 }

@@ -21,7 +21,8 @@ enum change_type {
     CHANGE_GROW,     /* to `offset` bytes at least */
     CHANGE_PUNCH,    /* `length` bytes at `offset` become a hole */
     CHANGE_SET,      /* the attributes in `set` */
-    CHANGE_XATTR     /* the extended attribute `name` has this value, or, NULL, is gone */
+    CHANGE_XATTR,    /* the extended attribute `name` has this value, or, NULL, is gone */
+    CHANGE_SWAP /* in `length` bytes at `offset`, `segment` replaces the equal chunk `swapped` */
 };
 
 /* Which attributes a CHANGE_SET sets. */
@@ -40,7 +41,8 @@ struct change {
     uint64_t offset;
     uint64_t length;
     uint32_t size, start;
-    struct segment *segment;   /* a reference, or NULL */
+    struct segment *segment; /* a reference, or NULL */
+    struct toystore_op swapped;
     struct blob *name, *value; /* references, or NULL */
     int flags;                 /* of setxattr(2) */
     unsigned set;

@@ -144,6 +144,10 @@ struct slice inode_key(const struct inode *inode);
 struct slice inode_prefix(const struct inode *inode);
 /* Returns the directory whose entries have this prefix; NULL if none is known. */
 struct inode *directory_at(struct fs *fs, struct slice prefix);
+/* Replaces a directory's prefix with its parent's. Returns false at the root, and if the parent is
+ * unknown. Outdated inodes can form a cycle, so a walk must end at DIRECTORY_DEPTH_MAX. */
+bool directory_step_up(struct fs *fs, struct slice *prefix);
+enum { DIRECTORY_DEPTH_MAX = 4096 };
 /* Call before creating an entry in the directory. If the directory has several inodes,
  * directory_at() then returns this one, which the kernel will not forget during the request. */
 void directory_used(struct inode *inode);

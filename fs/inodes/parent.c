@@ -6,6 +6,18 @@
 #include "store/acl.h"
 #include "store/xattr_list.h"
 
+#include "rules/key.h"
+
+bool directory_step_up(struct fs *fs, struct slice *prefix)
+{
+    const struct inode *inode = directory_at(fs, *prefix);
+    struct slice key = inode ? inode_key(inode) : *prefix;
+    if (prefix->size == 0 || (inode == NULL && key_has_prefix(key, KEY_DIRS)))
+        return false;
+    *prefix = key_parent_of(key);
+    return true;
+}
+
 void parent_changed(struct fs *fs, struct slice key, int64_t at_ns)
 {
     struct slice directory = key_parent_of(key);

@@ -184,6 +184,11 @@ static struct entry *entry_at(struct snapshot_fs *pasts, uint64_t top)
     return entry;
 }
 
+struct fs *snapshot_fs_present(const struct snapshot_fs *pasts)
+{
+    return pasts->present;
+}
+
 bool snapshot_fs_has(struct fs *present, uint64_t node)
 {
     return past_view_number(node) != 0 || fs_snapshot_time(present, node) != 0;

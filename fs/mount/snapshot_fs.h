@@ -20,6 +20,7 @@ void snapshot_fs_free(struct snapshot_fs *pasts); /* before `present` is freed *
 size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes, size_t size,
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
 void snapshot_fs_leave(struct snapshot_fs *pasts, struct ops *ops);
+struct fs *snapshot_fs_present(const struct snapshot_fs *pasts);
 bool snapshot_fs_has(struct fs *present, uint64_t node); /* the node is in a snapshot */
 void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count);
 

@@ -7,37 +7,23 @@
 
 #include <stdlib.h>
 
-enum {
-    REPORT_MS = 2000,
-    DEPTH_MAX = 4096 /* of directories */
-};
+enum { REPORT_MS = 2000 };
 #define LIST_AGE_NS  (5 * 1000000000ull)  /* maximum age of the list of quotas */
 #define USAGE_AGE_NS (4 * 1000000000ull)  /* maximum age of the usage, near the limit */
 #define IN_USE_NS    (10 * 1000000000ull) /* reports stop this long after the last change */
 
 /* ---- the quotas above a directory ---- */
 
-/* Replaces `*directory` with its parent's prefix. Returns false if the parent is unknown. */
-static bool step_up(struct fs *fs, struct slice *directory)
-{
-    const struct inode *inode = directory_at(fs, *directory);
-    struct slice key = inode ? inode_key(inode) : *directory;
-    if (inode == NULL && key_has_prefix(key, KEY_DIRS))
-        return false;
-    *directory = key_parent_of(key);
-    return true;
-}
-
 void quotas_find_above(struct fs *fs, struct slice directory, struct above *ret)
 {
     ret->count = 0;
     if (fs->quotas == NULL || fs->quotas->count == 0)
         return;
-    for (unsigned depth = 0; depth < DEPTH_MAX && ret->count < NESTED_MAX; depth++) {
+    for (unsigned depth = 0; depth < DIRECTORY_DEPTH_MAX && ret->count < NESTED_MAX; depth++) {
         struct quota *quota = map_get(&fs->quotas->by_prefix, directory);
         if (quota)
             ret->quotas[ret->count++] = quota;
-        if (directory.size == 0 || !step_up(fs, &directory))
+        if (!directory_step_up(fs, &directory))
             return;
     }
 }

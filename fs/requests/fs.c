@@ -3,6 +3,7 @@
 #include "chunks/firm.h"
 #include "chunks/links.h"
 #include "chunks/reclaim.h"
+#include "classes/classes.h"
 #include "inodes/inode.h"
 #include "listing/readdir.h"
 #include "locks/locks.h"
@@ -89,6 +90,7 @@ struct fs *fs_new(const struct fs_config *config)
     list_init(&fs->contents->all);
     inodes_new(fs);
     quotas_new(fs);
+    classes_new(fs);
     fs->locks = base_alloc(sizeof *fs->locks);
     list_init(&fs->locks->files);
     export_gc_start(fs);
@@ -215,6 +217,7 @@ void fs_free(struct fs *fs)
     export_gc_stop(fs);
     free(fs->handles_left);
     quotas_free(fs);
+    classes_free(fs);
     locks_free(fs);
     LIST_EACH(link, &fs->dirs)
     handle_free_dir(handle_get(fs, container_of(link, struct dir, link)->handle));

@@ -75,6 +75,18 @@ void fs_read(struct fs *fs, uint64_t handle, uint64_t offset, size_t size, fs_do
 /* `data` is copied before the call returns. */
 void fs_write(struct fs *fs, uint64_t handle, uint64_t offset, struct slice data, int flags,
               struct fs_caller caller, fs_done_fn *done, void *arg);
+/* A position in an open file. */
+struct fs_position {
+    struct fs *fs;
+    uint64_t handle, offset;
+};
+/* copy_file_range(2). The file systems may differ if they are on one store. Shares chunks where it
+ * can, and keeps holes. The answer's `size` may be less than requested; it is 0 only at the end of
+ * the source. */
+void fs_copy_range(struct fs_position from, struct fs_position to, uint64_t size,
+                   struct fs_caller caller, fs_done_fn *done, void *arg);
+/* Returns false if fs_copy_range() would only copy bytes. */
+bool fs_copy_may_share(struct fs_position from, struct fs_position to, uint64_t size);
 void fs_flush(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
 /* Like fs_flush(), and releases the locks of `owner`. `thread` is one of that owner's threads. */
 void fs_flush_by(struct fs *fs, uint64_t handle, uint64_t owner, uint32_t thread, fs_done_fn *done,

@@ -395,7 +395,10 @@ void fs_tmpfile(struct fs *fs, uint64_t parent_id, mode_t mode, int flags, struc
         answer_error(parent ? -EPERM : -ESTALE, done, arg);
         return;
     }
-    answer_open(open_new(parent, slice_of(NULL, 0), mode, flags & ~O_TRUNC, caller, done, arg));
+    struct opening *opening =
+        open_new(parent, slice_of(NULL, 0), mode, flags & ~O_TRUNC, caller, done, arg);
+    outbox_set_directory(opening->content->outbox, inode_prefix(parent));
+    answer_open(opening);
 }
 
 /* ---- release ---- */

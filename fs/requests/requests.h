@@ -17,6 +17,12 @@ void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
 void make_closed_file(struct inode *parent, const char *name, mode_t mode, struct fs_caller caller,
                       fs_done_fn *done, void *arg);
 
+/* ---- requests/write.c ---- */
+/* Like fs_write(), for a piece of a stored chunk of this file, or for a hole if it has no segment.
+ */
+void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct fs_caller caller,
+                 fs_done_fn *done, void *arg);
+
 /* ---- requests/make_remove.c ---- */
 /* Records that the file has lost the name `key`. Open handles keep its content. */
 void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);

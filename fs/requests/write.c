@@ -4,10 +4,12 @@
  * never look at the result of close, so each small WRITE reaches its quorum before it is answered.
  *
  * Enters from mount/fuse/ops.c; leaves to content/publish.c. */
+#include "classes/classes.h"
 #include "inodes/compat.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"
 #include "requests/fsync.h"
+#include "requests/requests.h"
 
 #include "rules/listing.h"
 
@@ -20,6 +22,8 @@ struct writing {
     uint64_t handle;
     uint64_t offset;
     struct blob *data; /* while it waits for room */
+    enum { SOURCE_BYTES, SOURCE_CHUNK, SOURCE_HOLE } source;
+    struct extent piece; /* of SOURCE_CHUNK; has a reference */
     size_t size;
     int flags;
     int error;
@@ -35,6 +39,8 @@ static void write_end(struct writing *writing, int error)
     struct fs_answer answer = {.error = error, .size = writing->size};
     writing->done(writing->arg, &answer);
     blob_unref(&writing->data);
+    if (writing->piece.segment)
+        segment_unref(writing->piece.segment);
     free(writing);
 }
 
@@ -50,7 +56,8 @@ static void write_written(void *arg, int error)
     struct writing *writing = arg;
     struct handle *handle = handle_get(writing->fs, writing->handle);
     writing->error = handle_mark_reported(handle, handle_result(handle, error, false));
-    if (handle && handle->direct) /* others may read through the kernel's pages */
+    /* Others may read through the kernel's pages. After a copy, the kernel drops them itself. */
+    if (handle && handle->direct && writing->source == SOURCE_BYTES)
         inode_drop_pages(handle->inode, writing->offset, writing->size, write_pages_dropped,
                          writing);
     else
@@ -71,7 +78,8 @@ static bool is_growing(const struct content *content, const struct writing *writ
 {
     struct extent piece;
     uint64_t at = writing->offset, end = at + writing->size;
-    if (content->view.extents.bytes + writing->size <= stored_blocks(content->had_bytes))
+    if (writing->source == SOURCE_HOLE ||
+        content->view.extents.bytes + writing->size <= stored_blocks(content->had_bytes))
         return false;
     if ((writing->flags & O_APPEND) || end > content->view.attributes.size)
         return true;
@@ -91,6 +99,36 @@ static void refuse_over_quota(struct writing *writing, const struct handle *hand
         quotas_count_resize(content, before);
     }
     write_end(writing, -EDQUOT);
+}
+
+static void log_write(const struct writing *writing, struct handle *handle, struct slice data,
+                      unsigned how)
+{
+    struct content *content = handle->content;
+    uint64_t end = writing->offset + writing->size;
+    if (writing->source == SOURCE_HOLE) {
+        content_punch(content, writing->offset, writing->size);
+        page_diff_note_zeroed(handle->inode, writing->offset, end);
+        if (end > content->view.attributes.size)
+            content_truncate(content, end);
+        return;
+    }
+    if (writing->source == SOURCE_CHUNK) {
+        content_change(content, (struct change){.type = CHANGE_WRITE,
+                                                .offset = writing->offset,
+                                                .size = writing->piece.size,
+                                                .start = writing->piece.start,
+                                                .segment = segment_ref(writing->piece.segment)});
+        return;
+    }
+    classes_apply(content);
+    if (writing->writes_back && !(how & WRITE_APPEND))
+        page_diff_write_back(handle->inode, writing->offset, data, how);
+    else
+        content_write(content, writing->offset, data, how);
+    if (!handle->direct)
+        page_diff_note_write(handle->inode, writing->offset, data);
+    compat_detect_lmdb(handle->inode, writing->offset, data);
 }
 
 static void write_now(struct writing *writing, struct slice data)
@@ -139,14 +177,8 @@ static void write_now(struct writing *writing, struct slice data)
     bool durable = (writing->flags & (O_SYNC | O_DSYNC)) != 0;
     bool awaited = durable || compat_write_is_awaited(handle, writing->offset, writing->size);
     unsigned how = (awaited ? WRITE_AWAITED : 0u) | (append ? WRITE_APPEND : 0u);
-    if (writing->writes_back && !append)
-        page_diff_write_back(handle->inode, writing->offset, data, how);
-    else
-        content_write(content, writing->offset, data, how);
-    if (!handle->direct)
-        page_diff_note_write(handle->inode, writing->offset, data);
+    log_write(writing, handle, data, how);
     quotas_count_resize(content, before);
-    compat_detect_lmdb(handle->inode, writing->offset, data);
     content_lose_privileges(content, writing->set_id_goes);
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     if (durable)
@@ -193,21 +225,26 @@ static bool is_behind_failure(const struct handle *handle)
     return handle->content->outbox->failed && content_keeps(handle->content);
 }
 
-static void quotas_known(void *arg, int error);
+static void write_on_settings_read(void *arg, int error);
 
-/* The first write below a quota waits until it is known how much is used. */
-static bool waits_for_quotas(struct writing *writing, const struct handle *handle)
+/* A write waits until the file's storage class is known. The first write below a quota also waits
+ * until it is known how much is used. */
+static bool waits_for_settings(struct writing *writing, const struct handle *handle)
 {
-    struct slice key = handle ? handle->content->key : slice_of(NULL, 0);
-    return key.size > 0 && writing->waited++ < 2 &&
-           quotas_wait(writing->fs, key_parent_of(key), quotas_known, writing);
+    if (handle == NULL)
+        return false;
+    struct slice key = handle->content->key;
+    return classes_wait(handle->content, writing->offset + writing->size, write_on_settings_read,
+                        writing) ||
+           (key.size > 0 && writing->waited++ < 2 &&
+            quotas_wait(writing->fs, key_parent_of(key), write_on_settings_read, writing));
 }
 
-static void quotas_known(void *arg, int error)
+static void write_on_settings_read(void *arg, int error)
 {
     struct writing *writing = arg;
     (void)error;
-    if (!waits_for_quotas(writing, handle_get(writing->fs, writing->handle)))
+    if (!waits_for_settings(writing, handle_get(writing->fs, writing->handle)))
         write_when_possible(writing);
 }
 
@@ -227,35 +264,30 @@ static void write_when_possible(struct writing *writing)
     write_now(writing, blob_slice(writing->data));
 }
 
-void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, int flags,
-              struct fs_caller caller, fs_done_fn *done, void *arg)
+static void write_begin(struct writing wanted, struct slice data, struct fs_caller caller)
 {
-    struct handle *handle = handle_get(fs, id);
+    struct fs *fs = wanted.fs;
+    struct handle *handle = handle_get(fs, wanted.handle);
     if (handle == NULL || handle->content == NULL || !handle_writable(handle)) {
-        answer_error(-EBADF, done, arg);
+        answer_error(-EBADF, wanted.done, wanted.arg);
         return;
     }
-    if (flags & O_APPEND)
-        offset = handle->content->view.attributes.size;
-    if (offset > FILE_SIZE_MAX - data.size) {
-        answer_error(-EFBIG, done, arg);
+    if (wanted.flags & O_APPEND)
+        wanted.offset = handle->content->view.attributes.size;
+    if (wanted.offset > FILE_SIZE_MAX - wanted.size) {
+        answer_error(-EFBIG, wanted.done, wanted.arg);
         return;
     }
-    /* The pid of a write-back names the thread that caused it, not the one that changed the page.
+    struct writing *writing = base_copy(&wanted, sizeof wanted);
+    writing->flags |= handle->flags & (O_SYNC | O_DSYNC);
+    /* The pid of a write-back is of the thread that caused it, not the one that changed the page.
      */
-    uint32_t thread = caller.writes_back ? 0 : caller.pid;
-    struct writing *writing = base_alloc(sizeof *writing);
-    *writing = (struct writing){.fs = fs,
-                                .handle = id,
-                                .offset = offset,
-                                .size = data.size,
-                                .flags = flags | (handle->flags & (O_SYNC | O_DSYNC)),
-                                .thread = thread,
-                                .set_id_goes = caller.kills_set_id,
-                                .writes_back = caller.writes_back,
-                                .done = done,
-                                .arg = arg};
-    if (waits_for_quotas(writing, handle)) {
+    writing->thread = caller.writes_back ? 0 : caller.pid;
+    writing->set_id_goes = caller.kills_set_id;
+    writing->writes_back = caller.writes_back;
+    if (writing->piece.segment)
+        segment_ref(writing->piece.segment);
+    if (waits_for_settings(writing, handle)) {
         writing->data = blob_copy(data);
         return;
     }
@@ -265,6 +297,33 @@ void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, in
     }
     writing->data = blob_copy(data);
     write_when_possible(writing);
+}
+
+void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, int flags,
+              struct fs_caller caller, fs_done_fn *done, void *arg)
+{
+    write_begin((struct writing){.fs = fs,
+                                 .handle = id,
+                                 .offset = offset,
+                                 .size = data.size,
+                                 .flags = flags,
+                                 .done = done,
+                                 .arg = arg},
+                data, caller);
+}
+
+void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct fs_caller caller,
+                 fs_done_fn *done, void *arg)
+{
+    write_begin((struct writing){.fs = fs,
+                                 .handle = id,
+                                 .offset = piece->offset,
+                                 .source = piece->segment ? SOURCE_CHUNK : SOURCE_HOLE,
+                                 .piece = *piece,
+                                 .size = piece->size,
+                                 .done = done,
+                                 .arg = arg},
+                slice_of(NULL, 0), caller);
 }
 
 /* ---- flush ---- */

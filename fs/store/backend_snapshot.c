@@ -20,6 +20,7 @@ bool backend_snapshot_convert(struct toystore_request *request, uint64_t at_us)
         return true;
     case TOYSTORE_PUT:
     case TOYSTORE_STORE:
+    case TOYSTORE_LINK:
     case TOYSTORE_USE:
     case TOYSTORE_SUM: /* the index covers only the current state */
         return false;

@@ -145,6 +145,7 @@ struct fs {
                                     (requests/holes.c) */
     struct export_gc *handles_left; /* requests/export_gc.c; NULL: it does not export */
     struct quotas *quotas;          /* quotas/quotas.h; NULL: it heeds none */
+    struct classes *classes;        /* classes/classes.h */
     struct counted counted;         /* the last one (requests/dir_usage.c) */
 };
 

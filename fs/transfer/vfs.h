@@ -202,6 +202,11 @@ void vfs_create(struct vfs *vfs, struct vfs_path path, enum vfs_existing existin
 /* Ranges that are never written are holes. One write at a time for each file. */
 void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_done_fn *done,
                void *arg);
+/* Like vfs_write(), with up to `size` bytes at `from_offset` of a file that is open for reading, on
+ * any vfs of this store. Shares chunks where it can, and keeps holes. The result's `size` may be
+ * less than requested; it is 0 only at the end of the source. -ESTALE as for vfs_read(). */
+void vfs_copy(struct vfs_file *file, uint64_t offset, struct vfs_file *from, uint64_t from_offset,
+              uint64_t size, vfs_done_fn *done, void *arg);
 /* Publishes the contents together with `attributes` (may be NULL), and closes the file whatever the
  * result. Fails without publishing if a write has failed. -EAGAIN: another client removed or
  * replaced the file or its directory since vfs_create(); nothing was stored. */

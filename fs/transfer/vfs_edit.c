@@ -4,7 +4,7 @@
 #include "store/xattr_list.h"
 #include "transfer/vfs_priv.h"
 
-static void hold_back(struct vfs_file *file)
+void vfs_hold_back(struct vfs_file *file)
 {
     struct handle *handle = handle_get(file->vfs->fs, file->handle);
     file->name = base_string(slice_of(NULL, 0));
@@ -27,7 +27,7 @@ struct vfs_file *vfs_stage(struct vfs *vfs)
     struct vfs_node *node = vfs_node_new(&vfs->root, answer.node);
     struct vfs_file *file = vfs_file_new(node, answer.handle);
     vfs_node_unref(node);
-    hold_back(file);
+    vfs_hold_back(file);
     return file;
 }
 
@@ -38,7 +38,7 @@ static void edit_on_opened(void *arg, const struct fs_answer *answer)
     struct vfs_call *call = arg;
     if (answer->error == 0) {
         struct vfs_file *file = call->result.file = vfs_file_new(call->node, answer->handle);
-        hold_back(file);
+        vfs_hold_back(file);
         vfs_describe(call, call->node);
         vfs_describe_xattrs(call, blob_slice(vfs_content(file)->view.xattrs));
         file->version = call->result.version;

@@ -17,6 +17,10 @@
 /* Returns an empty file without a name, for vfs_write() and vfs_install(). */
 struct vfs_file *vfs_stage(struct vfs *vfs);
 
+/* Says where a staged or edited file will be installed, so that its data gets the storage class of
+ * that place. The path need not exist. Call before the first write. */
+void vfs_set_destination(struct vfs_file *file, struct vfs_path path);
+
 struct vfs_placement {
     const char *mark;              /* of implicit directories; a string constant */
     bool exclusive;                /* -EEXIST if the name exists */

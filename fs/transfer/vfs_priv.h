@@ -73,6 +73,7 @@ struct vfs_file {
     int error;                   /* of a write */
     bool owns_record;            /* staged: it has a file record to which no entry can refer */
     struct vfs_marks marks;
+    enum { DESTINATION_KNOWN, DESTINATION_UNRESOLVED } destination; /* in `at` and `text` */
 };
 
 struct vfs_call;
@@ -121,6 +122,7 @@ struct vfs_call {
     bool closes_file; /* however the call ends */
     vfs_entry_fn *create;
     vfs_step_fn *placed;
+    vfs_step_fn *resolved; /* see vfs_resolve_destination() */
     const char *temporary; /* the name of `made` until it replaces `node`; or NULL */
     struct vfs_node *made; /* the new object */
     const char *mark;      /* of implicit directories */
@@ -184,6 +186,10 @@ struct content *vfs_content(const struct vfs_file *file);
 void vfs_file_reaches(struct vfs_file *file, uint64_t size);
 void vfs_file_free(struct vfs_file *file);
 
+/* ---- vfs_edit.c ---- */
+/* Makes `file` one that is written, and whose changes are published only on request. */
+void vfs_hold_back(struct vfs_file *file);
+
 /* ---- vfs_inspect.c ---- */
 /* Decodes a list of extended attributes (store/xattr_list.h) into the result. */
 void vfs_describe_xattrs(struct vfs_call *call, struct slice list);
@@ -220,6 +226,8 @@ int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uin
 /* The largest size that quotas allow for a file in call->dir that replaces `had` stored bytes. */
 uint64_t vfs_quota_allowance(const struct vfs_call *call, uint64_t had);
 struct vfs_call *vfs_file_call_new(struct vfs_file *file, vfs_done_fn *done, void *arg);
+/* Runs `next` when a write of `size` bytes to call->file would get the right storage class. */
+void vfs_resolve_destination(struct vfs_call *call, uint64_t size, vfs_step_fn *next);
 /* vfs_create() in two steps. */
 struct vfs_call *vfs_create_call(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                                  const struct vfs_condition *condition, vfs_done_fn *done,

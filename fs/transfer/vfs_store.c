@@ -59,7 +59,8 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
     if (vfs->timeout_ms != 0 && vfs->large_files == 0 && !waits_for_disks &&
         limited.deadline_ms > vfs->timeout_ms)
         limited.deadline_ms = vfs->timeout_ms;
-    if (request->type == TOYSTORE_PUT || request->type == TOYSTORE_STORE)
+    if (request->type == TOYSTORE_PUT || request->type == TOYSTORE_STORE ||
+        request->type == TOYSTORE_LINK)
         limited.w = vfs->config.w;
     if (request->type == TOYSTORE_PUT && request->change != TOYSTORE_TOUCH)
         limited.durable = request->durable || vfs->config.durable;

@@ -170,6 +170,37 @@ struct vfs_call *vfs_file_call_new(struct vfs_file *file, vfs_done_fn *done, voi
     return call;
 }
 
+void vfs_set_destination(struct vfs_file *file, struct vfs_path path)
+{
+    assert(file->text == NULL && path.flags == 0);
+    file->at = vfs_node_ref(path.at);
+    file->text = base_string(slice_str(path.text));
+    file->destination = DESTINATION_UNRESOLVED;
+}
+
+/* The directory stays referenced, because its class is found through its ancestors' inodes. */
+static void destination_on_walked(struct vfs_call *call)
+{
+    struct vfs_file *file = call->file;
+    file->destination = DESTINATION_KNOWN;
+    if (call->dir) {
+        vfs_node_set(&file->dir, vfs_node_ref(call->dir));
+        outbox_set_directory(vfs_content(file)->outbox, vfs_node_prefix(call->dir));
+    }
+    call->resolved(call);
+}
+
+void vfs_resolve_destination(struct vfs_call *call, uint64_t size, vfs_step_fn *next)
+{
+    const struct vfs_file *file = call->file;
+    call->resolved = next;
+    if (file->destination == DESTINATION_UNRESOLVED && file->written + size > INLINE_SIZE_MAX &&
+        fs_allows(call->vfs->fs, PROTOCOL_FRAMES))
+        vfs_walk(call, VFS_WALK_PARTIAL | VFS_WALK_PARENT, destination_on_walked);
+    else
+        next(call);
+}
+
 static void write_on_written(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
@@ -177,7 +208,7 @@ static void write_on_written(void *arg, const struct fs_answer *answer)
     vfs_finish(call, answer->error);
 }
 
-static void write_start(struct vfs_call *call)
+static void write_now(struct vfs_call *call)
 {
     struct vfs_file *file = call->file;
     file->written += call->data.size;
@@ -191,12 +222,19 @@ static void write_start(struct vfs_call *call)
                  write_on_written, call);
 }
 
+static void write_start(struct vfs_call *call)
+{
+    vfs_resolve_destination(call, call->data.size, write_now);
+}
+
 void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_done_fn *done,
                void *arg)
 {
     struct vfs_call *call = vfs_file_call_new(file, done, arg);
     call->offset = offset;
-    call->data = data; /* fs_write() copies it */
+    call->data = data; /* fs_write() copies it, unless the destination is resolved first */
+    if (file->destination == DESTINATION_UNRESOLVED)
+        call->data.data = (const uint8_t *)vfs_text(call, data);
     vfs_call_start(call, write_start);
 }
 

@@ -37,6 +37,7 @@ foreach name, libs : fuzz_targets
     args: libfuzzer ? ['-max_len=8192'] : [])
 endforeach
 subdir('backup')
+subdir('classes')
 subdir('cli')
 subdir('disks')
 subdir('platform')

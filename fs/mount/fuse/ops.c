@@ -224,6 +224,24 @@ static void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t si
              request_done, request_begin(req, REPLY_WRITE, NULL));
 }
 
+/* The request is routed by its source, which may be in a snapshot; a writable file never is. After
+ * EOPNOTSUPP the kernel copies the range itself, with READ and WRITE. */
+static void op_copy_file_range(fuse_req_t req, fuse_ino_t from_ino, off_t from_offset,
+                               struct fuse_file_info *from_file, fuse_ino_t to_ino, off_t to_offset,
+                               struct fuse_file_info *to_file, size_t size, int flags)
+{
+    const struct ops *ops = fuse_req_userdata(req);
+    struct fs_position from = {ops->fs, from_file->fh, (uint64_t)from_offset};
+    struct fs_position to = {snapshot_fs_present(ops->pasts), to_file->fh, (uint64_t)to_offset};
+    struct fs_caller caller = caller_of(req);
+    (void)from_ino;
+    caller.kills_set_id = caller.uid != 0;
+    if (flags != 0 || snapshot_fs_has(to.fs, to_ino) || !fs_copy_may_share(from, to, size))
+        fuse_reply_err(req, EOPNOTSUPP);
+    else
+        fs_copy_range(from, to, size, caller, request_done, request_begin(req, REPLY_WRITE, NULL));
+}
+
 static void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
 {
     (void)ino;
@@ -507,6 +525,7 @@ const struct fuse_lowlevel_ops ops_table = {
     .create = op_create,
     .read = op_read,
     .write = op_write,
+    .copy_file_range = op_copy_file_range,
     .flush = op_flush,
     .fsync = op_fsync,
     .fallocate = op_fallocate,
