@@ -69,14 +69,17 @@ struct s3_transfer {
     struct vfs_file *to;    /* NULL: there must be no data */
     uint64_t offset;
     enum s3_checksum_kind wanted; /* NONE: whichever the client has sent */
+    bool keeps_etag;              /* a copy needs no digests, and so reads nothing that it shares */
 
     /* Results. */
+    char source_etag[S3_ETAG_SIZE];
     uint64_t size;
     uint8_t md5[S3_MD5_SIZE];
     struct s3_checksum checksum;
 
     struct s3_hasher md5_hasher, hasher;
     uint8_t *buffer;
+    uint64_t copied; /* by vfs_copy(), before any of it is digested */
     bool last;
     void (*found)(void *arg, const struct vfs_result *source);
     void (*done)(void *arg);

@@ -32,7 +32,10 @@ static void put_on_transferred(void *arg)
 {
     struct put *put = arg;
     put->writer->size = put->transfer->size;
-    s3_hex_encode(slice_of(put->transfer->md5, S3_MD5_SIZE), put->writer->etag);
+    if (put->transfer->keeps_etag)
+        memcpy(put->writer->etag, put->transfer->source_etag, S3_ETAG_SIZE);
+    else
+        s3_hex_encode(slice_of(put->transfer->md5, S3_MD5_SIZE), put->writer->etag);
     s3_writer_publish(put->writer, put_on_published, put);
 }
 
@@ -86,6 +89,8 @@ static void copy_on_source(void *arg, const struct vfs_result *source)
 {
     struct put *put = arg;
     s3_metadata_copy(put->metadata, source, put->request->source_key, put->copied);
+    put->transfer->keeps_etag = put->transfer->range.size > VFS_SMALL_MAX &&
+                                put->transfer->range.size == (uint64_t)source->attr.st_size;
     put_check_quota(put);
 }
 

@@ -1,6 +1,6 @@
 /* Moves the data of an upload or a copy into a file, one piece at a time, and digests it. A copy
  * reads one version of its source through a vfs of its own, since source and target may be the same
- * file. */
+ * file. It shares the source's chunks, and then reads them only if it needs a digest. */
 #include "s3/object/object_priv.h"
 #include "s3/object/parts.h"
 
@@ -54,6 +54,8 @@ static void source_on_inspected(void *arg, const struct vfs_result *found)
     struct s3_object_info object;
     int error = s3_object_find(found, request->source_key, &object);
     transfer->from = found->file;
+    if (error == 0)
+        memcpy(transfer->source_etag, object.etag, S3_ETAG_SIZE);
     if (error == -ENOENT)
         s3_fail(request, S3_NO_SUCH_KEY);
     else if (error < 0)
@@ -130,9 +132,12 @@ static void transfer_write(struct s3_transfer *transfer, struct slice data, bool
     } else {
         s3_hasher_add(&transfer->md5_hasher, data);
         s3_hasher_add(&transfer->hasher, data);
-        vfs_write(transfer->to, transfer->offset + transfer->size, data, transfer_on_written,
-                  transfer);
+        uint64_t offset = transfer->offset + transfer->size;
         transfer->size += data.size;
+        if (transfer->copied > 0)
+            transfer_on_written(transfer, &(struct vfs_result){0});
+        else
+            vfs_write(transfer->to, offset, data, transfer_on_written, transfer);
     }
 }
 
@@ -167,6 +172,33 @@ static void transfer_next(struct s3_transfer *transfer)
                  transfer);
 }
 
+static void transfer_on_copied(void *arg, const struct vfs_result *result);
+
+static void transfer_copy(struct s3_transfer *transfer)
+{
+    vfs_copy(transfer->to, transfer->offset + transfer->copied, transfer->from,
+             transfer->range.offset + transfer->copied, transfer->range.size - transfer->copied,
+             transfer_on_copied, transfer);
+}
+
+static void transfer_on_copied(void *arg, const struct vfs_result *result)
+{
+    struct s3_transfer *transfer = arg;
+    transfer->copied += result->size;
+    if (result->error < 0) {
+        s3_fail_write(transfer->request, result);
+    } else if (result->size == 0 || s3_client_gone(transfer->request)) {
+        s3_fail(transfer->request, S3_INCOMPLETE_BODY);
+    } else if (transfer->copied < transfer->range.size) {
+        transfer_copy(transfer);
+    } else if (transfer->keeps_etag) {
+        transfer->size = transfer->copied;
+        transfer_end(transfer);
+    } else {
+        transfer_next(transfer);
+    }
+}
+
 /* Returns true if the server verifies a checksum of this kind, which need not be computed twice. */
 static bool body_has_checksum(const struct s3_request *request, enum s3_checksum_kind kind)
 {
@@ -189,6 +221,8 @@ void s3_transfer_run(struct s3_transfer *transfer, void (*done)(void *arg), void
     }
     if (request->source_key && transfer->range.size == 0)
         transfer_end(transfer);
+    else if (request->source_key && transfer->to && transfer->range.size > VFS_SMALL_MAX)
+        transfer_copy(transfer);
     else
         transfer_next(transfer);
 }

@@ -97,6 +97,7 @@ static void part_prepare(void *arg, const struct vfs_result *source)
     struct s3_transfer *transfer = op->transfer;
     (void)source;
     transfer->to = op->upload->file;
+    vfs_set_destination(transfer->to, s3_object_path(op->request, op->request->key));
     transfer->offset = op->part.number * S3_SLOT_SIZE;
     transfer->wanted = op->upload->algorithm;
     vfs_punch(transfer->to, (struct vfs_range){transfer->offset, S3_SLOT_SIZE});

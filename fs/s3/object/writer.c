@@ -71,8 +71,10 @@ struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata
 struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata)
 {
     struct s3_writer *writer = s3_writer_alloc(request, metadata);
-    if (!s3_key_is_directory(request->key))
+    if (!s3_key_is_directory(request->key)) {
         writer->file = vfs_stage(s3_vfs(request));
+        vfs_set_destination(writer->file, s3_object_path(request, request->key));
+    }
     return writer;
 }
 
