@@ -34,6 +34,9 @@ struct cli {
     bool live;        /* backup --live */
     const char *only; /* restore --only: a name in the archive, not a key */
     bool import;      /* key add --import */
+    const char *compress; /* class --compress */
+    bool rewrite;         /* class --rewrite */
+    bool physical;        /* du --physical */
     bool help, version;
     struct change_options change;
     int argc; /* the command and its operands; a path is a normalized key, "" for the root */
@@ -82,8 +85,13 @@ int run_config(struct cli *cli);
 int run_disks(struct cli *cli);
 /* du.c: */
 int run_du(struct cli *cli);
+/* du_physical.c: */
+int du_physical(struct cli *cli, const char *directory);
 /* quota.c: */
 int run_quota(struct cli *cli);
+/* class.c: */
+int run_class(struct cli *cli);
+const char *class_usage_problem(const struct cli *cli); /* or NULL */
 /* cluster.c: */
 int run_report(struct cli *cli); /* the report named like the command */
 int run_ring(struct cli *cli);

@@ -80,7 +80,7 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
     store_io_open(&io, cli->remote);
     int status = open_top(&io, request->directory, &top);
     if (status == EXIT_DONE)
-        passes_run(&copier, top.node, request->only);
+        passes_run(&copier, top.node);
     if (output->error < 0)
         status = cli_complain_of_file(request->file, output->error);
     else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
@@ -184,7 +184,6 @@ static int back_up(struct command *command, const char *directory)
     struct backup_request request = {.command = "backup",
                                      .file = cli->argv[1],
                                      .directory = directory,
-                                     .only = "",
                                      .index = cli->index ? &command->index : NULL,
                                      .incomplete_suffix = ".incomplete",
                                      .before_publish = prepare_index,

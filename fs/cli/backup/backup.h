@@ -9,7 +9,6 @@ struct backup_request {
     const char *command;   /* for messages */
     const char *file;      /* local; "-" is standard output */
     const char *directory; /* in the store */
-    const char *only;      /* as for scan_tree() */
     struct index *index;   /* as for passes_run() */
     /* Appended to the name of an archive from which unreadable files are missing. */
     const char *incomplete_suffix;

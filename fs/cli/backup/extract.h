@@ -35,8 +35,8 @@ struct extraction {
     uint64_t commits_started, commits_ended;
 };
 
-/* `reader` supplies the data, and may be NULL for a member that has none. The member may still be
- * in progress on return. */
+/* `reader` supplies the data, and may be NULL for a member that has none, or has a `file`. The
+ * member may still be in progress on return. */
 void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member);
 /* Creates a directory from its member only if it is missing. */

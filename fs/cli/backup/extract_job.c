@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static struct reply *next_call(struct job *job)
 {
@@ -144,22 +145,47 @@ static int make_way(struct job *job)
                                      next_call(job));
 }
 
-int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit)
+static int write_from_archive(struct job *job, struct vfs_file *file, struct tar_reader *reader)
 {
     struct slice data;
-    uint64_t offset;
-    vfs_create(job->io->vfs, job->path, job->extraction->existing, NULL, reply_store,
-               next_call(job));
-    int error = wait_for_call(job);
-    if (error < 0)
-        return error;
-    struct vfs_file *file = job->call.file;
+    uint64_t offset = 0;
+    int error = 0;
     while (error == 0 && tar_reader_data(reader, &offset, &data)) {
         vfs_write(file, offset, data, reply_store, next_call(job));
         error = wait_for_call(job);
     }
     if (error == 0 && tar_reader_is_broken(reader))
         error = refuse(job, "not restored: the archive does not have all of it");
+    return error;
+}
+
+/* Skips holes itself, because a request covers at most 1 GiB of them. */
+static int write_from_file(struct job *job, struct vfs_file *file)
+{
+    struct vfs_file *from = job->member->file;
+    uint64_t size = (uint64_t)job->member->attr.st_size;
+    int error = 0;
+    for (uint64_t at = 0; error == 0 && at < size; at += job->call.size) {
+        vfs_seek(from, at, SEEK_DATA, reply_store, next_call(job));
+        error = wait_for_call(job);
+        if (error < 0)
+            return error == -ENXIO ? 0 : error;
+        at = job->call.size;
+        vfs_copy(file, at, from, at, size - at, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    return error;
+}
+
+int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit)
+{
+    vfs_create(job->io->vfs, job->path, job->extraction->existing, NULL, reply_store,
+               next_call(job));
+    int error = wait_for_call(job);
+    if (error < 0)
+        return error;
+    struct vfs_file *file = job->call.file;
+    error = job->member->file ? write_from_file(job, file) : write_from_archive(job, file, reader);
     if (error == 0)
         error = make_way(job);
     if (error < 0) {

@@ -17,6 +17,7 @@ backup_sources = backup_decoder_sources + files(
   'paths.c',
   'progress.c',
   'restore.c',
+  'revive.c',
   'scan.c',
   'selection.c',
   'store_io.c',

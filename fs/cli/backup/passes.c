@@ -22,7 +22,6 @@ struct sighting {
 struct passes {
     struct copier *copier;
     struct vfs_node *top;
-    const char *only;
     struct map sightings; /* inode number -> struct sighting */
     uint64_t scanned_ms;  /* when the last scan ended */
     char *unsettled;      /* a path that changed in the last pass; NULL if none did */
@@ -68,8 +67,8 @@ static void first_pass(struct passes *passes, struct index *index)
     struct scan scan;
     struct buf deleted = {0};
     bool needs_attributes = index->stamps.count > 0 || progress_is_shown();
-    scan_tree(&scan, copier->io, passes->top, passes->only,
-              needs_attributes ? VFS_LIST_STAT : VFS_LIST_NAMES, true);
+    scan_tree(&scan, copier->io, passes->top, "", needs_attributes ? VFS_LIST_STAT : VFS_LIST_NAMES,
+              true);
     passes->scanned_ms = store_io_now_ms(copier->io);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);
@@ -87,7 +86,7 @@ static void catch_up_pass(struct passes *passes, struct index *index)
     uint64_t since_ms = store_io_now_ms(copier->io) - passes->scanned_ms;
     if (since_ms < directory_time_lag_ms)
         store_io_sleep(copier->io, directory_time_lag_ms - (unsigned)since_ms);
-    scan_tree(&scan, copier->io, passes->top, passes->only, VFS_LIST_NAMES, false);
+    scan_tree(&scan, copier->io, passes->top, "", VFS_LIST_NAMES, false);
     passes->scanned_ms = store_io_now_ms(copier->io);
     changes_select_deleted(&scan, index, CHANGES_IN_THE_WAY, &deleted);
     changes_mark(&scan, index);
@@ -139,9 +138,9 @@ static void catch_up(struct passes *passes, struct index *index)
             count, *passes->unsettled ? passes->unsettled : ".");
 }
 
-void passes_run(struct copier *copier, struct vfs_node *top, const char *only)
+void passes_run(struct copier *copier, struct vfs_node *top)
 {
-    struct passes passes = {.copier = copier, .top = top, .only = only};
+    struct passes passes = {.copier = copier, .top = top};
     struct index empty = {0}, *given = copier->index, *index = given ? given : &empty;
     bool live = !remote_is_past(copier->io->remote);
     if (live)

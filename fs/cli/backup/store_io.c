@@ -26,6 +26,13 @@ void store_io_open(struct store_io *io, struct remote *remote)
     *io = (struct store_io){.remote = remote, .vfs = vfs_new(&config)};
 }
 
+void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us)
+{
+    *io = (struct store_io){.remote = remote, .snapshot = {remote_face(remote), at_us}};
+    io->vfs =
+        vfs_new(&(struct vfs_config){.face = backend_snapshot(&io->snapshot), .snapshot = true});
+}
+
 bool store_io_close(struct store_io *io)
 {
     bool freed = false;

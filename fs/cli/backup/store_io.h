@@ -9,6 +9,7 @@
 #include "cli/backup/owned.h"
 #include "cli/backup/paths.h"
 #include "cli/client/remote.h"
+#include "store/backend_snapshot.h"
 #include "transfer/vfs.h"
 
 enum store_io_state {
@@ -21,6 +22,7 @@ enum store_io_state {
 struct store_io {
     struct remote *remote;
     struct vfs *vfs;
+    struct backend_snapshot snapshot; /* of store_io_open_at() */
     enum store_io_state state;
     unsigned timeouts; /* since the last store_io_note_progress() */
 };
@@ -45,6 +47,8 @@ struct reply {
 
 /* Reads the snapshot that the remote shows now, or else the current files. */
 void store_io_open(struct store_io *io, struct remote *remote);
+/* Reads a snapshot while the remote shows the present. `io` must not be moved. */
+void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us);
 /* Waits for background work. No call may be in progress. False: the connection is lost. */
 bool store_io_close(struct store_io *io);
 

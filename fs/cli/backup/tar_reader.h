@@ -22,6 +22,7 @@ struct member {
     struct vfs_xattr *xattrs; /* including ACLs */
     size_t xattr_count;
     bool xattrs_are_complete; /* the writer is known to record all extended attributes */
+    struct vfs_file *file;    /* borrowed: the data of a member that is not from an archive */
     uint64_t number;          /* its position in the archive */
 };
 

@@ -1,16 +1,13 @@
 /* toystore undelete: restores a deleted path from the last snapshot that has all of it.
  *
- * The path and the directories above it go through a temporary archive, so that undelete restores
- * exactly what backup and restore do. Every name is created exclusively: even if the first check
- * is overtaken by another client, nothing that exists is overwritten. */
-#include "cli/backup/backup.h"
-#include "cli/backup/restore.h"
+ * Every name is created exclusively: even if the first check is overtaken by another client,
+ * nothing that exists is overwritten. */
+#include "cli/backup/revive.h"
 #include "cli/backup/scan.h"
 #include "cli/client/snapshot_time.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /* A snapshot this many minutes older than another one may show the start of the same deletion. */
 enum { DELETION_MINUTES = 5 };
@@ -125,59 +122,6 @@ static int go_to_last_complete(struct cli *cli, const char *path)
     return status;
 }
 
-/* ---- copying ---- */
-
-static int copy_through(struct cli *cli, const char *path, const char *archive)
-{
-    struct index copied = {0};
-    struct backup_request backup = {.command = "undelete",
-                                    .file = archive,
-                                    .directory = "",
-                                    .only = path,
-                                    .index = &copied,
-                                    .incomplete_suffix = ""};
-    struct restore_request restore = {.command = "undelete",
-                                      .source = archive,
-                                      .directory = "",
-                                      .only = path,
-                                      .existing = VFS_EXCLUSIVE};
-    bool written;
-    int read_status = backup_write(cli, &backup, &written);
-    bool found = index_get(&copied, path) != NULL;
-    index_free(&copied);
-    remote_be_at(cli->remote, 0);
-    if (!written)
-        fprintf(stderr, "toystore: nothing was restored; if %s is out of space, set TMPDIR\n",
-                archive);
-    if (!found && read_status == EXIT_DONE)
-        report_path(path, "not found in that snapshot; `toystore history PATH` lists its versions");
-    if (!written || !found)
-        return read_status == EXIT_DONE ? EXIT_NO : read_status;
-    int status = restore_archives(cli->remote, &restore);
-    if (status == EXIT_INDETERMINATE)
-        report_path(path, "a part is restored; remove it, and repeat the command with --at");
-    return status == EXIT_DONE ? read_status : status;
-}
-
-static int copy_to_present(struct cli *cli, const char *path)
-{
-    const char *directory = getenv("TMPDIR");
-    char *archive =
-        path_join(directory && *directory ? directory : "/var/tmp", "toystore-undelete-XXXXXX");
-    int fd = mkstemp(archive), status;
-    if (fd < 0) {
-        fprintf(stderr, "toystore: %s: %s; set TMPDIR to a writable directory\n", archive,
-                strerror(errno));
-        status = EXIT_NO;
-    } else {
-        close(fd);
-        status = copy_through(cli, path, archive);
-        unlink(archive);
-    }
-    free(archive);
-    return status;
-}
-
 int run_undelete(struct cli *cli)
 {
     char *path = path_clean(cli->argv[1]);
@@ -193,8 +137,10 @@ int run_undelete(struct cli *cli)
         remote_be_at(cli->remote, chosen_us);
     else if (status == EXIT_DONE)
         status = go_to_last_complete(cli, path);
+    chosen_us = remote_at_us(cli->remote);
+    remote_be_at(cli->remote, 0);
     if (status == EXIT_DONE)
-        status = copy_to_present(cli, path);
+        status = revive_tree(cli->remote, chosen_us, path);
     free(path);
     return status;
 }

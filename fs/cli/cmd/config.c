@@ -1,4 +1,5 @@
 /* config: `toystore config` shows and changes the cluster's settings, one table row each. */
+#include "cli/cmd/class.h"
 #include "cli/cmd/quota.h"
 #include "cli/client/snapshot_settings.h"
 #include "rules/key.h"
@@ -105,6 +106,7 @@ static const struct setting {
     {"quotas", quotas_read, quotas_change},
     {"retention", config_retention_read, config_retention_change},
     {"history-limit", config_limit_read, config_limit_change},
+    {"stripe", config_stripe_read, config_stripe_change},
 };
 
 static const struct setting *find_setting(const char *name)

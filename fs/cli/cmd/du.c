@@ -89,6 +89,10 @@ int run_du(struct cli *cli)
     struct lookup directory = {0};
     if (du.path[0] != '\0' && !lookup_run(cli, LOOKUP_DIRECTORY, du.path, &directory))
         return lookup_fail(cli, du.path, &directory);
+    if (cli->physical) {
+        lookup_free(&directory);
+        return du_physical(cli, du.path);
+    }
     remote_be_patient(cli->remote, DU_WAIT_MS);
     struct toystore_request request = {.type = TOYSTORE_SUM,
                                        .key = cli_key(directory.prefix ? directory.prefix : ""),

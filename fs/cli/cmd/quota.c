@@ -2,7 +2,7 @@
  * is changed by a conditional put. Mounts read that record and enforce the limits. */
 #include "cli/cmd/quota.h"
 
-#include "cli/client/lookup.h"
+#include "cli/client/directory.h"
 #include "cli/client/setting.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
@@ -69,66 +69,6 @@ static void list_encode(const struct list *list, struct buf *out)
     buf_free(&items);
 }
 
-/* ---- finding the directory ---- */
-
-struct directory {
-    struct lookup lookup; /* of its key; its error says why there is no such directory */
-    struct op_id file;
-    struct buf prefix;
-};
-
-static void directory_on_record(void *arg, const struct toystore_result *result)
-{
-    struct directory *directory = arg;
-    const struct toystore_version *version =
-        result->status == TOYSTORE_OK && result->version_count > 0 ? &result->versions[0] : NULL;
-    struct vfs_result failure = {.why = ""};
-    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
-        failure = (struct vfs_result){.error = -EIO,
-                                      .status = result->status,
-                                      .why = toystore_status_meaning(result->status)};
-    } else if (version == NULL || version->kind != TOYSTORE_DIRECTORY) {
-        failure.error = version ? -ENOTDIR : -ENOENT;
-    } else {
-        const struct toystore_op *file = &version->attributes.file;
-        directory->file = op_from_public(file->sequence ? *file : version->op);
-        key_entries(&directory->prefix, slice_str(directory->lookup.key), version->attributes.flags,
-                    &directory->file, slice_public(version->value));
-    }
-    lookup_take_error(&directory->lookup, &failure);
-}
-
-/* A quota names its directory by the id in its record, which a majority must confirm. Prints
- * nothing. The caller frees *ret whatever the result. */
-static bool directory_find(struct cli *cli, const char *path, struct directory *ret)
-{
-    *ret = (struct directory){0};
-    if (!lookup_run(cli, LOOKUP_TARGET, path, &ret->lookup))
-        return false;
-    if (ret->lookup.key[0] == '\0') /* the root has no id, and its prefix is empty */
-        return true;
-    struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = cli_key(ret->lookup.key), .strict = 1};
-    if (!remote_call(cli->remote, &get, directory_on_record, ret)) {
-        ret->lookup.error = -EPIPE;
-        ret->lookup.exit_status = EXIT_NO_QUORUM;
-    }
-    return ret->lookup.error == 0;
-}
-
-/* The path certainly leads to no directory, as opposed to a lookup that failed. */
-static bool directory_is_gone(const struct directory *directory)
-{
-    int error = directory->lookup.error;
-    return lookup_is_absent(&directory->lookup) || error == -EXDEV || error == -ELOOP;
-}
-
-static void directory_free(struct directory *directory)
-{
-    lookup_free(&directory->lookup);
-    buf_free(&directory->prefix);
-}
-
 /* ---- showing ---- */
 
 struct use {
@@ -155,23 +95,6 @@ static bool use_of(struct cli *cli, const struct quota_item *item, struct use *r
     *ret = (struct use){.counted = false};
     remote_be_patient(cli->remote, COUNT_WAIT_MS);
     return remote_call(cli->remote, &sum, use_on_sums, ret);
-}
-
-/* Whether the quota's directory is known to have left the path under which the quota was set. */
-static bool has_moved(struct cli *cli, const struct quota_item *item)
-{
-    struct directory directory;
-    char *path = base_string(item->path);
-    bool found = directory_find(cli, path, &directory);
-    bool moved = found ? !op_id_equal(&directory.file, &item->file) : directory_is_gone(&directory);
-    if (!found && !moved)
-        fprintf(stderr, "toystore: %s: cannot check whether the quota is still at this path: %s\n",
-                path,
-                directory.lookup.error == -EPIPE ? remote_error(cli->remote)
-                                                 : directory.lookup.why);
-    directory_free(&directory);
-    free(path);
-    return moved;
 }
 
 static void print_number(uint64_t number, bool known)
@@ -225,7 +148,7 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
         if (alive && !cli->json && shown == 0)
             printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
         if (alive && !cli->json)
-            print_item(item, &use, has_moved(cli, item));
+            print_item(item, &use, directory_has_moved(cli, &item->file, item->path, "quota"));
         json_t *one = item_json(item);
         json_object_set_new(one, "bytes_used", json_integer((json_int_t)use.bytes));
         json_object_set_new(one, "files_used", json_integer((json_int_t)use.files));

@@ -1,0 +1,162 @@
+/* Copies a tree out of a snapshot; see revive.h. Each entry is described as a member of an archive
+ * and created by extract.h, so that undelete restores exactly what backup and restore do. */
+#include "cli/backup/revive.h"
+
+#include "cli/backup/extract.h"
+#include "cli/backup/scan.h"
+#include "cli/cli.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct revival {
+    const char *path;
+    struct store_io past, present;
+    struct extraction extraction;
+    struct progress progress;
+    struct map first_names; /* of files with hard links: inode number -> struct scan_entry */
+    unsigned failures;      /* entries that could not be read; each was printed */
+};
+
+/* The replies from which a member borrows. */
+struct source {
+    struct reply found, xattrs, contents;
+};
+
+/* Returns the reply that has failed, or NULL. */
+static const struct reply *read_member(struct store_io *io, struct vfs_path path,
+                                       struct source *source, struct member *ret)
+{
+    vfs_stat(io->vfs, path, reply_store, &source->found);
+    if (store_io_wait(io, &source->found) < 0)
+        return &source->found;
+    struct vfs_path self = {.at = source->found.node};
+    ret->attr = source->found.attr;
+    vfs_xattrs(io->vfs, self, reply_store, &source->xattrs);
+    if (store_io_wait(io, &source->xattrs) < 0)
+        return &source->xattrs;
+    ret->xattrs = source->xattrs.xattrs;
+    ret->xattr_count = source->xattrs.count;
+    if (!S_ISREG(ret->attr.st_mode) && !S_ISLNK(ret->attr.st_mode))
+        return NULL;
+    (S_ISREG(ret->attr.st_mode) ? vfs_open : vfs_readlink)(io->vfs, self, reply_store,
+                                                           &source->contents);
+    if (store_io_wait(io, &source->contents) < 0)
+        return &source->contents;
+    ret->file = source->contents.file;
+    ret->target = S_ISLNK(ret->attr.st_mode) ? source->contents.text : NULL;
+    return NULL;
+}
+
+static void create_member(struct revival *revival, struct scan_entry *entry, struct member *member)
+{
+    struct slice inode = slice_of(&member->attr.st_ino, sizeof member->attr.st_ino);
+    bool has_links = !S_ISDIR(member->attr.st_mode) && member->attr.st_nlink > 1;
+    const struct scan_entry *first = has_links ? map_get(&revival->first_names, inode) : NULL;
+    if (first) {
+        member->kind = MEMBER_HARD_LINK;
+        member->target = first->path;
+    } else if (has_links) {
+        map_put(&revival->first_names, inode, entry);
+    }
+    if (path_is_within(entry->path, revival->path))
+        extract_member(&revival->extraction, NULL, member);
+    else
+        extract_enclosing_directory(&revival->extraction, member);
+}
+
+/* Marks an entry that cannot be read, so that nothing is created below it. */
+static void revive_entry(struct revival *revival, const struct scan *scan, struct scan_entry *entry)
+{
+    const struct scan_entry *parent = &scan->entries[entry->parent];
+    struct member member = {.path = entry->path, .has_atime = true, .xattrs_are_complete = true};
+    struct source source = {0};
+    if (parent->mark == SCAN_VANISHED) {
+        entry->mark = SCAN_VANISHED;
+        return;
+    }
+    struct vfs_path path = {.at = parent->directory->node, .text = scan_entry_name(entry)};
+    const struct reply *failed = read_member(&revival->past, path, &source, &member);
+    if (failed) {
+        entry->mark = SCAN_VANISHED;
+        revival->failures++;
+        if (!store_io_failed(&revival->past))
+            report_path(entry->path, failed->why);
+    } else {
+        store_io_note_progress(&revival->past);
+        create_member(revival, entry, &member);
+    }
+    if (revival->present.state != STORE_IO_DISCONNECTED)
+        vfs_close(member.file);
+    reply_clear(&source.found);
+    reply_clear(&source.xattrs);
+    reply_clear(&source.contents);
+}
+
+static uint64_t data_size(const struct scan_entry *entry)
+{
+    return S_ISREG(entry->stamp.mode) ? entry->stamp.size : 0;
+}
+
+static bool has_failed(const struct revival *revival)
+{
+    return store_io_failed(&revival->past) || store_io_failed(&revival->present);
+}
+
+static int revive_scan(struct revival *revival, struct scan *scan)
+{
+    for (size_t i = 1; i < scan->count; i++)
+        revival->progress.total_bytes += data_size(&scan->entries[i]);
+    for (size_t i = 1; i < scan->count && !has_failed(revival); i++) {
+        revive_entry(revival, scan, &scan->entries[i]);
+        revival->progress.files++;
+        revival->progress.done_bytes += data_size(&scan->entries[i]);
+        progress_update(&revival->progress);
+    }
+    if (revival->past.state == STORE_IO_DISCONNECTED)
+        revival->present.state = STORE_IO_DISCONNECTED;
+    extraction_finish(&revival->extraction, !has_failed(revival));
+    progress_end(&revival->progress);
+    if (has_failed(revival)) {
+        store_io_explain(store_io_failed(&revival->past) ? &revival->past : &revival->present,
+                         "undelete");
+        report_path(revival->path,
+                    "a part is restored; remove it, and repeat the command with --at");
+        return EXIT_INDETERMINATE;
+    }
+    unsigned failures = scan->errors + revival->failures + revival->extraction.failures;
+    if (failures > 0)
+        fprintf(stderr, "toystore: %u files were not restored\n", failures);
+    return failures == 0 ? EXIT_DONE : EXIT_NO;
+}
+
+static bool scan_has(const struct scan *scan, const char *path)
+{
+    for (size_t i = 0; i < scan->count; i++)
+        if (scan->entries[i].mark != SCAN_VANISHED && strcmp(scan->entries[i].path, path) == 0)
+            return true;
+    return false;
+}
+
+int revive_tree(struct remote *remote, uint64_t at_us, const char *path)
+{
+    struct revival revival = {.path = path, .progress.verb = "restored"};
+    struct scan scan;
+    int status = EXIT_NO;
+    revival.extraction = (struct extraction){.io = &revival.present, .existing = VFS_EXCLUSIVE};
+    store_io_open_at(&revival.past, remote, at_us);
+    store_io_open(&revival.present, remote);
+    scan_tree(&scan, &revival.past, NULL, path,
+              progress_is_shown() ? VFS_LIST_STAT : VFS_LIST_NAMES, true);
+    if (store_io_failed(&revival.past))
+        status = store_io_explain(&revival.past, "undelete");
+    else if (scan_has(&scan, path))
+        status = revive_scan(&revival, &scan);
+    else if (scan.errors == 0)
+        report_path(path, "not found in that snapshot; `toystore history PATH` lists its versions");
+    scan_free(&scan);
+    map_free(&revival.first_names);
+    if (revival.past.state != STORE_IO_DISCONNECTED && store_io_close(&revival.present))
+        store_io_close(&revival.past);
+    return status;
+}

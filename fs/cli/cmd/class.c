@@ -1,0 +1,264 @@
+/* The command class: lists and changes the storage classes (classes/class_list.h), which are in one
+ * record of the cluster's settings. */
+#include "cli/cmd/class.h"
+
+#include "classes/class_list.h"
+#include "cli/client/directory.h"
+#include "cli/client/setting.h"
+#include "wire/messages.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* For each setting, its name and the words of its values. */
+static const char *const words[CLASS_SETTINGS][3] = {
+    [CLASS_LAYOUT] = {"layout", [CLASS_COPIES] = "copies", [CLASS_CODED] = "coded"},
+    [CLASS_COMPRESSION] = {"compress", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
+};
+
+struct stored_list {
+    enum toystore_status status;
+    struct toystore_op version; /* unset if there is no record */
+    struct blob *value;
+    struct class_list list; /* borrows from `value` */
+};
+
+static void list_on_read(void *arg, const struct toystore_result *result)
+{
+    struct stored_list *stored = arg;
+    stored->status = result->status == TOYSTORE_NOT_FOUND ? TOYSTORE_OK : result->status;
+    if (result->status == TOYSTORE_OK && result->version_count > 0) {
+        stored->version = result->versions[0].op;
+        stored->value = blob_copy(slice_public(result->versions[0].value));
+    }
+}
+
+/* Returns false after printing the cause and setting cli->exit_status. */
+static bool list_read(struct cli *cli, struct stored_list *ret)
+{
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = cli_key(CLASS_LIST_KEY), .strict = 1};
+    const char *problem = NULL;
+    *ret = (struct stored_list){0};
+    if (!remote_call(cli->remote, &get, list_on_read, ret))
+        problem = remote_error(cli->remote);
+    else if (ret->status != TOYSTORE_OK)
+        problem = toystore_status_meaning(ret->status);
+    else if (ret->value && !class_list_decode(blob_slice(ret->value), &ret->list))
+        problem = "a newer toystore wrote them; upgrade this program";
+    if (problem)
+        cli->exit_status = cli_complain("cannot read the classes", problem);
+    return problem == NULL;
+}
+
+static void list_free(struct stored_list *stored)
+{
+    class_list_free(&stored->list);
+    blob_unref(&stored->value);
+}
+
+static int complain_no_class(const struct cli *cli)
+{
+    cli_complain(cli->argv[1], "this directory has no class of its own; toystore class lists all");
+    return EXIT_NO;
+}
+
+/* ---- showing ---- */
+
+static json_t *item_json(const struct class_item *item, bool moved)
+{
+    json_t *one = json_pack("{s:o, s:b}", "path",
+                            json_stringn_nocheck((const char *)item->path.data, item->path.size),
+                            "moved", moved);
+    for (size_t i = 0; i < CLASS_SETTINGS; i++)
+        json_object_set_new(one, words[i][0],
+                            item->settings[i] == CLASS_INHERITED
+                                ? json_pack("n") /* json_null() is also a function of base/json.h */
+                                : json_string(words[i][item->settings[i]]));
+    return one;
+}
+
+/* Prints the heading if `item` is NULL. */
+static void print_row(const struct class_item *item, bool moved)
+{
+    for (size_t i = 0; i < CLASS_SETTINGS; i++) {
+        unsigned value = item ? item->settings[i] : 0;
+        printf("%-9s ", item && value == CLASS_INHERITED ? "-" : words[i][value]);
+    }
+    if (item == NULL)
+        puts("directory");
+    else if (item->path.size == 0)
+        puts("/");
+    else
+        printf("%.*s%s\n", (int)item->path.size, (const char *)item->path.data,
+               moved ? " (renamed or removed since)" : "");
+}
+
+/* Prints all classes, or that of `directory` under its current path. */
+static int show(struct cli *cli, const struct directory *directory)
+{
+    struct stored_list stored;
+    if (!list_read(cli, &stored)) {
+        list_free(&stored);
+        return cli->exit_status;
+    }
+    json_t *all = json_array();
+    for (size_t i = 0; i < stored.list.count; i++) {
+        struct class_item item = stored.list.items[i];
+        if (directory && !op_id_equal(&directory->file, &item.file))
+            continue;
+        if (directory)
+            item.path = slice_str(cli->argv[1]);
+        bool moved = !directory && directory_has_moved(cli, &item.file, item.path, "class");
+        if (!cli->json && json_array_size(all) == 0)
+            print_row(NULL, false);
+        if (!cli->json)
+            print_row(&item, moved);
+        json_array_append_new(all, item_json(&item, moved));
+    }
+    bool none = json_array_size(all) == 0;
+    if (cli->json) {
+        json_dumpf(all, stdout, 0);
+        puts("");
+    } else if (none && directory == NULL) {
+        fputs("toystore: no classes are set; all data is stored as compressed copies\n", stderr);
+    }
+    json_decref(all);
+    list_free(&stored);
+    return none && directory ? complain_no_class(cli) : EXIT_DONE;
+}
+
+/* ---- changing ---- */
+
+struct class_edit {
+    const struct directory *directory;
+    bool removes;
+    uint8_t settings[CLASS_SETTINGS]; /* CLASS_INHERITED: leave it as it is */
+};
+
+/* A class can also be removed by the path under which it is listed; its directory may be gone. */
+static size_t find_item(const struct class_list *list, const struct class_edit *edit,
+                        struct slice path)
+{
+    for (size_t i = 0; edit->directory->lookup.error == 0 && i < list->count; i++)
+        if (op_id_equal(&list->items[i].file, &edit->directory->file))
+            return i;
+    for (size_t i = 0; edit->removes && i < list->count; i++)
+        if (slice_equal(list->items[i].path, path))
+            return i;
+    return list->count;
+}
+
+/* Returns an exit status. */
+static int apply_edit(const struct cli *cli, struct class_list *list, const struct class_edit *edit)
+{
+    struct slice path = slice_str(cli->argv[1]);
+    size_t at = find_item(list, edit, path);
+    if (edit->removes && at == list->count)
+        return complain_no_class(cli);
+    if (edit->removes) {
+        memmove(&list->items[at], &list->items[at + 1], (--list->count - at) * sizeof *list->items);
+        return EXIT_DONE;
+    }
+    if (at == CLASSES_MAX) {
+        cli_complain(cli->argv[1], "the limit of 1000 classes is reached; remove one first");
+        return EXIT_NO;
+    }
+    if (at == list->count) {
+        list->items = base_realloc(list->items, ++list->count * sizeof *list->items);
+        list->items[at] = (struct class_item){.file = edit->directory->file};
+    }
+    list->items[at].prefix = buf_slice(&edit->directory->prefix);
+    list->items[at].path = path;
+    for (size_t i = 0; i < CLASS_SETTINGS; i++)
+        if (edit->settings[i] != CLASS_INHERITED)
+            list->items[at].settings[i] = edit->settings[i];
+    return EXIT_DONE;
+}
+
+static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_version,
+                      struct buf *ret_value)
+{
+    struct stored_list stored;
+    bool accepted =
+        list_read(cli, &stored) && (cli->exit_status = apply_edit(cli, &stored.list, arg)) == 0;
+    if (accepted)
+        class_list_encode(ret_value, &stored.list);
+    *ret_version = stored.version;
+    list_free(&stored);
+    return accepted;
+}
+
+static int change(struct cli *cli, struct class_edit *edit)
+{
+    unsigned stripe = 0;
+    if (edit->settings[CLASS_LAYOUT] == CLASS_CODED) {
+        if (!stripe_get(cli, &stripe))
+            return cli->exit_status;
+        if (stripe == 0) {
+            cli_complain(cli->argv[1], "the cluster has no stripe for erasure coding; set one with "
+                                       "toystore config stripe K");
+            return EXIT_NO;
+        }
+    }
+    setting_update(cli, CLASS_LIST_KEY, edit_list, edit);
+    return cli->exit_status;
+}
+
+/* ---- the command ---- */
+
+/* Returns CLASS_INHERITED if `word` is NULL or no value of the setting. */
+static uint8_t value_of(enum class_setting setting, const char *word)
+{
+    for (size_t value = 1; word && value < ARRAY_COUNT(words[setting]); value++)
+        if (strcmp(word, words[setting][value]) == 0)
+            return (uint8_t)value;
+    return CLASS_INHERITED;
+}
+
+static struct class_edit edit_of(const struct cli *cli)
+{
+    const char *layout = cli->argc > 2 ? cli->argv[2] : NULL;
+    return (struct class_edit){
+        .removes = layout && strcmp(layout, "none") == 0,
+        .settings = {value_of(CLASS_LAYOUT, layout), value_of(CLASS_COMPRESSION, cli->compress)}};
+}
+
+const char *class_usage_problem(const struct cli *cli)
+{
+    struct class_edit edit = edit_of(cli);
+    if (cli->argc < 2 && (cli->compress || cli->rewrite))
+        return "--compress and --rewrite need a DIR; / is the whole store";
+    if (cli->argc > 2 && !edit.removes && edit.settings[CLASS_LAYOUT] == CLASS_INHERITED)
+        return "the word after DIR must be coded, copies or none";
+    if (cli->compress && edit.settings[CLASS_COMPRESSION] == CLASS_INHERITED)
+        return "--compress takes on or off";
+    if (cli->compress && edit.removes)
+        return "none removes the whole class, and excludes --compress";
+    return NULL;
+}
+
+int run_class(struct cli *cli)
+{
+    struct store_face face = remote_face(cli->remote);
+    struct class_edit edit = edit_of(cli);
+    struct directory directory;
+    if (cli->argc < 2)
+        return show(cli, NULL);
+    bool changes = cli->argc > 2 || cli->compress;
+    if ((changes || cli->rewrite) && face.protocol(face.arg) < PROTOCOL_FRAMES)
+        return cli_complain("class", "a node or mount is too old for storage classes; upgrade the "
+                                     "members that toystore status -v lists under "
+                                     "protocol_waits_for");
+    int status = EXIT_DONE;
+    edit.directory = &directory;
+    if (!directory_find(cli, cli->argv[1], &directory) &&
+        !(edit.removes && !cli->rewrite && directory_is_gone(&directory)))
+        status = lookup_fail(cli, cli->argv[1], &directory.lookup);
+    else if (changes)
+        status = change(cli, &edit);
+    else if (!cli->rewrite)
+        status = show(cli, &directory);
+    directory_free(&directory);
+    return status == EXIT_DONE && cli->rewrite ? rewrite_tree(cli, cli->argv[1]) : status;
+}

@@ -1,0 +1,136 @@
+/* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
+ * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
+#include "cli/cmd/class.h"
+
+#include "wire/messages.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { ASK_EVERY_MS = 200, ASKS_MAX = 300 };
+
+struct stripe {
+    unsigned data; /* 0: none */
+    unsigned copies, write_quorum, members;
+    bool has_zones;
+};
+
+static unsigned number_in(const json_t *object, const char *name)
+{
+    return (unsigned)json_integer_value(json_object_get(object, name));
+}
+
+static bool stripe_read(struct cli *cli, struct stripe *ret)
+{
+    json_t *ring = cli_report(cli, "ring", "");
+    if (ring == NULL)
+        return false;
+    const json_t *layouts = json_object_get(ring, "layouts");
+    const json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
+    const json_t *members = json_object_get(newest, "members");
+    *ret = (struct stripe){.data = number_in(newest, "stripe"),
+                           .copies = number_in(newest, "replicas"),
+                           .write_quorum = number_in(newest, "write_quorum"),
+                           .members = (unsigned)json_array_size(members)};
+    for (size_t i = 1; i < json_array_size(members); i++)
+        if (!json_equal(json_object_get(json_array_get(members, 0), "zone"),
+                        json_object_get(json_array_get(members, i), "zone")))
+            ret->has_zones = true;
+    json_decref(ring);
+    if (ret->copies == 0)
+        cli->exit_status = cli_complain(cli->node, "this node is not in a cluster yet");
+    return ret->copies != 0;
+}
+
+bool stripe_get(struct cli *cli, unsigned *ret)
+{
+    struct stripe stripe = {0};
+    bool known = stripe_read(cli, &stripe);
+    *ret = stripe.data;
+    return known;
+}
+
+bool copies_get(struct cli *cli, unsigned *ret)
+{
+    struct stripe stripe = {0};
+    bool known = stripe_read(cli, &stripe);
+    *ret = (unsigned)min_size(stripe.copies, stripe.members);
+    return known;
+}
+
+json_t *config_stripe_read(struct cli *cli)
+{
+    unsigned data = 0;
+    if (!stripe_get(cli, &data))
+        return NULL;
+    return data != 0 ? json_integer(data) : json_string("none");
+}
+
+static void print_tolerance(const char *when, unsigned nodes, const char *more)
+{
+    if (nodes == 0)
+        printf("%s, coded data survives no lost node.\n", when);
+    else
+        printf("%s, coded data survives the loss of any %u node%s%s.\n", when, nodes,
+               nodes == 1 ? "" : "s", more);
+}
+
+static void print_stripe(const struct cli *cli, const struct stripe *stripe)
+{
+    unsigned parity = stripe->copies - 1;
+    double cost = (double)(stripe->data + parity) / stripe->data;
+    if (cli->json) {
+        printf("{\"stripe\": %u, \"parity\": %u, \"bytes_per_byte\": %.2f, \"survives\": %u, "
+               "\"survives_after_fsync\": %u}\n",
+               stripe->data, parity, cost, parity, stripe->write_quorum - 1);
+        return;
+    }
+    printf("The stripe is %u+%u: a coded byte takes %.2f bytes of disk, instead of %u.\n",
+           stripe->data, parity, cost, stripe->copies);
+    print_tolerance("Once all shards are written", parity,
+                    stripe->has_zones ? ", or of one zone" : "");
+    print_tolerance("Right after fsync", stripe->write_quorum - 1, "");
+    printf("Names and file records keep %u copies, and are available only while a majority of "
+           "these is up.\n"
+           "To use the stripe: toystore class DIR coded\n",
+           stripe->copies);
+}
+
+/* Returns an exit status. */
+static int stripe_ask(struct cli *cli, const char *word)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *message = NULL;
+    if (!remote_change(cli->remote, "stripe", word, false, false, &status, &message))
+        return cli_finish_put(cli, false);
+    cli_explain(cli, status, message);
+    free(message);
+    return cli_exit_of(status);
+}
+
+int config_stripe_change(struct cli *cli, const char *word)
+{
+    struct store_face face = remote_face(cli->remote);
+    struct stripe stripe;
+    if (face.protocol(face.arg) < PROTOCOL_FRAMES)
+        return cli_complain("stripe", "a node or mount is too old for erasure coding; upgrade the "
+                                      "members that toystore status -v lists under "
+                                      "protocol_waits_for");
+    for (unsigned asks = 0; asks < ASKS_MAX; asks++) {
+        int status = stripe_ask(cli, word);
+        if (status != EXIT_DONE)
+            return status;
+        if (!stripe_read(cli, &stripe))
+            return EXIT_INDETERMINATE;
+        if (stripe.data != 0 && stripe.data == strtoul(word, NULL, 10)) {
+            print_stripe(cli, &stripe);
+            return EXIT_DONE;
+        }
+        nanosleep(&(struct timespec){.tv_nsec = ASK_EVERY_MS * 1000000L}, NULL);
+    }
+    cli_complain("stripe",
+                 "not set after a minute, because a rebalance is in progress or nodes are "
+                 "down; it may still be set. See toystore status, and repeat the command");
+    return EXIT_INDETERMINATE;
+}
