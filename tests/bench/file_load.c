@@ -135,7 +135,8 @@ static double sequential(const char *directory, bool writing, unsigned mib)
     char *piece = malloc(PIECE_SIZE);
     if (piece == NULL)
         fail("malloc");
-    memset(piece, 'x', PIECE_SIZE);
+    for (size_t i = 0; i < PIECE_SIZE; i++) /* incompressible */
+        piece[i] = (char)random();
     double start = now();
     int fd = writing ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644)
                      : open(path, O_RDONLY | O_CLOEXEC);

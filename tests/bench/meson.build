@@ -15,3 +15,5 @@ test('bench_network', find_program('bash'), args: [files('run'), '--network', '-
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_s3', find_program('bash'), args: [files('run'), '--s3', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_capacity', find_program('bash'), args: [files('capacity'), '8', '8', '1'], suite: 'system', timeout: 600,
+     env: {'BUILD': meson.project_build_root()})

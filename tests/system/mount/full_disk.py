@@ -2,11 +2,12 @@
 which makes room, and it goes on where it was refused."""
 import errno
 import os
+import random
 import sys
 
 directory, filler = sys.argv[1:]
 PIECES = 80  # more than a mount keeps in memory
-pieces = [(b"%07d\n" % i) * 131072 for i in range(PIECES)]
+pieces = [random.Random(i).randbytes(1 << 20) for i in range(PIECES)]
 appends = os.path.basename(filler) == "append"
 refused = 0
 

@@ -1,7 +1,9 @@
 """The checks. during_faults() runs periodically in a thread of its own. before_stop() runs after the last fault,
 while the workloads go on. after_faults() runs once at the end, when they have stopped. All raise Failure."""
 import collections
+import contextlib
 import errno
+import glob
 import io
 import os
 import shutil
@@ -12,12 +14,14 @@ import time
 from cluster import Failure, describe, say, wait_for
 from faults import FULL_DISKS_UNTIL
 from oracle import digest
-from workloads import WORKLOADS
+from workloads import CODED, WORKLOADS
 
 CLOCK_SLACK_S = 6  # a timestamp may follow a clock that is up to 5 s ahead
 PROGRESS_S = 60
 NAMED_MAX = 6
 CHAIN_LENGTH = 6
+FILE_BYTES_MAX = 3 * 1600000  # the largest file of a workload, with its copies
+FREE_S = {True: 120, False: 1200}  # by whether the run is brief
 
 
 def read_archive(archive):
@@ -254,4 +258,44 @@ class Backups(Check):
         self.restore_chain()
 
 
-CHECKS = [Workloads, Snapshots, Holds, Backups]
+class Space(Check):
+    """Converts the coded directory while it is in use. At the end, deletes everything, which must free all chunks.
+    It is the last check."""
+    interval_s, brief_interval_s = 90, 8
+
+    def during_faults(self):
+        self.counts["converted" if self.cluster.run("class", CODED, "--rewrite").returncode == 0 else "cut short"] += 1
+
+    def pack_bytes(self):
+        total = 0
+        for node in self.cluster.members:
+            disks = [self.cluster.data(node), *self.cluster.disks(node)]
+            for path in [path for disk in disks for path in glob.glob(f"{disk}/packs/*")]:
+                with contextlib.suppress(FileNotFoundError):
+                    total += os.stat(path).st_blocks * 512
+        return total
+
+    def is_freed(self):
+        """A killed mount may leave one file for good, and unpublished chunks for longer than a brief run waits."""
+        self.counts["bytes left"] = self.pack_bytes()
+        if self.counts["bytes left"] <= self.soak.mounts_killed * (4 if self.soak.brief else 1) * FILE_BYTES_MAX:
+            return True
+        self.cluster.run("repair")
+        return False
+
+    def after_faults(self):
+        self.cluster.must("class", CODED, "--rewrite")
+        self.compare("the converted tree", read_directory(f"{self.soak.work}/fresh/tree"), (time.time(), time.time()))
+        if self.pack_bytes() == 0:
+            raise Failure("no pack files were found")
+        shutil.rmtree(f"{self.soak.work}/fresh/tree")
+        for name in ("a", "b", "reader", "fresh"):
+            self.cluster.stop(name, signal.SIGTERM)
+        for snapshot in self.list_snapshots():
+            for name in snapshot["names"]:
+                self.cluster.must("snapshot", "--release", name)
+        self.cluster.must("config", "history", "off")
+        wait_for(FREE_S[self.soak.brief], self.is_freed, "all space to return")
+
+
+CHECKS = [Workloads, Snapshots, Holds, Backups, Space]

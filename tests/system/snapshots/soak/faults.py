@@ -4,7 +4,7 @@ import signal
 import subprocess
 import time
 
-from cluster import SETTLE_S, Failure, mount_new_disk, say, wait_for
+from cluster import NODES, SETTLE_S, STRIPE, Failure, mount_new_disk, say, wait_for
 
 WRITING_MOUNTS = ("a", "b")
 FULL_DISKS_UNTIL = 0.4  # of the run; holds yield to a full disk, and are checked afterwards
@@ -30,6 +30,7 @@ def pause_process(soak, rand):
 
 def kill_mount(soak, rand):
     name = rand.choice(WRITING_MOUNTS)
+    soak.mounts_killed += 1
     soak.cluster.stop(name)
     soak.cluster.start_mount(name)
 
@@ -102,7 +103,7 @@ def pull_disk(soak, rand):
 
 def add_or_remove_node(soak, rand):
     cluster = soak.cluster
-    if len(cluster.members) == 3:
+    if len(cluster.members) == NODES:
         cluster.add_node()
         return
     node = rand.choice(cluster.members)
@@ -122,7 +123,8 @@ def replace_node(soak, rand):
 
 
 def change_replication_factor(soak, rand):
-    soak.cluster.must("config", "copies", rand.choice([2, 4]))
+    possible = [copies for copies in (2, 4) if STRIPE + copies - 1 <= len(soak.cluster.members)]
+    soak.cluster.must("config", "copies", rand.choice(possible))
     linger(soak, rand, 10)
     soak.cluster.must("config", "copies", 3)
 

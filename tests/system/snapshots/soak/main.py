@@ -17,10 +17,10 @@ import time
 import traceback
 
 from checks import CHECKS
-from cluster import Cluster, Failure, say
+from cluster import NODES, STRIPE, Cluster, Failure, say
 from faults import inject_faults
 from oracle import Oracle
-from workloads import QUOTAS, WORKLOADS, run_workload
+from workloads import CODED, QUOTAS, WORKLOADS, run_workload
 
 BRIEF_S = 120  # a shorter run detects dead nodes sooner and pauses less
 FINISH_S = 180  # for the operations that are in progress at the end
@@ -36,6 +36,7 @@ class Soak:
         self.oracle = Oracle(work, WORKLOADS)
         self.began = time.time()
         self.last_full_disk = 0  # when a disk was last full: holds yield to that
+        self.mounts_killed = 0
         self.problems = []
 
     def random(self, purpose):
@@ -59,11 +60,14 @@ class Soak:
 
 def set_up(soak):
     cluster = soak.cluster
-    cluster.bootstrap(3)
+    cluster.bootstrap(NODES)
+    cluster.must("config", "stripe", STRIPE)
+    cluster.wait_until_settled()
     for name in ("a", "b", "reader"):
         cluster.start_mount(name)
     for name in WORKLOADS:
         os.makedirs(f"{soak.work}/a/tree/{name}")
+    cluster.must("class", CODED, "coded")
     for directory, size in QUOTAS.items():
         cluster.must("quota", directory, size)
 

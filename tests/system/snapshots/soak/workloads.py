@@ -97,6 +97,32 @@ def large_files(worker):
     return change_files(worker, 3, [100000, 600000, 1500000], 4)
 
 
+def clone_file(source, target):
+    with open(source, "rb") as old, open(target, "wb") as new:
+        while os.copy_file_range(old.fileno(), new.fileno(), 1 << 30):
+            pass
+        os.fsync(new.fileno())
+
+
+def clone_files(worker):
+    """Writes, clones and deletes files, so that clones outlive their originals."""
+    contents = {}
+    while True:
+        name, draw = f"f{worker.random.randrange(4)}", worker.random.random()
+        others = sorted(set(contents) - {name})
+        if not others or draw < 0.25:
+            contents[name] = worker.random.randbytes(worker.random.choice([200000, 1300000]))
+            worker.write(name, contents[name])
+        elif draw < 0.8:
+            source = worker.random.choice(others)
+            contents[name] = contents[source]
+            worker.perform(lambda: clone_file(worker.path(source), worker.path(name)), {name: contents[name]}, [name])
+        else:
+            contents.pop(name, None)
+            worker.remove(name)
+        yield 4
+
+
 def disk_image(worker):
     """Overwrites random blocks of one file."""
     image = bytearray(worker.random.randbytes(256 * BLOCK))
@@ -169,9 +195,12 @@ WORKLOADS = {  # name -> (generator, mount)
     "image": (disk_image, "a"),
     "build": (build_trees, "a"),
     "large": (large_files, "b"),
+    "clones": (clone_files, "a"),
+    "coded": (clone_files, "b"),
     "log": (log_file, "b"),
     "capped": (fill_quota, "b"),
 }
+CODED = "tree/coded"
 QUOTAS = {"tree": "500M", "tree/capped": "200K"}
 
 

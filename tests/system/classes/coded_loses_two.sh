@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Coded files and their clones survive the destruction of two of six nodes, which SEED chooses, and
+# then of two more once the first ones are replaced.
+# shellcheck source=tests/system/classes/common.sh
+. "$(dirname "$0")/common.sh"
+seed=${SEED:-$RANDOM}
+repeat="SEED=$seed $0"
+RANDOM=$seed
+nodes=(1 2 3 4 5 6)
+toystore() { command toystore --node "$(host "${nodes[0]}")" "$@"; }
+
+start_cluster 6 "${options[@]}"
+says 0 "any 2 nodes" config stripe 4
+wait_for 120 settled 1 6 || die "the stripe does not settle"
+start_mount m --seed "$(host 1)" --probe-interval 500
+mkdir "$work/m/archive"
+says 0 "" class archive coded
+random_file data $((24 * MIB + 200000))
+is_coded_by archive cp "$work/data" "$work/m/archive/file"
+cp "$work/m/archive/file" "$work/m/archive/clone"
+sync "$work"/m/archive/{file,clone}
+umount "$work/m"
+wait "${pid_of[m]}"
+unset "pid_of[m]"
+
+is_well() { # every shard and every name is written
+    local node
+    for node in "${nodes[@]}"; do
+        ts "$node" status >/dev/null && settled "$node" 6 || return
+    done
+}
+
+replace_two() { # FIRST_NEW_NODE
+    local dead=() at i
+    wait_for 120 is_well || die "the cluster is not well"
+    for i in 0 1; do
+        at=$((RANDOM % ${#nodes[@]}))
+        dead+=("${nodes[at]}")
+        nodes=("${nodes[@]:0:at}" "${nodes[@]:at+1}")
+    done
+    echo "destroying nodes ${dead[*]}"
+    for i in "${dead[@]}"; do
+        kill_node "$i"
+        rm -rf "$work/d$i"
+    done
+    for i in 0 1; do
+        start_node $(($1 + i)) --seed "$(host "${nodes[0]}")" "${options[@]}"
+        nodes+=($(($1 + i)))
+    done
+    for i in "${dead[@]}"; do
+        wait_for 120 toystore remove "n$i" --force --accept-loss --no-wait || die "n$i stays"
+    done
+    wait_for 180 is_well || die "the cluster does not recover: $(toystore status)"
+    holds data archive/file archive/clone
+}
+
+replace_two 7
+replace_two 9
