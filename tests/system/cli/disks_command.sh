@@ -47,7 +47,7 @@ ts 1 status --wait 60 >/dev/null 2>&1 || die "the cluster is not well"
 # ---- the list, and bad input ----
 check 0 '^node +path +size +use +data +state +missing +last_scrub$' ts 1 disks
 check 0 "^n3 +$work/b3 +[0-9.]+ [GT]iB +[0-9]+% +[0-9.]+ MiB +ok +0 " ts 1 disks
-is 2 'sum(one["chunks"] for one in disk.values())' 50 || fail "n2 has not 50 chunks: $(ts 1 disks)"
+is 2 'sum(one["chunks"] for one in disk.values())' 14 || fail "n2 has not 14 chunks: $(ts 1 disks)"
 check 2 '^usage: toystore disks' ts 1 disks drain n1
 check 2 '^usage: toystore disks' ts 1 disks empty n1 "$work/a1"
 check 1 'no such storage node' ts 1 disks drain n9 "$work/a1"
@@ -77,7 +77,7 @@ check 0 "^n3 +$work/a3 +- +- .* absent +[1-9]" ts 1 disks
 ts 3 get big | cmp -s - "$work/big" || fail "the file cannot be read without the disk"
 check 0 'is drained' ts 1 disks drain n3 "$work/a3"
 check 0 'all is well' ts 1 status --wait 60
-is 3 'disk["b3"]["chunks"] == 50' True || fail "n3 has not fetched its chunks: $(ts 1 disks)"
+is 3 'disk["b3"]["chunks"] == 14' True || fail "n3 has not fetched its chunks: $(ts 1 disks)"
 
 # ---- repair ----
 corrupt 2 first-marker

@@ -32,7 +32,7 @@ wait_for 20 settled 1 1 || die "node 1 does not come up"
 start_with_disks
 start_node 3
 for i in 1 2 3; do wait_for 60 settled "$i" 3 || die "node $i is not in the layout"; done
-head -c 12M /dev/urandom >"$work/large"
+head -c 30M /dev/urandom >"$work/large"
 head -c 1M /dev/urandom >"$work/small"
 ts 1 put large <"$work/large" || die "put: status $?"
 completes "at first"

@@ -52,7 +52,7 @@ END
 }
 kill_while_writing a "$before"
 
-wait_for 120 swept 80 || fail "what the killed mount left is not swept: $(ts 1 status --json | grep _swept)"
+wait_for 120 swept 20 || fail "what the killed mount left is not swept: $(ts 1 status --json | grep _swept)"
 wait_for 30 at_most $((before + 8)) || fail "$(used) MiB are used, $before before"
 cmp "$work/one" "$work/b/kept" || fail "a file that the killed mount had published"
 cmp "$work/one" "$work/b/replaced" || fail "the old version of the file that it was replacing"
