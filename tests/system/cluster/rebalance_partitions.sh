@@ -8,9 +8,9 @@
 has_everything() { # NODE
     local status
     status=$(ts "$1" --json status 2>/dev/null)
-    [ "$(json_number keys <<<"$status")" -ge 3032 ] || fail "node $1 lacks keys: $status"
+    [ "$(json_number keys <<<"$status")" -ge 3008 ] || fail "node $1 lacks keys: $status"
     [ "$(json_number chunks_missing <<<"$status")" = 0 ] || fail "node $1 lacks chunks: $status"
-    [ "$(json_number chunks <<<"$status")" = 32 ] || fail "node $1 has not 32 chunks: $status"
+    [ "$(json_number chunks <<<"$status")" = 8 ] || fail "node $1 has not 8 chunks: $status"
 }
 
 start_cluster 4
