@@ -302,6 +302,20 @@ static void double_sync(const struct toystore_request *request)
     }
 }
 
+static enum toystore_status double_link(const struct toystore_request *request,
+                                        struct toystore_op *ret_op)
+{
+    const struct double_version *source = map_get(&store.versions, slice_from(request->value));
+    struct toystore_request put = *request;
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    if (source && source->kind != TOYSTORE_TOMBSTONE) {
+        put.value = bytes_of(blob_slice(source->value));
+        status = double_put(&put, ret_op);
+    }
+    *ret_op = request->op;
+    return status;
+}
+
 static int double_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                          void *done_arg)
 {
@@ -336,6 +350,9 @@ static int double_submit(void *arg, const struct toystore_request *request, toys
             store.store_fails ? store.store_fails : double_put(&put, &answer->op);
         if (answer->status == TOYSTORE_OK && request->durable)
             double_store_durable(request);
+        break;
+    case TOYSTORE_LINK:
+        answer->status = double_link(request, &answer->op);
         break;
     case TOYSTORE_GET:
     case TOYSTORE_STAT:
@@ -378,6 +395,7 @@ static int double_submit(void *arg, const struct toystore_request *request, toys
     case TOYSTORE_SUM:
     case TOYSTORE_SNAPSHOT:
     case TOYSTORE_USE:
+    case TOYSTORE_FOOTPRINT:
         answer->status = TOYSTORE_NOT_FOUND;
         break;
     }
