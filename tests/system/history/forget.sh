@@ -6,9 +6,9 @@ start_cluster 3
 start_mount mount --seed "$(host 1)"
 top=$work/mount
 
-# Random text, so that compression cannot hide it from grep.
+# Some text for grep, then random bytes, so that the file is stored uncompressed.
 make_secret() { # NAME BYTES
-    head -c "$2" /dev/urandom | base64 -w 0 >"$work/$1"
+    { head -c 30 /dev/urandom | base64 -w 0 && head -c "$2" /dev/urandom; } >"$work/$1"
     cp "$work/$1" "$top/$1" && sync "$top/$1"
 }
 on_disks() { grep -rlaF "$(head -c 40 "$work/$1")" "$work"/d[123]; }
