@@ -192,9 +192,9 @@ void history_derive(struct history_settings *settings, uint64_t aged_us, uint64_
     for (size_t i = 0; i < settings->name_count; i++) {
         uint64_t at_us = settings->names[i].at_us;
         if (at_us != 0 && find(settings, at_us) == NULL)
-            insert(settings,
-                   (struct snapshot){at_us, at_us, 0,
-                                     at_us <= closed_us ? SNAPSHOT_SEALED : SNAPSHOT_AWAITED});
+            insert(settings, (struct snapshot){
+                                 at_us, at_us, 0,
+                                 at_us <= closed_us ? SNAPSHOT_SEALED : SNAPSHOT_AWAITED, true});
     }
     for (size_t i = 0; i < settings->schedule.count; i++) {
         uint64_t step_us = settings->schedule.tiers[i].step_minutes * minute_us;
@@ -415,6 +415,7 @@ enum history_refusal history_add(struct history_settings *settings,
         return HISTORY_CLOSED;
     if (same == NULL && !make_room(settings))
         return HISTORY_TOO_MANY_VERSIONS;
+    snapshot.complete = true; /* it is after closed_us, so no node has freed anything of it */
     if (same == NULL)
         insert(settings, snapshot);
     if (owner->name[0] == '\0') {

@@ -75,7 +75,8 @@ struct snapshot history_next_minute(const struct history_settings *settings, uin
 /* Checks whether history_add() would find room for one more snapshot. */
 enum history_refusal history_check_add(const struct history_settings *settings,
                                        const struct snapshot_owner *owner);
-/* Adds `snapshot`, which is not sealed yet, or shares the awaited minute that has its time. */
+/* Adds `snapshot`, which is not sealed yet, as a complete one, or shares the awaited minute that
+ * has its time. */
 enum history_refusal history_add(struct history_settings *settings,
                                  const struct snapshot_owner *owner, struct snapshot snapshot);
 /* Lists a confirmed snapshot. */

@@ -12,6 +12,8 @@
 #define MINUTE_US_MAX (60 * HISTORY_MINUTE_US)
 #define TIME_US_MAX   (1ull << 62)
 
+enum { STATE_COMPLETE = 0x100 }; /* a flag in the stored state of a snapshot */
+
 void history_settings_init(struct history_settings *ret)
 {
     memset(ret, 0, sizeof *ret);
@@ -69,11 +71,13 @@ static bool decode_snapshots(struct wire_list list, struct history_settings *ret
     for (uint32_t i = 0; i < list.count; i++) {
         struct snapshot_item item;
         if (i == SNAPSHOTS_MAX || !snapshot_item_read(&cursor, &item) ||
-            item.state > SNAPSHOT_AWAITED || item.at_us <= last_us || item.at_us > TIME_US_MAX ||
-            item.time_us > TIME_US_MAX)
+            (item.state & ~(uint32_t)STATE_COMPLETE) > SNAPSHOT_AWAITED || item.at_us <= last_us ||
+            item.at_us > TIME_US_MAX || item.time_us > TIME_US_MAX)
             return false;
-        ret->snapshots[i] = (struct snapshot){item.at_us, item.time_us, item.previous_us,
-                                              (enum snapshot_state)item.state};
+        ret->snapshots[i] =
+            (struct snapshot){item.at_us, item.time_us, item.previous_us,
+                              (enum snapshot_state)(item.state & ~(uint32_t)STATE_COMPLETE),
+                              (item.state & STATE_COMPLETE) != 0};
         last_us = item.at_us;
     }
     ret->snapshot_count = list.count;
@@ -167,8 +171,9 @@ static void encode_version_5(const struct history_settings *settings,
                                                           settings->labelled[i].last_us});
     for (size_t i = 0; i < settings->snapshot_count; i++) {
         const struct snapshot *one = &settings->snapshots[i];
-        snapshot_item_encode(&snapshots, &(struct snapshot_item){one->at_us, one->time_us,
-                                                                 one->previous_us, one->state});
+        uint32_t state = (uint32_t)one->state | (one->complete ? STATE_COMPLETE : 0u);
+        snapshot_item_encode(
+            &snapshots, &(struct snapshot_item){one->at_us, one->time_us, one->previous_us, state});
     }
     for (size_t i = 0; i < settings->hold_count; i++) {
         const struct snapshot_hold *one = &settings->holds[i];
@@ -282,8 +287,10 @@ void history_retention(const struct history_settings *settings, struct retention
                               .time_count = settings->snapshot_count,
                               .forgotten = settings->forgotten,
                               .forgotten_count = settings->forgotten_count};
-    for (size_t i = 0; i < settings->snapshot_count; i++)
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
         ret->times[i] = settings->snapshots[i].at_us;
+        ret->incomplete[i] = !settings->snapshots[i].complete;
+    }
 }
 
 void history_time_text(uint64_t minute_us, uint64_t time_us, char ret[SNAPSHOT_TEXT_SIZE])

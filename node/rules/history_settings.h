@@ -39,6 +39,7 @@ struct snapshot {
     uint64_t at_us, time_us;
     uint64_t previous_us; /* the label of the automatic snapshot before it; 0: not automatic */
     enum snapshot_state state;
+    bool complete; /* was asked for before its time, and so shows transient files; never changes */
 };
 
 struct snapshot_name {

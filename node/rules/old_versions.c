@@ -147,12 +147,27 @@ static bool is_redundant(const struct past *past, size_t older_count)
     return older_count == 0 && past->how != PAST_GAP && past->version.kind == TOYSTORE_TOMBSTONE;
 }
 
+enum shown_by old_version_shown_by(const struct old_version_rules *rules, const struct past *past)
+{
+    struct op_id file = file_of(rules, &past->version);
+    return past->version.kind == TOYSTORE_TOMBSTONE ? SHOWN_BY_ALL : file_shown_by(&file);
+}
+
+/* Returns true if the version is of a transient file, and no complete snapshot shows it. */
+static bool is_omitted(const struct old_version_rules *rules, const struct past *past,
+                       uint64_t end_us)
+{
+    return old_version_shown_by(rules, past) == SHOWN_BY_COMPLETE &&
+           !retention_needs_for(rules->plan, SHOWN_BY_COMPLETE, past->since_us, end_us, NULL);
+}
+
 bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
                            size_t index, struct snapshot_span *ret_span)
 {
     const struct past *past = &reg->past[index];
     uint64_t end_us = end_of(reg->past, reg->past_count, index, reg->since_us);
-    return retention_needs(rules->plan, past->since_us, end_us, ret_span) &&
+    return retention_needs_for(rules->plan, old_version_shown_by(rules, past), past->since_us,
+                               end_us, ret_span) &&
            !is_forgotten(rules, past, end_us);
 }
 
@@ -176,7 +191,8 @@ static void keep_needed(const struct old_version_rules *rules, struct past *list
     size_t kept = 0;
     for (size_t i = 0; i < count; i++) {
         uint64_t end_us = end_of(list, count, i, reg->since_us);
-        if (is_forgotten(rules, &list[i], end_us))
+        /* An absence stays, or else the version before it would show in its snapshots. */
+        if (is_forgotten(rules, &list[i], end_us) || is_omitted(rules, &list[i], end_us))
             list[i] = entry_without_value(list[i].since_us, PAST_WHOLE);
         if (retention_needs(rules->plan, list[i].since_us, end_us, NULL) &&
             !is_redundant(&list[i], kept))

@@ -57,6 +57,9 @@ void old_versions_expire(struct arena *arena, const struct old_version_rules *ru
 bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
                            size_t index, struct snapshot_span *ret_span);
 
+/* The snapshots that show an old version. */
+enum shown_by old_version_shown_by(const struct old_version_rules *rules, const struct past *past);
+
 enum old_version_result {
     OLD_VERSION_ABSENT, /* the key was absent */
     OLD_VERSION_FOUND,  /* *ret_version */

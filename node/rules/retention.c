@@ -15,15 +15,23 @@ static size_t lower_bound(const struct retention *plan, uint64_t at_us)
     return low;
 }
 
-void retention_add(struct retention *plan, uint64_t at_us)
+void retention_insert(struct retention *plan, uint64_t at_us, bool complete)
 {
     size_t at = lower_bound(plan, at_us);
     if (at < plan->time_count && plan->times[at] == at_us)
         return;
     assert(plan->time_count < RETENTION_TIMES_MAX);
     memmove(&plan->times[at + 1], &plan->times[at], (plan->time_count - at) * sizeof at_us);
+    memmove(&plan->incomplete[at + 1], &plan->incomplete[at],
+            (plan->time_count - at) * sizeof *plan->incomplete);
     plan->times[at] = at_us;
+    plan->incomplete[at] = !complete;
     plan->time_count++;
+}
+
+void retention_add(struct retention *plan, uint64_t at_us)
+{
+    retention_insert(plan, at_us, true);
 }
 
 bool retention_is_off(const struct retention *plan)
@@ -37,10 +45,15 @@ static void widen(struct snapshot_span *span, uint64_t first_us, uint64_t last_u
     span->last_us = max_u64(span->last_us, last_us);
 }
 
-static struct snapshot_span span_of(const struct retention *plan, uint64_t from_us, uint64_t to_us)
+static struct snapshot_span span_of(const struct retention *plan, enum shown_by shown_by,
+                                    uint64_t from_us, uint64_t to_us)
 {
     struct snapshot_span span = {0};
     size_t first = lower_bound(plan, from_us), end = lower_bound(plan, to_us);
+    while (shown_by == SHOWN_BY_COMPLETE && first < end && plan->incomplete[first])
+        first++;
+    while (shown_by == SHOWN_BY_COMPLETE && first < end && plan->incomplete[end - 1])
+        end--;
     if (first < end)
         widen(&span, plan->times[first], plan->times[end - 1]);
     if (plan->minute_us == 0 || to_us - 1 <= plan->closed_us)
@@ -55,9 +68,15 @@ static struct snapshot_span span_of(const struct retention *plan, uint64_t from_
 bool retention_needs(const struct retention *plan, uint64_t from_us, uint64_t to_us,
                      struct snapshot_span *ret_span)
 {
+    return retention_needs_for(plan, SHOWN_BY_ALL, from_us, to_us, ret_span);
+}
+
+bool retention_needs_for(const struct retention *plan, enum shown_by shown_by, uint64_t from_us,
+                         uint64_t to_us, struct snapshot_span *ret_span)
+{
     struct snapshot_span span = {0};
     if (plan->known && from_us < to_us)
-        span = span_of(plan, from_us, to_us);
+        span = span_of(plan, shown_by, from_us, to_us);
     if (ret_span != NULL)
         *ret_span = span;
     return from_us < to_us && (!plan->known || span.last_us != 0);

@@ -1,7 +1,11 @@
 /* retention: decides whether a replaced version is still needed by a snapshot (PROTOCOL 12). Pure.
  *
  * A stale plan is safe, because it only keeps more: every snapshot that later settings can add is
- * either an open minute of the plan, or a time that the node has confirmed and added to it. */
+ * either an open minute of the plan, or a time that the node has confirmed and added to it.
+ *
+ * A *transient* file is one that only *complete* snapshots show. Open minutes and confirmed times
+ * count as complete, because later settings may make them so. A listed snapshot never becomes
+ * complete. */
 #ifndef TOYSTORE_RULES_RETENTION_H
 #define TOYSTORE_RULES_RETENTION_H
 
@@ -11,6 +15,22 @@ enum {
     RETENTION_CONFIRMED_MAX = 16, /* instant snapshots under way, as one node has confirmed them */
     RETENTION_TIMES_MAX = PAST_VERSIONS_MAX + RETENTION_CONFIRMED_MAX
 };
+
+/* The FILEID of a transient file has this above the 40 bits of its counter. */
+#define FILE_TRANSIENT (1ULL << 55)
+
+static inline bool file_is_transient(uint64_t sequence)
+{
+    return sequence >> 40 == FILE_TRANSIENT >> 40;
+}
+
+/* The snapshots that show an item. */
+enum shown_by { SHOWN_BY_ALL, SHOWN_BY_COMPLETE };
+
+static inline enum shown_by file_shown_by(const struct op_id *file)
+{
+    return file_is_transient(file->sequence) ? SHOWN_BY_COMPLETE : SHOWN_BY_ALL;
+}
 
 /* A version or a file that `history --forget` has removed from the snapshots. */
 struct forgotten {
@@ -24,9 +44,10 @@ struct forgotten {
 /* A zeroed plan keeps everything, as a node must that does not know the settings. */
 struct retention {
     bool known;
-    uint64_t minute_us;                  /* 0: history is off */
-    uint64_t closed_us;                  /* every later full minute may still become a snapshot */
-    uint64_t times[RETENTION_TIMES_MAX]; /* of snapshots, ascending */
+    uint64_t minute_us;                   /* 0: history is off */
+    uint64_t closed_us;                   /* every later full minute may still become a snapshot */
+    uint64_t times[RETENTION_TIMES_MAX];  /* of snapshots, ascending */
+    bool incomplete[RETENTION_TIMES_MAX]; /* for each of `times` */
     size_t time_count;
     const struct forgotten *forgotten; /* borrowed */
     size_t forgotten_count;
@@ -38,6 +59,8 @@ struct snapshot_span {
 };
 
 /* Adds a snapshot time, unless the plan has it already. The plan must have room. */
+void retention_insert(struct retention *plan, uint64_t at_us, bool complete);
+/* Like retention_insert(), for a complete snapshot. */
 void retention_add(struct retention *plan, uint64_t at_us);
 /* Returns true if the plan keeps nothing, so that puts need no stamp. */
 bool retention_is_off(const struct retention *plan);
@@ -45,6 +68,9 @@ bool retention_is_off(const struct retention *plan);
  * `ret_span` may be NULL. */
 bool retention_needs(const struct retention *plan, uint64_t from_us, uint64_t to_us,
                      struct snapshot_span *ret_span);
+/* Like retention_needs(), but counts only the given snapshots. */
+bool retention_needs_for(const struct retention *plan, enum shown_by shown_by, uint64_t from_us,
+                         uint64_t to_us, struct snapshot_span *ret_span);
 /* Returns true if the version `op` of the file `file`, replaced at `to_us`, was forgotten. */
 bool retention_forgets(const struct retention *plan, const struct op_id *op,
                        const struct op_id *file, uint64_t to_us);

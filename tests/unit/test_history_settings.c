@@ -52,7 +52,8 @@ static enum history_refusal take(const char *name)
 {
     static uint64_t taken;
     taken++;
-    struct snapshot snapshot = {logical_us() + taken, wall_us + taken, 0, SNAPSHOT_CONFIRMED};
+    struct snapshot snapshot = {
+        .at_us = logical_us() + taken, .time_us = wall_us + taken, .state = SNAPSHOT_CONFIRMED};
     enum history_refusal refusal =
         history_add(&settings, &(struct snapshot_owner){name, reader}, snapshot);
     return refusal == HISTORY_DONE ? history_seal(&settings, snapshot.at_us) : refusal;
@@ -76,6 +77,29 @@ static void schedules_are_parsed_and_printed(void **state)
     assert_string_equal(text, "1m:10m,5m:1h,1h:1d,1d:30d");
     assert_null(schedule_parse("none", &schedule));
     assert_int_equal(schedule_capacity(&schedule), 0);
+}
+
+static void only_a_snapshot_that_was_asked_for_is_complete(void **state)
+{
+    static struct history_settings decoded;
+    struct snapshot_owner owner = {"minute", reader};
+    struct buf bytes = {0};
+    (void)state;
+    pass_minutes(3);
+    uint64_t automatic_us = settings.snapshots[0].at_us;
+    assert_int_equal(history_hold(&settings, &reader, automatic_us), HISTORY_DONE);
+    struct snapshot minute = history_next_minute(&settings, logical_us());
+    assert_int_equal(history_add(&settings, &owner, minute), HISTORY_DONE);
+    pass_minutes(2);
+    assert_int_equal(history_release(&settings, "minute"), HISTORY_DONE);
+
+    history_settings_encode(&settings, &bytes);
+    assert_true(history_settings_decode(buf_slice(&bytes), &decoded));
+    buf_free(&bytes);
+    assert_non_null(history_find_at(&decoded, automatic_us));
+    assert_non_null(history_find_at(&decoded, minute.at_us));
+    for (size_t i = 0; i < decoded.snapshot_count; i++)
+        assert_int_equal(decoded.snapshots[i].complete, decoded.snapshots[i].at_us == minute.at_us);
 }
 
 static void no_schedule_exceeds_its_capacity(void **state)
@@ -248,6 +272,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(schedules_are_parsed_and_printed),
+        TEST(only_a_snapshot_that_was_asked_for_is_complete),
         TEST(no_schedule_exceeds_its_capacity),
         TEST(the_default_schedule_lists_what_protocol_4_listed),
         TEST(names_and_holds_are_refused_before_a_key_overflows),

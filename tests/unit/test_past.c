@@ -284,6 +284,40 @@ static void a_forgotten_file_keeps_only_its_current_version(void **state)
     assert_int_equal(record.reg.past_count, 0);
 }
 
+static void put_transient(uint64_t now_us, const char *value)
+{
+    put(now_us, value);
+    record.reg.version.attributes.file.sequence |= FILE_TRANSIENT;
+    record.reg.version.checksum = version_checksum(&record.reg.version);
+}
+
+static void only_complete_snapshots_keep_a_transient_file(void **state)
+{
+    (void)state;
+    put(noon + 1, "ordinary");
+    put_transient(noon + MINUTE + 1, "in an automatic snapshot");
+    put_transient(noon + 2 * MINUTE + 1, "in a named snapshot");
+    put(noon + 3 * MINUTE + 1, "last");
+    assert_true(shows_at(noon + 2 * MINUTE, "in an automatic snapshot")); /* still open */
+
+    plan.closed_us = noon + 3 * MINUTE;
+    retention_insert(&plan, noon + 3 * MINUTE, true);
+    retention_insert(&plan, noon + MINUTE, false);
+    retention_insert(&plan, noon + 2 * MINUTE, false);
+    assert_false(old_version_is_needed(&rules, &record.reg, 1, NULL));
+    old_versions_expire(&arena, &rules, &record.reg);
+    assert_true(shows_at(noon + MINUTE, "ordinary"));
+    assert_true(shows_at(noon + 2 * MINUTE, NULL));
+    assert_true(shows_at(noon + 3 * MINUTE, "in a named snapshot"));
+
+    plan.time_count--; /* the name is released */
+    old_versions_expire(&arena, &rules, &record.reg);
+    assert_int_equal(record.reg.past_count, 2);
+    for (size_t i = 0; i < record.reg.past_count; i++)
+        assert_true(old_version_is_needed(&rules, &record.reg, i, NULL));
+    assert_encodes();
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -301,6 +335,7 @@ int main(void)
         TEST(a_replaced_sloppy_put_is_an_error),
         TEST(a_register_that_loses_hides_no_replaced_sloppy_put),
         TEST(a_forgotten_file_keeps_only_its_current_version),
+        TEST(only_complete_snapshots_keep_a_transient_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,9 +29,10 @@ void ask_put(struct core *core, const struct toystore_request *request,
 void raw_ask(struct core *core, const struct toystore_request *request,
              const struct session *session, ask_done_fn *done, uint64_t handle);
 
-/* GET_AT and LIST_AT of the logical time in op.sequence. The caller checks that it is kept. */
-void ask_snapshot(struct core *core, const struct toystore_request *request, ask_done_fn *done,
-              uint64_t handle);
+/* GET_AT and LIST_AT of the logical time in op.sequence. The caller checks that it is kept.
+ * Transient files are omitted unless the snapshot is `complete` (rules/retention.h). */
+void ask_snapshot(struct core *core, const struct toystore_request *request, bool complete,
+                  ask_done_fn *done, uint64_t handle);
 
 /* Each file's pool, and what is under way when the core ends. */
 void ask_puts_init(struct asks *asks);

@@ -26,6 +26,7 @@ struct ask_snapshot {
     size_t count, at, pending;
     enum toystore_status status; /* of the page */
     bool more;
+    bool complete; /* the snapshot shows transient files */
 };
 
 /* The read of one entry of a listing page. */
@@ -48,8 +49,16 @@ static unsigned left_ms(const struct core *core, const struct ask_snapshot *past
     return until_ms(core, past->deadline_us, GET_DEADLINE_MS);
 }
 
+/* A replica may still have a transient file's version, for a complete snapshot or because it is the
+ * current one, while its chunks are gone. */
+static bool is_omitted(const struct ask_snapshot *past,
+                       const struct toystore_attributes *attributes)
+{
+    return !past->complete && file_is_transient(attributes->file.sequence);
+}
+
 static struct ask_snapshot *request_new(struct core *core, const struct toystore_request *request,
-                                        ask_done_fn *done, uint64_t handle)
+                                        bool complete, ask_done_fn *done, uint64_t handle)
 {
     pool_handle own;
     struct ask_snapshot *past = pool_new(&core->asks->pasts, &own);
@@ -58,6 +67,7 @@ static struct ask_snapshot *request_new(struct core *core, const struct toystore
         return NULL;
     }
     past->handle = own;
+    past->complete = complete;
     past->done = done;
     past->done_handle = handle;
     request_copy(&past->arena, request, &past->request);
@@ -82,7 +92,7 @@ static void finish_with_entry(struct core *core, struct ask_snapshot *past,
                               const struct standing *entry)
 {
     struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
-    if (entry->kind != TOYSTORE_TOMBSTONE) {
+    if (entry->kind != TOYSTORE_TOMBSTONE && !is_omitted(past, &entry->attributes)) {
         past->version.kind = (enum toystore_kind)entry->kind;
         past->version.attributes = entry->attributes;
         past->version.value = slice_to_public(entry->value);
@@ -118,7 +128,8 @@ static void resolve_intent(struct core *core, struct ask_snapshot *past)
                                    .op = past->request.op,
                                    .strict = 1,
                                    .deadline_ms = left_ms(core, past)};
-    struct ask_snapshot *other = request_new(core, &get, intent_on_other_end, past->handle);
+    struct ask_snapshot *other =
+        request_new(core, &get, past->complete, intent_on_other_end, past->handle);
     if (other == NULL)
         return;
     other->returns_intent = true;
@@ -161,6 +172,11 @@ static void key_on_copy_fetched(struct core *core, uint64_t handle,
 static void key_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
+    if (result->status == TOYSTORE_OK && is_omitted(past, &result->versions[0].attributes)) {
+        key_finish(core, past,
+                   &(struct toystore_result){.status = TOYSTORE_NOT_FOUND, .message = ""});
+        return;
+    }
     if (result->status != TOYSTORE_OK || !result->more) {
         key_finish(core, past, result);
         return;
@@ -209,16 +225,16 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
     struct toystore_entry *entry = &past->entries[lookup->index];
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
         version_is_rename_intent(&result->versions[0])) {
-        ask_snapshot(core, &lookup->get, entry_on_get, handle);
+        ask_snapshot(core, &lookup->get, past->complete, entry_on_get, handle);
         return;
     }
     pool_delete(&core->asks->past_looks, handle);
     entry->kind = TOYSTORE_TOMBSTONE;
-    if (result->status == TOYSTORE_OK) {
+    if (result->status == TOYSTORE_OK && !is_omitted(past, &result->versions[0].attributes)) {
         entry->kind = result->versions[0].kind;
         entry->op = result->versions[0].op;
         entry->attributes = result->versions[0].attributes;
-    } else if (result->status != TOYSTORE_NOT_FOUND) {
+    } else if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
         past->status = result->status;
     }
     past->pending--;
@@ -286,10 +302,10 @@ static void list_page(struct core *core, struct ask_snapshot *past)
 
 /* ---- entry point ---- */
 
-void ask_snapshot(struct core *core, const struct toystore_request *request, ask_done_fn *done,
-                  uint64_t handle)
+void ask_snapshot(struct core *core, const struct toystore_request *request, bool complete,
+                  ask_done_fn *done, uint64_t handle)
 {
-    struct ask_snapshot *past = request_new(core, request, done, handle);
+    struct ask_snapshot *past = request_new(core, request, complete, done, handle);
     if (past == NULL)
         return;
     if (request->type == TOYSTORE_LIST_AT)

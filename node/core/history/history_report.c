@@ -26,7 +26,7 @@ static uint64_t exclusive_bytes(const struct core *core, const struct history_se
     plan.time_count = 0;
     for (size_t i = 0; i < settings->snapshot_count; i++)
         if (settings->snapshots[i].at_us != name->at_us || settings->snapshots[i].previous_us != 0)
-            retention_add(&plan, settings->snapshots[i].at_us);
+            retention_insert(&plan, settings->snapshots[i].at_us, settings->snapshots[i].complete);
     for (size_t i = 0; i < settings->name_count; i++)
         if (&settings->names[i] != name && settings->names[i].at_us == name->at_us)
             return 0;
@@ -70,6 +70,7 @@ static void put_snapshot(const struct history_settings *settings, const struct s
     json_text(json, "time", text);
     json_u64(json, "us", snapshot->time_us);
     json_u64(json, "id", snapshot->at_us); /* a time can be used again after a clock was set back */
+    json_bool(json, "complete", snapshot->complete);
     json_open(json, "names", '[');
     for (size_t i = 0; i < settings->name_count; i++)
         if (settings->names[i].at_us == snapshot->at_us)

@@ -42,7 +42,7 @@ static void read_begin(struct core *core, struct history_call *call,
 {
     call->at_us = call->request.op.sequence = snapshot->at_us;
     call->forgets = forgets_of(settings);
-    ask_snapshot(core, &call->request, read_on_result, call->handle);
+    ask_snapshot(core, &call->request, snapshot->complete, read_on_result, call->handle);
 }
 
 /* A full minute that has passed, and that the keeper has yet to seal. */

@@ -47,7 +47,7 @@ static uint64_t expirable_bytes(const struct core *core, const struct history_se
         const struct snapshot *snapshot = &settings->snapshots[i];
         if (history_is_named(settings, snapshot->at_us) || snapshot->state != SNAPSHOT_SEALED ||
             (!held_too && history_is_held(settings, snapshot->at_us)))
-            retention_add(&plan, snapshot->at_us);
+            retention_insert(&plan, snapshot->at_us, snapshot->complete);
     }
     return all - retained_bytes_for(core, &plan);
 }

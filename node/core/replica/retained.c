@@ -27,10 +27,18 @@ void retained_free(struct retained *retained)
 
 /* ---- counting ---- */
 
+bool retained_pin_is_needed(const struct retention *plan, uint64_t first_us, uint64_t pin,
+                            struct snapshot_span *ret_span)
+{
+    return retention_needs_for(plan, (pin & PIN_TRANSIENT) ? SHOWN_BY_COMPLETE : SHOWN_BY_ALL,
+                               first_us & ~PIN_TRANSIENT, (pin & ~PIN_TRANSIENT) + 1, ret_span);
+}
+
 static void count(struct retained *retained, struct slice key, const struct retained_note *note,
                   bool adds)
 {
-    struct slice name = slice_of(&note->span, sizeof note->span);
+    struct retained_bucket_key bucket_key = {note->span.first_us, retained_pin(note)};
+    struct slice name = slice_of(&bucket_key, sizeof bucket_key);
     struct retained_bucket *bucket = map_get(&retained->buckets, name);
     bool unmarked_chunk = key_is_immutable(key) && note->marked == 0;
     if (unmarked_chunk && adds)
@@ -41,7 +49,7 @@ static void count(struct retained *retained, struct slice key, const struct reta
         return;
     if (bucket == NULL) {
         bucket = base_alloc(sizeof *bucket);
-        bucket->span = note->span;
+        bucket->key = bucket_key;
         map_put(&retained->buckets, name, bucket);
     }
     retained->changes += adds;
@@ -85,7 +93,7 @@ uint64_t retained_bytes_for(const struct core *core, const struct retention *pla
     MAP_EACH(entry, &core->retained->buckets)
     {
         const struct retained_bucket *bucket = entry->value;
-        if (retention_needs(plan, bucket->span.first_us, bucket->span.last_us + 1, NULL))
+        if (retained_pin_is_needed(plan, bucket->key.first_us, bucket->key.pin, NULL))
             bytes += bucket->bytes;
     }
     return bytes;
@@ -126,7 +134,7 @@ static void note_change(struct replica_work *work, struct retained_note note, bo
 void retained_note_add(struct replica_work *work, struct retained_note note)
 {
     struct buf key = {0}, value = {0};
-    retained_pin_key(&key, note.span.last_us);
+    retained_pin_key(&key, retained_pin(&note));
     append_big_endian(&key, note.since_us);
     buf_append(&key, work->key.data, work->key.size);
     wire_put_U64(&value, note.span.first_us);
@@ -158,7 +166,9 @@ bool retained_note_decode(struct slice meta_key, struct slice value, struct reta
     *ret_key = slice_of(meta_key.data + head, meta_key.size - head);
     if (old)
         return wire_get_U64(&cursor, &ret_note->deleted_us);
-    ret_note->span.last_us = read_big_endian(meta_key.data + head - 16);
+    uint64_t pin = read_big_endian(meta_key.data + head - 16);
+    ret_note->span.last_us = pin & ~PIN_TRANSIENT;
+    ret_note->shown_by = (pin & PIN_TRANSIENT) ? SHOWN_BY_COMPLETE : SHOWN_BY_ALL;
     ret_note->since_us = read_big_endian(meta_key.data + head - 8);
     if (!wire_get_U64(&cursor, &ret_note->span.first_us) ||
         !wire_get_U64(&cursor, &ret_note->deleted_us) || !wire_get_U64(&cursor, &ret_note->bytes))
@@ -186,6 +196,7 @@ struct retained_note retained_version_note(const struct core *core, const struct
     const struct past *past = &work->record.reg.past[index];
     struct old_version_rules rules = snapshot_rules(core, work->key);
     struct retained_note note = {.since_us = past->since_us,
+                                 .shown_by = old_version_shown_by(&rules, past),
                                  .bytes = VERSION_OVERHEAD_BYTES + past->version.value.size +
                                           past->version.extra.size};
     if (!old_version_is_needed(&rules, &work->record.reg, index, &note.span))

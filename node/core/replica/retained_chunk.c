@@ -49,16 +49,18 @@ bool retained_chunk_note(const struct core *core, struct replica_work *work, str
     /* The key of a chunk names its file. That of a copy names a version, whose file is inside. */
     struct op_id named = key_file(work->key), file = op_from_public(version->attributes.file);
     const struct retention *plan = &core->retention;
+    enum shown_by shown_by = file_shown_by(file.sequence != 0 ? &file : &named);
     *ret_note =
         (struct retained_note){.since_us = version->time_us,
                                .deleted_us = deleted_us,
+                               .shown_by = shown_by,
                                .bytes = version->value.size + version->extra.size +
                                         local_body_size(record) + VERSION_OVERHEAD_BYTES,
                                .marked = deleted_us != 0 && protocol_allows(core, PROTOCOL_BODIES)};
     uint64_t from_us = max_u64(version->time_us,
                                retention_visible_from(plan, file.sequence != 0 ? &file : &named));
     return !retention_forgets(plan, &named, &file, deleted_us) &&
-           retention_needs(plan, from_us, deleted_us, &ret_note->span);
+           retention_needs_for(plan, shown_by, from_us, deleted_us, &ret_note->span);
 }
 
 void retained_chunk_keep(struct replica_work *work, struct slice chunk,

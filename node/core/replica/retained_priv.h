@@ -6,15 +6,30 @@
 #include "core/replica/retained.h"
 #include "rules/old_versions.h"
 
-/* Stored as META_RETAINED, span.last_us, since_us, key -> span.first_us, deleted_us, bytes,
- * and a 1 if `marked`. */
+/* The *pin* of a note is the newest snapshot that shows its item, plus this flag for an item of a
+ * transient file. Such a note is due earlier: when its minute becomes an incomplete snapshot. */
+#define PIN_TRANSIENT (1ULL << 63)
+
+/* Stored as META_RETAINED, pin, since_us, key -> span.first_us, deleted_us, bytes, and a 1 if
+ * `marked`. */
 struct retained_note {
     struct snapshot_span span; /* zero: no known snapshot needs the item; it is due */
     uint64_t since_us;         /* the stamp of the version, or when the chunk was made */
     uint64_t deleted_us;       /* of a chunk */
     uint64_t bytes;
-    uint64_t marked; /* 1: of a chunk whose record has the time of deletion too */
+    uint64_t marked;   /* 1: of a chunk whose record has the time of deletion too */
+    uint64_t shown_by; /* enum shown_by; notes are compared as bytes, so they have no padding */
 };
+
+static inline uint64_t retained_pin(const struct retained_note *note)
+{
+    return note->span.last_us | (note->shown_by == SHOWN_BY_COMPLETE ? PIN_TRANSIENT : 0);
+}
+
+/* Returns true if a snapshot of `plan` from `first_us` to the pin shows the items of that pin.
+ * `ret_span` may be NULL. */
+bool retained_pin_is_needed(const struct retention *plan, uint64_t first_us, uint64_t pin,
+                            struct snapshot_span *ret_span);
 
 /* A note that a commit adds or removes. The counters follow only if the commit succeeds. */
 struct retained_change {
@@ -23,9 +38,11 @@ struct retained_change {
     bool adds;
 };
 
-/* All notes with the same span. */
+/* All notes with the same span and pin. */
 struct retained_bucket {
-    struct snapshot_span span;
+    struct retained_bucket_key {
+        uint64_t first_us, pin;
+    } key;
     uint64_t count, bytes;
     uint64_t marked; /* of `count`, the marked chunks */
 };
@@ -48,7 +65,7 @@ struct retained_sweep {
 };
 
 struct retained {
-    struct map buckets; /* span -> struct retained_bucket */
+    struct map buckets; /* by their keys */
     struct map chunks;  /* the keys of deleted chunks that are not marked, as before protocol
                            version 5; a set */
     bool marking_begun; /* a sweep has set out to mark those */

@@ -13,7 +13,7 @@ static void scan(struct core *core);
 
 static bool pin_is_gone(const struct core *core, uint64_t pin_us)
 {
-    return !retention_needs(&core->retention, pin_us, pin_us + 1, NULL);
+    return !retained_pin_is_needed(&core->retention, pin_us, pin_us, NULL);
 }
 
 /* Finds the lowest pin from `from_us` on that has notes and is no snapshot. */
@@ -22,7 +22,7 @@ static bool find_due_pin(const struct core *core, uint64_t from_us, uint64_t *re
     *ret_pin_us = UINT64_MAX;
     MAP_EACH(entry, &core->retained->buckets)
     {
-        uint64_t pin_us = ((const struct retained_bucket *)entry->value)->span.last_us;
+        uint64_t pin_us = ((const struct retained_bucket *)entry->value)->key.pin;
         if (pin_us >= from_us && pin_us < *ret_pin_us && pin_is_gone(core, pin_us))
             *ret_pin_us = pin_us;
     }
@@ -73,8 +73,8 @@ static void corrupt_chunk_work(struct core *core, struct replica_work *work)
     struct retained_note note = core->retained->sweep.notes[work->index];
     if (note.bytes == 0) /* of protocol version 4, without a span */
         return;
-    bool needed =
-        retention_needs(&core->retention, note.span.first_us, note.span.last_us + 1, &note.span);
+    bool needed = retained_pin_is_needed(&core->retention, note.span.first_us, retained_pin(&note),
+                                         &note.span);
     refile(core, work, needed ? &note : NULL);
     if (!needed)
         retained_chunk_free(core, work, note.deleted_us);
@@ -106,7 +106,7 @@ static void register_work(struct core *core, struct replica_work *work)
     size_t count = work->record.has_register ? reg->past_count : 0, index = 0;
     if (work->damaged) {
         /* A repair adds the notes again. Without one, a due note would hold up every purge. */
-        if (before->bytes != 0 && pin_is_gone(core, before->span.last_us))
+        if (before->bytes != 0 && pin_is_gone(core, retained_pin(before)))
             refile(core, work, NULL);
         return;
     }
@@ -147,11 +147,11 @@ static void drop_buckets(struct retained *retained, uint64_t pin_us)
         MAP_EACH(entry, &retained->buckets)
         {
             struct retained_bucket *bucket = entry->value;
-            found = bucket->span.last_us == pin_us ? bucket : found;
+            found = bucket->key.pin == pin_us ? bucket : found;
         }
         dropped = found != NULL;
         if (dropped)
-            free(map_remove(&retained->buckets, slice_of(&found->span, sizeof found->span)));
+            free(map_remove(&retained->buckets, slice_of(&found->key, sizeof found->key)));
     }
 }
 

@@ -3,7 +3,8 @@
  * A snapshot lacks every write that began after it was first listed or taken, or after all clocks
  * had passed its time. It has every write that was acknowledged before it was requested, or before
  * any clock had reached its time, unless another write has replaced that one. Between these bounds
- * the first read decides, and every later read must agree. */
+ * the first read decides, and every later read must agree. To an incomplete snapshot, the write of
+ * a transient file is a delete. */
 #include "sim/snapshots/snapshots.h"
 
 /* A timestamp may follow a clock that is this far ahead; and a node's estimate of the cluster's
@@ -77,6 +78,11 @@ static bool may_be_sloppy(const struct sim *sim, const struct snapshot_write *wr
            check_went_sloppy(sim, slice_public(snapshots_key(write->key)));
 }
 
+static bool leaves_absent(const struct known_snapshot *snapshot, const struct snapshot_write *write)
+{
+    return write->deletes || (write->transient && snapshot->incomplete);
+}
+
 /* Returns NULL if the snapshot may contain the write, and otherwise the reason. */
 static const char *objection(const struct sim *sim, const struct known_snapshot *snapshot,
                              const struct snapshot_write *write,
@@ -96,7 +102,7 @@ static bool may_be_absent(const struct sim *sim, const struct known_snapshot *sn
 {
     for (size_t i = 0; i < sim->snapshots->write_count; i++) {
         const struct snapshot_write *write = &sim->snapshots->writes[i];
-        if (write->key == key && write->deletes &&
+        if (write->key == key && leaves_absent(snapshot, write) &&
             objection(sim, snapshot, write, required) == NULL)
             return true;
     }
@@ -114,6 +120,8 @@ static void check_bounds(struct sim *sim, const struct known_snapshot *snapshot,
                  (size_t)(required - snapshots->writes) + 1);
     const char *why =
         write != 0 ? objection(sim, snapshot, &snapshots->writes[write - 1], required) : NULL;
+    if (write != 0 && leaves_absent(snapshot, &snapshots->writes[write - 1]))
+        why = "is of a transient file";
     if (why != NULL)
         sim_fail(sim, "snapshot %llu has write %llu of key %u, which %s", time_us,
                  (unsigned long long)write, key, why);
@@ -143,11 +151,12 @@ bool oracle_has_doubt(const struct sim *sim, const struct known_snapshot *snapsh
 }
 
 /* Returns true if a read of the key that gave `number` may have shown a sloppy put. */
-static bool may_show_sloppy(const struct sim *sim, unsigned key, uint64_t number)
+static bool may_show_sloppy(const struct sim *sim, const struct known_snapshot *snapshot,
+                            unsigned key, uint64_t number)
 {
     for (size_t i = 0; i < sim->snapshots->write_count; i++) {
         const struct snapshot_write *write = &sim->snapshots->writes[i];
-        if (write->key == key && (number == 0 ? write->deletes : number == i + 1) &&
+        if (write->key == key && (number == 0 ? leaves_absent(snapshot, write) : number == i + 1) &&
             may_be_sloppy(sim, write))
             return true;
     }
@@ -160,7 +169,8 @@ void oracle_check(struct sim *sim, struct known_snapshot *snapshot, unsigned key
     sim->snapshot_reads++;
     if (before == write)
         return;
-    if (before != NEVER && !may_show_sloppy(sim, key, write) && !may_show_sloppy(sim, key, before))
+    if (before != NEVER && !may_show_sloppy(sim, snapshot, key, write) &&
+        !may_show_sloppy(sim, snapshot, key, before))
         sim_fail(sim, "snapshot %llu has changed: key %u had write %llu, and now has %llu",
                  (unsigned long long)snapshot->time_us, key, (unsigned long long)before,
                  (unsigned long long)write);

@@ -35,6 +35,7 @@ size_t snapshots_list(struct sim *sim, const struct sim_node *node,
                       struct known_snapshot *ret[KNOWN_SNAPSHOTS_MAX])
 {
     static const char field[] = "\"us\": ", id_field[] = ", \"id\": ";
+    static const char incomplete_field[] = ", \"complete\": false";
     struct buf out = {0};
     size_t count = 0;
     for (const char *at = report_text(node, "moments", &out); (at = strstr(at, field)) != NULL;
@@ -42,8 +43,10 @@ size_t snapshots_list(struct sim *sim, const struct sim_node *node,
         char *end;
         uint64_t time_us = strtoull(at + strlen(field), &end, 10), id = time_us;
         if (strncmp(end, id_field, strlen(id_field)) == 0)
-            id = strtoull(end + strlen(id_field), NULL, 10);
+            id = strtoull(end + strlen(id_field), &end, 10);
         struct known_snapshot *snapshot = oracle_snapshot(sim, id, time_us);
+        if (snapshot != NULL && strncmp(end, incomplete_field, strlen(incomplete_field)) == 0)
+            snapshot->incomplete = true;
         if (snapshot != NULL && count < KNOWN_SNAPSHOTS_MAX)
             ret[count++] = snapshot;
     }
@@ -130,7 +133,7 @@ static void on_chunk(struct sim *sim, struct actor *actor, const struct toystore
 static void fetch_chunk(struct sim *sim, struct actor *actor)
 {
     struct toystore_request fetch = {.type = TOYSTORE_FETCH,
-                                     .key = snapshots_chunk_key(actor->write)};
+                                     .key = snapshots_chunk_key(sim, actor->write)};
     actor_call(sim, actor, &fetch, on_chunk);
 }
 

@@ -28,7 +28,8 @@ struct snapshot_write {
     unsigned key;
     size_t size;
     bool deletes;
-    bool refused; /* certainly not applied */
+    bool transient; /* of a file that only complete snapshots show */
+    bool refused;   /* certainly not applied */
     bool has_chunk, chunk_deleted;
     uint64_t began_tick, began_us;
     uint64_t acked_tick; /* NEVER: in doubt, or acknowledged without a quorum */
@@ -38,7 +39,8 @@ struct snapshot_write {
 
 struct known_snapshot {
     uint64_t id,
-        time_us; /* after a clock was set back, a new one may have the time of an expired one */
+        time_us;     /* after a clock was set back, a new one may have the time of an expired one */
+    bool incomplete; /* it omits transient files */
     uint64_t requested_tick; /* it has all writes acknowledged before; 0: automatic */
     uint64_t requested_us;
     uint64_t fixed_tick;           /* it has no write begun later */
@@ -98,7 +100,7 @@ void actor_continue(struct sim *sim, struct actor *actor, uint64_t delay_us, act
 /* ---- write.c ---- */
 void snapshots_write(struct sim *sim); /* begins a write if a writer is idle */
 struct toystore_bytes snapshots_key(unsigned key);
-struct toystore_bytes snapshots_chunk_key(uint64_t write);
+struct toystore_bytes snapshots_chunk_key(const struct sim *sim, uint64_t write);
 /* The bytes of a write's value and of its chunk. Valid until the next call. */
 struct toystore_bytes snapshots_value(const struct sim *sim, uint64_t write);
 

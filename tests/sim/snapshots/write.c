@@ -1,11 +1,16 @@
 /* write: the writers of the snapshot workload. They put and delete keys unconditionally. Some
  * values refer to a chunk, which is handled as a mount does it: the chunk is stored before the put,
- * and deleted by the writer that replaces the value. */
+ * and deleted by the writer that replaces the value. Some values are of transient files, and share
+ * their keys with ordinary ones. */
 #include "sim/snapshots/snapshots.h"
 
 #include <stdio.h>
 
 #include "rules/key.h"
+#include "rules/retention.h"
+#include "wire/messages.h"
+
+enum { TRANSIENT_SHARE = 4 }; /* of the writes */
 
 struct toystore_bytes snapshots_key(unsigned key)
 {
@@ -14,11 +19,18 @@ struct toystore_bytes snapshots_key(unsigned key)
     return (struct toystore_bytes){text, (size_t)size};
 }
 
-struct toystore_bytes snapshots_chunk_key(uint64_t write)
+static struct op_id transient_file(uint64_t write)
+{
+    return (struct op_id){.session.bytes = {2}, .sequence = FILE_TRANSIENT | write};
+}
+
+struct toystore_bytes snapshots_chunk_key(const struct sim *sim, uint64_t write)
 {
     static char text[PART_KEY_SIZE_MAX];
     struct op_id file = {.session.bytes = {2}, .sequence = 1};
     struct op_id chunk = {.session.bytes = {3}, .sequence = write};
+    if (sim->snapshots->writes[write - 1].transient)
+        file = transient_file(write);
     return key_part(text, KEY_CHUNKS, &file, &chunk);
 }
 
@@ -56,8 +68,9 @@ static void delete_replaced_chunk(struct sim *sim, struct actor *actor)
         write->chunk_deleted = true;
         trace_say(sim, actor->node, "snapshots: deletes the chunk of write %llu",
                   (unsigned long long)number);
-        struct toystore_request request = {
-            .type = TOYSTORE_STORE, .change = TOYSTORE_DELETE, .key = snapshots_chunk_key(number)};
+        struct toystore_request request = {.type = TOYSTORE_STORE,
+                                           .change = TOYSTORE_DELETE,
+                                           .key = snapshots_chunk_key(sim, number)};
         actor_call(sim, actor, &request, on_chunk_deleted);
         return;
     }
@@ -98,6 +111,8 @@ static void put(struct sim *sim, struct actor *actor)
         request.value = snapshots_value(sim, actor->write);
         request.attributes.size = write->size;
         request.attributes.mtime_ns = (int64_t)actor->write; /* identifies it in a listing */
+        if (write->transient)
+            request.attributes.file = op_to_public(transient_file(actor->write));
     }
     actor_call(sim, actor, &request, on_put);
 }
@@ -133,12 +148,15 @@ void snapshots_write(struct sim *sim)
     write->deletes = snapshots_chance(sim, 20);
     write->has_chunk = !write->deletes && snapshots_chance(sim, 30);
     write->size = write->deletes ? 0 : draw_size(sim);
+    write->transient = !write->deletes && actor->write % TRANSIENT_SHARE == 0 &&
+                       sim->plan.flavour == FLAVOUR_SNAPSHOTS &&
+                       core_protocol(actor->node->core) >= PROTOCOL_SEALS;
     if (!write->has_chunk) {
         put(sim, actor);
         return;
     }
     struct toystore_request store = {.type = TOYSTORE_STORE,
-                                     .key = snapshots_chunk_key(actor->write),
+                                     .key = snapshots_chunk_key(sim, actor->write),
                                      .value = snapshots_value(sim, actor->write),
                                      .durable = sim->plan.total_loss};
     actor_call(sim, actor, &store, on_chunk_stored);
