@@ -1,6 +1,6 @@
 /* The list of storage classes, which is the value of CLASS_LIST_KEY. A class says how new chunks
  * below a directory are stored. Each of its settings that is 0 is inherited from the classes
- * above.
+ * above. CLASS_SNAPSHOTS only records what the directories themselves say (inodes/transient.h).
  *
  * The encoding is a MessagePack array of [FILEID, prefix, path, [setting...]]. */
 #ifndef TOYSTORE_FS_CLASSES_CLASS_LIST_H
@@ -13,7 +13,7 @@
 
 enum { CLASSES_MAX = 1000, CLASS_INHERITED = 0 };
 
-enum class_setting { CLASS_LAYOUT, CLASS_COMPRESSION, CLASS_SETTINGS };
+enum class_setting { CLASS_LAYOUT, CLASS_COMPRESSION, CLASS_SNAPSHOTS, CLASS_SETTINGS };
 enum { CLASS_COPIES = 1, CLASS_CODED = 2 };
 enum { CLASS_ON = 1, CLASS_OFF = 2 };
 

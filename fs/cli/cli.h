@@ -35,6 +35,7 @@ struct cli {
     const char *only; /* restore --only: a name in the archive, not a key */
     bool import;      /* key add --import */
     const char *compress; /* class --compress */
+    const char *snapshots; /* class --snapshots */
     bool rewrite;         /* class --rewrite */
     bool physical;        /* du --physical */
     bool help, version;

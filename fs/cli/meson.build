@@ -25,6 +25,7 @@ cli_sources = backup_sources + cli_parse_sources + files(
   'client/snapshot_time.c',
   'cmd/change.c',
   'cmd/class.c',
+  'cmd/class_snapshots.c',
   'cmd/cluster.c',
   'cmd/config.c',
   'cmd/disks.c',

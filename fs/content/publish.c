@@ -6,6 +6,7 @@
  * Enters from writes, flushes and timers; its steps stand in the files beside it. */
 #include "content/publish.h"
 #include "chunks/reclaim.h"
+#include "content/file_id.h"
 #include "content/pack.h"
 
 #include <stdio.h>
@@ -202,7 +203,7 @@ static void keep(struct content *content, int error)
  * is written next is another file, or the same one if that is found at the name. */
 static void is_another(struct content *content)
 {
-    content->file = content->fs->face.op_new(content->fs->face.arg);
+    content->file = file_id_successor(content->fs, &content->file);
     content->base.record_op = content->orphan = (struct toystore_op){0};
     content_notify(content, CONTENT_MOVED);
 }

@@ -10,6 +10,7 @@
  *
  * Enters from content/publish.c; leaves to store/submit.c. */
 #include "chunks/reclaim.h"
+#include "content/file_id.h"
 #include "content/publish.h"
 #include "entries/look.h"
 
@@ -41,7 +42,7 @@ static void sharing_end(struct sharing *sharing, int error, bool shared)
     if (error < 0) {
         publish_end(publication, error);
     } else if (shared) {
-        content->file = publication->fs->face.op_new(publication->fs->face.arg);
+        content->file = file_id_successor(publication->fs, &content->file);
         content->base.record_op = (struct toystore_op){0};
         content_notify(content, CONTENT_MOVED);
         publish_next(publication, PUBLISH_CHUNKS);

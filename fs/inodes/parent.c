@@ -3,6 +3,7 @@
  *
  * Enters from whoever makes and removes names; leaves to inodes/dir_times.c. */
 #include "inodes/inode.h"
+#include "inodes/transient.h"
 #include "store/acl.h"
 #include "store/xattr_list.h"
 
@@ -66,5 +67,6 @@ struct toystore_attributes fresh_attributes(struct inode *parent, mode_t mode,
         if (S_ISDIR(mode))
             attributes.mode |= S_ISGID;
     }
+    transient_inherit(parent, &attributes, ret_xattrs);
     return attributes;
 }

@@ -8,6 +8,7 @@
 #include "chunks/firm.h"
 #include "entries/rename_committed.h"
 #include "entries/look.h"
+#include "inodes/transient.h"
 #include "listing/conflicts.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
@@ -206,6 +207,10 @@ void fs_rename(struct fs *fs, uint64_t parent_id, const char *name, uint64_t new
         error = name_join(inode_prefix(parent), slice_str(name), &from);
     if (error == 0)
         error = new_name_key(new_parent, new_name, &to);
+    if (error == 0 && !parent->control)
+        error = transient_check_move(inode_at(fs, from), parent, new_parent);
+    if (error == 0 && (flags & FS_RENAME_EXCHANGE))
+        error = transient_check_move(inode_at(fs, to), new_parent, parent);
     if (error == 0)
         error = quotas_check_move(fs, inode_prefix(parent), inode_prefix(new_parent));
     if (error < 0) {

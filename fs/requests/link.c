@@ -7,6 +7,7 @@
 #include "chunks/links.h"
 #include "entries/rename_intent.h"
 #include "inodes/inode.h"
+#include "inodes/transient.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"
@@ -190,6 +191,15 @@ static void link_read_source(struct link_op *op)
         link_end(op, -ETIMEDOUT);
 }
 
+/* The directory of the file's name, or the one in which it was created without a name; or NULL. */
+static const struct inode *directory_of(const struct inode *inode, bool unnamed)
+{
+    if (!unnamed)
+        return directory_at(inode->fs, key_parent_of(inode_key(inode)));
+    const struct blob *prefix = inode->content->outbox->directory;
+    return prefix ? directory_at(inode->fs, blob_slice(prefix)) : NULL;
+}
+
 void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, fs_done_fn *done,
              void *arg)
 {
@@ -202,6 +212,8 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
         error = -EPERM;
     if (error == 0)
         error = new_name_key(parent, name, &key);
+    if (error == 0)
+        error = transient_check_move(inode, directory_of(inode, first), parent);
     if (error == 0)
         error = quotas_check(fs, inode_prefix(parent));
     if (error < 0) {

@@ -11,6 +11,7 @@
  * Enters from mount/fuse/ops.c; leaves to entries/look.c, content/content.c, content/publish.c. */
 #include "chunks/links.h"
 #include "chunks/reclaim.h"
+#include "content/file_id.h"
 #include "listing/control.h"
 #include "quotas/quotas.h"
 #include "requests/promote.h"
@@ -200,7 +201,7 @@ static void begin_anew(struct opening *opening, const struct seen *seen)
     struct toystore_request request = put_over(inode_key(opening->inode), TOYSTORE_FILE, &match);
     request.attributes = seen->attributes;
     request.attributes.size = 0;
-    request.attributes.file = (struct toystore_op){0};
+    request.attributes.file = file_id_successor(opening->fs, &seen->file);
     fs_submit(opening->fs, &request, begun_anew, opening);
 }
 

@@ -110,11 +110,20 @@ int xattr_remove(struct slice xattrs, struct slice name, struct blob **ret_xattr
     return 0;
 }
 
+/* The file layer's own attributes. A program that copies a directory must not copy them. */
+static bool is_hidden(struct slice name)
+{
+    static const char prefix[] = "toystore.";
+    return name.size >= sizeof prefix - 1 && memcmp(name.data, prefix, sizeof prefix - 1) == 0;
+}
+
 struct blob *xattr_names(struct slice xattrs)
 {
     struct attribute attribute;
     struct buf out = {0};
     while (next_attribute(&xattrs, &attribute)) {
+        if (is_hidden(attribute.name))
+            continue;
         buf_append(&out, attribute.name.data, attribute.name.size);
         buf_append(&out, "", 1);
     }

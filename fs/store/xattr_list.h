@@ -35,7 +35,8 @@ int xattr_set(struct slice xattrs, struct slice name, struct slice value, int fl
 /* Builds a new list without the attribute. Returns 0 or -ENODATA. */
 int xattr_remove(struct slice xattrs, struct slice name, struct blob **ret_xattrs);
 
-/* Returns the names as listxattr(2) does, each terminated by a NUL. */
+/* Returns the names as listxattr(2) does, each terminated by a NUL. Leaves out those that begin
+ * with "toystore.". */
 struct blob *xattr_names(struct slice xattrs);
 
 /* ---- entries without a file record, which store the list in their `extra` ---- */

@@ -17,6 +17,7 @@ transfer_sources = files(
   'vfs_read.c',
   'vfs_remove.c',
   'vfs_rewrite.c',
+  'vfs_snapshots.c',
   'vfs_store.c',
   'vfs_walk.c',
   'vfs_write.c',

@@ -289,6 +289,7 @@ static void install_decide(struct vfs_call *call)
         links_confirm(call->vfs->fs, &file, call->key, install_on_found_installed, call);
         return;
     }
+    vfs_inherit_snapshots(call);
     int error = check_target(call);
     if (error == 0)
         error = vfs_quota_admits(call, target, vfs_stored(call->file));

@@ -87,6 +87,9 @@ static void place_on_created(void *arg, const struct fs_answer *answer)
         call->tries + 1 < VFS_TRIES_MAX) {
         vfs_retry(call, answer->error);
     } else if (answer->error < 0) {
+        if (answer->error == -EXDEV)
+            call->result.why = "a hard link cannot lead into or out of a directory that has "
+                               "snapshots off; see toystore class";
         place_end(call, answer->error);
     } else {
         vfs_node_set(&call->made, vfs_node_new(call->dir, answer->node));

@@ -202,6 +202,8 @@ void vfs_race_lost(struct vfs_call *call);
 /* The owner, mode and ACL of a new entry of `kind` in call->dir. The caller owns `*ret_xattrs`. */
 struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind,
                                        struct blob **ret_xattrs);
+/* Makes the staged call->file transient if new files in call->dir are (inodes/transient.h). */
+void vfs_inherit_snapshots(struct vfs_call *call);
 /* Creates call->name in call->dir as a directory with call->mark, and resumes the walk. */
 void vfs_make_marked(struct vfs_call *call);
 /* Checks that `dir` and its ancestors exist and are durable, and stops their removal if it has

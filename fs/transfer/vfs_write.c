@@ -187,6 +187,7 @@ static void destination_on_walked(struct vfs_call *call)
         vfs_node_set(&file->dir, vfs_node_ref(call->dir));
         outbox_set_directory(vfs_content(file)->outbox, vfs_node_prefix(call->dir));
     }
+    vfs_inherit_snapshots(call);
     call->resolved(call);
 }
 

@@ -1,6 +1,7 @@
 # toystore backup, restore and undelete. The decoders need no cluster, and have fuzz targets.
 backup_decoder_sources = files(
   'index.c',
+  'omissions.c',
   'owned.c',
   'pax_records.c',
 )

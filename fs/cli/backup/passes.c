@@ -3,6 +3,7 @@
 
 #include "cli/backup/changes.h"
 #include "cli/backup/format.h"
+#include "cli/backup/omissions.h"
 
 #include "store/fs_priv.h"
 
@@ -61,6 +62,16 @@ static void finish_pass(struct passes *passes, struct scan *scan)
     scan_free(scan);
 }
 
+/* An incremental backup would record the omitted files as deleted, so for it they are errors. */
+static void report_omissions(const struct copier *copier, struct scan *scan)
+{
+    struct remote *remote = copier->io->remote;
+    if (!remote_is_past(remote) || store_io_failed(copier->io))
+        return;
+    unsigned count = omissions_report(remote, remote_at_us(remote), scan, "");
+    scan->errors += copier->index != NULL ? count : 0;
+}
+
 static void first_pass(struct passes *passes, struct index *index)
 {
     struct copier *copier = passes->copier;
@@ -70,6 +81,7 @@ static void first_pass(struct passes *passes, struct index *index)
     scan_tree(&scan, copier->io, passes->top, "", needs_attributes ? VFS_LIST_STAT : VFS_LIST_NAMES,
               true);
     passes->scanned_ms = store_io_now_ms(copier->io);
+    report_omissions(copier, &scan);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);
     copy_deletion_list(copier, BACKUP_GONE, &deleted);

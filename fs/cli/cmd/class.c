@@ -5,6 +5,7 @@
 #include "classes/class_list.h"
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
+#include "cli/cmd/class_snapshots.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
@@ -14,6 +15,7 @@
 static const char *const words[CLASS_SETTINGS][3] = {
     [CLASS_LAYOUT] = {"layout", [CLASS_COPIES] = "copies", [CLASS_CODED] = "coded"},
     [CLASS_COMPRESSION] = {"compress", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
+    [CLASS_SNAPSHOTS] = {"snapshots", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
 };
 
 struct stored_list {
@@ -189,6 +191,24 @@ static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_versio
     return accepted;
 }
 
+/* Stores the setting for snapshots in the directories, if the edit changes it. */
+static int apply_snapshots(struct cli *cli, const struct class_edit *edit)
+{
+    struct stored_list stored;
+    uint8_t setting = edit->settings[CLASS_SNAPSHOTS];
+    if ((setting == CLASS_INHERITED && !edit->removes) || edit->directory->lookup.error != 0)
+        return EXIT_DONE;
+    int status = list_read(cli, &stored) ? EXIT_DONE : cli->exit_status;
+    size_t at = find_item(&stored.list, edit, slice_str(cli->argv[1]));
+    bool was_set = at < stored.list.count &&
+                   op_id_equal(&stored.list.items[at].file, &edit->directory->file) &&
+                   stored.list.items[at].settings[CLASS_SNAPSHOTS] != CLASS_INHERITED;
+    if (status == EXIT_DONE && (was_set || !edit->removes))
+        status = class_snapshots_apply(cli, cli->argv[1], &stored.list, setting);
+    list_free(&stored);
+    return status;
+}
+
 static int change(struct cli *cli, struct class_edit *edit)
 {
     unsigned stripe = 0;
@@ -201,8 +221,18 @@ static int change(struct cli *cli, struct class_edit *edit)
             return EXIT_NO;
         }
     }
+    if (edit->settings[CLASS_SNAPSHOTS] != CLASS_INHERITED && edit->directory->prefix.size == 0) {
+        cli_complain("/", "for the whole store, use toystore config retention none or default");
+        return EXIT_NO;
+    }
+    /* If the command is interrupted, the list must not promise snapshots that are still off. */
+    bool turns_off = edit->settings[CLASS_SNAPSHOTS] == CLASS_OFF;
+    int status = turns_off ? EXIT_DONE : apply_snapshots(cli, edit);
+    if (status != EXIT_DONE)
+        return status;
     setting_update(cli, CLASS_LIST_KEY, edit_list, edit);
-    return cli->exit_status;
+    return turns_off && cli->exit_status == EXIT_DONE ? apply_snapshots(cli, edit)
+                                                      : cli->exit_status;
 }
 
 /* ---- the command ---- */
@@ -219,9 +249,10 @@ static uint8_t value_of(enum class_setting setting, const char *word)
 static struct class_edit edit_of(const struct cli *cli)
 {
     const char *layout = cli->argc > 2 ? cli->argv[2] : NULL;
-    return (struct class_edit){
-        .removes = layout && strcmp(layout, "none") == 0,
-        .settings = {value_of(CLASS_LAYOUT, layout), value_of(CLASS_COMPRESSION, cli->compress)}};
+    return (struct class_edit){.removes = layout && strcmp(layout, "none") == 0,
+                               .settings = {value_of(CLASS_LAYOUT, layout),
+                                            value_of(CLASS_COMPRESSION, cli->compress),
+                                            value_of(CLASS_SNAPSHOTS, cli->snapshots)}};
 }
 
 const char *class_usage_problem(const struct cli *cli)
@@ -229,6 +260,12 @@ const char *class_usage_problem(const struct cli *cli)
     struct class_edit edit = edit_of(cli);
     if (cli->argc < 2 && (cli->compress || cli->rewrite))
         return "--compress and --rewrite need a DIR; / is the whole store";
+    if (cli->argc < 2 && cli->snapshots)
+        return "--snapshots needs a DIR";
+    if (cli->snapshots && edit.settings[CLASS_SNAPSHOTS] == CLASS_INHERITED)
+        return "--snapshots takes on or off";
+    if (cli->snapshots && edit.removes)
+        return "none removes the whole class, and excludes --snapshots";
     if (cli->argc > 2 && !edit.removes && edit.settings[CLASS_LAYOUT] == CLASS_INHERITED)
         return "the word after DIR must be coded, copies or none";
     if (cli->compress && edit.settings[CLASS_COMPRESSION] == CLASS_INHERITED)
@@ -245,7 +282,7 @@ int run_class(struct cli *cli)
     struct directory directory;
     if (cli->argc < 2)
         return show(cli, NULL);
-    bool changes = cli->argc > 2 || cli->compress;
+    bool changes = cli->argc > 2 || cli->compress || cli->snapshots;
     if ((changes || cli->rewrite) && face.protocol(face.arg) < PROTOCOL_FRAMES)
         return cli_complain("class", "a node or mount is too old for storage classes; upgrade the "
                                      "members that toystore status -v lists under "

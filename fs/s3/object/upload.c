@@ -2,6 +2,7 @@
 #include "s3/object/upload.h"
 
 #include "base/hash.h"
+#include "transfer/vfs_snapshots.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -222,7 +223,7 @@ static void create_on_installed(void *arg, const struct vfs_result *result)
     s3_reply_xml(request, 200, &xml);
 }
 
-static void create_on_directory(void *arg, const struct vfs_result *result)
+static void create_on_staged(void *arg, const struct vfs_result *result)
 {
     struct creation *creation = arg;
     struct s3_upload *upload = creation->upload;
@@ -232,10 +233,20 @@ static void create_on_directory(void *arg, const struct vfs_result *result)
                                                      .xattrs = creation->metadata->xattrs,
                                                      .xattr_count = creation->metadata->count,
                                                      .xattr_prefix = S3_XATTR_PREFIX}};
+    (void)result; /* the file then stays in all snapshots; the completion reports a bad key */
+    vfs_install(upload->file, upload_path(upload), &placement, create_on_installed, upload);
+}
+
+static void create_on_directory(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    struct s3_upload *upload = creation->upload;
+    struct s3_request *request = upload->request;
     if (!take_directory(upload, result))
         return;
-    upload->file = vfs_stage(s3_vfs(upload->request));
-    vfs_install(upload->file, upload_path(upload), &placement, create_on_installed, upload);
+    upload->file = vfs_stage(s3_vfs(request));
+    vfs_follow_snapshots_of(upload->file, s3_object_path(request, request->key), create_on_staged,
+                            creation);
 }
 
 /* Returns false if the headers do not name a valid combination. */

@@ -37,7 +37,7 @@ random_file data $((3 * MIB))
 cp "$work/data" "$m/old/file"
 says 0 "" class archive coded
 says 0 "" class archive/plain copies
-says 0 "coded     -         archive" class
+says 0 "coded     -         -         archive" class
 put() { toystore put "$1" <"$work/data"; }
 put_in_parts() {
     local upload

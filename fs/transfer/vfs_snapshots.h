@@ -1,0 +1,22 @@
+/* The part of the vfs for directories without automatic snapshots (inodes/transient.h). The rules
+ * of vfs.h apply. */
+#ifndef TOYSTORE_FS_TRANSFER_VFS_SNAPSHOTS_H
+#define TOYSTORE_FS_TRANSFER_VFS_SNAPSHOTS_H
+
+#include "transfer/vfs.h"
+
+/* Both use the version of the directory that was last read, by vfs_stat() or vfs_list() of it. */
+bool vfs_snapshots_are_off(const struct vfs_node *directory);
+bool vfs_may_have_transient_files(const struct vfs_node *directory);
+
+/* Turns automatic snapshots on or off for new files in one directory, and in the directories that
+ * are created in it afterwards. Needs protocol version 5. */
+void vfs_set_snapshots(struct vfs *vfs, struct vfs_path path, bool on, vfs_done_fn *done,
+                       void *arg);
+
+/* Makes an empty staged file transient if a new file at `path` would be, for a file that is first
+ * installed somewhere else. The path need not exist. */
+void vfs_follow_snapshots_of(struct vfs_file *file, struct vfs_path path, vfs_done_fn *done,
+                             void *arg);
+
+#endif
