@@ -162,6 +162,19 @@ static bool shares_a_point(const struct sim *sim, const struct sim_node *node, s
     return false;
 }
 
+bool bodies_must_stay(const struct sim *sim, const struct sim_node *node)
+{
+    const struct layout *newest = view_newest(node->core);
+    const struct disk_space *index = &node->disk.spaces[DISK_BODIES];
+    for (size_t at = 0; at < index->count; at++) {
+        struct slice key = blob_slice(index->pairs[at].key);
+        if (key_is_coded(key) && body_model_has(&node->bodies, &node->disk, key) &&
+            (newest->member_count < newest->stripe + newest->n - 1 || !is_recoverable(sim, key)))
+            return true;
+    }
+    return false;
+}
+
 bool bodies_are_lacking(const struct sim *sim, const struct sim_node *node)
 {
     const struct disk_space *index = &node->disk.spaces[DISK_BODIES];

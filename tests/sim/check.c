@@ -277,7 +277,8 @@ static const char *node_unsettled(struct sim *sim, struct sim_node *node, uint32
         *number = newest->number;
     if (newest->number != *number)
         return say(sim, "another layout", node->index, newest->number);
-    if (check_has_left(node))
+    if (check_has_left(node) ||
+        (!layout_find(newest, core_id(node->core)) && bodies_must_stay(sim, node)))
         return NULL;
     /* Of members that are asked at the same time the last one stays until another one comes. */
     if (strcmp(move_place(node->core), "leaving") == 0 && newest->member_count > 1)
@@ -384,7 +385,8 @@ static const char *compare_key(struct sim *sim, struct slice key)
 static const char *not_given_up(struct sim *sim, const struct sim_node *node)
 {
     for (uint32_t p = 0; node->storing && p < view_partition_count(node->core); p++)
-        if (!owns(node, p) && tree_key_count(node->core, p) != 0)
+        if (!owns(node, p) && tree_key_count(node->core, p) != 0 &&
+            (p < view_ring_size(node->core) || !bodies_must_stay(sim, node)))
             return say(sim, "has not given up a partition", node->index, p);
     return NULL;
 }
