@@ -1,3 +1,3 @@
-foreach name : ['buckets', 'listing']
+foreach name : ['buckets', 'clients', 'listing']
   test('s3_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
 endforeach
