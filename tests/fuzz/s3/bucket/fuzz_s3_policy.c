@@ -8,7 +8,8 @@ void fuzz_one(struct slice bytes)
     const char *why = NULL;
     bool valid = s3_policy_check(bytes, "b", &why) == S3_OK;
     assert(valid == (why == NULL));
-    for (int action = S3_POLICY_GET_OBJECT; action <= S3_POLICY_GET_LOCATION; action++)
+    for (enum s3_policy_action action = S3_POLICY_GET_OBJECT; action <= S3_POLICY_GET_LOCATION;
+         action++)
         if (s3_policy_allows(bytes, "b", action, "public/x"))
             assert(valid && !s3_policy_allows(bytes, "bb", action, "public/x"));
 }
