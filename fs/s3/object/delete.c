@@ -150,9 +150,10 @@ static void deletion_look(struct deletion *deletion)
 
 /* ---- pruning ---- */
 
+/* Deleting must work on a full disk, even if an empty directory then has to stay. */
 static void deletion_on_pruned(void *arg, const struct vfs_result *result)
 {
-    if (result->error == 0 || result->error == -ENOTDIR)
+    if (result->error == 0 || result->error == -ENOTDIR || result->error == -ENOSPC)
         deletion_end(arg, S3_OK);
     else
         deletion_fail(arg, result);

@@ -138,6 +138,14 @@ def test_directories(bucket):
     bucket.request("DELETE", "").expect(204)
 
 
+def test_a_deep_key(bucket):
+    key = ("d" * 30 + "/") * 33 + "k"
+    bucket.put(key, b"x").expect(200)
+    equal(bucket.get(key).body, b"x")
+    bucket.delete(key).expect(204)
+    equal(os.listdir(bucket.path), [])
+
+
 def test_delete_objects(bucket):
     keys = [f"d{i % 5}/e{i % 3}/<k&{i}>" for i in range(40)]
     for key in keys:
@@ -251,9 +259,10 @@ def test_quotas(bucket):
     upload.part(1, data(3 * MIB)).expect(403, "QuotaExceeded")
     wait_for(lambda: upload.part(1, data(MIB + MIB // 2)).status == 200)
     bucket.put("q/fits", data(MIB + MIB // 2)).expect(200)
-    wait_for(lambda: Upload(bucket, "q/probe").part(1, data(MIB)).code == "QuotaExceeded")
-    upload.complete().expect(403, "QuotaExceeded")
-    bucket.put("q/fits", data(MIB, 1)).expect(200)
+    probe = Upload(bucket, "q/probe")
+    wait_for(lambda: probe.part(1, data(MIB), via=1).code == "QuotaExceeded")
+    upload.complete(via=1).expect(403, "QuotaExceeded")
+    bucket.put("q/fits", data(MIB, 1), via=1).expect(200)
     bucket.delete("q/fits").expect(204)
     wait_for(lambda: upload.complete().status == 200)
 

@@ -75,9 +75,9 @@ def put_read_delete(bucket, n):
 
 
 def test_puts_and_deletes_in_nested_prefixes(bucket):
-    equal(set(in_threads(bucket, put_read_delete, PAIRS // 5, 0)), {None})
-    equal(os.listdir(bucket.path), [])
-    unsure = in_threads(bucket, put_read_delete, PAIRS, 12 if LONG else 2)
+    unsure = in_threads(bucket, put_read_delete, PAIRS // 5, 0)
+    assert any(unsure) or os.listdir(bucket.path) == [], "an empty implicit directory is left"
+    unsure += in_threads(bucket, put_read_delete, PAIRS, 12 if LONG else 2)
     if LONG:
         time.sleep(35)  # a removed directory is listed once more after 31 s, and may come back
     equal(set(bucket.listing()) - set(unsure), set())

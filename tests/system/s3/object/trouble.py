@@ -76,7 +76,7 @@ def no_quorum():
 def full_disk():
     wait_for(lambda: bucket.request("PUT", "").status == 200)
     bucket.put("key", b"old").expect(200)
-    bucket.put("spare", data(MIB)).expect(200)
+    bucket.put("d/spare", data(MIB)).expect(200)
     upload = Upload(bucket, "key")
     upload.part(1, data(MIB, 1)).expect(200)
     filler = os.open(WORK + "/d1/filler", os.O_CREAT | os.O_WRONLY)
@@ -86,7 +86,7 @@ def full_disk():
     bucket.put("key", data(8 * MIB)).expect(507, "InsufficientStorage")
     upload.part(1, data(8 * MIB)).expect(507, "InsufficientStorage")
     equal(bucket.get("key", via=0).body, b"old")
-    bucket.delete("spare", via=0).expect(204)
+    bucket.delete("d/spare", via=0).expect(204)
     os.ftruncate(filler, 0)
     wait_for(lambda: upload.complete().status == 200)
     assert bucket.get("key", via=0).body == data(MIB, 1)
