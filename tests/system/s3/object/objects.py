@@ -201,6 +201,7 @@ def test_copy(bucket):
         bucket.put("from.txt", headers={**source, "x-amz-metadata-directive": "REPLACE"}).expect(200)
         equal((bucket.get("from.txt").body, bucket.head("from.txt").headers["x-amz-meta-k"]), (body, None))
     bucket.put("d/to", headers={**source, "x-amz-copy-source-if-match": '"old"'}).expect(412)
+    bucket.put("d/to", headers={**source, "x-amz-object-annotation-directive": "EXCLUDE"}).expect(200)
     bucket.put("d/to", headers={**source, "if-none-match": "*"}).expect(412)
 
 
