@@ -1,4 +1,5 @@
 """listing.py whole|limited MOUNT ADDRESS...: see listing.sh."""
+import concurrent.futures
 import hashlib
 import itertools
 import os
@@ -141,6 +142,28 @@ def test_large_directory():
     assert len(clients[2].request("GET", "/large", {"max-keys": 5000}).expect(200).texts("Key")) == 1000
 
 
+def test_directories_come_and_go():
+    """Listings succeed, and have every key that stays, while others change the tree."""
+    def churn(address, name):
+        client = Client(address)
+        for number in range(30):
+            key = f"/busy/{'bd'[number % 2]}/{name}/x/y"
+            client.request("PUT", key).expect(200)
+            client.request("DELETE", key).expect(204)
+
+    staying = ["a", "b/stays", "c", "e/stays"]
+    clients[0].request("PUT", "/busy").expect(200)
+    for key in staying:
+        clients[0].request("PUT", "/busy/" + key).expect(200)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(churn, address, name) for name, address in enumerate(sys.argv[3:])]
+        for _ in range(60):
+            found = listing("busy", rng.choice(VERSIONS), {"max-keys": 3})
+            assert [key for key in found if not key.endswith("/x/y")] == staying, found
+        for writer in writers:
+            writer.result()
+
+
 def test_bad_parameters():
     for query in ({"max-keys": -1}, {"max-keys": "x"}, {"encoding-type": "hex"}, {"list-type": 3}, {"prefix": "\udcff"},
                   {"list-type": 2, "continuation-token": "k00"}, {"versions": "", "version-id-marker": "1"}):
@@ -168,4 +191,5 @@ else:
     test_against_model()
     test_control_characters()
     test_large_directory()
+    test_directories_come_and_go()
     test_bad_parameters()
