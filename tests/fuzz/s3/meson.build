@@ -6,8 +6,5 @@ foreach name : ['access_keys', 'names', 'payload', 'request', 'xml']
   fuzz_programs += target
   test('fuzz s3_' + name, target, suite: 'fuzz', timeout: 60, args: libfuzzer ? ['-max_len=8192'] : [])
 endforeach
-foreach area : ['bucket', 'object']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('bucket')
+subdir('object')

@@ -1,8 +1,5 @@
 foreach name : ['keys', 'requests']
   test('s3_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
-foreach area : ['bucket', 'object']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('bucket')
+subdir('object')

@@ -3,8 +3,5 @@ foreach name, args : {'recorded': [meson.current_source_dir() / 'recorded'], 'te
     include_directories: include, link_with: s3_text_lib, dependencies: cmocka),
     args: args, suite: 'unit', timeout: 60)
 endforeach
-foreach area : ['bucket', 'object']
-  if import('fs').exists(area / 'meson.build')
-    subdir(area)
-  endif
-endforeach
+subdir('bucket')
+subdir('object')
