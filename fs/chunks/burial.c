@@ -393,11 +393,7 @@ static void unlink_on_deleted(void *arg, const struct toystore_result *result)
 
 static void unlink_delete(struct unlink *op)
 {
-    struct match match;
-    match_of(&match, &op->version.op, NULL);
-    struct toystore_request request =
-        put_over(file_key_slice(&op->key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(op->fs, &request, unlink_on_deleted, op);
+    fs_delete(op->fs, file_key_slice(&op->key), &op->version.op, unlink_on_deleted, op);
 }
 
 /* ---- END ---- */

@@ -36,9 +36,7 @@ void name_reader_run(struct name_reader *reader)
         *read = (struct name_read){reader, name};
         name->found = NAME_READING;
         reader->pending++;
-        struct toystore_request request = {
-            .type = TOYSTORE_GET, .key = bytes_of(name->key), .strict = reader->strict};
-        fs_submit(reader->fs, &request, name_on_read, read);
+        fs_get(reader->fs, name->key, reader->strict, name_on_read, read);
     }
     if (reader->pending == 0)
         reader->done(reader);

@@ -43,9 +43,7 @@ void links_get(struct fs *fs, const struct toystore_op *file, int strict, toysto
 {
     struct file_key key;
     file_record_key(&key, file);
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key)), .strict = strict};
-    fs_submit(fs, &request, done, arg);
+    fs_get(fs, file_key_slice(&key), strict, done, arg);
 }
 
 void links_version_free(struct links_version *version)
@@ -374,19 +372,14 @@ bool links_lists(struct slice record_value, struct slice key)
 
 /* ---- a record that cannot be read ---- */
 
-static void lost_record_on_deleted(void *arg, const struct toystore_result *result)
-{
-    (void)arg;
-    (void)result; /* on failure the record remains, and `toystore status` reports it */
-}
-
 void links_delete_lost_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
     file_record_key(&key, file);
     struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, NULL);
     request.condition = TOYSTORE_ALWAYS;
-    fs_submit(fs, &request, lost_record_on_deleted, fs);
+    /* On failure the record remains, and `toystore status` reports it. */
+    fs_submit(fs, &request, NULL, NULL);
 }
 
 /* ---- a reference without a record ---- */
@@ -424,10 +417,7 @@ static void orphan_on_record_read(void *arg, const struct toystore_result *resul
         orphan_end(orphan, result->status == TOYSTORE_OK ? -EAGAIN : -EIO);
         return;
     }
-    struct match match;
-    match_of(&match, &orphan->name_op, NULL);
-    struct toystore_request request = put_over(orphan->key, TOYSTORE_TOMBSTONE, &match);
-    fs_submit(orphan->fs, &request, orphan_on_deleted, orphan);
+    fs_delete(orphan->fs, orphan->key, &orphan->name_op, orphan_on_deleted, orphan);
 }
 
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,

@@ -277,11 +277,9 @@ static void reclaim_look_again(struct remains *remains)
     remains->asked_record = remains->record;
     struct file_key key;
     file_record_key(&key, &remains->file);
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key)), .strict = 1};
     remains->open++;
     remains->fs->chunks->reclaiming++;
-    fs_submit(remains->fs, &request, reclaim_looked, remains);
+    fs_get(remains->fs, file_key_slice(&key), 1, reclaim_looked, remains);
 }
 
 static void deleted(void *arg, const struct toystore_result *result)

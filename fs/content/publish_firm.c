@@ -47,8 +47,7 @@ bool publish_unsynced(struct publication *publication, struct slice key,
     publication->durable = false;
     publication->unsynced = result->op;
     publication->put_done = done;
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(key)};
-    fs_submit(publication->fs, &request, unsynced_looked, publication);
+    fs_get(publication->fs, key, 0, unsynced_looked, publication);
     return true;
 }
 

@@ -262,16 +262,13 @@ static void handle_missing_file(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
-    struct file_key key;
     if (!op_equal(
             &content->file,
             &content->base.file)) { /* the record is another file's; see content/publish_record.c */
         publish_end(publication, -EIO);
         return;
     }
-    file_record_key(&key, &content->base.file);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(fs, &request, conflict_on_record_read, publication);
+    links_get(fs, &content->base.file, 0, conflict_on_record_read, publication);
 }
 
 static bool follow_forwarding(struct publication *publication, const struct seen *seen)

@@ -149,9 +149,8 @@ void publish_rival(struct publication *publication)
 {
     struct file_key key;
     file_record_key(&key, &publication->content->file);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
     if (publish_again(publication))
-        fs_submit(publication->fs, &request, got_rival, publication);
+        fs_get(publication->fs, file_key_slice(&key), 0, got_rival, publication);
 }
 
 /* ---- the put ---- */

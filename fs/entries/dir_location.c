@@ -23,8 +23,7 @@ static void location_get(struct location *location, toystore_done_fn *done)
 {
     struct file_key key;
     dirs_key(&key, &location->file);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(location->fs, &request, done, location);
+    fs_get(location->fs, file_key_slice(&key), 0, done, location);
 }
 
 static void read_on_reply(void *arg, const struct toystore_result *result)
@@ -107,9 +106,7 @@ static void update_on_location_read(void *arg, const struct toystore_result *res
         return;
     }
     location->before = exists ? result->versions[0].op : (struct toystore_op){0};
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(location->key), .strict = 1};
-    fs_submit(location->fs, &request, update_on_claim_read, location);
+    fs_get(location->fs, location->key, 1, update_on_claim_read, location);
 }
 
 void dir_location_update(struct fs *fs, const struct toystore_op *file, struct slice key,
@@ -141,25 +138,14 @@ void dir_location_write(struct fs *fs, const struct toystore_op *file, struct sl
 
 /* ---- deleting the record ---- */
 
-static void delete_on_reply(void *arg, const struct toystore_result *result)
-{
-    (void)result;
-    location_free(arg);
-}
-
 static void delete_on_location_read(void *arg, const struct toystore_result *result)
 {
     struct location *location = arg;
     struct file_key key;
-    if (result->status != TOYSTORE_OK || result->version_count == 0) {
-        location_free(location);
-        return;
-    }
     dirs_key(&key, &location->file);
-    struct match match;
-    match_of(&match, &result->versions[0].op, NULL);
-    struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(location->fs, &request, delete_on_reply, location);
+    if (result->status == TOYSTORE_OK && result->version_count > 0)
+        fs_delete(location->fs, file_key_slice(&key), &result->versions[0].op, NULL, NULL);
+    location_free(location);
 }
 
 void dir_location_delete(struct fs *fs, const struct toystore_op *file)

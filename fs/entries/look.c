@@ -211,10 +211,7 @@ static void take_version(struct looking *looking, const struct toystore_version 
         look_end(looking, 0);
         return;
     }
-    struct file_key key;
-    file_record_key(&key, &seen->file);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(looking->fs, &request, look_got_record, looking);
+    links_get(looking->fs, &seen->file, 0, look_got_record, looking);
 }
 
 /* What stands at the name of which the key names a sibling. */
@@ -242,8 +239,7 @@ static bool ask_base(struct looking *looking)
     if (!sibling_key(blob_slice(looking->key), &base, &tag))
         return false;
     looking->sibling = true;
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(base)};
-    fs_submit(looking->fs, &request, got_base, looking);
+    fs_get(looking->fs, base, 0, got_base, looking);
     return true;
 }
 

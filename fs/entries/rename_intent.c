@@ -122,8 +122,7 @@ static int end_decode(struct settling *settling, const struct toystore_result *r
  * intent record replaced, and the rename would be undone. */
 static void settle_get(struct settling *settling, struct slice key, toystore_done_fn *done)
 {
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(key), .strict = 1};
-    fs_submit(settling->fs, &request, done, settling);
+    fs_get(settling->fs, key, 1, done, settling);
 }
 
 static void settle_step(void *arg);

@@ -116,10 +116,7 @@ static void recreate_on_location_reread(void *arg, int error, struct slice key,
         recreate_finish(revival);
         return;
     }
-    struct match match;
-    match_of(&match, &revival->entry_op, NULL);
-    struct toystore_request request = put_over(revival->name, TOYSTORE_TOMBSTONE, &match);
-    fs_submit(revival->fs, &request, check_on_undo_put, revival);
+    fs_delete(revival->fs, revival->name, &revival->entry_op, check_on_undo_put, revival);
 }
 
 static void recreate_on_put(void *arg, const struct toystore_result *result)

@@ -113,17 +113,11 @@ static void lower_times_on_read(void *arg, int error, const struct seen *seen)
     }
     struct match match;
     match_of(&match, &seen->op, seen->equal);
-    struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = bytes_of(record_key(update)),
-                                       .condition = TOYSTORE_IF_MATCH,
-                                       .exclusive = dir_renames_supported(update->fs),
-                                       .durable = update->durable,
-                                       .match = match.ops,
-                                       .match_count = match.count,
-                                       .change = TOYSTORE_SET,
-                                       .kind = seen->kind,
-                                       .attributes = seen->attributes,
-                                       .extra = bytes_of(blob_slice(seen->extra))};
+    struct toystore_request request = put_over(record_key(update), seen->kind, &match);
+    request.exclusive = dir_renames_supported(update->fs);
+    request.durable = update->durable;
+    request.attributes = seen->attributes;
+    request.extra = bytes_of(blob_slice(seen->extra));
     request.attributes.flags = dir_prefix_strip_flags(seen->attributes.flags);
     request.attributes.mtime_ns = updated_time(update, seen->attributes.mtime_ns);
     request.attributes.ctime_ns = updated_time(update, seen->attributes.ctime_ns);

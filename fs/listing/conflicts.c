@@ -93,8 +93,7 @@ static void look_at_file(struct lookup *lookup)
         conflicts_failed(lookup, error);
         return;
     }
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(lookup->path)};
-    fs_submit(lookup->fs, &request, got_file, lookup);
+    fs_get(lookup->fs, lookup->path, 0, got_file, lookup);
 }
 
 static void sibling_seen(void *arg, int error, const struct seen *seen)
@@ -231,9 +230,8 @@ static void ask_siblings(struct listing *listing, struct slice directory, struct
         return;
     struct showing *showing = base_alloc(sizeof *showing);
     *showing = (struct showing){.listing = listing, .name = base_string(name), .cookie = cookie};
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(key)};
     listing->pending++;
-    fs_submit(listing->fs, &request, done, showing);
+    fs_get(listing->fs, key, 0, done, showing);
     slice_free(key);
 }
 
@@ -324,10 +322,8 @@ void conflicts_list(struct dir *dir, void (*done)(void *arg, int error), void *a
 {
     struct listing *listing = conflicts_listing_new(dir, done, arg);
     listing->path = blob_copy(path_of(dir->inode));
-    struct toystore_request request = {.type = TOYSTORE_GET,
-                                       .key = bytes_of(blob_slice(listing->path))};
     if (listing->path->size > 0)
-        fs_submit(listing->fs, &request, conflicts_got_versions, listing);
+        fs_get(listing->fs, blob_slice(listing->path), 0, conflicts_got_versions, listing);
     else
         list_directory(listing);
 }

@@ -105,9 +105,7 @@ static void resolve_got_versions(void *arg, const struct toystore_result *result
 
 static void resolve_ask(struct resolving *resolving)
 {
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(blob_slice(resolving->base)), .strict = 1};
-    fs_submit(resolving->fs, &request, resolve_got_versions, resolving);
+    fs_get(resolving->fs, blob_slice(resolving->base), 1, resolve_got_versions, resolving);
 }
 
 static void resolve(struct fs *fs, struct slice key, const struct toystore_op *sibling, bool take,

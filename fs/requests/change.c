@@ -161,23 +161,15 @@ static void put_changed(struct change_op *op, const struct image *image, bool ex
         blob_unref(&to->extra);
         to->extra = xattr_to_extra(blob_slice(image->xattrs));
     }
-    struct toystore_request request = {
-        .type = TOYSTORE_PUT,
-        .key = bytes_of(inode_key(op->inode)),
-        .condition = exists ? TOYSTORE_IF_MATCH : TOYSTORE_IF_ABSENT,
-        .match = match.ops,
-        .match_count = exists ? match.count : 0,
-        .change = TOYSTORE_SET,
-        .kind = to->kind,
-        .attributes = to->attributes,
-        .value = bytes_of(blob_slice(to->value)),
-        .extra = bytes_of(blob_slice(to->extra)),
-    };
-    if (to->kind == TOYSTORE_DIRECTORY) {
-        request.exclusive = dir_renames_supported(op->fs);
+    struct toystore_request request =
+        put_over(inode_key(op->inode), to->kind, exists ? &match : NULL);
+    request.exclusive = to->kind == TOYSTORE_DIRECTORY && dir_renames_supported(op->fs);
+    request.attributes = to->attributes;
+    request.extra = bytes_of(blob_slice(to->extra));
+    if (to->kind == TOYSTORE_DIRECTORY)
         request.attributes.flags = dir_prefix_strip_flags(to->attributes.flags);
-        request.value = (struct toystore_bytes){0};
-    }
+    else
+        request.value = bytes_of(blob_slice(to->value));
     fs_submit(op->fs, &request, change_on_put, op);
 }
 

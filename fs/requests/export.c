@@ -100,8 +100,7 @@ static void record_get(struct record_op *recording)
 {
     struct file_key key;
     handle_key(&key, recording->inode->id);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(recording->inode->fs, &request, record_on_get, recording);
+    fs_get(recording->inode->fs, file_key_slice(&key), 0, record_on_get, recording);
 }
 
 void fs_export_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg)
@@ -131,12 +130,6 @@ void export_record_update(struct inode *inode)
         fs_export_node(inode->fs, inode->id, record_on_done, NULL);
 }
 
-static void delete_on_put(void *arg, const struct toystore_result *result)
-{
-    (void)arg;
-    (void)result;
-}
-
 void export_record_delete(struct inode *inode)
 {
     if (inode->noted == 0)
@@ -148,7 +141,7 @@ void export_record_delete(struct inode *inode)
                                        .key = bytes_of(file_key_slice(&key)),
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true};
-    fs_submit(inode->fs, &request, delete_on_put, NULL);
+    fs_submit(inode->fs, &request, NULL, NULL);
 }
 
 /* ---- resolving a handle record ---- */
@@ -213,8 +206,7 @@ static void resolve_node(struct fs *fs, uint64_t node, const struct toystore_op 
         resolve->file = *file;
     struct file_key key;
     handle_key(&key, node);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(fs, &request, resolve_on_record, resolve);
+    fs_get(fs, file_key_slice(&key), 0, resolve_on_record, resolve);
 }
 
 /* ---- lookups of "." and ".." ---- */

@@ -43,11 +43,8 @@ static void scan_on_lookup(void *arg, const struct fs_answer *answer)
         return;
     }
     struct file_key key;
-    struct match match;
     handle_key(&key, gc->node);
-    match_of(&match, &gc->record, NULL);
-    struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(gc->fs, &request, scan_on_deleted, gc);
+    fs_delete(gc->fs, file_key_slice(&key), &gc->record, scan_on_deleted, gc);
 }
 
 static void scan_on_listed(void *arg, const struct toystore_result *result)

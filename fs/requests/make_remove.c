@@ -113,21 +113,15 @@ static void make_done(void *arg, const struct toystore_result *result)
     }
 }
 
-static void names_listed(void *arg, const struct toystore_result *result)
-{
-    (void)arg;
-    (void)result; /* the node remembers it */
-}
-
-/* There are none yet. Asked for beside the put, this spares a question for each of the first names
- * that somebody makes. */
+/* Lists the new, empty directory in parallel with its put. The node caches the listing, which saves
+ * a round trip for each of the first names that are created in it. */
 static void ask_for_names(struct making *making)
 {
     struct file_key room;
     dirs_key(&room, &making->seen.file);
     struct toystore_request request = {
         .type = TOYSTORE_LIST, .key = bytes_of(file_key_slice(&room)), .limit = NAMES_AT_ONCE};
-    fs_submit(making->fs, &request, names_listed, NULL);
+    fs_submit(making->fs, &request, NULL, NULL);
 }
 
 static void put_made(struct making *making)
@@ -321,7 +315,17 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
         export_record_delete(inode);
 }
 
-static void put_tombstone(struct burying *burying);
+/* Deletes the version of the name that was read. The tombstone keeps its `extra`. */
+static void put_tombstone(struct burying *burying, toystore_done_fn *done)
+{
+    struct match match;
+    match_of(&match, &burying->seen.op, burying->seen.equal);
+    struct toystore_request request = put_over(burying->key, TOYSTORE_TOMBSTONE, &match);
+    request.exclusive = burying->seen.kind == TOYSTORE_DIRECTORY;
+    request.extra = bytes_of(blob_slice(burying->seen.extra));
+    fs_submit(burying->fs, &request, done, burying);
+}
+
 static void bury_look(struct burying *burying);
 
 static void unlink_buried(void *arg, const struct toystore_result *result)
@@ -366,7 +370,7 @@ static void unlink_unsure(void *arg, int error, const struct links_record *recor
     if (error < 0)
         bury_end(burying, error);
     else
-        put_tombstone(burying);
+        put_tombstone(burying, unlink_buried);
 }
 
 static void bury(struct burying *burying)
@@ -376,17 +380,7 @@ static void bury(struct burying *burying)
     else if (burying->seen.kind == TOYSTORE_REFERENCE && !seen_lost(&burying->seen))
         links_mark_in_doubt(burying->fs, &burying->seen, burying->key, unlink_unsure, burying);
     else
-        put_tombstone(burying);
-}
-
-static void put_tombstone(struct burying *burying)
-{
-    struct match match;
-    match_of(&match, &burying->seen.op, burying->seen.equal);
-    struct toystore_request request = put_over(burying->key, TOYSTORE_TOMBSTONE, &match);
-    request.exclusive = false;
-    request.extra = bytes_of(blob_slice(burying->seen.extra));
-    fs_submit(burying->fs, &request, unlink_buried, burying);
+        put_tombstone(burying, unlink_buried);
 }
 
 static void bury_seen(void *arg, int error, const struct seen *seen)
@@ -482,19 +476,12 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
 static void rmdir_closed(void *arg, int error)
 {
     struct burying *burying = arg;
-    if (error == -EAGAIN && ++burying->tries < CONFLICTS_MAX) {
+    if (error == -EAGAIN && ++burying->tries < CONFLICTS_MAX)
         rmdir_look(burying);
-        return;
-    }
-    if (error < 0) {
+    else if (error < 0)
         bury_end(burying, error == -EAGAIN ? -EBUSY : error);
-        return;
-    }
-    struct match match;
-    match_of(&match, &burying->seen.op, burying->seen.equal);
-    struct toystore_request request = put_over(burying->key, TOYSTORE_TOMBSTONE, &match);
-    request.extra = bytes_of(blob_slice(burying->seen.extra));
-    fs_submit(burying->fs, &request, rmdir_buried, burying);
+    else
+        put_tombstone(burying, rmdir_buried);
 }
 
 static void rmdir_seen(void *arg, int error, const struct seen *seen)

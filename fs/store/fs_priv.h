@@ -148,7 +148,13 @@ struct fs {
 
 /* ---- store/submit.c: requests that are answered exactly once, also when they could not be sent
  * ---- */
+/* Sends `request` to the store. `done` may be NULL if the result does not matter. */
 void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn *done, void *arg);
+/* Reads the value of `key`. `strict` is as in struct toystore_request. */
+void fs_get(struct fs *fs, struct slice key, int strict, toystore_done_fn *done, void *arg);
+/* Deletes `key` with an exclusive put, provided that it still has `version`. */
+void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *version,
+               toystore_done_fn *done, void *arg);
 bool store_is_silent(struct fs *fs);                /* nobody answers, or too few are alive */
 int error_of(const struct toystore_result *result); /* OK: 0, else a negative errno */
 /* Returns this mount's current session, as an op id with sequence 0. */

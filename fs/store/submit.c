@@ -26,8 +26,9 @@ struct submission {
     int error;
 };
 
-static void finish(struct submission *submission, const struct toystore_result *result)
+static void finish(void *arg, const struct toystore_result *result)
 {
+    struct submission *submission = arg;
     struct fs *fs = submission->fs;
     assert(fs->store.under_way > 0);
     if (--fs->store.under_way == 0)
@@ -35,14 +36,10 @@ static void finish(struct submission *submission, const struct toystore_result *
     fs->store.heard_ns = fs_now_ns(fs);
     if (submission->mark)
         ++*submission->mark;
-    submission->done(submission->arg, result);
+    if (submission->done)
+        submission->done(submission->arg, result);
     free(submission->copy);
     free(submission);
-}
-
-static void answered(void *arg, const struct toystore_result *result)
-{
-    finish(arg, result);
 }
 
 static enum toystore_status status_of(int error)
@@ -126,7 +123,7 @@ static void try_again(void *arg)
 {
     struct submission *submission = arg;
     struct fs *fs = submission->fs;
-    int error = fs->face.submit(fs->face.arg, submission->copy, answered, submission);
+    int error = fs->face.submit(fs->face.arg, submission->copy, finish, submission);
     if (error < 0)
         try_later(submission, submission->copy, error);
 }
@@ -179,9 +176,25 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
         submission->copy = copy_request(request);
         return;
     }
-    int error = fs->face.submit(fs->face.arg, request, answered, submission);
+    int error = fs->face.submit(fs->face.arg, request, finish, submission);
     if (error < 0)
         try_later(submission, request, error);
+}
+
+void fs_get(struct fs *fs, struct slice key, int strict, toystore_done_fn *done, void *arg)
+{
+    struct toystore_request request = {
+        .type = TOYSTORE_GET, .key = bytes_of(key), .strict = strict};
+    fs_submit(fs, &request, done, arg);
+}
+
+void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *version,
+               toystore_done_fn *done, void *arg)
+{
+    struct match match;
+    match_of(&match, version, NULL);
+    struct toystore_request request = put_over(key, TOYSTORE_TOMBSTONE, &match);
+    fs_submit(fs, &request, done, arg);
 }
 
 /* A death is known some seconds late. */
