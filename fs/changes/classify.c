@@ -56,8 +56,7 @@ void reported_remember(struct change_feed *feed, const struct event *event)
 void event_free(struct event *event)
 {
     struct change_feed *feed = event->feed;
-    if (event->timer != 0)
-        feed->fs->face.cancel(feed->fs->face.arg, event->timer);
+    fs_cancel_timer(feed->fs, &event->timer);
     if (map_get(&feed->by_key, event->key) == event)
         map_remove(&feed->by_key, event->key);
     if (event->previous)
@@ -174,8 +173,7 @@ static void departure_on_location(void *arg, int error, struct slice key,
         return;
     }
     event->location_version = *version;
-    slice_free(event->new_key);
-    event->new_key = slice_of(base_string(key), key.size);
+    slice_replace(&event->new_key, key);
     dentry_stat(event->feed->fs, event->new_key, 0, departure_on_entry, event);
 }
 

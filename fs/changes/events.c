@@ -25,8 +25,7 @@ void change_feed_set_top(struct change_feed *feed, uint64_t node)
 
 void change_feed_free(struct change_feed *feed)
 {
-    if (feed->rename_timer != 0)
-        feed->fs->face.cancel(feed->fs->face.arg, feed->rename_timer);
+    fs_cancel_timer(feed->fs, &feed->rename_timer);
     classify_free(feed);
     subscribe_free(feed);
     free(feed);

@@ -321,8 +321,7 @@ void change_feed_set_watches(struct change_feed *feed, const struct feed_watch *
 
 void subscribe_free(struct change_feed *feed)
 {
-    if (feed->renew_timer != 0)
-        feed->fs->face.cancel(feed->fs->face.arg, feed->renew_timer);
+    fs_cancel_timer(feed->fs, &feed->renew_timer);
     unmark_files(feed);
     watched_sweep(feed);
     MAP_EACH(entry, &feed->followed)

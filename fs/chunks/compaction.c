@@ -55,13 +55,6 @@ static void pause_compactions(struct fs *fs)
     fs->chunks->compact_again_ns = fs_now_ns(fs) + PAUSE_MS * 1000000ull;
 }
 
-static void stop_timer(struct compaction *op)
-{
-    if (op->timer)
-        op->fs->face.cancel(op->fs->face.arg, op->timer);
-    op->timer = 0;
-}
-
 /* Lets the publication go on, which may release the compaction. */
 static void resume_publication(struct compaction *op)
 {
@@ -81,14 +74,14 @@ static void compaction_on_stalled(void *arg)
 
 static void restart_timer(struct compaction *op)
 {
-    stop_timer(op);
+    fs_cancel_timer(op->fs, &op->timer);
     if (op->target)
         op->timer = op->fs->face.after(op->fs->face.arg, STALL_MS, compaction_on_stalled, op);
 }
 
 static void compaction_end(struct compaction *op)
 {
-    stop_timer(op);
+    fs_cancel_timer(op->fs, &op->timer);
     if (op->error == 0 && op->target) {
         struct extent_map replaced = *op->target;
         *op->target = op->map;
@@ -290,8 +283,7 @@ bool compaction_run(struct compaction **compaction, struct fs *fs,
                     const struct compaction_input *input, waitq_fn *done, void *arg)
 {
     uint64_t budget = compaction_budget(input);
-    if (budget == 0 || firm_pauses(fs) ||
-        fs->face.now_ns(fs->face.arg) < fs->chunks->compact_again_ns)
+    if (budget == 0 || firm_pauses(fs) || fs_clock_ns(fs) < fs->chunks->compact_again_ns)
         return false;
     if (*compaction == NULL) {
         *compaction = base_alloc(sizeof **compaction);

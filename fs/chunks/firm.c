@@ -139,19 +139,14 @@ void firm_whole(struct firm *firm, const struct toystore_op *file, struct toysto
         firm_add(firm, file_key_slice(&key))->becomes = (struct durable){version, true};
 }
 
-static uint64_t firm_now(const struct fs *fs)
-{
-    return fs->face.now_ns(fs->face.arg);
-}
-
 bool firm_pauses(const struct fs *fs)
 {
-    return firm_now(fs) < fs->chunks->firm_again_ns;
+    return fs_clock_ns(fs) < fs->chunks->firm_again_ns;
 }
 
 void firm_pause(struct fs *fs)
 {
-    fs->chunks->firm_again_ns = firm_now(fs) + FIRM_PAUSE_MS * 1000000ull;
+    fs->chunks->firm_again_ns = fs_clock_ns(fs) + FIRM_PAUSE_MS * 1000000ull;
 }
 
 static void firm_end(struct firm *firm, int error)

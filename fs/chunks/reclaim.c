@@ -63,11 +63,6 @@ struct remains {
     bool durable; /* and it was still there afterwards: the garbage may go */
 };
 
-static uint64_t reclaim_now_of(struct fs *fs)
-{
-    return fs->face.now_ns(fs->face.arg);
-}
-
 static void reclaim_add(struct remains *remains, const struct segment *segment)
 {
     struct piece *piece = base_alloc(sizeof *piece);
@@ -107,7 +102,7 @@ static void piece_key(struct file_key *ret, const struct piece *piece)
 static void failed(struct remains *remains)
 {
     struct fs *fs = remains->fs;
-    uint64_t now_ns = reclaim_now_of(fs);
+    uint64_t now_ns = fs_clock_ns(fs);
     if (fs->chunks->finished) {
         LIST_EACH(link, &fs->chunks->garbage)
         {
@@ -325,7 +320,7 @@ static void go_on(struct remains *remains)
 {
     struct fs *fs = remains->fs;
     bool at_once = fs->chunks->finished != NULL;
-    if (!at_once && (reclaim_now_of(fs) < remains->due_ns ||
+    if (!at_once && (fs_clock_ns(fs) < remains->due_ns ||
                      (!remains->unnamed && fs->shows(fs, &remains->file, remains->since_ns))))
         return;
     if (!remains->synced && remains->open == 0)
@@ -411,9 +406,7 @@ void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg)
 
 void reclaim_free(struct fs *fs)
 {
-    if (fs->chunks->timer)
-        fs->face.cancel(fs->face.arg, fs->chunks->timer);
-    fs->chunks->timer = 0;
+    fs_cancel_timer(fs, &fs->chunks->timer);
     take_unnamed(fs);
     while (!list_empty(&fs->chunks->garbage))
         remains_free(container_of(fs->chunks->garbage.next, struct remains, link));
@@ -439,15 +432,14 @@ static struct remains *follow(struct fs *fs, const struct toystore_op *file,
     }
     bool joins = last && !last->synced && last->open == 0 && last->tries == 0 &&
                  last->anchored == replaced->durable &&
-                 reclaim_now_of(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
+                 fs_clock_ns(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
     return joins ? last : NULL;
 }
 
 static struct remains *remains_new(struct fs *fs, const struct toystore_op *file)
 {
     struct remains *remains = base_alloc(sizeof *remains);
-    *remains =
-        (struct remains){.fs = fs, .file = *file, .own = true, .begun_ns = reclaim_now_of(fs)};
+    *remains = (struct remains){.fs = fs, .file = *file, .own = true, .begun_ns = fs_clock_ns(fs)};
     list_init(&remains->garbage);
     list_push_back(&fs->chunks->garbage, &remains->link);
     return remains;
@@ -461,7 +453,7 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
         return;
     if (remains == NULL)
         remains = remains_new(fs, file);
-    remains->since_ns = reclaim_now_of(fs);
+    remains->since_ns = fs_clock_ns(fs);
     remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
     remains->record = remains->durable_record = replaced->now;
     remains->anchored = replaced->durable;

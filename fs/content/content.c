@@ -76,8 +76,7 @@ void content_unref(struct content *content)
         return;
     struct fs *fs = content->fs;
     assert(waitq_empty(&content->waiters) && !content_loading(content));
-    if (content->timer)
-        fs->face.cancel(fs->face.arg, content->timer);
+    fs_cancel_timer(fs, &content->timer);
     outbox_sent(fs, content->outbox, content->outbox->unsent);
     outbox_unref(content->outbox);
     list_remove(&content->link);
@@ -425,11 +424,9 @@ int content_lose_failed(struct content *content)
 
 void content_rename(struct content *content, struct slice key)
 {
-    struct slice old = content->key;
-    if (!slice_equal(old, key))
+    if (!slice_equal(content->key, key))
         content->base.name_op = (struct toystore_op){0}; /* a version of the old name */
-    content->key = slice_of(base_string(key), key.size);
-    slice_free(old);
+    slice_replace(&content->key, key);
 }
 
 void content_set_entry_version(struct content *content, const struct toystore_op *op,

@@ -76,13 +76,6 @@ struct publish_options publish_options_of(const struct content *content)
     return all;
 }
 
-static void stop_timer(struct content *content)
-{
-    if (content->timer)
-        content->fs->face.cancel(content->fs->face.arg, content->timer);
-    content->timer = 0;
-}
-
 static void publish_due(void *arg)
 {
     struct content *content = arg;
@@ -96,7 +89,7 @@ void content_hold(struct content *content, struct toystore_op only_over)
 {
     content->held = true;
     content->only_over = only_over;
-    stop_timer(content);
+    fs_cancel_timer(content->fs, &content->timer);
 }
 
 void content_require_xattr(struct content *content, const char *name)
@@ -110,7 +103,7 @@ void content_publish_later(struct content *content, unsigned ms)
     uint64_t due_ns = fs_now_ns(content->fs) + (uint64_t)ms * 1000000;
     if (content->held || (content->timer && content->timer_ns <= due_ns))
         return;
-    stop_timer(content);
+    fs_cancel_timer(content->fs, &content->timer);
     content->timer_ns = due_ns;
     content->timer = face->after(face->arg, ms, publish_due, content);
 }
@@ -339,7 +332,7 @@ static void freeze_log(struct publication *publication)
     publication->until_ns = publication->from_ns + (uint64_t)fs->config.timeout_ms * 1000000;
     content->frozen = content->log.count;
     pack_frozen(content);
-    stop_timer(content);
+    fs_cancel_timer(content->fs, &content->timer);
     publication->mtime_ns = content->base.image.attributes.mtime_ns;
     image_copy(&publication->target, &content->view);
     content->outbox->failed = 0;

@@ -67,9 +67,7 @@ static void search_on_entry_read(void *arg, int error, const struct seen *seen)
 
 static void search_try_key(struct search *search, struct slice key)
 {
-    struct slice before = search->key;
-    search->key = slice_of(base_string(key), key.size);
-    slice_free(before);
+    slice_replace(&search->key, key);
     if (search->how & FIND_BRIEF)
         dentry_stat(search->fs, search->key, 0, search_on_entry_read, search);
     else

@@ -76,13 +76,6 @@ static void check_retry(struct revival *revival)
         check_finish(revival);
 }
 
-static void set_name(struct revival *revival, struct slice name)
-{
-    struct slice before = revival->name;
-    revival->name = slice_of(base_string(name), name.size);
-    slice_free(before);
-}
-
 /* ---- recreating the directory ---- */
 
 static void recreate_on_parent_checked(void *arg, int error)
@@ -199,7 +192,7 @@ static void use_restored_name(struct revival *revival)
              (unsigned long long)revival->inode->seen.file.sequence + revival->tries);
     buf_append(&name, revival->name.data, revival->name.size);
     buf_append(&name, suffix, strlen(suffix));
-    set_name(revival, buf_slice(&name));
+    slice_replace(&revival->name, buf_slice(&name));
     buf_free(&name);
 }
 
@@ -233,7 +226,7 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
         return;
     }
     revival->location_op = *location_op;
-    set_name(revival, key.size ? key : inode_key(revival->inode));
+    slice_replace(&revival->name, key.size ? key : inode_key(revival->inode));
     dentry_stat(revival->fs, revival->name, 0, recreate_on_name_read, revival);
 }
 
@@ -244,7 +237,7 @@ static void check_on_read(void *arg, int error, const struct seen *seen)
     struct revival *revival = arg;
     bool renames_enabled = dir_renames_supported(revival->fs);
     if (revival->inode)
-        set_name(revival, inode_key(revival->inode));
+        slice_replace(&revival->name, inode_key(revival->inode));
     if (error == 0 && (seen->attributes.flags & FLAG_CLOSING))
         remove_seal(revival, seen);
     else if (renames_enabled && (error == -ENOENT || error == -ESTALE))

@@ -185,9 +185,7 @@ void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void 
     if (update) {
         update->at_ns = 0;
         update->lowers = false;
-        if (update->timer)
-            fs->face.cancel(fs->face.arg, update->timer);
-        update->timer = 0;
+        fs_cancel_timer(fs, &update->timer);
     }
     wait_for_puts(update, done, arg);
 }
@@ -244,8 +242,7 @@ void dir_times_free(struct fs *fs)
     MAP_EACH(entry, &fs->inodes->touched)
     {
         struct times_update *update = entry->value;
-        if (update->timer)
-            fs->face.cancel(fs->face.arg, update->timer);
+        fs_cancel_timer(fs, &update->timer);
         update_free(update);
     }
     map_free(&fs->inodes->touched);

@@ -16,15 +16,8 @@ void inodes_new(struct fs *fs)
     *root = (struct inode){.fs = fs, .id = FS_ROOT, .busy = 1};
     list_init(&root->names);
     root->seen.kind = TOYSTORE_DIRECTORY;
-    const struct fs_config *config = &fs->config;
-    int64_t now_ns = fs_wall_ns(fs);
-    root->seen.attributes = (struct toystore_attributes){
-        .mode = S_IFDIR | (config->root_mode ? config->root_mode : 0755),
-        .uid = config->root_uid,
-        .gid = config->root_gid,
-        .atime_ns = now_ns,
-        .mtime_ns = now_ns,
-        .ctime_ns = now_ns};
+    root->seen.attributes =
+        fs_root_attributes(fs, S_IFDIR | (fs->config.root_mode ? fs->config.root_mode : 0755));
 }
 
 void inodes_free(struct fs *fs)
@@ -44,8 +37,7 @@ void inodes_free(struct fs *fs)
         inode_hold(inode);
         inode_release(inode);
     }
-    if (inodes->trim_timer != 0)
-        fs->face.cancel(fs->face.arg, inodes->trim_timer);
+    fs_cancel_timer(fs, &inodes->trim_timer);
     second_looks_free(fs);
     unsynced_free(fs);
     parents_free(fs);

@@ -21,15 +21,9 @@ struct inode *control_make(struct fs *fs, struct slice key, enum control control
     }
     inode = inode_new(fs);
     inode_add_name(inode, key);
-    int64_t now_ns = fs_wall_ns(fs);
     inode->control = control;
     inode->seen.kind = S_ISDIR(mode) ? TOYSTORE_DIRECTORY : TOYSTORE_FILE;
-    inode->seen.attributes = (struct toystore_attributes){.mode = mode,
-                                                          .uid = fs->config.root_uid,
-                                                          .gid = fs->config.root_gid,
-                                                          .atime_ns = now_ns,
-                                                          .mtime_ns = now_ns,
-                                                          .ctime_ns = now_ns};
+    inode->seen.attributes = fs_root_attributes(fs, mode);
     return inode;
 }
 

@@ -34,8 +34,7 @@ static struct file_locks *locked_of(struct inode *inode)
 void file_locks_free(struct file_locks *locked)
 {
     struct inode *inode = locked->inode;
-    if (locked->timer)
-        locked->fs->face.cancel(locked->fs->face.arg, locked->timer);
+    fs_cancel_timer(locked->fs, &locked->timer);
     --*locked->directory_count;
     list_remove(&locked->link);
     waitq_wake(&locked->fs->store.idle, 0);

@@ -116,8 +116,7 @@ void lock_pass_schedule(struct file_locks *locked, uint64_t ms)
     uint64_t at_ns = fs_now_ns(locked->fs) + ms * 1000000;
     if (locked->timer && locked->timer_ns <= at_ns)
         return;
-    if (locked->timer)
-        face->cancel(face->arg, locked->timer);
+    fs_cancel_timer(locked->fs, &locked->timer);
     locked->timer_ns = at_ns;
     locked->timer = face->after(face->arg, (unsigned)ms, pass_on_timer, locked);
 }

@@ -67,8 +67,7 @@ static void walk_on_parent_read(void *arg, int error, const struct seen *seen)
 
 static void walk_read_parent(struct walk *walk, struct slice key)
 {
-    slice_free(walk->key);
-    walk->key = slice_of(base_string(key), key.size);
+    slice_replace(&walk->key, key);
     dentry_read(walk->fs, walk->key, walk_on_parent_read, walk);
 }
 

@@ -181,14 +181,9 @@ void step_begun(void *arg, const struct toystore_result *result)
 
 struct toystore_attributes rename_whiteout(struct fs *fs)
 {
-    int64_t now_ns = fs_wall_ns(fs);
-    return (struct toystore_attributes){.mode = S_IFCHR,
-                                        .uid = fs->config.root_uid,
-                                        .gid = fs->config.root_gid,
-                                        .atime_ns = now_ns,
-                                        .mtime_ns = now_ns,
-                                        .ctime_ns = now_ns,
-                                        .file = fs->face.op_new(fs->face.arg)};
+    struct toystore_attributes attributes = fs_root_attributes(fs, S_IFCHR);
+    attributes.file = fs->face.op_new(fs->face.arg);
+    return attributes;
 }
 
 /* Records in a file's entry that it came to its name through a rename. */

@@ -93,7 +93,5 @@ void export_gc_stop(struct fs *fs)
     if (gc == NULL)
         return;
     gc->ended = true;
-    if (gc->timer != 0)
-        fs->face.cancel(fs->face.arg, gc->timer);
-    gc->timer = 0;
+    fs_cancel_timer(fs, &gc->timer);
 }

@@ -161,6 +161,12 @@ int error_of(const struct toystore_result *result); /* OK: 0, else a negative er
 struct toystore_op fs_session(struct fs *fs);
 int64_t fs_wall_ns(struct fs *fs);
 uint64_t fs_now_ns(struct fs *fs); /* monotonic, and never the same twice */
+/* Returns the monotonic time. Unlike fs_now_ns(), it may return the same value twice. */
+uint64_t fs_clock_ns(const struct fs *fs);
+/* Cancels `*timer` unless it is 0, and sets it to 0. */
+void fs_cancel_timer(struct fs *fs, uint64_t *timer);
+/* Returns attributes with this mode, the owner of the mount's root, and the current time. */
+struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode);
 void fs_log(struct fs *fs, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Logs a transition of an operation on `key`, if tracing is on (base/state_table.h). */
@@ -181,7 +187,9 @@ uint32_t *directory_mark(struct fs *fs, struct slice directory);
  * requests by name are strict: the journal of a database must be as sure as the database. */
 uint32_t *locked_beside(struct fs *fs, struct slice key);
 void slice_free(struct slice owned); /* what name_join made */
-/* Does every member understand it? */
+/* Replaces the owned `*key` with a copy of `with`, which may point into it. */
+void slice_replace(struct slice *key, struct slice with);
+/* Returns true if every member of the cluster supports the feature `what`. */
 bool fs_allows(const struct fs *fs, enum protocol_allows what);
 void answer_error(int error, fs_done_fn *done, void *arg);
 void answer_ok(fs_done_fn *done, void *arg);

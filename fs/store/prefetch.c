@@ -19,8 +19,7 @@ static void prefetch_on_reply(void *arg, const struct toystore_result *result)
 {
     struct prefetch *prefetch = arg;
     (void)result; /* the waiters read it from the node's cache */
-    if (prefetch->timer)
-        prefetch->fs->face.cancel(prefetch->fs->face.arg, prefetch->timer);
+    fs_cancel_timer(prefetch->fs, &prefetch->timer);
     list_remove(&prefetch->link);
     waitq_wake(&prefetch->waiters, 0);
     blob_unref(&prefetch->key);

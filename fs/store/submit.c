@@ -249,10 +249,30 @@ int64_t fs_wall_ns(struct fs *fs)
     return fs->face.wall_ns(fs->face.arg);
 }
 
+uint64_t fs_clock_ns(const struct fs *fs)
+{
+    return fs->face.now_ns(fs->face.arg);
+}
+
 uint64_t fs_now_ns(struct fs *fs)
 {
-    fs->store.now_ns = max_u64(fs->store.now_ns + 1, fs->face.now_ns(fs->face.arg));
+    fs->store.now_ns = max_u64(fs->store.now_ns + 1, fs_clock_ns(fs));
     return fs->store.now_ns;
+}
+
+void fs_cancel_timer(struct fs *fs, uint64_t *timer)
+{
+    if (*timer != 0)
+        fs->face.cancel(fs->face.arg, *timer);
+    *timer = 0;
+}
+
+struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode)
+{
+    struct toystore_attributes attributes = {
+        .mode = mode, .uid = fs->config.root_uid, .gid = fs->config.root_gid};
+    attributes.atime_ns = attributes.mtime_ns = attributes.ctime_ns = fs_wall_ns(fs);
+    return attributes;
 }
 
 uint32_t *directory_mark(struct fs *fs, struct slice directory)
@@ -272,6 +292,13 @@ void slice_free(struct slice owned)
         void *memory;
     } pointer = {.bytes = owned.data};
     free(pointer.memory);
+}
+
+void slice_replace(struct slice *key, struct slice with)
+{
+    struct slice old = *key;
+    *key = slice_of(base_string(with), with.size);
+    slice_free(old);
 }
 
 bool fs_allows(const struct fs *fs, enum protocol_allows what)
