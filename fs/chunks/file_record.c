@@ -1,23 +1,10 @@
 /* file_record: encoding, and decoding into extents; the bytes are read by wire/file_pieces.c. */
 #include "chunks/file_record.h"
 
+#include "store/encode.h"
 #include "wire/file_names.h"
 
 #include <stdlib.h>
-
-static void put_number(struct buf *out, uint64_t value, size_t size)
-{
-    uint8_t bytes[8];
-    for (size_t i = 0; i < size; i++)
-        bytes[i] = (uint8_t)(value >> (8 * i));
-    buf_append(out, bytes, size);
-}
-
-static void put_op(struct buf *out, const struct toystore_op *op)
-{
-    buf_append(out, op->session, sizeof op->session);
-    put_number(out, op->sequence, 8);
-}
 
 static bool is_patch(const struct extent *extent)
 {

@@ -8,19 +8,14 @@
  *   Earlier versions pass over that, since it is shorter than an entry. */
 #include "identity/identity.h"
 
+#include "store/encode.h"
+
 enum { MOVES_FORMAT = 1, MOVE_HEAD = 22, CAME_SIZE = 21 };
 
 struct move {
     struct toystore_op file;
     struct slice to, whole;
 };
-
-static void put_op(uint8_t *out, const struct toystore_op *op)
-{
-    memcpy(out, op->session, sizeof op->session);
-    for (size_t i = 0; i < 8; i++)
-        out[sizeof op->session + i] = (uint8_t)(op->sequence >> (8 * i));
-}
 
 static struct toystore_op take_op(const uint8_t *in)
 {
@@ -84,16 +79,12 @@ struct blob *moves_add(const struct blob *moves, const struct toystore_op *file,
     while (next_move(&counted, &move))
         count++;
     struct buf out = {0};
-    uint8_t format = MOVES_FORMAT;
-    buf_append(&out, &format, 1);
+    put_number(&out, MOVES_FORMAT, 1);
     for (; next_move(&in, &move); count--)
         if (count < MOVES_MAX)
             buf_append(&out, move.whole.data, move.whole.size);
-    uint8_t head[MOVE_HEAD];
-    put_op(head, file);
-    head[20] = (uint8_t)to.size;
-    head[21] = (uint8_t)(to.size >> 8);
-    buf_append(&out, head, sizeof head);
+    put_op(&out, file);
+    put_number(&out, to.size, 2);
     buf_append(&out, to.data, to.size);
     return buf_take(&out);
 }
@@ -103,8 +94,7 @@ struct blob *moves_without(struct slice moves, const struct toystore_op *file)
     struct slice in = entries(moves);
     struct move move;
     struct buf out = {0};
-    uint8_t format = MOVES_FORMAT;
-    buf_append(&out, &format, 1);
+    put_number(&out, MOVES_FORMAT, 1);
     while (next_move(&in, &move))
         if (!op_equal(&move.file, file))
             buf_append(&out, move.whole.data, move.whole.size);
@@ -134,11 +124,10 @@ struct blob *moves_with_came(struct slice extra, struct came came)
 {
     struct slice kept = entries(extra);
     kept.size -= behind(extra).size;
-    struct blob *blob = blob_new(1 + kept.size + CAME_SIZE);
-    blob->data[0] = MOVES_FORMAT;
-    if (kept.size > 0)
-        memcpy(blob->data + 1, kept.data, kept.size);
-    put_op(blob->data + 1 + kept.size, &came.copy_of);
-    blob->data[kept.size + CAME_SIZE] = came.replaces;
-    return blob;
+    struct buf out = {0};
+    put_number(&out, MOVES_FORMAT, 1);
+    buf_append(&out, kept.data, kept.size);
+    put_op(&out, &came.copy_of);
+    put_number(&out, came.replaces, 1);
+    return buf_take(&out);
 }

@@ -1,6 +1,8 @@
 /* table: tables of byte-range locks, and the encoding of the lock records that mounts share. */
 #include "locks/table.h"
 
+#include "store/encode.h"
+
 #include <stdlib.h>
 
 /* ---- lock tables ---- */
@@ -126,14 +128,6 @@ void lock_record_add(struct lock_record *record, const struct lock_entry *entry)
         record->items =
             base_realloc(record->items, max_size(2 * record->count, 1) * sizeof *record->items);
     record->items[record->count++] = *entry;
-}
-
-static void put_number(struct buf *out, uint64_t value, size_t size)
-{
-    uint8_t bytes[8];
-    for (size_t i = 0; i < size; i++)
-        bytes[i] = (uint8_t)(value >> (8 * i));
-    buf_append(out, bytes, size);
 }
 
 static uint64_t take_number(struct slice *in, size_t size)

@@ -1,6 +1,7 @@
 /* xattr_list: encoded lists of extended attributes. Every change builds a new list. */
 #include "store/xattr_list.h"
 
+#include "store/encode.h"
 #include "base/buf.h"
 #include "wire/file_pieces.h"
 
@@ -34,10 +35,8 @@ static bool next_attribute(struct slice *in, struct attribute *ret)
 
 static void append_attribute(struct buf *out, struct slice name, struct slice value)
 {
-    uint8_t head[HEAD_SIZE] = {(uint8_t)name.size};
-    for (size_t i = 0; i < 4; i++)
-        head[1 + i] = (uint8_t)(value.size >> (8 * i));
-    buf_append(out, head, sizeof head);
+    put_number(out, name.size, 1);
+    put_number(out, value.size, 4);
     buf_append(out, name.data, name.size);
     buf_append(out, value.data, value.size);
 }
