@@ -28,8 +28,7 @@ void watched_move(struct change_feed *feed, struct watched_file *watched, struct
     watched->key = key.data ? slice_of(base_string(key), key.size) : key;
     watched->moved_ns = fs_now_ns(feed->fs);
     slice_free(old);
-    if (list_linked(&watched->link))
-        list_remove(&watched->link);
+    list_remove(&watched->link);
     if (watched->key.data)
         list_push_back(&feed->unchecked, &watched->link);
 }

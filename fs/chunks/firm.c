@@ -153,16 +153,14 @@ static void firm_end(struct firm *firm, int error)
 {
     if (error < 0 && firm->pauses)
         firm_pause(firm->fs);
-    void (*done)(void *arg, int error) = firm->done;
-    void *arg = firm->arg;
     for (size_t i = 0; i < firm->count; i++) {
         slice_free(firm->keys[i].text);
         if (firm->keys[i].segment)
             segment_unref(firm->keys[i].segment);
     }
     free(firm->keys);
+    firm->done(firm->arg, error);
     free(firm);
-    done(arg, error);
 }
 
 static void firm_next(struct firm *firm);
@@ -301,13 +299,11 @@ struct firm_file {
 static void file_end(void *arg, int error)
 {
     struct firm_file *file = arg;
-    void (*done)(void *arg, int error) = file->done;
-    void *done_arg = file->arg;
     extent_map_free(&file->map);
     file_record_free(&file->record);
     blob_unref(&file->value);
+    file->done(file->arg, error);
     free(file);
-    done(done_arg, error);
 }
 
 static void file_loaded(void *arg, int error)
@@ -333,7 +329,6 @@ void firm_file(struct fs *fs, const struct seen *seen, void (*done)(void *arg, i
                                .done = done,
                                .arg = arg};
     if (file_record_decode(blob_slice(file->value), &file->file, &file->record) < 0) {
-        file->record = (struct file_record){0};
         file_end(file, -EIO);
         return;
     }

@@ -82,30 +82,19 @@ struct bucket_op {
     enum links_change change;
     struct seen file; /* the latest known version of the file record */
     struct toystore_op bucket;
-    struct slice key, old_key; /* owned */
+    struct slice key; /* owned */
     unsigned tries;
     links_done_fn *done;
     void *arg;
 };
 
-static void bucket_op_end(struct bucket_op *bucket_op, int error, const struct links_record *record)
+static void bucket_op_end(void *arg, int error, const struct links_record *record)
 {
+    struct bucket_op *bucket_op = arg;
     bucket_op->done(bucket_op->arg, error, record);
     blob_unref(&bucket_op->file.value);
     slice_free(bucket_op->key);
-    slice_free(bucket_op->old_key);
     free(bucket_op);
-}
-
-static void bucket_op_set_record(struct bucket_op *bucket_op, const struct links_record *record)
-{
-    struct seen *file = &bucket_op->file;
-    if (record == NULL)
-        return;
-    file->record_op = record->op;
-    file->attributes = record->attributes;
-    blob_unref(&file->value);
-    file->value = blob_ref(record->value);
 }
 
 static void change_bucket(struct bucket_op *bucket_op);
@@ -122,7 +111,7 @@ static void create_on_confirmed(void *arg, int error, const struct links_record 
         bucket_op_end(bucket_op, error, NULL);
         return;
     }
-    bucket_op_set_record(bucket_op, record);
+    seen_take_links(&bucket_op->file, record);
     change_bucket(bucket_op);
 }
 
@@ -145,7 +134,7 @@ static void create_on_listed(void *arg, int error, const struct links_record *re
         bucket_op_end(bucket_op, error, NULL);
         return;
     }
-    bucket_op_set_record(bucket_op, record);
+    seen_take_links(&bucket_op->file, record);
     struct file_key text;
     struct buf value = {0};
     file_record_key(&text, &bucket_op->bucket);
@@ -171,12 +160,6 @@ static void create_bucket(struct bucket_op *bucket_op)
 
 /* ---- updating the bucket, then the file record ---- */
 
-static void change_on_record_updated(void *arg, int error, const struct links_record *record)
-{
-    struct bucket_op *bucket_op = arg;
-    bucket_op_end(bucket_op, error, record);
-}
-
 static void change_on_bucket_updated(void *arg, int error, const struct links_record *record)
 {
     struct bucket_op *bucket_op = arg;
@@ -187,7 +170,7 @@ static void change_on_bucket_updated(void *arg, int error, const struct links_re
         bucket_op_end(bucket_op, error, NULL);
     else
         links_adjust_bucket_count(bucket_op->fs, &bucket_op->file, &bucket_op->bucket, record->more,
-                                  change == LINKS_CONFIRM, change_on_record_updated, bucket_op);
+                                  change == LINKS_CONFIRM, bucket_op_end, bucket_op);
 }
 
 static void change_bucket(struct bucket_op *bucket_op)
@@ -218,11 +201,9 @@ static void change_on_old_name_marked(void *arg, int error, const struct links_r
         bucket_op_end(bucket_op, error, NULL);
         return;
     }
-    bucket_op_set_record(bucket_op, record);
-    slice_free(bucket_op->old_key);
-    bucket_op->old_key = slice_of(NULL, 0);
-    links_add(bucket_op->fs, &bucket_op->file, bucket_op->key, slice_of(NULL, 0),
-              change_on_record_updated, bucket_op);
+    seen_take_links(&bucket_op->file, record);
+    links_add(bucket_op->fs, &bucket_op->file, bucket_op->key, slice_of(NULL, 0), bucket_op_end,
+              bucket_op);
 }
 
 void link_buckets_change(struct fs *fs, const struct links_version *record,
@@ -241,13 +222,10 @@ void link_buckets_change(struct fs *fs, const struct links_version *record,
                                     .value = blob_ref(record->value)};
     bucket_op->key = slice_of(base_string(key), key.size);
     bucket_of(&record->file, key, &bucket_op->bucket);
-    if (old_key.size > 0) {
-        bucket_op->old_key = slice_of(base_string(old_key), old_key.size);
-        links_mark_in_doubt(fs, &bucket_op->file, bucket_op->old_key, change_on_old_name_marked,
-                            bucket_op);
-    } else {
+    if (old_key.size > 0)
+        links_mark_in_doubt(fs, &bucket_op->file, old_key, change_on_old_name_marked, bucket_op);
+    else
         change_bucket(bucket_op);
-    }
 }
 
 /* ---- checking whether a name is listed ---- */

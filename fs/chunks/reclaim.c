@@ -70,18 +70,10 @@ static void reclaim_add(struct remains *remains, const struct segment *segment)
     list_push_back(&remains->garbage, &piece->link);
 }
 
-/* Of a list that is not empty. */
-static struct piece *take_first(struct list *pieces)
-{
-    struct piece *piece = container_of(pieces->next, struct piece, link);
-    list_remove(&piece->link);
-    return piece;
-}
-
 static void remains_free(struct remains *remains)
 {
-    while (!list_empty(&remains->garbage))
-        free(take_first(&remains->garbage));
+    LIST_EACH(link, &remains->garbage)
+    free(container_of(link, struct piece, link));
     extent_map_free(&remains->needed);
     segments_free(&remains->asked);
     list_remove(&remains->link);
@@ -233,7 +225,6 @@ static void check_version(struct remains *remains, const struct toystore_version
     remains->open++;
     remains->fs->chunks->reclaiming++;
     if (file_record_decode(blob_slice(check->value), &remains->file, &check->record) < 0) {
-        check->record = (struct file_record){0};
         check_on_loaded(check, -EIO);
         return;
     }
@@ -294,7 +285,8 @@ static void deleted(void *arg, const struct toystore_result *result)
 
 static void delete_one(struct remains *remains)
 {
-    struct piece *piece = take_first(&remains->garbage);
+    struct piece *piece = container_of(remains->garbage.next, struct piece, link);
+    list_remove(&piece->link);
     struct file_key key;
     piece_key(&key, piece);
     struct toystore_request request = {.type = TOYSTORE_STORE,

@@ -18,7 +18,6 @@ struct part {
 };
 
 struct record_load {
-    struct fs *fs;
     struct toystore_op file;
     const struct file_record *record;
     struct extent_map *map;
@@ -91,11 +90,9 @@ static void got_page(void *arg, int error)
         if (load->parts[i].fetched)
             segment_unref(load->parts[i].fetched);
     }
-    void (*done)(void *arg, int error) = load->done;
-    void *done_arg = load->arg;
     free(load->parts);
+    load->done(load->arg, error);
     free(load);
-    done(done_arg, error);
 }
 
 static struct extent_page *find_known(const struct extent_map *known, const struct page_name *name,
@@ -120,13 +117,8 @@ void record_load(struct fs *fs, const struct toystore_op *file, const struct fil
 {
     struct record_load *load = base_alloc(sizeof *load);
     size_t at = 0;
-    *load = (struct record_load){.fs = fs,
-                                 .file = *file,
-                                 .record = record,
-                                 .map = map,
-                                 .pending = 1,
-                                 .done = done,
-                                 .arg = arg};
+    *load = (struct record_load){
+        .file = *file, .record = record, .map = map, .pending = 1, .done = done, .arg = arg};
     load->parts = base_alloc((record->page_count + 1) * sizeof *load->parts);
     for (size_t i = 0; i < record->page_count; i++) {
         const struct page_name *name = &record->pages[i];

@@ -49,21 +49,14 @@ void content_notify(struct content *content, enum content_event event)
     content->fs->told(content->inode, content, event);
 }
 
-static void free_names(struct published *published)
-{
-    for (size_t i = 0; i < published->name_count; i++)
-        blob_unref(&published->names[i]);
-    free(published->names);
-    published->names = NULL;
-    published->name_count = 0;
-}
-
 void published_free(struct published *published)
 {
     image_free(&published->image);
     blob_unref(&published->extra);
     blob_unref(&published->equal);
-    free_names(published);
+    for (size_t i = 0; i < published->name_count; i++)
+        blob_unref(&published->names[i]);
+    free(published->names);
     chunk_refs_free(&published->named);
     *published = (struct published){0};
 }

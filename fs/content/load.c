@@ -129,7 +129,6 @@ static void load_begin(struct content *content, const struct seen *seen, bool ap
                "%.*s: cannot open the file: its record is corrupt or has a newer format; upgrade "
                "this mount, or restore the file",
                (int)content->key.size, (const char *)content->key.data);
-        loading->record = (struct file_record){0};
         load_end(loading, -EIO);
     } else {
         take_record(loading);

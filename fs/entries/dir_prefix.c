@@ -55,9 +55,8 @@ static void poll_protocol(void *arg)
     }
     if (!supported)
         fs->moves_again_ns = now_ns + PROTOCOL_RETRY_MS * 1000000ull;
-    struct protocol_wait ended = *protocol_wait;
+    protocol_wait->done(protocol_wait->arg, supported);
     free(protocol_wait);
-    ended.done(ended.arg, supported);
 }
 
 void dir_renames_await_support(struct fs *fs, void (*done)(void *arg, bool supported), void *arg)

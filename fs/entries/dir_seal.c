@@ -26,9 +26,8 @@ struct seal {
 
 static void seal_end(struct seal *seal, int error)
 {
-    struct seal ended = *seal;
+    seal->done(seal->arg, error);
     free(seal);
-    ended.done(ended.arg, error);
 }
 
 static void seal_submit_list(struct seal *seal);

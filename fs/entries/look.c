@@ -82,6 +82,8 @@ void seen_take(struct seen *to, const struct seen *from)
 
 void seen_take_links(struct seen *seen, const struct links_record *record)
 {
+    if (record == NULL)
+        return;
     seen->record_op = record->op;
     seen->attributes = record->attributes;
     blob_unref(&seen->value);
@@ -126,8 +128,7 @@ static void listed_again(void *arg, int error, const struct links_record *record
 {
     struct looking *looking = arg;
     (void)error;
-    if (record)
-        seen_take_links(&looking->seen, record);
+    seen_take_links(&looking->seen, record);
     link_buckets_recount(looking->fs, &looking->seen);
     links_count(looking->fs, &looking->seen.file, blob_slice(looking->seen.value),
                 look_links_counted, looking);

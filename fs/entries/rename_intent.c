@@ -101,11 +101,10 @@ struct settling {
 
 static void settle_finish(struct settling *settling, int error)
 {
-    struct settling ended = *settling;
+    settling->done(settling->arg, error);
     arena_free(&settling->arena);
-    slice_free(ended.key);
+    slice_free(settling->key);
     free(settling);
-    ended.done(ended.arg, error);
 }
 
 /* Decodes a get result into `end`. Returns 0, the error of the get, or -EIO for a malformed intent

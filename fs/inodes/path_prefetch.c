@@ -33,7 +33,7 @@ static void prefetch_listing_if_due(struct inode *directory, uint64_t now_ns)
     if (!way->differs || !lease_expired(way->used_ns, now_ns))
         return;
     way->differs = false;
-    prefetch_listing(directory->fs, inode_prefix(directory));
+    prefetch_submit(directory->fs, TOYSTORE_LIST, inode_prefix(directory));
 }
 
 /* Returns the directory's remembered lookup `which` if it is worth prefetching, or NULL. A file
@@ -63,8 +63,8 @@ static void prefetch_below(struct inode *inode, uint64_t now_ns)
             struct inode *next = next_to_prefetch(at, which, now_ns);
             if (next == NULL || steps + which >= STEPS_MAX)
                 continue;
-            prefetch_entry(at->fs,
-                           inode_key(next)); /* before the listing, or it would wait for that */
+            /* Before the listing, or the lookup would wait for that. */
+            prefetch_submit(at->fs, TOYSTORE_STAT, inode_key(next));
             next->way.asked_ns = now_ns;
             stack[count++] = next;
             steps++;

@@ -6,12 +6,11 @@
 
 /* ---- listing/resolve.c: `key` is a sibling's name, of either form; `done` never comes from inside
  * ---- */
-/* -ENOENT: it is there no more. */
-void sibling_remove(struct fs *fs, struct slice key, const struct toystore_op *sibling,
-                    void (*done)(void *arg, int error), void *arg);
-/* It becomes what stands at the name. */
-void sibling_take(struct fs *fs, struct slice key, const struct toystore_op *sibling,
-                  void (*done)(void *arg, int error), void *arg);
+enum sibling_action { SIBLING_REMOVE, SIBLING_TAKE };
+/* Removes a sibling, or with SIBLING_TAKE makes it the version that the name shows. Fails with
+ * -ENOENT if the sibling no longer exists. */
+void sibling_resolve(struct fs *fs, struct slice key, const struct toystore_op *sibling,
+                     enum sibling_action action, void (*done)(void *arg, int error), void *arg);
 
 /* ---- listing/conflicts.c: .toystore/conflicts/PATH ---- */
 /* A name in it: a directory, or a file that has siblings, as directories; a sibling. */

@@ -245,14 +245,8 @@ static void child_published(void *arg, int error)
 {
     struct listing *listing = arg;
     (void)error; /* who made it hears of it */
-    if (--listing->pending > 0)
-        return;
-    if (handle_get(listing->fs, listing->handle) == NULL) {
-        answer_error(-EBADF, listing->done, listing->arg);
-        free(listing);
-        return;
-    }
-    list_more(listing);
+    if (--listing->pending == 0)
+        readdir_settled(listing, 0);
 }
 
 static void publish_children(struct listing *listing, struct slice directory)

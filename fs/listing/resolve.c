@@ -108,28 +108,16 @@ static void resolve_ask(struct resolving *resolving)
     fs_get(resolving->fs, blob_slice(resolving->base), 1, resolve_got_versions, resolving);
 }
 
-static void resolve(struct fs *fs, struct slice key, const struct toystore_op *sibling, bool take,
-                    void (*done)(void *arg, int error), void *arg)
+void sibling_resolve(struct fs *fs, struct slice key, const struct toystore_op *sibling,
+                     enum sibling_action action, void (*done)(void *arg, int error), void *arg)
 {
     struct slice base, tag;
     struct resolving *resolving = base_alloc(sizeof *resolving);
     bool named = sibling_key(key, &base, &tag);
     assert(named);
-    *resolving = (struct resolving){.fs = fs, .sibling = *sibling, .take = take};
+    *resolving = (struct resolving){.fs = fs, .sibling = *sibling, .take = action == SIBLING_TAKE};
     resolving->base = blob_copy(base);
     resolving->done = done;
     resolving->arg = arg;
     resolve_ask(resolving);
-}
-
-void sibling_remove(struct fs *fs, struct slice key, const struct toystore_op *sibling,
-                    void (*done)(void *arg, int error), void *arg)
-{
-    resolve(fs, key, sibling, false, done, arg);
-}
-
-void sibling_take(struct fs *fs, struct slice key, const struct toystore_op *sibling,
-                  void (*done)(void *arg, int error), void *arg)
-{
-    resolve(fs, key, sibling, true, done, arg);
 }

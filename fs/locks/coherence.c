@@ -32,10 +32,9 @@ static void coherence_end(struct coherence *coherence)
 {
     if (--coherence->pending > 0)
         return;
-    struct coherence ended = *coherence;
+    coherence->done(coherence->arg, coherence->error);
+    inode_release(coherence->inode);
     free(coherence);
-    ended.done(ended.arg, ended.error);
-    inode_release(ended.inode);
 }
 
 uint32_t lock_process_of(const struct fs *fs, uint32_t thread)

@@ -17,10 +17,9 @@ struct record_io {
 
 static void record_io_end(struct record_io *record_io, int error)
 {
-    struct record_io ended = *record_io;
+    record_io->done(record_io->locked, error);
     blob_unref(&record_io->own);
     free(record_io);
-    ended.done(ended.locked, error);
 }
 
 static struct record_io *record_io_new(struct file_locks *locked,

@@ -27,12 +27,11 @@ enum { STEPS_MAX = 10000 };
 
 static void walk_end(struct walk *walk, int error)
 {
-    struct walk ended = *walk;
-    if (ended.inode)
-        inode_release(ended.inode);
-    slice_free(ended.key);
+    if (walk->inode)
+        inode_release(walk->inode);
+    walk->done(walk->arg, error);
+    slice_free(walk->key);
     free(walk);
-    ended.done(ended.arg, error);
 }
 
 static void walk_check_directory(struct walk *walk);

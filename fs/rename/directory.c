@@ -50,8 +50,9 @@ static void move_unpin_names(struct fs_move *move)
     rename_unpin(&move->held[1]);
 }
 
-static void move_finish(struct fs_move *move, int error)
+static void move_finish(void *arg, int error)
 {
+    struct fs_move *move = arg;
     move_unpin_names(move);
     struct fs_answer answer = {.error = error, .node = move->moved[0], .exchanged = move->moved[1]};
     if (move->turn)
@@ -251,8 +252,7 @@ static void move_on_link_added(void *arg, int error, const struct links_record *
 {
     struct fs_move *move = arg;
     struct seen *seen = move->listed++ == 0 ? &move->source : &move->target;
-    if (record)
-        seen_take_links(seen, record);
+    seen_take_links(seen, record);
     if (error == -ENOENT)
         move_retry(move);
     else if (error < 0)
@@ -366,16 +366,11 @@ static struct inode *kernel_inode_at(struct fs *fs, uint64_t parent, struct slic
     return inode && inode_is(inode, seen) ? inode : NULL;
 }
 
-static void move_on_source_parent_checked(void *arg, int error)
-{
-    move_finish(arg, error);
-}
-
 static void move_on_target_parent_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (move->exchange)
-        parent_check(move->fs, move->from, move_on_source_parent_checked, move);
+        parent_check(move->fs, move->from, move_finish, move);
     else
         move_finish(move, error);
 }

@@ -88,13 +88,12 @@ FS_STATE_MACHINE(relink, RELINK_STATES, relink_invariant, from)
 
 static void relink_finish(struct relink *relink)
 {
-    struct relink ended = *relink;
-    rename_unpin(&ended.held);
-    seen_free(&ended.source);
-    seen_free(&ended.target);
-    blob_unref(&ended.extra);
+    rename_unpin(&relink->held);
+    seen_free(&relink->source);
+    seen_free(&relink->target);
+    blob_unref(&relink->extra);
+    relink->done(relink->arg, relink->error);
     free(relink);
-    ended.done(ended.arg, ended.error);
 }
 
 static void relink_end(void *arg, int error)
@@ -260,8 +259,7 @@ static void relink_on_link_added(void *arg, int error, const struct links_record
         relink_end(relink, error);
     } else {
         relink->prepared = SOURCE_LISTED;
-        if (record)
-            seen_take_links(&relink->source, record);
+        seen_take_links(&relink->source, record);
         relink_move(relink, RELINK_PREPARE);
     }
 }

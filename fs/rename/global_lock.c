@@ -82,14 +82,8 @@ struct toystore_op rename_lock_session(const struct rename_lock *turn)
     return locked ? locked->session : (struct toystore_op){0};
 }
 
-static void release_on_reply(void *arg, int error, const struct lock *blocker)
-{
-    (void)error;
-    (void)blocker;
-    free(arg);
-}
-
 void rename_lock_release(struct rename_lock *turn)
 {
-    submit_request(turn, LOCK_OP_UNLOCK, release_on_reply);
+    submit_request(turn, LOCK_OP_UNLOCK, NULL);
+    free(turn);
 }

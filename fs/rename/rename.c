@@ -66,7 +66,8 @@ static void sibling_firm(void *arg, int error)
 {
     struct renaming *renaming = arg;
     (void)error;
-    sibling_take(renaming->fs, renaming->from, &renaming->source.op, sibling_taken, renaming);
+    sibling_resolve(renaming->fs, renaming->from, &renaming->source.op, SIBLING_TAKE, sibling_taken,
+                    renaming);
 }
 
 /* Elsewhere it is copied, then removed, by who asks. */

@@ -8,24 +8,37 @@
 
 enum { ROOT_PATIENCE_MS = 1000 };
 
-/* ---- getattr ---- */
-
-struct getting {
-    struct fs *fs;
+/* A getattr, setattr or readlink in progress. */
+struct attr_op {
     struct inode *inode; /* held */
-    uint64_t asked_ns;
+    uint64_t asked_ns;   /* when a getattr arrived */
     fs_done_fn *done;
     void *arg;
 };
 
-static void get_end(struct getting *getting, int error)
+static struct attr_op *attr_op_new(struct inode *inode, fs_done_fn *done, void *arg)
 {
-    struct fs_answer answer = {.error = error, .node = getting->inode->id};
+    struct attr_op *op = base_alloc(sizeof *op);
+    *op = (struct attr_op){.inode = inode, .done = done, .arg = arg};
+    inode_hold(inode);
+    return op;
+}
+
+static void attr_op_end(struct attr_op *op, const struct fs_answer *answer)
+{
+    op->done(op->arg, answer);
+    inode_release(op->inode);
+    free(op);
+}
+
+/* ---- getattr ---- */
+
+static void get_end(struct attr_op *op, int error)
+{
+    struct fs_answer answer = {.error = error, .node = op->inode->id};
     if (error == 0)
-        inode_reply_attr_since(getting->inode, getting->asked_ns, &answer.attr);
-    getting->done(getting->arg, &answer);
-    inode_release(getting->inode);
-    free(getting);
+        inode_reply_attr_since(op->inode, op->asked_ns, &answer.attr);
+    attr_op_end(op, &answer);
 }
 
 static void attr_followed(void *arg, int error)
@@ -36,31 +49,27 @@ static void attr_followed(void *arg, int error)
 
 static void get_seen(void *arg, int error, const struct seen *seen)
 {
-    struct getting *getting = arg;
-    struct inode *inode = getting->inode;
-    if (inode == getting->fs->root && getting->fs->config.past) {
+    struct attr_op *op = arg;
+    struct inode *inode = op->inode;
+    if (inode == inode->fs->root) {
+        /* Every path begins at the root. If its replicas do not answer in time, the cached
+         * attributes are used, or no file could be reached. A snapshot reports the error instead.
+         */
+        bool in_snapshot = inode->fs->config.past;
         if (error == 0)
             inode_cache_reply(inode, seen);
-        else if (error == -ENOENT) /* nobody had changed the root: the defaults hold */
-            inode->seen.at_ns = getting->asked_ns;
-        get_end(getting, error == -ENOENT ? 0 : error);
-        return;
-    }
-    if (inode == getting->fs->root) {
-        /* Every path begins here. Where its own owners cannot be asked soon, what was known of it
-         * holds, or nothing below could be reached, whoever owns that. */
-        if (error == 0)
-            inode_cache_reply(inode, seen);
-        get_end(getting, 0);
+        else if (in_snapshot && error == -ENOENT) /* never changed: the defaults apply */
+            inode->seen.at_ns = op->asked_ns;
+        get_end(op, in_snapshot && error != -ENOENT ? error : 0);
         return;
     }
     if (error < 0) {
         bool gone = error == -ENOENT || error == -ESTALE;
-        get_end(getting, gone && (inode->content || inode->removed) ? 0 : error); /* it is open */
+        get_end(op, gone && (inode->content || inode->removed) ? 0 : error); /* it is open */
         return;
     }
     inode_cache_reply(inode, seen);
-    inode_switch_version(inode, seen, attr_followed, getting);
+    inode_switch_version(inode, seen, attr_followed, op);
 }
 
 uint64_t fs_inode_number(struct fs *fs, uint64_t node)
@@ -80,37 +89,26 @@ void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done
         answer_error(-ESTALE, done, arg);
         return;
     }
-    struct getting *getting = base_alloc(sizeof *getting);
-    *getting = (struct getting){
-        .fs = fs, .inode = inode, .asked_ns = fs_now_ns(fs), .done = done, .arg = arg};
-    inode_hold(inode);
+    struct attr_op *op = attr_op_new(inode, done, arg);
+    op->asked_ns = fs_now_ns(fs);
     path_prefetch_start(inode);
     bool nowhere = inode_is_unlinked(inode) && !inode_needs_search(inode);
     bool root = inode == fs->root, final = root && fs->config.past && inode->seen.at_ns != 0;
     if (inode->control || final || nowhere || inode_has_local_state(inode) || inode_fresh(inode))
-        get_end(getting, 0);
+        get_end(op, 0);
     else
-        inode_revalidate_attr(inode, root && !fs->config.past ? ROOT_PATIENCE_MS : 0, get_seen,
-                              getting);
+        inode_revalidate_attr(inode, root && !fs->config.past ? ROOT_PATIENCE_MS : 0, get_seen, op);
 }
 
 /* ---- setattr ---- */
 
-struct setting {
-    struct inode *inode; /* held */
-    fs_done_fn *done;
-    void *arg;
-};
-
 static void set_end(void *arg, int error)
 {
-    struct setting *setting = arg;
+    struct attr_op *op = arg;
     struct fs_answer answer = {.error = error};
     if (error == 0)
-        inode_reply_attr(setting->inode, &answer.attr);
-    setting->done(setting->arg, &answer);
-    inode_release(setting->inode);
-    free(setting);
+        inode_reply_attr(op->inode, &answer.attr);
+    attr_op_end(op, &answer);
 }
 
 /* Nanoseconds reach from 1677 to 2262; what lies beyond is kept as the nearest of them. */
@@ -162,9 +160,7 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
         answer_error(inode ? -EFBIG : -ESTALE, done, arg);
         return;
     }
-    struct setting *setting = base_alloc(sizeof *setting);
-    *setting = (struct setting){.inode = inode, .done = done, .arg = arg};
-    inode_hold(inode);
+    struct attr_op *op = attr_op_new(inode, done, arg);
     struct handle *handle = handle_id ? handle_get(fs, handle_id) : NULL;
     if (handle && handle->content && truncates)
         handle->written = true;
@@ -175,16 +171,10 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
         changes[1].set = CLEAR_SET_ID;
     size_t count = truncates && changes[1].set ? 2 : 1;
     inode_change(inode, truncates ? changes : changes + 1, count, handle != NULL, caller.pid,
-                 set_end, setting);
+                 set_end, op);
 }
 
 /* ---- readlink ---- */
-
-struct linking {
-    struct inode *inode; /* held */
-    fs_done_fn *done;
-    void *arg;
-};
 
 /* One that has several names has its text in its file record, as the only patch. */
 static struct slice text_of(const struct seen *seen)
@@ -198,16 +188,14 @@ static struct slice text_of(const struct seen *seen)
 
 static void link_seen(void *arg, int error, const struct seen *seen)
 {
-    struct linking *linking = arg;
+    struct attr_op *op = arg;
     if (error == 0 && !S_ISLNK(seen->attributes.mode))
         error = -ESTALE;
     struct fs_answer answer = {.error = error};
     char *text = error == 0 ? base_string(text_of(seen)) : NULL;
     answer.text = text;
-    linking->done(linking->arg, &answer);
+    attr_op_end(op, &answer);
     free(text);
-    inode_release(linking->inode);
-    free(linking);
 }
 
 void fs_readlink(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
@@ -217,11 +205,9 @@ void fs_readlink(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         answer_error(-ESTALE, done, arg);
         return;
     }
-    struct linking *linking = base_alloc(sizeof *linking);
-    *linking = (struct linking){inode, done, arg};
-    inode_hold(inode);
+    struct attr_op *op = attr_op_new(inode, done, arg);
     if (S_ISLNK(inode->seen.attributes.mode) && inode->seen.value && inode_fresh(inode))
-        link_seen(linking, 0, &inode->seen);
+        link_seen(op, 0, &inode->seen);
     else
-        inode_revalidate(inode, link_seen, linking);
+        inode_revalidate(inode, link_seen, op);
 }

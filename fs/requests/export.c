@@ -184,16 +184,14 @@ static void resolve_on_record(void *arg, const struct toystore_result *result)
     bool answered = recorded || result->status == TOYSTORE_NOT_FOUND;
     if (recorded && op_none(&resolve->file))
         resolve->file = result->versions[0].attributes.file;
+    bool same_file = recorded && op_equal(&resolve->file, &result->versions[0].attributes.file);
+    struct slice last_key = same_file ? slice_from(result->versions[0].value) : slice_of(NULL, 0);
     if (!answered)
         resolve_end(resolve, error_of(result));
     else if (op_none(&resolve->file))
         resolve_end(resolve, -ESTALE);
-    else if (recorded && op_equal(&resolve->file, &result->versions[0].attributes.file))
-        find_by_id(resolve->fs, &resolve->file, slice_from(result->versions[0].value), FIND_BRIEF,
-                   resolve_on_found, resolve);
     else
-        find_by_id(resolve->fs, &resolve->file, slice_of(NULL, 0), FIND_BRIEF, resolve_on_found,
-                   resolve);
+        find_by_id(resolve->fs, &resolve->file, last_key, FIND_BRIEF, resolve_on_found, resolve);
 }
 
 /* Finds the file of `node` through its handle record. `file` is its FILEID, or NULL if unknown. */

@@ -27,12 +27,9 @@ struct syncing {
 static void sync_end(void *arg, int error)
 {
     struct syncing *syncing = arg;
-    struct content *content = syncing->content;
-    void (*done)(void *arg, int error) = syncing->done;
-    void *done_arg = syncing->arg;
+    syncing->done(syncing->arg, error);
+    content_unref(syncing->content);
     free(syncing);
-    done(done_arg, error);
-    content_unref(content);
 }
 
 /* The one whose entries stand there, and those above it, each in the version that is known. */

@@ -130,8 +130,7 @@ static void link_on_name_added(void *arg, int error, const struct links_record *
         link_end(op, error);
         return;
     }
-    if (record)
-        seen_take_links(seen, record);
+    seen_take_links(seen, record);
     struct toystore_request request = put_over(op->key, TOYSTORE_REFERENCE, NULL);
     request.attributes = seen->attributes;
     struct blob *extra = moves_with_came(slice_of(NULL, 0), (struct came){0});

@@ -31,8 +31,9 @@ struct making {
     void *arg;
 };
 
-static void make_end(struct making *making, int error)
+static void make_end(void *arg, int error)
 {
+    struct making *making = arg;
     if (error == 0)
         answer_entry(making->inode, making->done, making->arg);
     else
@@ -44,16 +45,11 @@ static void make_end(struct making *making, int error)
     free(making);
 }
 
-static void make_parent_looked(void *arg, int error)
-{
-    make_end(arg, error);
-}
-
 static void is_made(struct making *making)
 {
     quotas_count(making->fs, key_parent_of(making->key), 1, making->seen.attributes.size);
     parent_changed(making->fs, making->key, making->made_ns);
-    parent_check(making->fs, making->key, make_parent_looked, making);
+    parent_check(making->fs, making->key, make_end, making);
 }
 
 static void take_inode(struct making *making, const struct seen *seen)
@@ -376,7 +372,8 @@ static void unlink_unsure(void *arg, int error, const struct links_record *recor
 static void bury(struct burying *burying)
 {
     if (burying->seen.sibling)
-        sibling_remove(burying->fs, burying->key, &burying->seen.op, sibling_removed, burying);
+        sibling_resolve(burying->fs, burying->key, &burying->seen.op, SIBLING_REMOVE,
+                        sibling_removed, burying);
     else if (burying->seen.kind == TOYSTORE_REFERENCE && !seen_lost(&burying->seen))
         links_mark_in_doubt(burying->fs, &burying->seen, burying->key, unlink_unsure, burying);
     else

@@ -57,18 +57,13 @@ static void promote_on_published(void *arg, int error)
     promote_end(op, content_is_unlinked(op->content) ? -ESTALE : 0);
 }
 
-static void promote_on_renewed(void *arg, int error)
-{
-    promote_end(arg, error);
-}
-
 static void promote_on_read(void *arg, int error, const struct seen *seen)
 {
     struct promote_op *op = arg;
     if (error < 0)
         promote_end(op, error == -ENOENT ? -ESTALE : error);
     else
-        content_revalidate(op->content, seen, false, promote_on_renewed, op);
+        content_revalidate(op->content, seen, false, promote_end, op);
 }
 
 static void promote_on_session_state(void *arg, int error)

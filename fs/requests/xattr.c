@@ -81,13 +81,13 @@ struct xattr_get_op {
     void *arg;
 };
 
-static void xattr_answer(struct xattr_get_op *op, struct slice xattrs)
+static void xattr_answer(struct xattr_get_op *op, int error, struct slice xattrs)
 {
-    struct fs_answer answer = {0};
+    struct fs_answer answer = {.error = error};
     struct blob *names = NULL;
-    if (op->name) {
+    if (error == 0 && op->name) {
         answer.error = xattr_get(xattrs, blob_slice(op->name), &answer.bytes);
-    } else {
+    } else if (error == 0) {
         names = xattr_names(xattrs);
         answer.bytes = blob_slice(names);
     }
@@ -106,20 +106,14 @@ static void xattr_on_read(void *arg, int error, const struct seen *seen)
         error = 0;
         seen = &op->inode->seen;
     }
-    if (error < 0 && !(error == -ENOENT && op->inode == op->inode->fs->root)) {
-        answer_error(error, op->done, op->arg);
-        blob_unref(&op->name);
-        inode_release(op->inode);
-        free(op);
-        return;
-    }
+    bool is_default_root = error == -ENOENT && op->inode == op->inode->fs->root;
     struct slice xattrs = {0};
     if (error == 0 && seen->kind == TOYSTORE_REFERENCE &&
         file_pieces_open(blob_slice(seen->value), &pieces) == 0)
         xattrs = pieces.xattrs;
     else if (error == 0 && !kind_is_file(seen->kind))
         xattrs = xattr_of_extra(blob_slice(seen->extra));
-    xattr_answer(op, xattrs);
+    xattr_answer(op, is_default_root ? 0 : error, xattrs);
 }
 
 static void xattr_read(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn *done, void *arg)
@@ -136,7 +130,7 @@ static void xattr_read(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn
     *op = (struct xattr_get_op){inode, name, done, arg};
     inode_hold(inode);
     if (inode_has_local_state(inode))
-        xattr_answer(op, blob_slice(inode->content->view.xattrs));
+        xattr_answer(op, 0, blob_slice(inode->content->view.xattrs));
     else if (inode_fresh(inode) &&
              (inode->seen.kind != TOYSTORE_REFERENCE || inode->seen.value != NULL))
         xattr_on_read(op, 0, &inode->seen);

@@ -87,8 +87,9 @@ void seen_hold(const struct seen *seen); /* a copy of it is one more holder of i
 void seen_take(struct seen *to, const struct seen *from); /* `to` is replaced */
 /* A reference's attributes are those of its file record. */
 void seen_take_record(struct seen *seen, const struct toystore_version *version);
-/* The version that lists another name (chunks/links.h). */
 struct links_record;
+/* Updates `seen` to the version of its file record that a change of links has put (chunks/links.h).
+ * Does nothing if `record` is NULL. */
 void seen_take_links(struct seen *seen, const struct links_record *record);
 
 struct inode;

@@ -26,7 +26,7 @@ static void prefetch_on_reply(void *arg, const struct toystore_result *result)
     free(prefetch);
 }
 
-static void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key)
+void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key)
 {
     bool is_listing = type == TOYSTORE_LIST;
     LIST_EACH(link, &fs->store.ahead)
@@ -46,11 +46,6 @@ static void prefetch_submit(struct fs *fs, enum toystore_request_type type, stru
     list_push_back(&fs->store.ahead, &prefetch->link);
 }
 
-void prefetch_entry(struct fs *fs, struct slice key)
-{
-    prefetch_submit(fs, TOYSTORE_STAT, key);
-}
-
 void prefetch_file_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
@@ -64,11 +59,6 @@ void prefetch_dir_location(struct fs *fs, const struct toystore_op *directory)
     dirs_key(&key, directory);
     if (!fs->config.asks_always)
         prefetch_submit(fs, TOYSTORE_GET, file_key_slice(&key));
-}
-
-void prefetch_listing(struct fs *fs, struct slice directory)
-{
-    prefetch_submit(fs, TOYSTORE_LIST, directory);
 }
 
 /* ---- requests that wait for a prefetch ---- */

@@ -9,10 +9,11 @@
 /* How long the node may cache a result, provided that the key does not change. */
 enum { REMEMBERED_MS = 1800 };
 
-void prefetch_entry(struct fs *fs, struct slice key);
+/* Prefetches `key` with a TOYSTORE_STAT, TOYSTORE_GET or TOYSTORE_LIST, unless a prefetch of it is
+ * in flight. */
+void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key);
 void prefetch_file_record(struct fs *fs, const struct toystore_op *file);
 void prefetch_dir_location(struct fs *fs, const struct toystore_op *directory);
-void prefetch_listing(struct fs *fs, struct slice directory);
 
 /* If a prefetch in flight covers `request`, returns true and calls `go_on` with error 0 when the
  * prefetch completes or is overdue, but never before returning. Otherwise returns false. */
