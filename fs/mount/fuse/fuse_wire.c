@@ -30,36 +30,6 @@ static uint32_t shorten_setxattr(void *bytes, size_t size)
     return flags;
 }
 
-static uint32_t open_flags(void *bytes, size_t size)
-{
-    const struct fuse_open_in *in = body_of(bytes, size, sizeof *in);
-    return in ? in->open_flags : 0;
-}
-
-static uint32_t create_flags(void *bytes, size_t size)
-{
-    const struct fuse_create_in *in = body_of(bytes, size, sizeof *in);
-    return in ? in->open_flags : 0;
-}
-
-static uint32_t write_flags(void *bytes, size_t size)
-{
-    const struct fuse_write_in *in = body_of(bytes, size, sizeof *in);
-    return in ? in->write_flags : 0;
-}
-
-static uint32_t setattr_valid(void *bytes, size_t size)
-{
-    const struct fuse_setattr_in *in = body_of(bytes, size, sizeof *in);
-    return in ? in->valid : 0;
-}
-
-static uint32_t init_flags(void *bytes, size_t size)
-{
-    const struct fuse_init_in *in = body_of(bytes, size, offsetof(struct fuse_init_in, flags2));
-    return in ? in->flags : 0;
-}
-
 struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, size_t size)
 {
     struct protocol_extra extra = {0};
@@ -69,26 +39,32 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
     extra.opens = header->opcode == FUSE_OPEN || header->opcode == FUSE_OPENDIR;
     extra.closes = header->opcode == FUSE_FLUSH || header->opcode == FUSE_RELEASE ||
                    header->opcode == FUSE_RELEASEDIR;
+    /* The body, for each type of request that has flags; NULL if the request is too short. */
+    const struct fuse_init_in *init = body_of(bytes, size, offsetof(struct fuse_init_in, flags2));
+    const struct fuse_create_in *create = body_of(bytes, size, sizeof *create);
+    const struct fuse_open_in *open = body_of(bytes, size, sizeof *open);
+    const struct fuse_write_in *write = body_of(bytes, size, sizeof *write);
+    const struct fuse_setattr_in *setattr = body_of(bytes, size, sizeof *setattr);
     switch (header->opcode) {
     case FUSE_INIT:
-        protocol->long_setxattr = (init_flags(bytes, size) & FUSE_SETXATTR_EXT) != 0;
+        protocol->long_setxattr = init && (init->flags & FUSE_SETXATTR_EXT) != 0;
         break;
     case FUSE_TMPFILE:
         header->opcode = FUSE_CREATE;
         extra.tmpfile = true;
         break;
     case FUSE_CREATE:
-        extra.kills_set_id = (create_flags(bytes, size) & FUSE_OPEN_KILL_SUIDGID) != 0;
+        extra.kills_set_id = create && (create->open_flags & FUSE_OPEN_KILL_SUIDGID) != 0;
         break;
     case FUSE_OPEN:
-        extra.kills_set_id = (open_flags(bytes, size) & FUSE_OPEN_KILL_SUIDGID) != 0;
+        extra.kills_set_id = open && (open->open_flags & FUSE_OPEN_KILL_SUIDGID) != 0;
         extra.repeatable = protocol_effect(bytes, size) == PROTOCOL_READS;
         break;
     case FUSE_WRITE:
-        extra.kills_set_id = (write_flags(bytes, size) & FUSE_WRITE_KILL_SUIDGID) != 0;
+        extra.kills_set_id = write && (write->write_flags & FUSE_WRITE_KILL_SUIDGID) != 0;
         break;
     case FUSE_SETATTR:
-        extra.kills_set_id = (setattr_valid(bytes, size) & FATTR_KILL_SUIDGID) != 0;
+        extra.kills_set_id = setattr && (setattr->valid & FATTR_KILL_SUIDGID) != 0;
         break;
     case FUSE_SETXATTR:
         if (protocol->long_setxattr)

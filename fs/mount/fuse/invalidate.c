@@ -105,8 +105,9 @@ int invalidate_new(const struct invalidate_config *config, struct invalidate_que
     return -error;
 }
 
-static void enqueue(struct invalidate_queue *pages, struct job *job)
+static void enqueue(struct invalidate_queue *pages, struct job new_job)
 {
+    struct job *job = base_copy(&new_job, sizeof new_job);
     pthread_mutex_lock(&pages->mutex);
     job->skip |= pages->ending;
     list_push_back(&pages->queue, &job->link);
@@ -117,32 +118,25 @@ static void enqueue(struct invalidate_queue *pages, struct job *job)
 void invalidate_pages(struct invalidate_queue *pages, uint64_t node, uint64_t offset, uint64_t size,
                       void (*done)(void *done_arg), void *done_arg)
 {
-    struct job *job = base_alloc(sizeof *job);
-    *job =
-        (struct job){.node = node, .offset = offset, .size = size, .done = done, .arg = done_arg};
-    enqueue(pages, job);
+    enqueue(
+        pages,
+        (struct job){.node = node, .offset = offset, .size = size, .done = done, .arg = done_arg});
 }
 
 void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
                      void (*done)(void *arg), void *arg)
 {
-    struct job *job = base_alloc(sizeof *job);
-    *job = (struct job){.call = call, .done = done, .arg = arg};
-    enqueue(pages, job);
+    enqueue(pages, (struct job){.call = call, .done = done, .arg = arg});
 }
 
 void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name)
 {
-    struct job *job = base_alloc(sizeof *job);
-    *job = (struct job){.node = parent, .name = base_string(slice_str(name))};
-    enqueue(pages, job);
+    enqueue(pages, (struct job){.node = parent, .name = base_string(slice_str(name))});
 }
 
 void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg), void *ended_arg)
 {
-    struct job *last = base_alloc(sizeof *last);
-    *last = (struct job){.skip = true, .done = ended, .arg = ended_arg};
-    enqueue(pages, last);
+    enqueue(pages, (struct job){.skip = true, .done = ended, .arg = ended_arg});
     pthread_mutex_lock(&pages->mutex);
     pages->ending = true;
     pthread_mutex_unlock(&pages->mutex);

@@ -357,7 +357,6 @@ void request_done(void *arg, const struct fs_answer *answer)
         request_end(request, answer);
         return;
     }
-    request->kept = base_alloc(sizeof *answer);
-    *request->kept = *answer;
+    request->kept = base_copy(answer, sizeof *answer);
     fs_export_node(request->fs, answer->node, send_deferred_reply, request);
 }

@@ -35,7 +35,6 @@ struct session {
     struct invalidate_queue *mappings; /* that it is to write back */
     struct fuse_session *fuse;
     struct fuse_buf buffer;
-    uint64_t sweep_timer;
     bool init_answered, read_ahead_set, ending, unmounted;
     unsigned device; /* the minor number of what is mounted */
     struct mounts_names mounts;
@@ -365,7 +364,7 @@ static void sweep(void *arg)
         session->read_ahead_set = true;
         set_read_ahead(session);
     }
-    session->sweep_timer = toystore_after(session->config.node, SWEEP_MS, sweep, session);
+    toystore_after(session->config.node, SWEEP_MS, sweep, session);
 }
 
 static void begin_to_notify(void *arg)

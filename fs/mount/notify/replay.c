@@ -361,8 +361,7 @@ int replay_new(const struct replay_config *config, struct replay **ret_replay)
 
 void replay_start(struct replay *replay, struct feed_step *step)
 {
-    struct feed_step *own = base_alloc(sizeof *own);
-    *own = *step;
+    struct feed_step *own = base_copy(step, sizeof *step);
     pthread_mutex_lock(&replay->mutex);
     assert(replay->next == NULL);
     replay->next = own;

@@ -4,6 +4,7 @@
  * without being executed. The kernel caches no name beyond one call, so other processes never see
  * the old state. */
 #include "mount/notify/replay_ops.h"
+#include "mount/fuse/request.h"
 #include "mount/notify/notify.h"
 #include "mount/notify/replay.h"
 
@@ -40,11 +41,6 @@ static struct replay *replay_of(fuse_req_t req)
     const struct ops *ops = fuse_req_userdata(req);
     struct replay *replay = ops->notify ? notify_replay(ops->notify) : NULL;
     return replay && replay_is_thread(replay, fuse_req_ctx(req)->pid) ? replay : NULL;
-}
-
-static struct fs *fs_of(fuse_req_t req)
-{
-    return ((struct ops *)fuse_req_userdata(req))->fs;
 }
 
 /* ---- names ---- */
