@@ -80,6 +80,13 @@ static void remains_free(struct remains *remains)
     free(remains);
 }
 
+/* Adds `more`, 1 or -1, to the requests in flight for these remains and for the mount. */
+static void count_requests(struct remains *remains, int more)
+{
+    remains->open += (unsigned)more;
+    remains->fs->chunks->reclaiming += (unsigned)more;
+}
+
 static void piece_key(struct file_key *ret, const struct piece *piece)
 {
     if (piece->page)
@@ -109,8 +116,7 @@ static void failed(struct remains *remains)
 static void reclaim_synced(void *arg, const struct toystore_result *result)
 {
     struct remains *remains = arg;
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     if (result->status == TOYSTORE_INDETERMINATE) { /* it is lost: what is in its place now? */
         extent_map_free(&remains->needed);
         remains->durable_record = (struct toystore_op){0};
@@ -142,8 +148,7 @@ static void sync(struct remains *remains)
         segment_key(asked->items[i - 1], &texts[i]);
     for (size_t i = 0; i < count; i++)
         keys[i] = bytes_of(file_key_slice(&texts[i]));
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     struct toystore_request request = {
         .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
     fs_submit(remains->fs, &request, reclaim_synced, remains);
@@ -203,8 +208,7 @@ static void check_on_loaded(void *arg, int error)
 {
     struct version_check *check = arg;
     struct remains *remains = check->remains;
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     if (error < 0)
         failed(remains);
     else if (uses_garbage(remains, &check->map))
@@ -222,8 +226,7 @@ static void check_version(struct remains *remains, const struct toystore_version
 {
     struct version_check *check = base_alloc(sizeof *check);
     *check = (struct version_check){remains, .value = blob_copy(slice_from(version->value))};
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     if (file_record_decode(blob_slice(check->value), &remains->file, &check->record) < 0) {
         check_on_loaded(check, -EIO);
         return;
@@ -238,8 +241,7 @@ static void reclaim_looked(void *arg, const struct toystore_result *result)
     const struct toystore_version *shown = result->status == TOYSTORE_OK ? result->versions : NULL;
     bool answered = result->status == TOYSTORE_NOT_FOUND || (shown && result->version_count == 1);
     struct toystore_op op = shown ? shown->op : (struct toystore_op){0};
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
     if (!answered || result->sloppy) {
         failed(remains);
@@ -263,8 +265,7 @@ static void reclaim_look_again(struct remains *remains)
     remains->asked_record = remains->record;
     struct file_key key;
     file_record_key(&key, &remains->file);
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     fs_get(remains->fs, file_key_slice(&key), 1, reclaim_looked, remains);
 }
 
@@ -272,8 +273,7 @@ static void deleted(void *arg, const struct toystore_result *result)
 {
     struct piece *piece = arg;
     struct remains *remains = piece->remains;
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     if (result->status == TOYSTORE_OK) {
         free(piece);
     } else {
@@ -294,8 +294,7 @@ static void delete_one(struct remains *remains)
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true,
                                        .kind = TOYSTORE_INTERNAL};
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     fs_submit(remains->fs, &request, deleted, piece);
 }
 

@@ -267,12 +267,10 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
 static void lose_privileges(struct content *content, bool set_id, bool awaited)
 {
     static const char capability[] = "security.capability";
-    struct slice value;
     if (set_id && (content->view.attributes.mode & (S_ISUID | S_ISGID)))
         content_change(
             content, (struct change){.type = CHANGE_SET, .set = CLEAR_SET_ID, .awaited = awaited});
-    if (content->view.xattrs &&
-        xattr_get(blob_slice(content->view.xattrs), slice_str(capability), &value) == 0)
+    if (xattr_has(blob_slice(content->view.xattrs), capability))
         content_change(content, (struct change){.type = CHANGE_XATTR,
                                                 .name = blob_copy(slice_str(capability)),
                                                 .awaited = awaited});

@@ -117,13 +117,6 @@ static int end_decode(struct settling *settling, const struct toystore_result *r
     return rename_intent_decode(result, &settling->arena, end) ? 0 : -EIO;
 }
 
-/* Reads `key` strictly. During a network partition, a sloppy read could return the entry that an
- * intent record replaced, and the rename would be undone. */
-static void settle_get(struct settling *settling, struct slice key, toystore_done_fn *done)
-{
-    fs_get(settling->fs, key, 1, done, settling);
-}
-
 static void settle_step(void *arg);
 
 static void settle_on_put(void *arg, const struct toystore_result *result)
@@ -260,9 +253,11 @@ static void settle_on_key_read(void *arg, const struct toystore_result *result)
     else if (settling->end.state == MOVING_BEGUN)
         wait_or_undo(settling, settling->key, &settling->end);
     else
-        settle_get(settling, settling->end.other, settle_on_other_read);
+        fs_get(settling->fs, settling->end.other, 1, settle_on_other_read, settling);
 }
 
+/* Reads the key again. Both names are read strictly: during a network partition, a sloppy read
+ * could return the entry that an intent record replaced, and the rename would be undone. */
 static void settle_step(void *arg)
 {
     struct settling *settling = arg;
@@ -270,7 +265,7 @@ static void settle_step(void *arg)
     if (++settling->steps > STEPS_MAX)
         settle_finish(settling, -ETIMEDOUT);
     else
-        settle_get(settling, settling->key, settle_on_key_read);
+        fs_get(settling->fs, settling->key, 1, settle_on_key_read, settling);
 }
 
 static struct settling *settling_new(struct fs *fs, struct slice key,

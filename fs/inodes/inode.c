@@ -63,8 +63,11 @@ struct slice inode_key(const struct inode *inode)
     return name ? name->key : slice_of(NULL, 0);
 }
 
-static void name_free(struct name *name)
+/* Frees a name of the inode, and removes it from the index if it leads to this inode. */
+static void name_free(struct inode *inode, struct name *name)
 {
+    if (inode_at(inode->fs, name->key) == inode)
+        map_remove(&inode->fs->inodes->by_key, name->key);
     list_remove(&name->link);
     slice_free(name->key);
     free(name);
@@ -90,7 +93,7 @@ void inode_remove_name(struct inode *inode, struct slice key)
     if (inode_at(inode->fs, key) == inode)
         map_remove(&inode->fs->inodes->by_key, key);
     if (inode->names.next->next != &inode->names) {
-        name_free(name);
+        name_free(inode, name);
         return;
     }
     inode->gone = true;
@@ -115,9 +118,7 @@ void inode_add_name(struct inode *inode, struct slice key)
     name->key = slice_of(base_string(key), key.size);
     struct name *old = first_name(inode);
     if (old && (inode->gone || inode->seen.kind == TOYSTORE_DIRECTORY)) {
-        if (inode_at(inode->fs, old->key) == inode)
-            map_remove(&inode->fs->inodes->by_key, old->key);
-        name_free(old);
+        name_free(inode, old);
         inode->seen.key = 0;
         inode->seen.op = (struct toystore_op){0}; /* a version of the old name */
     }
@@ -406,12 +407,7 @@ static void delete_if_unused(struct inode *inode)
     unindex_file(inode);
     inode_note_freed(inode);
     LIST_EACH(link, &inode->names)
-    {
-        struct name *name = container_of(link, struct name, link);
-        if (inode_at(fs, name->key) == inode)
-            map_remove(&fs->inodes->by_key, name->key);
-        name_free(name);
-    }
+    name_free(inode, container_of(link, struct name, link));
     unindex_prefix(inode);
     dir_dentry_clear(inode);
     drop_value(inode);

@@ -42,20 +42,21 @@ struct lookup {
     void *arg;
 };
 
-static void conflicts_end(struct lookup *lookup)
+/* Answers the lookup with `inode` and releases it, or with `error` if `inode` is NULL. */
+static void conflicts_end(struct lookup *lookup, struct inode *inode, int error)
 {
+    if (inode) {
+        answer_entry(inode, lookup->done, lookup->arg);
+        inode_release(inode);
+    } else {
+        answer_error(error, lookup->done, lookup->arg);
+    }
     inode_release(lookup->parent);
     slice_free(lookup->key);
     slice_free(lookup->path);
     blob_unref(&lookup->value);
     free(lookup->name);
     free(lookup);
-}
-
-static void conflicts_failed(struct lookup *lookup, int error)
-{
-    answer_error(error, lookup->done, lookup->arg);
-    conflicts_end(lookup);
 }
 
 /* Where the names of a directory stand, or the file itself. */
@@ -74,43 +75,32 @@ static void got_file(void *arg, const struct toystore_result *result)
     struct lookup *lookup = arg;
     bool there = result->status == TOYSTORE_OK &&
                  (result->versions[0].kind == TOYSTORE_DIRECTORY || has_siblings(result));
-    if (!there) {
-        bool known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
-        conflicts_failed(lookup, known ? -ENOENT : error_of(result));
-        return;
-    }
-    struct inode *inode = control_conflicts(lookup->fs, entries_of(lookup, &result->versions[0]));
-    answer_entry(inode, lookup->done, lookup->arg);
-    inode_release(inode);
-    conflicts_end(lookup);
+    bool known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    if (there)
+        conflicts_end(lookup,
+                      control_conflicts(lookup->fs, entries_of(lookup, &result->versions[0])), 0);
+    else
+        conflicts_end(lookup, NULL, known ? -ENOENT : error_of(result));
 }
 
 static void look_at_file(struct lookup *lookup)
 {
     int error = name_join(path_of(lookup->parent), slice_str(lookup->name), &lookup->path);
-    if (error < 0) {
-        lookup->path = slice_of(NULL, 0);
-        conflicts_failed(lookup, error);
-        return;
-    }
-    fs_get(lookup->fs, lookup->path, 0, got_file, lookup);
+    if (error < 0)
+        conflicts_end(lookup, NULL, error);
+    else
+        fs_get(lookup->fs, lookup->path, 0, got_file, lookup);
 }
 
 static void sibling_seen(void *arg, int error, const struct seen *seen)
 {
     struct lookup *lookup = arg;
-    if (error == -ENOENT) {
+    if (error == -ENOENT)
         look_at_file(lookup);
-        return;
-    }
-    if (error < 0) {
-        conflicts_failed(lookup, error);
-        return;
-    }
-    struct inode *inode = inode_for(lookup->fs, lookup->parent->id, lookup->key, seen);
-    answer_entry(inode, lookup->done, lookup->arg);
-    inode_release(inode);
-    conflicts_end(lookup);
+    else if (error < 0)
+        conflicts_end(lookup, NULL, error);
+    else
+        conflicts_end(lookup, inode_for(lookup->fs, lookup->parent->id, lookup->key, seen), 0);
 }
 
 void conflicts_lookup(struct fs *fs, struct inode *parent, const char *name, fs_done_fn *done,

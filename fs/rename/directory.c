@@ -37,7 +37,8 @@ struct fs_move {
 /* The steps, in order. After a concurrent change, the rename restarts at the second step. */
 static void move_on_protocol_known(void *arg, bool supported); /* all members must support it */
 static void move_read_source(struct fs_move *move);
-static void move_take_lock(struct fs_move *move); /* only for a move to another parent */
+/* Only a move to another parent takes the rename lock. */
+static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn);
 static void move_read_target(struct fs_move *move);
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
 static void move_prepare(struct fs_move *move);   /* seals the target, or updates file records */
@@ -138,7 +139,7 @@ static void move_on_source_read(void *arg, int error, const struct seen *seen)
     seen_take(&move->source, seen);
     move->listed = 0;
     if (changes_parent(move) && move->turn == NULL)
-        move_take_lock(move);
+        rename_lock_acquire(move->fs, move_on_lock_taken, move);
     else
         move_read_target(move);
 }
@@ -158,11 +159,6 @@ static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn)
     }
     move->session = rename_lock_session(turn);
     move_read_source(move);
-}
-
-static void move_take_lock(struct fs_move *move)
-{
-    rename_lock_acquire(move->fs, move_on_lock_taken, move);
 }
 
 static int move_check(const struct fs_move *move)

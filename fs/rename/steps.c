@@ -21,17 +21,16 @@ void step_end(struct rename_steps *moving, int error)
 {
     if (moving->done == NULL)
         firm_let(moving->fs, &moving->hold);
-    struct rename_steps ended = *moving;
-    standing_free(&ended.moved);
-    standing_free(&ended.over);
-    standing_free(&ended.behind);
-    slice_free(ended.from);
-    slice_free(ended.to);
+    standing_free(&moving->moved);
+    standing_free(&moving->over);
+    standing_free(&moving->behind);
+    slice_free(moving->from);
+    slice_free(moving->to);
+    if (moving->taken)
+        rename_lock_release(moving->taken);
+    if (moving->done)
+        moving->done(moving->arg, error);
     free(moving);
-    if (ended.taken)
-        rename_lock_release(ended.taken);
-    if (ended.done)
-        ended.done(ended.arg, error);
 }
 
 void step_put(struct rename_steps *moving, enum moving_state state, toystore_done_fn *done,

@@ -119,10 +119,9 @@ bool fs_idle(const struct fs *fs)
 
 static void end_drain(struct drain *drain)
 {
-    struct drain drained = *drain;
     drain->fs->chunks->finished = NULL;
+    drain->done(drain->arg);
     free(drain);
-    drained.done(drained.arg);
 }
 
 static bool waits_in_vain(struct fs *fs)

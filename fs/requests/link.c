@@ -70,13 +70,6 @@ static void link_on_named(void *arg, int error)
     link_on_parent_checked(op, 0); /* the publication has checked the parent */
 }
 
-static void link_first_name(struct link_op *op)
-{
-    struct content *content = op->content = content_ref(op->inode->content);
-    content_name(content, op->key);
-    content_publish_with(content, (struct publish_options){.exclusive = true}, link_on_named, op);
-}
-
 /* ---- an additional name ---- */
 
 static void link_read_source(struct link_op *op);
@@ -211,10 +204,14 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
     struct link_op *op = base_alloc(sizeof *op);
     *op = (struct link_op){.fs = fs, .inode = inode, .key = key, .done = done, .arg = arg};
     inode_hold(inode);
-    if (first)
-        link_first_name(op);
-    else if (inode_has_local_state(inode)) /* local changes must be published first */
+    if (first) {
+        op->content = content_ref(inode->content);
+        content_name(op->content, key);
+        content_publish_with(op->content, (struct publish_options){.exclusive = true},
+                             link_on_named, op);
+    } else if (inode_has_local_state(inode)) { /* local changes must be published first */
         content_publish(inode->content, link_retry, op);
-    else
+    } else {
         link_read_source(op);
+    }
 }

@@ -12,6 +12,7 @@ struct lock_op {
     enum lock_op_type type;
     struct fs_lock lock;
     bool waits;
+    struct fs_answer closed; /* the result of a close, while its locks are being released */
     fs_done_fn *done;
     void *arg;
 };
@@ -50,13 +51,14 @@ static void lock_on_answer(void *arg, int error, const struct lock *blocker)
     lock_op_end(op, &answer);
 }
 
-static void lock_op_submit(struct lock_op *op)
+static void lock_op_submit(struct lock_op *op,
+                           void (*done)(void *arg, int error, const struct lock *blocker))
 {
     struct lock_request *request = base_alloc(sizeof *request);
     *request = (struct lock_request){.type = op->type,
                                      .lock = lock_from_kernel(&op->lock),
                                      .waits = op->waits,
-                                     .done = lock_on_answer,
+                                     .done = done,
                                      .arg = op};
     locks_submit(op->inode, request);
 }
@@ -68,21 +70,25 @@ static void lock_on_published(void *arg, int error)
     if (error < 0)
         lock_op_end(op, &(struct fs_answer){.error = -ENOLCK});
     else
-        lock_op_submit(op);
+        lock_op_submit(op, lock_on_answer);
 }
 
-static struct lock_op *lock_op_new(struct fs *fs, uint64_t node, const struct fs_lock *lock,
+static struct lock_op *lock_op_new(struct inode *inode, enum lock_op_type type, struct fs_lock lock,
                                    fs_done_fn *done, void *arg)
 {
-    struct inode *inode = inode_get(fs, node);
-    if (inode == NULL || inode->control || !fs->config.locks) {
-        answer_error(inode ? -ENOLCK : -ESTALE, done, arg);
-        return NULL;
-    }
     struct lock_op *op = base_alloc(sizeof *op);
-    *op = (struct lock_op){.inode = inode, .lock = *lock, .done = done, .arg = arg};
+    *op = (struct lock_op){.inode = inode, .type = type, .lock = lock, .done = done, .arg = arg};
     inode_hold(inode);
     return op;
+}
+
+/* Returns true if `inode`, which may be NULL, can be locked. Otherwise answers with the error. */
+static bool lock_check(const struct inode *inode, fs_done_fn *done, void *arg)
+{
+    if (inode && !inode->control && inode->fs->config.locks)
+        return true;
+    answer_error(inode ? -ENOLCK : -ESTALE, done, arg);
+    return false;
 }
 
 void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool waits, fs_done_fn *done,
@@ -93,11 +99,11 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
         answer_ok(done, arg); /* releasing a lock that is not held succeeds */
         return;
     }
-    struct lock_op *op = lock_op_new(fs, node, lock, done, arg);
-    if (op == NULL)
+    if (!lock_check(inode, done, arg))
         return;
+    enum lock_op_type type = lock->type == FS_UNLOCK ? LOCK_OP_UNLOCK : LOCK_OP_LOCK;
+    struct lock_op *op = lock_op_new(inode, type, *lock, done, arg);
     op->waits = waits;
-    op->type = lock->type == FS_UNLOCK ? LOCK_OP_UNLOCK : LOCK_OP_LOCK;
     struct content *content = inode->content;
     if (content && lock->type != FS_UNLOCK)
         content_note_lock(content);
@@ -106,7 +112,7 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
     else if (content && !content->base.born && content_dirty(content))
         content_publish(content, lock_on_published, op);
     else
-        lock_op_submit(op);
+        lock_op_submit(op, lock_on_answer);
 }
 
 void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_done_fn *done,
@@ -116,11 +122,9 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
         answer_ok(done, arg);
         return;
     }
-    struct lock_op *op = lock_op_new(fs, node, lock, done, arg);
-    if (op == NULL)
-        return;
-    op->type = LOCK_OP_TEST;
-    lock_op_submit(op);
+    struct inode *inode = inode_get(fs, node);
+    if (lock_check(inode, done, arg))
+        lock_op_submit(lock_op_new(inode, LOCK_OP_TEST, *lock, done, arg), lock_on_answer);
 }
 
 void fs_lock_cancel(struct fs *fs, const void *arg)
@@ -180,48 +184,25 @@ void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg)
 
 /* ---- files that are being closed ---- */
 
-struct close_op {
-    struct inode *inode; /* held */
-    struct lock lock;    /* the locks to release */
-    enum lock_op_type type;
-    struct fs_answer answer; /* the result of the close */
-    fs_done_fn *done;
-    void *arg;
-};
-
 static void close_on_unlocked(void *arg, int error, const struct lock *blocker)
 {
-    struct close_op *op = arg;
+    struct lock_op *op = arg;
     (void)error;
     (void)blocker;
-    op->done(op->arg, &op->answer);
-    inode_release(op->inode);
-    free(op);
+    lock_op_end(op, &op->closed);
 }
 
 /* Releases the locks, now that the file is flushed. */
 static void close_on_flushed(void *arg, const struct fs_answer *answer)
 {
-    struct close_op *op = arg;
-    op->answer = *answer;
-    struct lock_request *request = base_alloc(sizeof *request);
-    *request = (struct lock_request){
-        .type = op->type, .lock = op->lock, .done = close_on_unlocked, .arg = op};
-    locks_submit(op->inode, request);
-}
-
-static struct close_op *close_op_new(struct inode *inode, enum lock_op_type type, fs_done_fn *done,
-                                     void *arg)
-{
-    struct close_op *op = base_alloc(sizeof *op);
-    *op = (struct close_op){.inode = inode, .type = type, .done = done, .arg = arg};
-    inode_hold(inode);
-    return op;
+    struct lock_op *op = arg;
+    op->closed = *answer;
+    lock_op_submit(op, close_on_unlocked);
 }
 
 static void close_on_published(void *arg, int error)
 {
-    struct close_op *op = arg;
+    struct lock_op *op = arg;
     (void)error; /* the handle keeps the error */
     fs_flush(op->inode->fs, op->lock.handle, close_on_flushed, op);
 }
@@ -236,8 +217,8 @@ void fs_flush_by(struct fs *fs, uint64_t id, uint64_t owner, uint32_t thread, fs
         fs_flush(fs, id, done, arg);
         return;
     }
-    struct close_op *op = close_op_new(handle->inode, LOCK_OP_UNLOCK, done, arg);
-    op->lock = (struct lock){.owner = owner, .last = UINT64_MAX, .handle = id};
+    struct fs_lock all = {.type = FS_UNLOCK, .owner = owner, .last = UINT64_MAX, .handle = id};
+    struct lock_op *op = lock_op_new(handle->inode, LOCK_OP_UNLOCK, all, done, arg);
     content_unlock(handle->content);
     if (locks_held(handle->inode, owner, id)) {
         const struct fs_lock lock = {
@@ -255,8 +236,8 @@ void fs_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         handle_release(fs, id, done, arg);
         return;
     }
-    struct close_op *op = close_op_new(handle->inode, LOCK_OP_CLOSE, done, arg);
-    op->lock.handle = id;
+    struct fs_lock all = {.type = FS_UNLOCK, .handle = id};
+    struct lock_op *op = lock_op_new(handle->inode, LOCK_OP_CLOSE, all, done, arg);
     content_unlock(handle->content);
     handle_release(fs, id, close_on_flushed, op);
 }
