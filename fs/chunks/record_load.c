@@ -1,6 +1,5 @@
-/* record_load: all that a file record shows, its pages among it.
- *
- * Enters from content/content.c, chunks/burial.c and chunks/firm.c; leaves to chunks/segments.c. */
+/* record_load: loads the extent map of a file record, and fetches the extent pages that another
+ * version of the file does not already have. */
 #include "chunks/record_load.h"
 #include "chunks/segments.h"
 

@@ -1,6 +1,5 @@
-/* content: a version of a file, and the log of changes on top of it.
- *
- * Enters from the requests on open files and from publications; leaves to chunks/segments.c. */
+/* content: the state of an open file: its last known version (the base), the log of unpublished
+ * changes, and the view that results from applying the log to the base. */
 #include "content/pack.h"
 #include "content/publish.h"
 #include "store/xattr_list.h"
@@ -34,7 +33,7 @@ struct content *content_new_unpublished(struct fs *fs, struct inode *inode, stru
     content->base.image.xattrs = xattrs;
     content->view.xattrs = blob_ref(xattrs);
     content->made_ns = attributes->ctime_ns;
-    content->logged = 1; /* its being there is the first change */
+    content->logged = 1; /* the creation is the first change */
     return content;
 }
 
@@ -202,7 +201,7 @@ void content_change(struct content *content, struct change change)
     if (change.type != CHANGE_WRITE || change.awaited)
         content->packing = PACK_NOTHING;
     content->logged++;
-    if (content_nameless(content)) { /* the view is all there is */
+    if (content_nameless(content)) { /* nothing will be published */
         change_free(&change);
         content->published = content->logged;
     } else {
@@ -221,7 +220,7 @@ static void grow(struct segment *segment, size_t size)
     segment->capacity = (uint32_t)capacity;
 }
 
-/* A full segment leaves for the store at once, but for small pieces from all over the file. */
+/* Closes the tail segment, and uploads it at once unless it consists of small scattered writes. */
 static void close_tail(struct content *content)
 {
     struct segment *tail = content->tail;
@@ -235,7 +234,7 @@ static void close_tail(struct content *content)
     segment_unref(tail);
 }
 
-/* Bytes go to the end of the file's open segment, wherever in the file they belong. */
+/* Appends the data to the file's tail segment, whatever its offset, and logs the write. */
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how)
 {
     struct fs *fs = content->fs;
@@ -281,8 +280,8 @@ void content_lose_privileges(struct content *content, bool set_id)
     lose_privileges(content, set_id, false);
 }
 
-/* Who makes a file longer cuts nothing off, whatever another mount has appended by the time when
- * this is published. */
+/* Logs a change of size. Extending the file is logged as CHANGE_GROW, so that it never cuts off
+ * data that another mount appends before the publication. */
 static void truncate_to(struct content *content, uint64_t size, bool awaited)
 {
     bool grows = size > content->view.attributes.size;
@@ -310,7 +309,7 @@ void content_setattr(struct content *content, struct change change)
         lose_privileges(content, false, change.awaited);
 }
 
-/* The range reaches only as far as the file does now: behind that it has nothing to hide. */
+/* Logs a hole. The range is clipped to the current size, so that it cannot erase later appends. */
 void content_punch(struct content *content, uint64_t offset, uint64_t size)
 {
     uint64_t end = min_u64(offset + size, content->view.attributes.size);
@@ -397,7 +396,7 @@ void content_lose(struct content *content, int error)
     content->failures++;
     content->failure = error;
     content->lock_lost = content->as_record = false;
-    if (content_nameless(content)) /* what is in memory stays */
+    if (content_nameless(content)) /* the view is kept */
         content_drop_log(content, 0);
     else
         content_drop_all(content);

@@ -1,9 +1,8 @@
-/* publish: a file's log of changes becomes its next version, for everybody.
+/* publish: turns a file's log of changes into its next version, which other mounts can read.
  *
- * The put is if-match on the version that the log was made over. On a conflict the newest version
- * is read and the log done again over it, so that nobody's append is lost.
- *
- * Enters from writes, flushes and timers; its steps stand in the files beside it. */
+ * The put is conditional on the version to which the log applies. After a conflict, the newest
+ * version is loaded and the log is replayed on it, so that no append is lost. content/publish.h
+ * lists the steps. */
 #include "content/publish.h"
 #include "chunks/reclaim.h"
 #include "content/pack.h"
@@ -154,7 +153,7 @@ static const char *cause_of(int error)
     }
 }
 
-/* A full disk refuses thousands of files: one line every few seconds tells of them. */
+/* Logs a failed publication, at most once in 10 s, because a full disk fails thousands of files. */
 static void log_loss(struct content *content, const char *why)
 {
     struct fs *fs = content->fs;
@@ -174,8 +173,8 @@ static void log_loss(struct content *content, const char *why)
     fs->contents->losses_untold = 0;
 }
 
-/* Nothing of it is lost but what somebody is told of now, and may do again: a full disk gets room,
- * and a majority comes back. */
+/* Keeps the log for a later publication after a transient error, such as a full disk or a lost
+ * quorum. Only the changes whose callers get the error now are taken back. */
 static void keep(struct content *content, int error)
 {
     size_t bytes;
@@ -191,8 +190,8 @@ static void keep(struct content *content, int error)
     outbox_sent(content->fs, content->outbox, bytes);
 }
 
-/* Nobody knows whether a new file was made. If it was, another mount may have moved it since: what
- * is written next is another file, or the same one if that is found at the name. */
+/* Gives a new file another FILEID after a put with an unknown outcome. If that put was applied,
+ * another mount may have renamed the file since, so later writes go to a separate file. */
 static void is_another(struct content *content)
 {
     content->file = content->fs->face.op_new(content->fs->face.arg);
@@ -200,7 +199,7 @@ static void is_another(struct content *content)
     content_notify(content, CONTENT_MOVED);
 }
 
-/* What could not be published is lost, and its writers are told. */
+/* Drops the changes that could not be published, and records the error for their writers. */
 static void give_up(struct publication *publication, int error)
 {
     struct content *content = publication->content;
@@ -225,12 +224,13 @@ static bool is_passing(int error)
     return error == -ENOSPC || error == -EIO || error == -ETIMEDOUT;
 }
 
-/* False: what it was to publish is kept, and published later. */
+/* Handles a failed publication. Returns true if its changes are dropped, and false if they are kept
+ * for a later one. */
 static bool end_failed(struct publication *publication, int error)
 {
     struct content *content = publication->content;
     struct published *base = &content->base;
-    if (base->name_pending) { /* who looks at the name finds something else */
+    if (base->name_pending) { /* the entry does not refer to the record */
         base->reference = base->name_pending = false;
         base->name_op = base->record_op = (struct toystore_op){0};
     }
@@ -248,7 +248,7 @@ static bool end_failed(struct publication *publication, int error)
     return !keeps;
 }
 
-/* It has lost its last name meanwhile: the view is what its handles keep. */
+/* Drops the log of a file that has lost its last name. Its open handles keep the view. */
 static void keep_view(struct content *content)
 {
     content_drop_log(content, content->log.count);
@@ -302,7 +302,7 @@ static void publication_done(struct publication *publication)
     } else if (content->frozen > 0 || content->published < upto) {
         take_over(publication);
     }
-    content->publication = NULL; /* who was woken by then has waited for the next one */
+    content->publication = NULL; /* earlier waiters waited for the next one */
     if (error == 0 && !content_is_unlinked(content))
         content_notify(content, publication->was_born ? CONTENT_PUBLISHED : CONTENT_MADE);
     if (over)
@@ -361,9 +361,9 @@ static void wait_on_woken(void *arg, int error)
     publish_next(arg, PUBLISH_WAIT);
 }
 
-/* A version that is being loaded would replace the base unnoticed. An inline file that is being
- * renamed has two names, and other mounts may continue from the copy at the new one. A record that
- * is put again and again could not be deleted. */
+/* Freezes the log once no load, local rename or delete is in progress. A load would replace the
+ * base unnoticed. An inline file that is being renamed has two names, and other mounts may continue
+ * from the new one. A record that is put again and again could not be deleted. */
 static void publication_wait(struct publication *publication)
 {
     struct content *content = publication->content;

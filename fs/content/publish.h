@@ -1,5 +1,5 @@
-/* publish: what the steps of a publication share. Each step is a function that starts something and
- * says, when that has ended, which step is next. */
+/* publish: the state of a publication, and its steps. Each step starts an operation, and chooses
+ * the next step when that operation ends. */
 #ifndef TOYSTORE_FS_CONTENT_PUBLISH_H
 #define TOYSTORE_FS_CONTENT_PUBLISH_H
 
@@ -52,37 +52,37 @@ typedef void publish_step_fn(struct publication *publication);
     S(DONE, publication_done, 0)
 enum publish_step { PUBLISH_STATES(OPERATION_ENUM) };
 
-/* One publication: the log as it stood when it began, over the newest version. */
+/* One publication: applies the changes that were logged before it began to the newest version. */
 struct publication {
     uint8_t state; /* enum publish_step */
     struct fs *fs;
     struct content *content; /* a reference */
-    struct image target;     /* what is to be published */
+    struct image target;     /* the version to publish */
     uint64_t upto;           /* changes of the content that it covers */
     uint64_t from_ns, until_ns;
     uint64_t timer;   /* WAIT: ends the wait for a pending delete; 0: none */
-    int64_t mtime_ns; /* of the version that the log is done over */
+    int64_t mtime_ns; /* of the version to which the log applies */
     unsigned conflicts;
     uint64_t looked_at; /* hash of the name that was looked at after a conflict */
     struct trail trail;
     size_t pending;  /* segments and pages under way */
-    int error;       /* of them, and of all of it */
+    int error;       /* of an upload, or of the whole publication */
     const char *why; /* for the log, where the error does not say it */
-    bool last_try;   /* another one would fail as well, or do it twice */
+    bool last_try;   /* a retry would fail too, or apply the changes twice */
     bool was_born;
-    bool durable;                  /* the put under way is */
-    struct toystore_op unsynced;   /* it, when nobody could sync it in time: */
-    toystore_done_fn *put_done;    /* who is told whether it stands */
+    bool durable;                  /* the put in flight is durable */
+    struct toystore_op unsynced;   /* that put, if its sync timed out */
+    toystore_done_fn *put_done;    /* gets the outcome of that put */
     struct blob *extra;            /* of the entry that is being put */
     bool replaces;                 /* the put of the record under way replaces the base's */
     struct toystore_op made_from;  /* see chunks/file_record.h */
     struct toystore_op put_record; /* a record that this publication has put for a small file */
     struct toystore_op put_record_from; /* the version of the entry that it was made from */
     bool included;                      /* the base already contains the frozen changes */
-    bool others_record;              /* it stands in the place of one that another mount has put */
-    bool is_named;                   /* a name refers to the record */
-    struct toystore_op stale_record; /* a record that is ours to replace, if the name agrees */
-    struct toystore_op abandoned;    /* the FILEID of a record that no name will show */
+    bool others_record;                 /* put_record replaced a record of another mount */
+    bool is_named;                      /* a name refers to the record */
+    struct toystore_op stale_record;    /* a record that is ours to replace, if the name agrees */
+    struct toystore_op abandoned;       /* the FILEID of a record that no name will show */
     struct segments chunks; /* of the target; the version that is replaced has those in the pages
                                that it shares with the target, and perhaps some of these */
     size_t anew_at;         /* the first of them that content/publish_anew.c has not looked at */
@@ -106,14 +106,15 @@ static inline void publish_end(struct publication *publication, int error)
     publish_next(publication, PUBLISH_END);
 }
 
-/* Does another try still have time? Else it has ended. */
+/* Counts a conflict, and returns true if the publication may retry. Otherwise ends it with
+ * -ETIMEDOUT. */
 static inline bool publish_again(struct publication *publication)
 {
     if (++publication->conflicts <= CONFLICTS_MAX &&
         fs_now_ns(publication->fs) <= publication->until_ns)
         return true;
-    /* Somebody came between each time, and may have a name for the record that this one has put:
-     * made once more, an append would be there twice. */
+    /* Another mount won each time, and may have put a name for our record. Publishing the changes
+     * again could then apply an append twice. */
     publication->others_record = publication->others_record || !op_none(&publication->put_record);
     publish_end(publication, -ETIMEDOUT);
     return false;
@@ -129,12 +130,12 @@ static inline void publish_durably(struct publication *publication,
     publication->durable = request->durable;
 }
 
-/* A durable put of `key` may stand, and only its sync has failed: whoever has asked for that is
- * told, but nothing is lost. `done` is told in a moment what became of the put; false: that is
- * known. */
+/* Handles a durable put of `key` with an unknown outcome: reads the key to learn whether only the
+ * sync failed, passes the put's outcome to `done`, and returns true. Returns false, and does
+ * nothing, for any other result. */
 bool publish_unsynced(struct publication *publication, struct slice key,
                       const struct toystore_result *result, toystore_done_fn *done);
-/* The put of `key` has succeeded. */
+/* Records that a successful put of `key` is durable, if it was a durable put and not sloppy. */
 static inline void publish_stands(const struct publication *publication, struct slice key,
                                   const struct toystore_result *result)
 {
@@ -142,8 +143,8 @@ static inline void publish_stands(const struct publication *publication, struct 
         firm_stands(publication->fs, key, result->op);
 }
 
-/* It ends as the put of a name or record did. One that may yet appear is not made again: nobody
- * could tell whether an append in it is there already. */
+/* Ends the publication with the error of a put. A put that may still be applied is not retried,
+ * because that could apply an append twice. */
 static inline void publish_end_put(struct publication *publication,
                                    const struct toystore_result *result)
 {
@@ -160,11 +161,12 @@ void publish_on_loaded(void *publication, int error);
 publish_step_fn publish_chunks, publish_compact;
 /* content/publish_anew.c */
 publish_step_fn publish_anew;
-/* Does the version that is being replaced name the chunk? */
+/* Returns true if the version that is being replaced uses the chunk. */
 bool publish_names(struct publication *publication, const struct segment *chunk);
 /* content/publish_pages.c */
 publish_step_fn publish_pages;
-/* Has the session changed since the chunks and pages got their names? */
+/* Returns true if a new chunk or page was stored for another FILEID or session than the current
+ * ones, and must be uploaded again. */
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
 /* content/publish_firm.c */
 publish_step_fn publish_sync_data, publish_sync_record;

@@ -1,11 +1,9 @@
-/* publish_anew: a mount that was taken for dead has another session when it wakes up, and what it
- * had stored under the old one and not published may be swept: it is stored anew, under the new
- * session, before a file record names it. What the version that is being replaced names stays:
- * nobody sweeps that. The same for chunks that were made for another file: a new one that found its
- * name taken, and goes on as that one.
+/* publish_anew: the publication step that uploads chunks again. A mount that was declared dead
+ * continues with a new session, and the unpublished chunks of its old session may be swept. They
+ * are uploaded under the new session before a file record refers to them. So are the chunks of a
+ * new file that has merged with another file at its name. Chunks of the published version are safe.
  *
- * One chunk at a time: they may be many, and their bytes may have to be fetched first.
- * Enters from content/publish.c. */
+ * Chunks are uploaded one at a time, because they may be many and may have to be fetched first. */
 #include "content/publish.h"
 
 bool publish_names(struct publication *publication, const struct segment *chunk)
@@ -18,7 +16,7 @@ bool publish_names(struct publication *publication, const struct segment *chunk)
     return chunk_refs_has(&base->named, &chunk->chunk);
 }
 
-/* Its name is not of this file, or not of this session. */
+/* Returns true if the segment was stored for another FILEID or session. */
 static bool is_stale(const struct publication *publication, const struct segment *segment,
                      const struct toystore_op *now)
 {
@@ -26,7 +24,7 @@ static bool is_stale(const struct publication *publication, const struct segment
            memcmp(segment->chunk.session, now->session, sizeof now->session) != 0;
 }
 
-/* The next chunk that is not published and has a name that does not hold. */
+/* Returns the next unpublished chunk that must be uploaded again, or NULL. */
 static struct segment *next_stale(struct publication *publication, const struct toystore_op *now)
 {
     for (; publication->anew_at < publication->chunks.count; publication->anew_at++) {

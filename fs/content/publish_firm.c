@@ -1,18 +1,16 @@
-/* publish_firm: a version that takes the place of a published one names only what is durable: a
- * power loss leaves the old one or the new one, whole. The old one may have been synced, by whom we
- * need not know.
+/* publish_firm: the publication steps that sync data. A version that replaces a published one
+ * refers only to durable chunks, so that a power cut leaves the old or the new version intact. Any
+ * mount may have synced the old one.
  *
- * Where it cannot be made durable, too few owners of a chunk being there, the version is put all
- * the same: a power loss of all who are left is less likely than that somebody wants to write now.
+ * If too few replicas can sync, the version is put anyway: the remaining replicas are unlikely to
+ * lose power together, and the writer would otherwise fail now.
  *
- * And what becomes of a put that was to be durable, and could not be synced.
- *
- * Enters from content/publish.c before the put of the record, and behind it before that of the
- * name. */
+ * This file also finds the outcome of a durable put whose sync has failed. */
 #include "chunks/firm.h"
 #include "content/publish.h"
 
-/* What a record names that is about to be replaced is as durable as that one was. */
+/* Adds the new chunks and pages to the sync. Those of the replaced record are already as durable as
+ * that record was. */
 static void add_new(struct firm *firm, struct publication *publication)
 {
     const struct extent_map *base = &publication->content->base.image.extents;

@@ -1,14 +1,13 @@
-/* publish_record: the put of a file record, which shows all changes of a large file at once.
+/* publish_record: the publication step that puts a file record, which makes all changes of a large
+ * file visible at once.
  *
- * A file that outgrows one record: first its file record is made, which says from which inline
- * version; then the reference takes the place of that very version. Two mounts may do so at once:
- * a record made from the version that the name still shows is built upon, any other is stale and
- * replaced; so whoever puts the reference, the record behind it has the changes of both.
+ * To promote an inline file, the record is put first, and notes the inline version from which it
+ * was made. A reference then replaces exactly that version. If two mounts do this at once, a record
+ * that was made from the current inline version is built upon, and any other is replaced. So the
+ * record has the changes of both, whichever mount puts the reference.
  *
- * Two small files may have one FILEID since a rename was cut short: the first of them that needs a
- * record has it, the other one takes a new FILEID.
- *
- * Enters from content/publish.c; leaves to store/submit.c. */
+ * After an interrupted rename, two inline files may share a FILEID. The first that needs a record
+ * keeps it, and the other gets a new FILEID. */
 #include "chunks/reclaim.h"
 #include "content/publish.h"
 #include "entries/look.h"
@@ -17,9 +16,9 @@
 
 #include <stdlib.h>
 
-/* ---- another record stands there ---- */
+/* ---- a conflict with another record ---- */
 
-/* The names of the other record, one after the other: does one of them still show this FILEID? */
+/* A check whether any name in the conflicting record still has this FILEID. */
 struct sharing {
     struct publication *publication;
     struct toystore_op record_op;
@@ -46,9 +45,8 @@ static void sharing_end(struct sharing *sharing, int error, bool shared)
         content_notify(content, CONTENT_MOVED);
         publish_next(publication, PUBLISH_CHUNKS);
     } else {
-        /* One of us is late. Only a look at the name, after this one at the record, tells that the
-         * record can never come into force: then the name shows the version that ours is made
-         * from, and so never again the other. */
+        /* One of the two records is outdated. Read the entry now, after the record: if it still has
+         * the version from which ours is made, the other record can never take effect. */
         publication->stale_record = record_op;
         publish_next(publication, PUBLISH_CONFLICT);
     }
@@ -59,7 +57,8 @@ static bool shows(const struct sharing *sharing, int error, const struct seen *s
     return error == 0 && op_equal(&seen->file, &sharing->publication->content->file);
 }
 
-/* Else the file has moved from here, and the record is its own. */
+/* Ends the check after reading our own name. The FILEID is shared only if that name still has the
+ * file; otherwise the file was renamed, and the record is its own. */
 static void own_name_seen(void *arg, int error, const struct seen *seen)
 {
     bool known = error == 0 || error == -ENOENT;
@@ -95,7 +94,8 @@ static void next_name(struct sharing *sharing)
     sharing_end(sharing, 0, false);
 }
 
-/* The name is not a reference yet, as far as we know: ours is made from `made_from`. */
+/* Handles a conflicting record while the file is still inline, as far as this mount knows. The
+ * record is built upon, replaced, or checked for a shared FILEID. */
 static void rival_of_name(struct publication *publication, const struct toystore_version *version)
 {
     struct content *content = publication->content;
@@ -115,7 +115,7 @@ static void rival_of_name(struct publication *publication, const struct toystore
     file_record_free(&record);
     blob_unref(&value);
     content->base.record_op = version->op;
-    /* An earlier attempt of our own, that nobody else knows, is replaced. */
+    /* Replace the record of an earlier attempt that no other mount has seen. */
     if (!content->base.born || op_equal(&version->op, &publication->put_record)) {
         publish_next(publication, PUBLISH_RECORD);
         return;
@@ -155,7 +155,7 @@ void publish_rival(struct publication *publication)
 
 /* ---- the put ---- */
 
-/* The base is what the record held that this put was conditional on. */
+/* Schedules the deletion of the chunks and pages that only the replaced version, `old`, used. */
 static void replaced(struct publication *publication, const struct toystore_op *old, bool sloppy)
 {
     struct content *content = publication->content;
@@ -164,10 +164,10 @@ static void replaced(struct publication *publication, const struct toystore_op *
     chunk_refs_replace(&base->named, &base->image.extents, &publication->target.extents, &gone);
     publication->named = true;
     if (!sloppy)
-        reclaim_replaced(
-            content->fs, &content->file,
-            &(struct replaced_record){*old, base->record_op, &gone, &publication->target.extents,
-                                      publication->durable});
+        reclaim_replaced(content->fs, &content->file,
+                         &(struct replaced_record){*old, base->record_op, &gone,
+                                                   &publication->target.extents,
+                                                   publication->durable});
     segments_free(&gone);
     base->at_ns = fs_now_ns(content->fs); /* behind that: nothing here shows what was replaced */
 }
@@ -199,7 +199,7 @@ static void record_put(void *arg, const struct toystore_result *result)
         publish_next(publication, PUBLISH_RIVAL);
         return;
     }
-    /* Taken for dead meanwhile: what the record names must have names of the new session. */
+    /* This mount was declared dead: the record's chunks need keys of the new session. */
     if (result->status == TOYSTORE_RETIRED && !session_none(&content->locked_by)) {
         publish_next(publication, PUBLISH_RETIRED);
         return;
@@ -262,7 +262,8 @@ static void encode_target(struct publication *publication, struct buf *out)
     free(record.names);
 }
 
-/* A record that was made from the file's old name holds what a copy of that version does. */
+/* Returns the inline version from which the record is made. An unchanged copy that a rename made
+ * counts as its original. */
 static struct toystore_op made_from(const struct published *base)
 {
     if (base->reference)
@@ -273,7 +274,8 @@ static struct toystore_op made_from(const struct published *base)
     return op_none(&original) ? base->name_op : original;
 }
 
-/* For who counts what files take: the index of the records has their attributes, and no more. */
+/* Returns the bytes in the file's holes. They are stored in the attributes, because usage is
+ * counted from an index that has nothing else. */
 static uint64_t holes_of(const struct image *target)
 {
     uint64_t size = target->attributes.size;
@@ -308,8 +310,8 @@ void publish_record(struct publication *publication)
         .condition = TOYSTORE_IF_MATCH,
         .match = &base->record_op,
         .match_count = known ? 1 : 0,
-        /* A version is replaced for everybody or not at all, so that its chunks can go: also by who
-         * does not know which one stands there. */
+        /* Replace a version only with an exclusive put, even if that version is unknown, so that
+         * its chunks can be deleted. */
         .exclusive = known || base->reference || publish_options_of(content).majority,
         .strict = *locked_beside(fs, content->key) > 0,
         .change = TOYSTORE_SET,

@@ -86,11 +86,11 @@ struct trail {
  * do behind a rename there and back. */
 bool moves_follow(struct trail *trail, const struct seen *seen, const struct toystore_op *file,
                   struct slice *ret_to);
-/* What has come where it stands by a rename, exchange or link. */
+/* Marks an entry that got its name through a rename, exchange or link. */
 struct came {
     struct toystore_op copy_of; /* the version at its old name that it is still a copy of; none: it
                                    was changed since, or is in a file record */
-    bool replaces;              /* whatever would have stood there */
+    bool replaces;              /* the rename was allowed to replace a file */
 };
 bool moves_came(struct slice extra, struct came *ret);
 struct blob *moves_with_came(struct slice extra, struct came came);

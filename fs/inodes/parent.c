@@ -1,7 +1,5 @@
-/* parent: what a directory must know of its entries: that they have changed; and what those that
- * are made in it have from it.
- *
- * Enters from whoever makes and removes names; leaves to inodes/dir_times.c. */
+/* parent: updates a directory after a change of its entries, and derives the attributes that a new
+ * entry inherits from it. */
 #include "inodes/inode.h"
 #include "store/acl.h"
 #include "store/xattr_list.h"
@@ -15,7 +13,8 @@ void parent_changed(struct fs *fs, struct slice key, int64_t at_ns)
     unsynced_note(fs, key);
 }
 
-/* With -o acl a directory may say who has which access to what is made in it. */
+/* Applies the parent's default ACL, or else the umask, to `*mode`. Returns the ACLs that the new
+ * entry inherits, as extended attributes, or NULL. */
 static struct blob *inherited(const struct inode *parent, uint32_t umask, uint32_t *mode)
 {
     struct slice above = xattr_of_extra(blob_slice(parent->seen.extra)), acl = {0};

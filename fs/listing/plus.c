@@ -1,18 +1,14 @@
-/* plus: attributes of what was listed: who reads a directory and looks at each name, as `ls -l`
- * and rsync do, is answered from the listing instead of by one quorum read for each name. Of a
- * large file that says too little: its record is asked for ahead, with those of the next ones.
+/* plus: answers lookups from a directory listing. A process that reads a directory and stats each
+ * name, as `ls -l` and rsync do, then needs no quorum read per name. The listing lacks the
+ * attributes of large files, so their file records are prefetched.
  *
- * They are only for the process that has the directory open, since another's lookup must see what
- * was changed elsewhere a moment ago. What readdirplus gives to the kernel is everybody's, so it
- * holds for hardly longer than its reader needs for the few entries of one answer, and is given
- * only to one that was seen to look. Nor is an entry shown from the listing when that is older than
- * what a lookup saw may be, when a name in the directory was put here meanwhile (a mount reads its
- * own writes), when the file is open here, or when it is a directory, since a walk through one that
- * is gone would make names below it. A name that has vanished is never an error: glibc would end
- * the directory there.
+ * Only the process that has the directory open gets these answers, because other processes must see
+ * recent remote changes. The kernel shares readdirplus attributes among all processes, so they are
+ * valid only briefly, and are sent only to a reader that has looked up a name.
  *
- * Enters from listing/readdir.c and requests/lookup.c; leaves to inodes/inode.c, and to
- * store/prefetch.c for the file records. */
+ * The listing is not used if it is too old, if this mount has changed the directory since, if the
+ * file is open here, or for a subdirectory, because files could be created in one that is gone. A
+ * name that has vanished is never an error: glibc would end the listing there. */
 #include "listing/readdir.h"
 #include "store/prefetch.h"
 
@@ -45,9 +41,10 @@ struct inode *dir_inode(const struct dir *dir, const struct dir_entry *entry, un
     return inode;
 }
 
-/* ---- a lookup by who reads the directory ---- */
+/* ---- lookups by the process that reads the directory ---- */
 
-/* Names are looked up in the order in which they were listed. */
+/* Returns the listed entry with this name, or NULL. The search starts at the last match, because
+ * names are usually looked up in listing order. */
 static struct dir_entry *find_name(struct dir *dir, const char *name)
 {
     for (size_t i = 0; i < dir->count; i++) {
@@ -71,7 +68,7 @@ static struct dir *read_by(const struct inode *directory, uint32_t pid)
     return NULL;
 }
 
-/* Whoever looks at one large file looks at the next ones, too. */
+/* Prefetches the file records of the next large files in the listing, starting at `entry`. */
 static void records_ahead(struct dir *dir, const struct dir_entry *entry)
 {
     size_t at = (size_t)(entry - dir->entries), asked = 0;
@@ -95,7 +92,8 @@ static struct inode *look_up_name(struct dir *dir, const char *name)
     return entry ? dir_inode(dir, entry, LISTED_MS) : NULL;
 }
 
-/* Who reads a directory and names its entries by their whole path comes through it each time. */
+/* Returns true if the process is reading this directory and its attributes are recent. A process
+ * that uses full paths looks the directory up again for each entry. */
 static bool seen_just_now(const struct inode *inode, uint32_t pid)
 {
     const struct dir *dir = read_by(inode, pid);

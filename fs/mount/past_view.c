@@ -205,7 +205,8 @@ void past_view_unhold(struct past_view *view)
     view->hold = is_taking(view) ? HOLD_UNWANTED : HOLD_NONE;
 }
 
-/* After a failure nobody waits again, or each open would take as long as the failure did. */
+/* Queues `done` and returns true while the snapshot's hold is being taken. After one failure it no
+ * longer waits, or each open would take as long as that failure did. */
 bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int error), void *arg)
 {
     if (view->hold != HOLD_TAKING || view->hold_failed_ns != 0)

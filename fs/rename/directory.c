@@ -224,7 +224,8 @@ static void move_on_ancestors_checked(void *arg, int error)
         move_prepare(arg);
 }
 
-/* In an exchange, the target must not be an ancestor of the source either. */
+/* Continues after the new name's ancestors were checked. In an exchange, also checks that the
+ * target is not an ancestor of the source. */
 static void move_on_target_ancestors_checked(void *arg, int error)
 {
     struct fs_move *move = arg;

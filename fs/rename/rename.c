@@ -1,10 +1,8 @@
-/* rename: which way a rename goes:
+/* rename: checks a rename request, and chooses how to perform it.
  *
- *   1. what is here only, of both names, is published;
- *   2. names that change places, and directories, go to rename/directory.c, files to rename/file.c;
- *   3. a sibling (store/siblings.h) goes onto its own name in one put, and nowhere else.
- *
- * Enters from mount/fuse/ops.c; leaves to these, and to entries/look.c. */
+ *   1. Unpublished changes at both names are published.
+ *   2. Exchanges and directories go to rename/directory.c, and files to rename/file.c.
+ *   3. A sibling (store/siblings.h) can only be renamed to its base name, in one put. */
 #include "chunks/firm.h"
 #include "entries/rename_committed.h"
 #include "entries/look.h"
@@ -70,7 +68,7 @@ static void sibling_firm(void *arg, int error)
                     renaming);
 }
 
-/* Elsewhere it is copied, then removed, by who asks. */
+/* Renames a sibling to its base name. Any other target fails with -EXDEV, so that mv copies it. */
 static void rename_sibling(struct renaming *renaming, const struct seen *seen)
 {
     struct slice base, tag;
@@ -118,7 +116,7 @@ static void rename_file_ended(void *arg, int error)
         dentry_read(renaming->fs, renaming->from, rename_source_seen, renaming);
 }
 
-/* `target`: NULL: to be looked at. */
+/* Starts the rename of a file. If `target` is NULL, the new name is read first. */
 static void rename_this_file(struct renaming *renaming, const struct seen *source,
                              const struct seen *target)
 {
@@ -142,7 +140,8 @@ static void rename_source_seen(void *arg, int error, const struct seen *seen)
 
 /* ---- the beginning ---- */
 
-/* What the kernel has just looked up needs no second look. */
+/* Starts the rename, with the cached entries of both names if the kernel has just looked them
+ * up. */
 static void rename_begin(struct renaming *renaming, struct inode *source,
                          const struct inode *target)
 {
@@ -183,7 +182,7 @@ static void rename_publish_both(void *arg, int error)
         rename_begin(renaming, source, target);
 }
 
-/* As renameat2(2) has them: two names cannot change places and be kept as well. */
+/* Returns true if `flags` are valid for renameat2(2). EXCHANGE excludes the other flags. */
 static bool is_known(unsigned flags)
 {
     const unsigned all = FS_RENAME_NOREPLACE | FS_RENAME_EXCHANGE | FS_RENAME_WHITEOUT;
@@ -228,5 +227,5 @@ void fs_rename_unacknowledged(struct fs *fs, uint64_t node)
 {
     struct inode *inode = node ? inode_get(fs, node) : NULL;
     if (inode)
-        dir_dentry_clear(inode); /* whoever looks at the new place is told of another node */
+        dir_dentry_clear(inode); /* a lookup of the new name gets another node */
 }

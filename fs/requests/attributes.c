@@ -1,6 +1,4 @@
-/* attributes: getattr, setattr, readlink.
- *
- * Enters from mount/fuse/ops.c; leaves to entries/look.c and requests/change.c. */
+/* attributes: getattr, setattr and readlink. */
 #include "inodes/inode.h"
 #include "requests/fs.h"
 
@@ -52,9 +50,8 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     struct attr_op *op = arg;
     struct inode *inode = op->inode;
     if (inode == inode->fs->root) {
-        /* Every path begins at the root. If its replicas do not answer in time, the cached
-         * attributes are used, or no file could be reached. A snapshot reports the error instead.
-         */
+        /* Every path begins at the root, so its cached attributes are used if its replicas do not
+         * answer in time. Only a snapshot reports the error. */
         bool in_snapshot = inode->fs->config.past;
         if (error == 0)
             inode_cache_reply(inode, seen);
@@ -111,7 +108,7 @@ static void set_end(void *arg, int error)
     attr_op_end(op, &answer);
 }
 
-/* Nanoseconds reach from 1677 to 2262; what lies beyond is kept as the nearest of them. */
+/* Converts a time to nanoseconds, clamped to the years 1677 to 2262. */
 static int64_t ns_of(struct timespec time)
 {
     enum { NS = 1000000000 };
@@ -176,7 +173,8 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
 
 /* ---- readlink ---- */
 
-/* One that has several names has its text in its file record, as the only patch. */
+/* Returns a symlink's target. A symlink with hard links keeps it in its file record, as the only
+ * patch. */
 static struct slice text_of(const struct seen *seen)
 {
     struct file_pieces pieces;

@@ -1,4 +1,4 @@
-/* fs: making, draining and freeing a file system; what its files tell it. */
+/* fs: creates, drains and frees a file system, and handles the events of its open files. */
 #include "requests/requests.h"
 #include "chunks/firm.h"
 #include "chunks/links.h"
@@ -10,7 +10,8 @@
 
 #include <stdlib.h>
 
-/* What moved there may have been replaced since, by a file that is open here. */
+/* Updates the inode after its content was found at another name, unless a file that is open here
+ * has replaced it there since. */
 static void content_moved(struct inode *inode, const struct content *content)
 {
     const struct inode *other = inode_at(inode->fs, content->key);
@@ -21,13 +22,13 @@ static void content_moved(struct inode *inode, const struct content *content)
     inode_add_name(inode, content->key);
 }
 
-/* What contents tell of themselves (enum content_event). */
+/* Updates the inode after an event of its content. */
 static void fs_told(struct inode *inode, struct content *content, enum content_event event)
 {
     struct fs *fs = inode->fs;
     switch (event) {
     case CONTENT_MADE:
-        inode->named_ns = fs_now_ns(fs); /* who has asked before may not have seen it */
+        inode->named_ns = fs_now_ns(fs); /* earlier reads may have missed the name */
         parent_changed(fs, content->key, content->made_ns);
         inode_published(inode);
         break;
@@ -62,7 +63,8 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     }
 }
 
-/* Now nobody can give it a name any more. */
+/* Marks an open file as unlinked once its record is deleted, because no mount can link it any
+ * more. */
 static void record_deleted(struct fs *fs, const struct toystore_op *file)
 {
     struct inode *inode = inode_of_file(fs, file);

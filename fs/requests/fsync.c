@@ -1,9 +1,6 @@
-/* fsync: what an open file consists of becomes durable at its owners: its name, the
- * directories above it, its record and pages, and its chunks that no fsync has covered yet. And
- * fsync of a directory: what was put in it, its entries' names, its own record and its times.
- *
- * Enters from mount/fuse/ops.c and from writes with O_SYNC; leaves to content/publish.c, then to
- * chunks/firm.c. */
+/* fsync: makes files and directories durable on their replicas. For a file this covers its name,
+ * its ancestor directories, its file record and pages, and its unsynced chunks. For a directory it
+ * covers the names that this mount has put in it, its own entry and its times. */
 #include "requests/fsync.h"
 #include "chunks/link_buckets.h"
 #include "chunks/firm.h"
@@ -14,8 +11,8 @@
 
 /* ---- a file ---- */
 
-/* What is published meanwhile is put durably, and the directories above it are synced beside that.
- * What is not known to be durable then is synced at last. */
+/* The fsync of a file. Pending changes are published with a durable put while the ancestors are
+ * synced. All keys that are not known to be durable are synced afterwards. */
 struct syncing {
     struct content *content; /* a reference */
     unsigned under_way;
@@ -32,7 +29,8 @@ static void sync_end(void *arg, int error)
     free(syncing);
 }
 
-/* The one whose entries stand there, and those above it, each in the version that is known. */
+/* Adds to the sync the directory with this key prefix and its ancestors, in their cached
+ * versions. */
 static void add_directories(struct fs *fs, struct firm *firm, struct slice prefix)
 {
     static const char apart[] = NAMES_RESERVED "/";
@@ -40,7 +38,7 @@ static void add_directories(struct fs *fs, struct firm *firm, struct slice prefi
         const struct inode *inode = directory_at(fs, prefix);
         struct slice key = inode ? inode_key(inode) : prefix;
         if (key.size >= sizeof apart && memcmp(key.data, apart, sizeof apart - 1) == 0 && !inode)
-            return; /* nobody here knows where it is */
+            return; /* this mount does not know its key */
         firm_name(firm, key, inode ? inode->seen.op : (struct toystore_op){0});
         prefix = key_parent_of(key);
     }
@@ -58,7 +56,7 @@ static void add_name(struct firm *firm, const struct content *content)
     add_directories(content->fs, firm, key_parent_of(key));
 }
 
-/* A bucket that was lost would not list the name any more. */
+/* Adds to the sync the link bucket that lists the file's name, if there is one. */
 static void add_bucket(struct firm *firm, const struct content *content)
 {
     const struct published *base = &content->base;
@@ -68,7 +66,7 @@ static void add_bucket(struct firm *firm, const struct content *content)
             firm_record(firm, &bucket, (struct toystore_op){0});
 }
 
-/* What was deleted meanwhile cannot be synced, and need not. */
+/* Ends the fsync. An error is ignored if the file was deleted meanwhile. */
 static void all_synced(void *arg, int error)
 {
     const struct syncing *syncing = arg;

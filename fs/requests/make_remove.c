@@ -1,8 +1,7 @@
-/* make_remove: names that come and go: mknod, mkdir, symlink, unlink, rmdir.
+/* make_remove: mknod, mkdir, symlink, unlink and rmdir.
  *
- * Making is if-absent, burying is if-match on the version that was seen: one winner, always.
- *
- * Enters from mount/fuse/ops.c; leaves to entries/look.c, chunks/links.c and store/submit.c. */
+ * A create is conditional on the name being absent, and a delete on the version that was read. So
+ * of several concurrent operations exactly one succeeds. */
 #include "chunks/firm.h"
 #include "chunks/links.h"
 #include "entries/look.h"
@@ -16,7 +15,7 @@
 
 #include <stdlib.h>
 
-/* ---- making ---- */
+/* ---- creating ---- */
 
 struct making {
     struct fs *fs;
@@ -24,8 +23,8 @@ struct making {
     struct slice key; /* owned */
     struct seen seen;
     int64_t made_ns;
-    bool settled;        /* no rename was under way there */
-    bool apart;          /* a directory, whose entries stand in a place of its own */
+    bool settled;        /* has already waited for a rename at the name */
+    bool apart;          /* a directory whose entries have a prefix of their own */
     struct inode *inode; /* held, once it is made */
     fs_done_fn *done;
     void *arg;
@@ -69,15 +68,15 @@ static void moved_seen(void *arg, int error, const struct seen *seen)
         make_end(making, error);
 }
 
-/* Whether directories move was agreed on just now: only a get says where its entries stand. Another
- * mount may have renamed it since, or removed it. It was made all the same: who was told an error
- * would make one more. */
+/* Continues a mkdir after reading the new directory back. Directory renames were enabled just now,
+ * so only a get gives its prefix. The mkdir succeeds even if another mount has renamed or removed
+ * the directory since, because a retry would create a second one. */
 static void made_seen(void *arg, int error, const struct seen *seen)
 {
     struct making *making = arg;
     bool other = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &making->seen.file));
     if (other) {
-        making->seen.attributes.flags |= TOYSTORE_FLAG_PREFIX; /* its entries stand elsewhere */
+        making->seen.attributes.flags |= TOYSTORE_FLAG_PREFIX; /* its prefix is not its key */
         blob_unref(&making->seen.value);
         take_inode(making, &making->seen);
         inode_revalidate(making->inode, moved_seen, making);
@@ -133,7 +132,7 @@ static void put_made(struct making *making)
     fs_submit(making->fs, &request, make_done, making);
 }
 
-/* What stood there may have been renamed, and only its mark was left. */
+/* Repeats the put after a conflict, which may have been only the intent record of a rename. */
 static void make_again(void *arg, int error)
 {
     struct making *making = arg;
@@ -144,14 +143,15 @@ static void make_again(void *arg, int error)
         put_made(making);
 }
 
-/* A rename of this mount has taken its mark away from the name. */
+/* Puts the new entry, now that a rename by this mount has removed its intent record from the
+ * name. */
 static void make_behind(void *arg, int error)
 {
     (void)error; /* the put shows what is left */
     put_made(arg);
 }
 
-/* A directory whose entries could have too long a key needs a place of its own for them. */
+/* Returns true for a directory whose key is so long that its entries need a prefix of their own. */
 static bool is_deep(const struct making *making)
 {
     return making->seen.kind == TOYSTORE_DIRECTORY &&
@@ -223,12 +223,12 @@ void fs_symlink(struct fs *fs, uint64_t parent, const char *name, const char *ta
              arg);
 }
 
-/* ---- burying ---- */
+/* ---- deleting ---- */
 
 struct burying {
     struct fs *fs;
     struct slice key;                /* owned */
-    struct seen seen;                /* what is to be buried */
+    struct seen seen;                /* the entry to delete */
     struct inode *inode;             /* held: a file with several names */
     struct toystore_op only_version; /* none: any */
     unsigned tries;
@@ -276,7 +276,8 @@ static struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char
     return burying;
 }
 
-/* One that has other names, known here or not, goes on; a lookup of them finds it by its file. */
+/* Updates the local inode after the name `key` was deleted. A file with other names lives on, and a
+ * lookup of one of them finds the inode by its FILEID. */
 void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
 {
     struct inode *inode = inode_at(fs, key);
@@ -446,8 +447,10 @@ void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
     bury_look(burying);
 }
 
-/* ---- rmdir: look at it, close it (entries/dir_seal.c), bury it, look once more whether somebody
- * has made a name in it (inodes/second_look.c) ---- */
+/* ---- rmdir ----
+ *
+ * Reads the directory, seals it (entries/dir_seal.c) and deletes it. It is listed again later, in
+ * case another mount was creating an entry in it (inodes/second_look.c). */
 
 static void rmdir_look(struct burying *burying);
 

@@ -1,14 +1,12 @@
-/* open: open, create, release.
+/* open: open, create and release.
  *
- * All who open a file share its one content, and see each other's changes at once. What another
- * mount has published since is read by the first who opens the file after that, unless changes wait
- * here: they are done again over it when they are published.
+ * All handles of a file share one content, and see each other's changes at once. An open loads the
+ * newest version, unless local changes are pending; those are replayed on it when they are
+ * published.
  *
- * Handles read and write through the kernel's pages, which are one set for a file. Only who opens
- * it to write alone goes around them, since each write would fill fresh ones before it leaves;
- * where others have the file open, they are told of each such write (requests/write.c).
- *
- * Enters from mount/fuse/ops.c; leaves to entries/look.c, content/content.c, content/publish.c. */
+ * Handles use the kernel's page cache. Only a write-only handle of a file that has no other cached
+ * handle uses direct I/O, which saves filling pages. If the file is opened again, each direct write
+ * invalidates the cached pages (requests/write.c). */
 #include "chunks/links.h"
 #include "chunks/reclaim.h"
 #include "listing/control.h"
@@ -26,9 +24,9 @@ struct opening {
     int flags;
     struct fs_caller caller;
     struct content *content; /* a reference */
-    bool made, closed;       /* closed: it was made, and nobody opens it */
+    bool made, closed;       /* closed: created by mknod, without a handle */
     bool last_try;           /* see open_retry_of */
-    bool unread;             /* what it was cannot be read, and is not needed */
+    bool unread;             /* the old data is corrupt, and will be truncated */
     fs_done_fn *done;
     void *arg;
 };
@@ -68,7 +66,8 @@ static struct opening *opening_new(struct inode *inode, int flags, struct fs_cal
     return opening;
 }
 
-/* Through the kernel's pages, or around them. */
+/* Chooses between the page cache and direct I/O for a new handle, and returns its FS_OPEN_
+ * flags. */
 static unsigned how_to_read(struct handle *handle)
 {
     struct inode *inode = handle->inode;
@@ -81,7 +80,7 @@ static unsigned how_to_read(struct handle *handle)
         return open | FS_OPEN_DIRECT;
     inode->paged_opens++;
     if (inode->pages == version) {
-        content_note_read(handle->content); /* what is read there nobody tells */
+        content_note_read(handle->content); /* reads from the cache do not reach us */
         return open | FS_OPEN_KEEP_CACHE;
     }
     inode->pages = version;
@@ -121,7 +120,8 @@ static bool is_to_change(const struct opening *opening)
 
 static void owned(void *arg, int error);
 
-/* Its maker has ended just now: that the same file still stands at the name will do. */
+/* Continues the open of a corrupt file whose creating session has just ended, provided that the
+ * name still has the same version. */
 static void same_still(void *arg, int error, const struct seen *seen)
 {
     const struct opening *opening = arg;
@@ -129,7 +129,7 @@ static void same_still(void *arg, int error, const struct seen *seen)
     owned(arg, same ? 0 : -ESTALE);
 }
 
-/* It may be changed where it stands. */
+/* Completes the open once the file is loaded and, if necessary, promoted. Applies O_TRUNC. */
 static void owned(void *arg, int error)
 {
     struct opening *opening = arg;
@@ -155,7 +155,7 @@ static void owned(void *arg, int error)
         page_diff_note_zeroed(opening->inode, 0, UINT64_MAX);
         quotas_count_resize(content, before);
         content_lose_privileges(content, opening->caller.kills_set_id);
-        /* Until then nobody else sees it half written. */
+        /* Other mounts see the old version until the publication. */
         content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     }
     answer_open(opening);
@@ -188,11 +188,12 @@ static void begun_anew(void *arg, const struct toystore_result *result)
     struct opening *opening = arg;
     if (result->status == TOYSTORE_OK)
         links_delete_lost_record(opening->fs, &opening->inode->seen.file);
-    /* Another file stands there now: the kernel looks it up. */
+    /* The name now has another file, so the kernel must repeat its lookup. */
     open_fail(opening, result->status == TOYSTORE_OK ? -ESTALE : -EIO);
 }
 
-/* Nor of a large one: but its file record has to go, so there is another file at the name. */
+/* Replaces a large file whose record is corrupt with a new, empty file, for an open with
+ * O_TRUNC. */
 static void begin_anew(struct opening *opening, const struct seen *seen)
 {
     struct match match;
@@ -204,7 +205,8 @@ static void begin_anew(struct opening *opening, const struct seen *seen)
     fs_submit(opening->fs, &request, begun_anew, opening);
 }
 
-/* Of a small file whose only copy is damaged nothing is needed to write it anew. */
+/* Continues an open with O_TRUNC of a file whose only copy is corrupt. The old data is not
+ * needed. */
 static void emptied(void *arg, int error, const struct seen *seen)
 {
     struct opening *opening = arg;
@@ -310,7 +312,8 @@ static void created(void *arg, int error)
     }
 }
 
-/* A file that nobody else knows yet; `key` empty: without a name. */
+/* Creates the inode and content of a new, unpublished file, and returns the state of its open. If
+ * `key` is empty, the file has no name. */
 static struct opening *open_new(struct inode *parent, struct slice key, mode_t mode, int flags,
                                 struct fs_caller caller, fs_done_fn *done, void *arg)
 {
@@ -333,7 +336,7 @@ static struct opening *open_new(struct inode *parent, struct slice key, mode_t m
     return opening;
 }
 
-/* There must be nothing at its name, and it is there when this is answered. */
+/* Publishes a new file before the reply. Fails with -EEXIST if its name is taken. */
 static void make_exclusive(struct opening *opening)
 {
     content_publish_with(opening->content, (struct publish_options){.exclusive = true}, created,
@@ -410,7 +413,7 @@ struct releasing {
 static void released(void *arg, int error)
 {
     struct releasing *releasing = arg;
-    (void)error; /* nobody hears it; it was logged */
+    (void)error; /* close(2) has returned; the error was logged */
     content_unref(releasing->content);
     reclaim_unnamed(releasing->fs);
     answer_ok(releasing->done, releasing->arg);

@@ -1,6 +1,4 @@
-/* statfs: how large the file system is: what the cluster's disks can hold.
- *
- * Enters from mount/fuse/ops.c; leaves to the store_face. */
+/* statfs: reports the cluster's capacity and free space, limited by the quotas of a directory. */
 #include "inodes/inode.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"
@@ -40,7 +38,8 @@ struct asking_at {
     void *arg;
 };
 
-/* A file's quotas are those of the directory that it is in. */
+/* Returns the key prefix of the directory whose quotas apply: the inode itself, or a file's
+ * parent. */
 static struct slice directory_of(const struct inode *inode)
 {
     return S_ISDIR(inode->seen.attributes.mode) || inode == inode->fs->root

@@ -1,6 +1,6 @@
-/* fs_priv: the lowest rooms of the file layer: what a file system is made of, requests to the
- * store, and what stands under a name there. Above it: content/content.h (a file's bytes), then
- * inodes/inode.h (what the kernel knows by number), then the requests of requests/fs.h. */
+/* fs_priv: the lowest modules of the file layer: struct fs, requests to the store, and directory
+ * entries as they were read. Above them are content/content.h (a file's data), inodes/inode.h (the
+ * kernel's nodes), and the requests of requests/fs.h. */
 #ifndef TOYSTORE_FS_STORE_FS_PRIV_H
 #define TOYSTORE_FS_STORE_FS_PRIV_H
 
@@ -19,13 +19,13 @@
 enum {
     INODES_MAX = 1 << 24,
     HANDLES_MAX = 1 << 20,
-    FRESH_MS = 50,                   /* what a lookup saw feeds the open that follows it */
-    LISTED_MS = 200,                 /* what was listed, for who reads the directory */
+    FRESH_MS = 50,                   /* a lookup's result serves the next open */
+    LISTED_MS = 200,                 /* a listing serves its reader's lookups */
     CREATE_DELAY_MS = 100,           /* a plain create waits so long for its first write */
-    EMPTY_DELAY_MS = 500,            /* a redirection's first words may take so long */
+    EMPTY_DELAY_MS = 500,            /* a redirection waits so long for a write */
     PUBLISH_DELAY_MS = 5000,         /* writes wait so long for a flush */
     REPLACE_DELAY_MS = 30000,        /* the same, where they replace what was not empty */
-    FOLLOW_DELAY_MS = 10000,         /* who has read nothing for so long has read it all */
+    FOLLOW_DELAY_MS = 10000,         /* a reader that is idle so long has finished */
     TOUCH_DELAY_MS = 500,            /* a directory's times are put once in this time */
     LOCKED_PAUSE_MS = 20,            /* until it is known whether a lock is still held */
     DOOMED_MS = 1000,                /* see content_doomed_ms */
@@ -35,7 +35,7 @@ enum {
     DIRTY_MAX = 64 << 20,            /* unsent bytes in memory; then writers wait */
     REDIRECTION_DIRTY_MAX = 4 << 20, /* of one redirection */
     VALUES_MAX = 16 << 20,           /* bytes of values that inodes keep between requests */
-    MOVES_MAX = 16,                  /* a name's memory of where its files went */
+    MOVES_MAX = 16,                  /* forwarding pointers of one name */
     NAMES_AT_ONCE = 32, /* a listing of so many is remembered (core/lease/dir_cache.h) */
     MARKS = 1024        /* see directory_mark */
 };
@@ -51,7 +51,7 @@ enum {
     FLAG_INSTALLED = 1 << 8
 };
 
-/* What the store showed under a name at one time; a reference and its file record as one. */
+/* A directory entry as it was read at one time. A reference includes its file record. */
 struct seen {
     uint64_t at_ns; /* when it was asked for; 0: never */
     bool listed;    /* by a directory: without value and extra, and never fresh */
@@ -76,16 +76,17 @@ static inline bool kind_is_file(enum toystore_kind kind)
     return kind == TOYSTORE_FILE || kind == TOYSTORE_REFERENCE;
 }
 
-/* The only copy of its file record is damaged: what the file consists of is known to nobody. */
+/* Returns true if the only copy of the file's record is corrupt, so that its extents are
+ * unknown. */
 static inline bool seen_lost(const struct seen *seen)
 {
     return seen->kind == TOYSTORE_REFERENCE && seen->brief && op_none(&seen->record_op);
 }
 
 void seen_free(struct seen *seen);
-void seen_hold(const struct seen *seen); /* a copy of it is one more holder of its blobs */
+void seen_hold(const struct seen *seen); /* takes references to its blobs, for a copy */
 void seen_take(struct seen *to, const struct seen *from); /* `to` is replaced */
-/* A reference's attributes are those of its file record. */
+/* Fills in a reference from a version of its file record, which has the file's attributes. */
 void seen_take_record(struct seen *seen, const struct toystore_version *version);
 struct links_record;
 /* Updates `seen` to the version of its file record that a change of links has put (chunks/links.h).
@@ -95,19 +96,19 @@ void seen_take_links(struct seen *seen, const struct links_record *record);
 struct inode;
 struct content;
 
-/* What a content tells its inode, which stands above it. */
+/* The events that a content reports to its inode. */
 enum content_event {
-    CONTENT_MADE,      /* its first version stands: the name is new */
-    CONTENT_PUBLISHED, /* another one does */
-    CONTENT_LOADED,    /* it shows a version of somebody else, with its own changes on top */
+    CONTENT_MADE,      /* its first version was published */
+    CONTENT_PUBLISHED, /* a later version was published */
+    CONTENT_LOADED,    /* a stored version became its base */
     CONTENT_LOST,      /* changes could not be published, and are gone */
     CONTENT_MOVED,     /* it was found at another name, or has another FILEID */
-    CONTENT_RETIRED,   /* the session that has locked it is this mount's no more */
+    CONTENT_RETIRED,   /* the session that locked it has ended */
     CONTENT_GONE,      /* no name leads to it any more */
     CONTENT_CLOSED     /* it is about to be freed */
 };
 
-/* What stood below a directory. */
+/* The usage that was counted below a directory. */
 struct counted {
     uint64_t node, at_ns, bytes, files;
 };
@@ -115,18 +116,18 @@ struct counted {
 struct fs {
     struct fs_config config;
     struct store_face face;
-    /* What lower rooms ask of those above them. */
+    /* Callbacks from lower modules into higher ones. */
     void (*told)(struct inode *inode, struct content *content, enum content_event event);
     void (*parent_check)(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
     void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
     struct inode *root;
 
-    /* Each room keeps its own part. */
+    /* Each module has its own state. */
     struct {
         uint32_t marks[MARKS];  /* see directory_mark */
         uint32_t beside[MARKS]; /* see locked_beside */
-        struct list ahead;      /* questions that nobody waits for yet (store/prefetch.c) */
+        struct list ahead;      /* prefetches in flight (store/prefetch.c) */
         struct waitq idle;      /* woken when background work may have ended (fs_drain) */
         size_t under_way;       /* requests at the store */
         uint64_t heard_ns;      /* when it has answered one, or got the first of these */
@@ -156,7 +157,7 @@ void fs_get(struct fs *fs, struct slice key, int strict, toystore_done_fn *done,
 /* Deletes `key` with an exclusive put, provided that it still has `version`. */
 void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *version,
                toystore_done_fn *done, void *arg);
-bool store_is_silent(struct fs *fs);                /* nobody answers, or too few are alive */
+bool store_is_silent(struct fs *fs);                /* no replies, or no live majority */
 int error_of(const struct toystore_result *result); /* OK: 0, else a negative errno */
 /* Returns this mount's current session, as an op id with sequence 0. */
 struct toystore_op fs_session(struct fs *fs);
@@ -181,11 +182,12 @@ void fs_trace(struct fs *fs, struct slice key, const char *operation, const char
         fs_trace(op->fs, op->key, name, from, to);                                                 \
     }                                                                                              \
     STATE_MACHINE(type, STATES, invariant, type##_trace)
-/* Changes whenever a put of a key in the directory begins or ends here: what was listed before does
- * not hold any more. */
+/* Returns the directory's change counter. It changes whenever this mount begins or ends a put in
+ * the directory, which invalidates earlier listings. */
 uint32_t *directory_mark(struct fs *fs, struct slice directory);
-/* How many files are locked in this name's directory, and maybe in others. Where there are any,
- * requests by name are strict: the journal of a database must be as sure as the database. */
+/* Returns the counter of locked files in the directory of `key`; directories may share one. While
+ * it is not 0, requests by name are strict, so that a database's journal is as consistent as the
+ * database. */
 uint32_t *locked_beside(struct fs *fs, struct slice key);
 void slice_free(struct slice owned); /* what name_join made */
 /* Replaces the owned `*key` with a copy of `with`, which may point into it. */

@@ -141,7 +141,7 @@ static void leave_out_value(struct past *past, enum past_how how)
     past->version.value = past->version.extra = slice_of(NULL, 0);
 }
 
-/* An absence needs no entry if no older entry precedes it. */
+/* Returns true for a tombstone that no older entry precedes. Such an absence needs no entry. */
 static bool is_redundant(const struct past *past, size_t older_count)
 {
     return older_count == 0 && past->how != PAST_GAP && past->version.kind == TOYSTORE_TOMBSTONE;

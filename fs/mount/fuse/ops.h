@@ -40,13 +40,14 @@ struct ops {
 extern const struct fuse_lowlevel_ops ops_table;
 
 void ops_init(struct ops *ops);
-/* As the kernel is to see them. */
+/* Returns the attributes for the kernel: with -o inode32, st_ino is mapped to 32 bits. */
 struct stat ops_attr(struct ops *ops, const struct stat *attr);
-/* A handle is a node and this: one of an earlier mount must lead to no other file. */
+/* Returns the node's generation. An NFS handle contains it, so that a handle from an earlier mount
+ * cannot lead to another file. */
 uint32_t ops_generation(const struct ops *ops, uint64_t node);
-/* Answers what has waited longer than any request may; nobody is left unkillable. */
+/* Fails overdue requests with ETIMEDOUT, so that no process stays unkillable. */
 void ops_sweep(struct ops *ops);
-/* Answers all that is under way: the file layer has ended before it. */
+/* Fails all pending requests with `error`, after the file layer has stopped. */
 void ops_refuse(struct ops *ops, int error);
 
 #endif

@@ -1,7 +1,5 @@
-/* session: the FUSE device on the node's loop: requests in as they come, answers when they are
- * ready, and the end: everything that is open is published first.
- *
- * Enters from the loop; leaves to mount/fuse/ops.c. */
+/* session: serves the FUSE device on the node's event loop. Requests are read as they arrive and
+ * answered in any order. At the end, all open files are published before the unmount. */
 #include "mount/fuse/session.h"
 #include "mount/caller.h"
 #include "mount/fuse/fuse_wire.h"
@@ -95,7 +93,8 @@ static char *report(void *arg, const char *what)
     return toystore_report(session->config.node, what);
 }
 
-/* Attributes only: pages would need the kernel's locks, which the caller may hold. */
+/* Invalidates the kernel's cached attributes of a node. Dropping pages would need kernel locks that
+ * the caller may hold. */
 static void invalidate(void *arg, uint64_t node)
 {
     struct session *session = arg;
@@ -109,7 +108,7 @@ static void drop_pages(void *arg, uint64_t node, uint64_t offset, uint64_t size,
     invalidate_pages(session->pages, node, offset, size, done, done_arg);
 }
 
-/* On the thread of mount/fuse/invalidate.c. A node that the kernel has forgotten has no pages. */
+/* Drops a range of the kernel's page cache. Runs on a thread of mount/fuse/invalidate.c. */
 static void drop_now(void *arg, uint64_t node, uint64_t offset, uint64_t size)
 {
     struct session *session = arg;
@@ -125,7 +124,7 @@ struct write_back {
     void *arg;
 };
 
-/* Runs on a thread of mount/fuse/invalidate.c. */
+/* Writes back the process's shared mappings. Runs on a thread of mount/fuse/invalidate.c. */
 static void write_back_run(void *arg)
 {
     struct write_back *request = arg;
@@ -159,7 +158,8 @@ static void forget(void *arg, uint64_t parent, const char *name)
     invalidate_dentry(session->names, parent, name);
 }
 
-/* On a thread of mount/fuse/invalidate.c. The kernel may have forgotten it. */
+/* Drops a dentry from the kernel's cache, if it is there. Runs on a thread of
+ * mount/fuse/invalidate.c. */
 static void forget_now(void *arg, uint64_t parent, const char *name)
 {
     struct session *session = arg;
@@ -184,7 +184,7 @@ static void log_line(void *arg, int level, const char *line)
     session->config.log(session->config.arg, level, line);
 }
 
-/* No two mounts have the same; never 0, which is the root's. */
+/* Returns a random generation for this mount's nodes. It is never 0, which is the root's. */
 static uint32_t generation_now(void)
 {
     uint32_t generation;
@@ -235,8 +235,9 @@ static void make_fs(struct session *session)
 
 /* ---- beginning ---- */
 
-/* libfuse does not know nosymfollow. Were the file system read-only, and not just this mount of it,
- * mount/notify/replay.c could make no call in a copy. Nobody is served before this. */
+/* Applies nosymfollow and ro to the mount, before any request is served. libfuse does not know
+ * nosymfollow. Only this mount is made read-only, because mount/notify/replay.c needs a writable
+ * clone of it. */
 static int restrict_mount(const struct session_config *config)
 {
     const char *mountpoint = config->mountpoint;
@@ -341,8 +342,8 @@ int session_new(const struct session_config *config, struct session **ret_sessio
     return 0;
 }
 
-/* The kernel reads ahead 128 KiB unless told otherwise; a chunk is twice that. Where /sys may not
- * be written, it stays so. */
+/* Raises the kernel's readahead from its default of 128 KiB, which is half a chunk. Does nothing if
+ * /sys is not writable. */
 static void set_read_ahead(const struct session *session)
 {
     char path[64];
@@ -427,8 +428,8 @@ static void device_ended(struct session *session)
     fs_drain(session->ops.fs, tell_ended, session);
 }
 
-/* The kernel unmounts only when it is not being told to forget anything, which it does not end
- * without our answers. */
+/* Unmounts, and then drains the file layer. Runs after the invalidation queues have ended, because
+ * an invalidation in progress would need our replies and block the unmount. */
 static void unmount(void *arg)
 {
     struct session *session = arg;
@@ -478,8 +479,8 @@ void session_close(struct session *session)
         invalidate_close(session->mappings);
 }
 
-/* The node has ended before the session, perhaps while the kernel was being told to drop pages. It
- * waits for readers that hold their locks, and those for answers that nobody gives any more. */
+/* Fails all requests with EIO until the invalidation threads are idle. If the node stops first, an
+ * invalidation may be waiting for a page lock whose holder waits for our reply. */
 static void refuse_all(struct session *session)
 {
     struct pollfd device = {.fd = fuse_session_fd(session->fuse), .events = POLLIN};

@@ -202,7 +202,8 @@ static void take_on_due(struct core *core, struct timer *timer)
     seal_round(core, SEAL_FENCE_INSTANT, running(core)->snapshot.at_us, take_on_fenced, 0);
 }
 
-/* Fencing earlier would make the clock jump, and each snapshot would move it further ahead. */
+/* Schedules the fence for the snapshot's time. Fencing earlier would make the clock jump, and each
+ * snapshot would move it further ahead. */
 static void take_fence(struct core *core, struct operation *operation)
 {
     struct take *take = take_of(operation);

@@ -230,7 +230,8 @@ static bool seed_has_answered(struct core *core, unsigned seed)
            wait_because(core, "the name of seed %s does not resolve", core->config.seeds[seed]);
 }
 
-/* Of nodes that are not seeds, only those that show an existing cluster matter. */
+/* Returns true if a polled node's state allows a new cluster to be formed. A node that is not a
+ * seed matters only if it shows an existing cluster. */
 static bool poll_allows(struct core *core, const struct poll *poll)
 {
     static const char *const problems[] = {

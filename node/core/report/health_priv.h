@@ -21,7 +21,8 @@ __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink 
                                                        const struct member *member,
                                                        const char *format, ...);
 
-/* health_data.c: this node's disks, and its corrupt, missing and unconverted data. */
+/* Reports to `sink` the problems of this node's disks, and its corrupt, missing and unconverted
+ * data (health_data.c). */
 void health_check_data(const struct core *core, const struct health_sink *sink);
 
 #endif

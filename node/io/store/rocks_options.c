@@ -125,7 +125,8 @@ static char *merge_deltas(void *state, const char *key, size_t key_size, const c
     return result;
 }
 
-/* Deltas cannot be combined without their base. */
+/* RocksDB's partial merge callback. Always declines, because deltas cannot be combined without
+ * their base. */
 static char *keep_deltas(void *state, const char *key, size_t key_size, const char *const *deltas,
                          const size_t *delta_sizes, int count, unsigned char *ret_success,
                          size_t *ret_size)
