@@ -46,6 +46,16 @@ void links_get(struct fs *fs, const struct toystore_op *file, int strict, toysto
     fs_get(fs, file_key_slice(&key), strict, done, arg);
 }
 
+void seen_take_links(struct seen *seen, const struct links_record *record)
+{
+    if (record == NULL)
+        return;
+    seen->record_op = record->op;
+    seen->attributes = record->attributes;
+    blob_unref(&seen->value);
+    seen->value = blob_ref(record->value);
+}
+
 void links_version_free(struct links_version *version)
 {
     arena_free(&version->arena);

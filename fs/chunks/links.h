@@ -34,6 +34,9 @@ struct links_record {
     struct blob *value; /* borrowed until the callback returns */
     int more;           /* change in the number of names that are not in doubt */
 };
+/* Updates `seen` to the version of its file record that a change of links has put. Does nothing if
+ * `record` is NULL. */
+void seen_take_links(struct seen *seen, const struct links_record *record);
 
 /* `record` is NULL after an error, and if nothing had to be put. */
 typedef void links_done_fn(void *arg, int error, const struct links_record *record);

@@ -80,16 +80,6 @@ void seen_take(struct seen *to, const struct seen *from)
     seen_free(&old);
 }
 
-void seen_take_links(struct seen *seen, const struct links_record *record)
-{
-    if (record == NULL)
-        return;
-    seen->record_op = record->op;
-    seen->attributes = record->attributes;
-    blob_unref(&seen->value);
-    seen->value = blob_ref(record->value);
-}
-
 static void look_end(struct looking *looking, int error)
 {
     looking->done(looking->arg, error, &looking->seen);

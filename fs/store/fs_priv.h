@@ -88,10 +88,6 @@ void seen_hold(const struct seen *seen); /* takes references to its blobs, for a
 void seen_take(struct seen *to, const struct seen *from); /* `to` is replaced */
 /* Fills in a reference from a version of its file record, which has the file's attributes. */
 void seen_take_record(struct seen *seen, const struct toystore_version *version);
-struct links_record;
-/* Updates `seen` to the version of its file record that a change of links has put (chunks/links.h).
- * Does nothing if `record` is NULL. */
-void seen_take_links(struct seen *seen, const struct links_record *record);
 
 struct inode;
 struct content;
