@@ -39,6 +39,13 @@ void view_electorate_key(const struct core *core, struct slice key, unsigned req
         ret->members[i] = (node_id)atoi(text) * COPIES + i + 1;
 }
 
+const struct layout *view_newest(const struct core *core)
+{
+    static const struct layout layout = {.number = 1};
+    (void)core;
+    return &layout;
+}
+
 bool view_uncollected(const struct core *core, struct slice key, const struct op_id *op)
 {
     (void)core;
