@@ -44,7 +44,8 @@ static void key_work(struct core *core, struct replica_work *work)
     struct give_item *item = &give->page[work->index];
     struct hash128 digest = tree_digest(work->key, work->entry.record);
     bool as_compared = memcmp(&digest, &item->digest, sizeof digest) == 0 || work->damaged;
-    item->is_safe = as_compared && (!work->has_body || is_confirmed(core, give, item)) &&
+    bool may_have_body = work->has_body || work->body_unreachable;
+    item->is_safe = as_compared && (!may_have_body || is_confirmed(core, give, item)) &&
                     (give->keeps || give_is_allowed(core, give->partition));
     work->drop = item->is_safe && !give->keeps;
 }

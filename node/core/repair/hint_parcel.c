@@ -66,7 +66,7 @@ static void drop_work(struct core *core, struct replica_work *work)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, work->handle);
     work->drop = !work->damaged && work->entry.record.size > 0 && !work->has_body &&
-                 !hint_kept(core, work->key) &&
+                 !work->body_unreachable && !hint_kept(core, work->key) &&
                  slice_equal(work->entry.record, blob_slice(parcel->sends[work->index].record)) &&
                  !replica_from_owner(core, work->key, core->id);
 }

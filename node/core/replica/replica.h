@@ -33,6 +33,7 @@ struct replica_work {
     struct slice incoming;  /* of replica_run_immutable(): the record, as a head if it is large */
     struct blob *incoming_in; /* the blob that it arrived in, or NULL */
     bool has_body;            /* the record is a head, and its body is on a disk of this node */
+    bool body_unreachable;    /* its body is on an absent disk, which may return */
     bool unconverted;         /* for done: the record on the disk still contains that body */
     struct arena arena;
     bool write;  /* work sets: entry.promised, entry.settled, record are to be stored. When settled,

@@ -26,7 +26,8 @@ void body_unstage(struct core *core, uint64_t ticket);
 void body_load(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Like body_load(), but reads no body. With BODY_DURABLE, status 0 means that the body has been
- * fsynced; the index entry that locates it is durable after the next durable commit. */
+ * fsynced; the index entry that locates it is durable after the next durable commit. The error for
+ * a body on an absent disk is -ENXIO. */
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks

@@ -156,7 +156,7 @@ static void load(struct request *request, struct disk *disk)
 static void check(struct request *request, struct disk *disk)
 {
     if (disk->dir == NULL || request->place.state != PLACE_GOOD) {
-        request_finish(request, -ENODATA);
+        request_finish(request, disk->dir == NULL ? -ENXIO : -ENODATA);
         return;
     }
     struct pack *pack = pack_ensure(disk, request->place.pack);

@@ -9,6 +9,7 @@ disk_tests = [
   'disk_full',
   'disk_lost_file',
   'disk_rot',
+  'leave_absent_disk',
   'power_loss',
   'repair',
   'several_disks',
