@@ -57,10 +57,10 @@ struct remains {
     struct toystore_op asked_record;   /* `record` when a look began */
     unsigned open;                     /* requests under way */
     unsigned tries;
-    bool unnamed; /* of no version at all: nobody else knows of it */
+    bool unnamed;  /* of no version at all: nobody else knows of it */
     bool anchored; /* this mount has durably put a version that uses none of the garbage */
-    bool synced;  /* what is in its place */
-    bool durable; /* and it was still there afterwards: the garbage may go */
+    bool synced;   /* what is in its place */
+    bool durable;  /* and it was still there afterwards: the garbage may go */
 };
 
 static void reclaim_add(struct remains *remains, const struct segment *segment)

@@ -82,7 +82,7 @@ static void go_up(struct local_path *path)
         *slash = '\0';
 }
 
-/* An automount point has its file system only once a program has looked into it. */
+/* Opens the directory to trigger an automount, and reads the mount table again. */
 static int trigger_automount(struct local_path *path)
 {
     int fd = open(path->resolved, O_PATH | O_DIRECTORY | O_CLOEXEC);

@@ -23,7 +23,8 @@ static void add_name(struct buf *names, const char *kind, const char *name)
     buf_append(names, name, strlen(name));
 }
 
-/* Needs no netlink socket, which a service's sandbox may forbid, but knows only IPv4. */
+/* Adds this machine's IPv4 addresses to `names`. Needs no netlink socket, which a service's sandbox
+ * may forbid. */
 static void add_ipv4_addresses(struct buf *names)
 {
     struct ifreq interfaces[256];

@@ -201,7 +201,8 @@ static int listen_at(const struct sockaddr_storage *at)
     return error;
 }
 
-/* The daemon takes over the socket. */
+/* Starts libmicrohttpd on the listening socket `fd`, which it takes over. Returns false on
+ * failure. */
 static bool start_daemon(struct listener *listener, const struct listener_config *config, int fd)
 {
     union {

@@ -65,7 +65,8 @@ static void free_keys(struct admission *admission)
     admission->password_count = 0;
 }
 
-/* Checks both files without short-circuiting, so that the recorded state of each is updated. */
+/* Returns true if the secret or the certificate file has changed. Checks both, so that the recorded
+ * state of each is updated. */
 static bool has_changed(struct admission *admission)
 {
     bool secret =

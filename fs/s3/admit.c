@@ -103,7 +103,7 @@ static void after_bucket(struct s3_exchange *exchange)
         start_handler(exchange);
 }
 
-/* Returns true after ending the request. */
+/* If the bucket's lookup failed or found no directory, fails the request and returns true. */
 static bool bucket_failed(struct s3_request *request, const struct vfs_result *result)
 {
     bool absent =

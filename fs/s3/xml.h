@@ -44,7 +44,8 @@ void s3_xml_content(struct s3_xml *xml, struct slice text);
 
 /* These write a whole element. */
 void s3_xml_text(struct s3_xml *xml, const char *name, const char *text);
-/* With `url_encoded`, as for encoding-type=url: percent-encoded, except for "/". */
+/* Writes the element `name` with an object key. With `url_encoded`, as for encoding-type=url, the
+ * key is percent-encoded, except for "/". */
 void s3_xml_key(struct s3_xml *xml, const char *name, struct slice key, bool url_encoded);
 void s3_xml_number(struct s3_xml *xml, const char *name, uint64_t number);
 void s3_xml_bool(struct s3_xml *xml, const char *name, bool value);

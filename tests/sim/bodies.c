@@ -79,7 +79,8 @@ static void check_drop(struct sim *sim, const struct sim_node *node, struct slic
     if (!was_head || !body_model_has(&node->bodies, &node->disk, key) ||
         view_newest(node->core) == NULL)
         return;
-    size_t count = layout_owners(view_newest(node->core), view_partition_of(node->core, key), owners);
+    size_t count =
+        layout_owners(view_newest(node->core), view_partition_of(node->core, key), owners);
     for (size_t i = 0; i < count; i++)
         for (unsigned other = 0; other < sim->node_count; other++)
             if (sim->nodes[other].id == owners[i] && !has_ever_kept(&sim->nodes[other], key))

@@ -98,7 +98,8 @@ static void list_missing(const struct body_model *model, const struct disk *inde
                          const struct action *action, struct core_event *event)
 {
     const struct disk_space *space = &index->spaces[DISK_BODIES];
-    struct scan_pair *pairs = base_alloc((min_size(action->limit, space->count) + 1) * sizeof *pairs);
+    struct scan_pair *pairs =
+        base_alloc((min_size(action->limit, space->count) + 1) * sizeof *pairs);
     event->type = EVENT_SCANNED;
     event->pairs = pairs;
     for (size_t at = 0; at < space->count && !event->more; at++) {
@@ -167,7 +168,8 @@ const struct body_report *body_model_report(struct body_model *model, const stru
 void body_model_sync(struct body_model *model)
 {
     for (size_t i = 0; i < model->count; i++)
-        model->bodies[i].synced = model->bodies[i].synced || seems_readable(model, &model->bodies[i]);
+        model->bodies[i].synced =
+            model->bodies[i].synced || seems_readable(model, &model->bodies[i]);
 }
 
 bool body_model_scrub(struct body_model *model)

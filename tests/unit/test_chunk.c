@@ -27,8 +27,10 @@ static struct slice encode(const struct record *record)
 static struct record plain_of(const char *value)
 {
     struct record record = {.has_register = true};
-    record.reg.version = (struct version){
-        .kind = TOYSTORE_INTERNAL, .value = slice_str(value), .extra = slice_str("x"), .time_us = 5};
+    record.reg.version = (struct version){.kind = TOYSTORE_INTERNAL,
+                                          .value = slice_str(value),
+                                          .extra = slice_str("x"),
+                                          .time_us = 5};
     record.reg.version.checksum = version_checksum(&record.reg.version);
     return record;
 }

@@ -8,7 +8,7 @@ static struct slice inode_key(const struct stamp *stamp)
     return slice_of(&stamp->inode, sizeof stamp->inode);
 }
 
-/* path -> struct scan_entry */
+/* Returns a map from path to struct scan_entry, without the entries that have vanished. */
 static struct map entries_by_path(const struct scan *scan)
 {
     struct map paths = {0};

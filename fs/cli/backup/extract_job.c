@@ -52,8 +52,9 @@ static const char *obstacle_above(const struct extraction *extraction, const cha
     return NULL;
 }
 
-/* Members of one directory mostly follow each other, so its node is kept. If it cannot be resolved,
- * the call on the whole path creates it or reports the cause. */
+/* Returns the member's path, relative to its parent if possible. Members of one directory mostly
+ * follow each other, so the parent's node is cached. If the parent cannot be resolved, the call on
+ * the whole path creates it or reports the cause. */
 static struct vfs_path locate(struct job *job)
 {
     struct extraction *extraction = job->extraction;

@@ -26,7 +26,7 @@ int job_start_regular_file(struct job *job, struct tar_reader *reader, struct re
 int job_make_hard_link(struct job *job);
 /* A symbolic link, a FIFO or a device. */
 int job_make_special(struct job *job);
-/* On success job->call.node is the directory. */
+/* Creates the member's directory. On success job->call.node is that directory. */
 int job_make_directory(struct job *job, enum vfs_existing existing);
 
 /* Releases the directory that job_begin() keeps from one member to the next. */

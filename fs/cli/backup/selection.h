@@ -17,8 +17,9 @@ struct selection {
     size_t deleted_by;    /* the archive that deleted `path`; file_count if it still exists */
 };
 
-/* False: an archive is broken or none has the path, and that was printed. The caller frees the
- * selection whatever the result. */
+/* Reads the archives in order, and selects their members at or below `path`. Prints the cause and
+ * returns false if an archive is broken or none has the path. The caller frees the selection
+ * whatever the result. */
 bool selection_read(struct selection *selection, char *const *files, size_t file_count,
                     const char *path);
 /* False: an archive is broken. Other failures are counted in `extraction`. */

@@ -139,7 +139,7 @@ static void add_xattrs(struct tar_reader *reader, struct archive_entry *entry,
 
 /* ---- members ---- */
 
-/* libarchive warns when it keeps a name as bytes, which is what we want, and when it drops an
+/* Returns true if libarchive's warning may be ignored: it has kept a name as bytes, or dropped an
  * extended attribute with a long name, which pax_records.h has read. */
 static bool warning_is_harmless(struct tar_reader *reader, const struct member *member)
 {

@@ -24,7 +24,8 @@ struct lookup {
     char *prefix; /* below which a directory's entries are stored */
 };
 
-/* `path` is a normalized key. Prints nothing. The caller frees *ret whatever the result. */
+/* Resolves or stats `path`, a normalized key, as `kind` says, and waits for the result. Prints
+ * nothing. The caller frees *ret whatever the result. */
 bool lookup_run(struct cli *cli, enum lookup_kind kind, const char *path, struct lookup *ret);
 /* A quorum has confirmed that the path does not exist. Any other failure leaves that unknown. */
 bool lookup_is_absent(const struct lookup *lookup);

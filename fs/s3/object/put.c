@@ -64,7 +64,8 @@ static void put_check_quota(struct put *put)
         put_transfer(put);
 }
 
-/* Returns NULL after it has ended the request. */
+/* Allocates a put, and takes its metadata from the request's headers. Fails the request and returns
+ * NULL if they are invalid. */
 static struct put *put_new(struct s3_request *request, unsigned copied)
 {
     struct put *put = s3_alloc(request, sizeof *put);

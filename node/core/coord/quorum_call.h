@@ -44,8 +44,8 @@ struct quorum_call {
     struct blob *key_bytes;
     struct slice key;
     uint32_t partition;
-    unsigned r;   /* the caller's read quorum; 0: the layout's */
-    bool durable; /* members reply after an fsync, and have until the deadline to do so */
+    unsigned r;          /* the caller's read quorum; 0: the layout's */
+    bool durable;        /* members reply after an fsync, and have until the deadline to do so */
     bool waits_for_disk; /* members have that long too, since a repeated request would only
                             lengthen their disk queues */
     struct timer timer, deadline;

@@ -113,9 +113,9 @@ static void page_on_scanned(struct core *core, const struct core_event *event, s
         convert->open++;
         replica_run_immutable(core, key, &nothing, only_read, chunk_on_done, 0, 0);
     }
-    convert->page = event->status != 0                      ? PAGE_FAILED
+    convert->page = event->status != 0                     ? PAGE_FAILED
                     : event->more || i < event->pair_count ? PAGE_MORE
-                                                            : PAGE_LAST;
+                                                           : PAGE_LAST;
     page_continue(core);
 }
 

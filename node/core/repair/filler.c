@@ -241,7 +241,8 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     ask_next(core, fill);
 }
 
-/* Returns NULL if the queue is full. */
+/* Returns the queued fill of `key`, adding one if there is none. Returns NULL if the queue is
+ * full. */
 static struct fill *fill_queue(struct filler *filler, struct slice key)
 {
     pool_handle handle;

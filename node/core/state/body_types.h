@@ -35,7 +35,8 @@ struct body_call {
 enum body_change_kind {
     BODY_UNCHANGED,
     BODY_ATTACH, /* the staged body becomes the key's; an earlier one is freed */
-    BODY_WANT,   /* the body is listed as missing, unless the key has a body, even on an absent disk */
+    BODY_WANT,   /* the body is listed as missing, unless the key has a body, even on an absent disk
+                  */
     BODY_RENEW,  /* any body is freed, and the body is listed as missing */
     BODY_REMOVE  /* any body is freed, and the key is no longer listed */
 };

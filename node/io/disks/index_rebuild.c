@@ -45,7 +45,8 @@ static enum record_kind record_kind(struct toystore_store *store, struct slice k
     return !decoded ? RECORD_UNKNOWN : record.chunk.body_size != 0 ? RECORD_HEAD : RECORD_OTHER;
 }
 
-/* A body without its head stays in its pack, as a gap, for as long as aside-DATE exists. */
+/* Restores a body's place in the index from a saved row, or removes the row if the record is gone.
+ * A body without its head stays in its pack, as a gap, for as long as aside-DATE exists. */
 static int restore_place(void *arg, struct slice row, struct slice value)
 {
     struct index_update *update = arg;

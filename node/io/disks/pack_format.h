@@ -47,7 +47,7 @@ struct disk_label {
 };
 
 void disk_label_encode(char out[DISK_LABEL_MAX], const struct disk_label *label);
-/* Returns 0, -EPROTO for a later format, or -EBADMSG. */
+/* Decodes a disk's label. Returns 0, -EPROTO for a later format, or -EBADMSG. */
 int disk_label_decode(struct slice bytes, struct disk_label *ret);
 
 static inline void put_big_endian(uint8_t *at, size_t size, uint64_t value)

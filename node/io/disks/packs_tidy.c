@@ -182,7 +182,7 @@ static void chore_on_done(struct job *job)
 
 /* ---- deciding ---- */
 
-/* Takes the ranges. */
+/* Starts a background chore on the disk or pack. Takes over `ranges`. */
 static void chore_begin(struct disk *disk, struct pack *pack, enum chore_kind kind,
                         struct buf *ranges)
 {
