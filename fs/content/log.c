@@ -94,14 +94,21 @@ void changes_free(struct changes *changes)
     *changes = (struct changes){0};
 }
 
+/* A change of the contents removes the attributes that describe them: the ETag, and the times and
+ * checksums that rclone and s3cmd store and later trust. */
 static void modified(struct image *image, const struct change *change)
 {
-    struct slice old = blob_slice(image->xattrs);
-    struct blob *xattrs = NULL;
+    static const char *const outdated[] = {XATTR_ETAG, "user.s3.meta.mtime",
+                                           "user.s3.meta.md5chksum", "user.s3.meta.s3cmd-attrs"};
     image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
-    if (xattr_has(old, XATTR_ETAG) && xattr_remove(old, slice_str(XATTR_ETAG), &xattrs) == 0) {
-        blob_unref(&image->xattrs);
-        image->xattrs = xattrs;
+    for (size_t i = 0; i < ARRAY_COUNT(outdated); i++) {
+        struct slice old = blob_slice(image->xattrs);
+        struct blob *xattrs = NULL;
+        if (xattr_has(old, outdated[i]) &&
+            xattr_remove(old, slice_str(outdated[i]), &xattrs) == 0) {
+            blob_unref(&image->xattrs);
+            image->xattrs = xattrs;
+        }
     }
 }
 

@@ -51,6 +51,20 @@ def test_ranges_conditions_and_overrides(bucket):
     equal(bucket.get("key", query={"response-content-type": "a/b"}).headers["Content-Type"], "a/b")
 
 
+def test_a_write_removes_the_checksums_of_clients(bucket):
+    names = ["x-amz-meta-" + name for name in ("mtime", "md5chksum", "s3cmd-attrs", "camera")]
+
+    def remaining():
+        headers = bucket.head("key").headers
+        return [name for name in names if headers.get(name)]
+
+    for body in (b"old", data(MIB)):
+        bucket.put("key", body, {name: "1" for name in names}).expect(200)
+        equal(remaining(), names)
+        write(bucket.path + "/key", b"new")
+        equal(remaining(), ["x-amz-meta-camera"])
+
+
 def test_etags_of_files_that_a_mount_wrote(bucket):
     small, large = bucket.path + "/small", bucket.path + "/large"
     write(small, b"text")
