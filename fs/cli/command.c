@@ -81,7 +81,7 @@ static bool store_option(struct cli *cli, enum cli_option_id id, const char *val
     return true;
 }
 
-/* The option behind a code of getopt_long(), or CLI_OPTION_NONE. */
+/* Returns the id of the option for a return value of getopt_long(), or CLI_OPTION_NONE. */
 static enum cli_option_id option_of_code(int code)
 {
     if (code >= LONG_OPTION)
@@ -92,7 +92,7 @@ static enum cli_option_id option_of_code(int code)
     return code == 'h' ? CLI_OPTION_HELP : CLI_OPTION_NONE;
 }
 
-/* Explains the failure of getopt_long() at `word`. */
+/* Prints why getopt_long() has rejected the option `word`. */
 static void explain_bad_option(const char *word)
 {
     const struct cli_option *option = &cli_options[option_of_code(optopt)];
@@ -108,8 +108,8 @@ static void explain_bad_option(const char *word)
         help_unknown_option(word);
 }
 
-/* Stores the options, marks them in `given`, and leaves the other words in cli->argv. After --help
- * or --version, mistakes no longer matter. */
+/* Parses the options into `cli`, marks them in `given`, and leaves the other words in cli->argv.
+ * Returns false after printing a usage error; errors after --help or --version are ignored. */
 static bool parse_options(struct cli *cli, int argc, char **argv, bool given[CLI_OPTION_COUNT])
 {
     struct option longs[CLI_OPTION_COUNT] = {{0}};
@@ -143,7 +143,8 @@ static bool parse_options(struct cli *cli, int argc, char **argv, bool given[CLI
 
 /* ---- combinations ---- */
 
-/* The rules that commands.def cannot express. Returns the broken one, or NULL. */
+/* Checks the combinations of options and operands that commands.def cannot express. Returns the
+ * error message of the first broken rule, or NULL. */
 static const char *broken_rule(const struct cli *cli, const struct command *command)
 {
     const struct secret_wanted *secret = &cli->secret;

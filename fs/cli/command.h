@@ -60,20 +60,20 @@ struct command {
 extern const struct cli_option cli_options[CLI_OPTION_COUNT];
 extern const struct command commands[]; /* ends with a NULL name */
 
-/* NULL if there is no such command. */
+/* Returns the command with this name, or NULL if there is none. */
 const struct command *command_find(const char *name);
 bool command_accepts(const struct command *command, enum cli_option_id id);
-/* The member of `cli` that holds the value of a text option. */
+/* Returns a pointer to the member of `cli` that holds the value of a text option. */
 const char **command_option_text(struct cli *cli, enum cli_option_id id);
-/* Fills `cli` and returns the command to run. Returns NULL if the program is to end with
- * cli->exit_status, after printing help, the version or a usage error. */
+/* Parses the command line into `cli`, and returns the command to run. Returns NULL if the program
+ * is to end with cli->exit_status, after printing help, the version or a usage error. */
 const struct command *command_parse(struct cli *cli, int argc, char **argv);
 
-/* help.c */
+/* Print the overview of all commands, the help of one command, and its usage line (help.c). */
 void help_print_all(FILE *out);
 void help_print_command(const struct command *command);
 void help_print_usage(FILE *out, const struct command *command);
-/* Both print the error with the closest valid word, if one is close. */
+/* Both print that the command or option `word` does not exist, and suggest similar valid ones. */
 void help_unknown_command(const char *word);
 void help_unknown_option(const char *word);
 

@@ -66,7 +66,8 @@ static int read_mounts(struct local_path *path)
 
 /* ---- the walk ---- */
 
-/* Updates path->mount after a step, and returns the mount of any type. */
+/* Returns the mount, of any type, that contains path->resolved. Sets path->mount to it if it is a
+ * toystore mount, and otherwise to NULL. */
 static const struct mount_entry *find_mount(struct local_path *path)
 {
     const struct mount_entry *mount = mount_table_find(&path->mounts, path->resolved);
@@ -139,8 +140,9 @@ static int go_down(struct path_walk *walk, struct slice name)
     return 0;
 }
 
-/* The kernel's name for the working directory is outdated if another machine has renamed it, or if
- * a later mount hides it. */
+/* Starts the walk of a relative path: sets path->resolved to the working directory. Returns 0 or a
+ * negative errno; -ESTALE if the kernel's name for that directory is outdated, because another
+ * machine has renamed it or a later mount hides it. */
 static int start_at_working_directory(struct local_path *path)
 {
     struct stat here, named;
@@ -194,7 +196,8 @@ static char *copy_member(const json_t *object, const char *name)
     return text ? base_string(slice_str(text)) : NULL;
 }
 
-/* The attribute and the status report use the same names. */
+/* Parses a mount's cluster id, node address and secret file from JSON. The attribute toystore.mount
+ * and the status report use the same names. Returns 0 or -EBADMSG. */
 static int decode_identity(struct slice text, struct mount_identity *ret)
 {
     json_t *object = json_loadb((const char *)text.data, text.size, JSON_DECODE_INT_AS_REAL, NULL);
@@ -216,7 +219,9 @@ static int identify_by_attribute(const char *point, struct mount_identity *ret)
     return decode_identity(slice_of(text, (size_t)size), ret);
 }
 
-/* Older mounts have only .toystore/status, and only where the whole store is visible. */
+/* Reads the mount's identity from .toystore/status, for older mounts that lack the attribute. That
+ * file exists only where the whole store is visible; without such a mount of the same file system,
+ * returns -EOPNOTSUPP. */
 static int identify_by_status(const struct local_path *path, struct mount_identity *ret)
 {
     for (size_t i = 0; i < path->mounts.count; i++) {

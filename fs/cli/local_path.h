@@ -15,7 +15,8 @@ struct local_path {
     bool last_is_local_link;         /* its last component is a symbolic link outside any of them */
 };
 
-/* Walks like the kernel, except that missing components are kept as they are. A last component that
+/* Resolves the local path `text` into *ret, and finds the toystore mount that it lies in, if any.
+ * Walks like the kernel, except that missing components are kept as they are. A last component that
  * is a symbolic link in a toystore mount is followed only with `follow_last`. Returns 0 or a
  * negative errno; the caller frees *ret either way. */
 int local_path_resolve(const char *text, bool follow_last, struct local_path *ret);
@@ -29,8 +30,8 @@ struct mount_identity {
     uint64_t ino;      /* of the directory at the mount point */
 };
 
-/* Asks path->mount. Returns 0 or a negative errno; -EOPNOTSUPP for an older mount of a
- * subdirectory, which cannot answer. */
+/* Asks the mount path->mount for its cluster, node address and secret file. Returns 0 or a negative
+ * errno; -EOPNOTSUPP for an older mount of a subdirectory, which cannot answer. */
 int local_path_identify(const struct local_path *path, struct mount_identity *ret);
 void mount_identity_free(struct mount_identity *identity);
 

@@ -51,8 +51,9 @@ static bool refuse_unreadable(struct cli *cli, const struct path_argument *path,
                                        : strerror(-error));
 }
 
-/* Without --node, the mount selects the node and with it the secret. With --node, the mount's
- * secret is only a substitute for a missing default. */
+/* Chooses the node and secret file to connect with, for a path in a mount. Without --node, the
+ * mount selects the node and with it the secret. With --node, the mount's secret is only a
+ * substitute for a missing default. */
 static void select_cluster(struct cli *cli, struct path_argument *path)
 {
     const char *secret_file = path->identity.secret_file;
@@ -93,7 +94,9 @@ static bool take_mounted(struct cli *cli, enum path_role role, struct path_argum
     return valid;
 }
 
-/* An absolute path outside all mounts is a key, but it may have been meant as a local file. */
+/* Takes an absolute path outside all mounts as a key. It may have been meant as a local file, so if
+ * its first component exists on this machine, notes that in path->first for a later check against
+ * the store. */
 static bool take_rooted_key(struct cli *cli, struct path_argument *path)
 {
     struct stat attr;
@@ -187,8 +190,8 @@ bool path_argument_needs_node(const struct path_argument *path)
            (path->local.mount != NULL && !path->selects_node);
 }
 
-/* Also needed if the mount selected the node: from another network namespace, the same address may
- * lead to another cluster. */
+/* Compares the cluster ids of the node and the mount. This is also needed if the mount selected the
+ * node: from another network namespace, the same address may lead to another cluster. */
 bool path_argument_check_cluster(struct cli *cli, const struct path_argument *path)
 {
     if (path->local.mount == NULL)
@@ -225,8 +228,9 @@ static int exists(struct cli *cli, const char *key, uint64_t at_us, struct stat 
     return result;
 }
 
-/* The kernel remembers the name under which a directory was mounted, and does not learn of a rename
- * on another machine. That name may now belong to another directory. */
+/* Checks that the key of the mounted subdirectory still refers to that directory. The kernel
+ * remembers the name under which it was mounted, and does not learn of a rename on another
+ * machine. */
 static bool check_mounted_key(struct cli *cli, const struct path_argument *path)
 {
     struct stat attr;

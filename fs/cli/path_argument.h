@@ -25,15 +25,20 @@ struct path_argument {
     bool must_be_directory;
 };
 
-/* Needs no node. Replaces the argument in `cli` by its key. For a path in a mount it may also set
- * cli->node, cli->secret_file and cli->at. The caller frees *ret whatever the result. */
+/* Replaces the command's path argument in `cli` by its key, without contacting a node. For a path
+ * in a mount it may also set cli->node, cli->secret_file and cli->at. The caller frees *ret
+ * whatever the result. */
 bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
-/* Whether the two checks below have anything to do for a command that otherwise needs no node. */
+/* Returns true if checking the path needs a connection to a node, even for a command that otherwise
+ * needs none. */
 bool path_argument_needs_node(const struct path_argument *path);
-/* After connecting: the node belongs to the mount's cluster. */
+/* Checks that the connected node belongs to the cluster of the mount that the path lies in. Passes
+ * if the path is in no mount. */
 bool path_argument_check_cluster(struct cli *cli, const struct path_argument *path);
-/* After switching to the snapshot, if any: the checks against the files in the store. */
+/* Checks the path against the store: a mounted subdirectory still has its key, an absolute path's
+ * first component exists there if it exists locally, and a path that must be a directory is one.
+ * Call it after switching to the snapshot, if any. */
 bool path_argument_check_store(struct cli *cli, const struct path_argument *path);
 void path_argument_free(struct path_argument *path);
 

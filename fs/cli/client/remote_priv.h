@@ -37,9 +37,9 @@ struct remote {
 
 /* Queues a request, which remote_run() sends. The caller sets the callback in the result. */
 struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params);
-/* These mark the connection as unusable, and return false. */
+/* Marks the connection as unusable, with `why` as its error message, and returns false. */
 bool remote_lost(struct remote *remote, const char *why);
-bool remote_turned_away(struct remote *remote, const char *why); /* a retry would not help */
+bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
 
 bool remote_say_hello(struct remote *remote);
 

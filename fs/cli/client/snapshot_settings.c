@@ -46,7 +46,9 @@ static void fetch_on_result(void *arg, const struct toystore_result *result)
         !history_settings_decode(slice_public(result->versions[0].value), &fetch->stored->settings);
 }
 
-/* Asking also makes the founder of a new cluster write its first settings. */
+/* Reads the cluster's wall clock and logical clock from the node into `stored`. The request also
+ * makes the first node of a new cluster write its first settings. Returns false after printing the
+ * cause. */
 static bool fetch_clocks(struct cli *cli, struct stored_settings *stored)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;

@@ -15,22 +15,27 @@ struct stored_settings {
     uint64_t wall_us, clock_us;       /* the cluster's wall clock and logical clock */
 };
 
-/* Returns the settings, read by a quorum and malloc()ed, or NULL. */
+/* Reads the history settings with a quorum, together with the cluster's clocks. Returns them
+ * malloc()ed, or NULL after printing the cause. */
 struct stored_settings *settings_fetch(struct cli *cli);
 /* Changes the settings, or returns false after setting cli->exit_status. May run several times. */
 typedef bool settings_change_fn(struct cli *cli, struct stored_settings *stored, void *arg);
-/* Reads, changes and writes the settings, and tells the storage nodes. Returns the exit status. */
+/* Reads the history settings, applies `change`, writes them back and notifies the storage nodes.
+ * Starts again after a conflict. Returns the exit status. */
 int settings_change(struct cli *cli, settings_change_fn *change, void *arg);
-/* Has all storage nodes read the settings. Returns an array with an object for each: name,
- * answered, purged_serial and remains; or NULL, without a message. */
+/* Makes all storage nodes read the history settings again. Returns an array with an object for each
+ * node: name, answered, purged_serial and remains; or NULL, without a message. */
 json_t *settings_announce(struct cli *cli);
 
 /* Returns true if the cluster's protocol version allows a feature. */
 bool cluster_allows(struct cli *cli, enum protocol_allows feature);
-/* The same, but otherwise prints that `what` must wait for the upgrade. */
+/* Returns true if the cluster's protocol version allows a feature. Otherwise prints that `what`
+ * must wait for an upgrade, and returns false. */
 bool cluster_must_allow(struct cli *cli, enum protocol_allows feature, const char *what);
 
-/* The settings history, retention and history-limit of `toystore config`. */
+/* Each pair implements one setting of `toystore config`: history, retention or history-limit. The
+ * first function returns the current value as JSON, or NULL. The second sets it from `word`, and
+ * returns the exit status. */
 json_t *config_history_read(struct cli *cli);
 int config_history_change(struct cli *cli, const char *word);
 json_t *config_retention_read(struct cli *cli);

@@ -58,7 +58,7 @@ static const char *time_of(const json_t *snapshot)
     return time ? time : "";
 }
 
-/* The snapshot that is listed under this word, as a name or as its time; or NULL. */
+/* Returns the snapshot whose name or printed time equals `word`, or NULL. */
 static const json_t *find_listed(const json_t *snapshots, const char *word)
 {
     const json_t *snapshot, *name;
@@ -76,7 +76,8 @@ static const json_t *find_listed(const json_t *snapshots, const char *word)
     return NULL;
 }
 
-/* Selects by time, or prints why there is no such snapshot and returns NULL. */
+/* Returns the newest snapshot at or before the time or age `when`; WHEN_EXACT needs an exact match.
+ * If there is none, prints why and returns NULL. */
 static const json_t *find_by_time(const json_t *report, const char *word, struct when when)
 {
     const json_t *snapshots = json_object_get(report, "moments");

@@ -6,10 +6,12 @@
 
 #include <jansson.h>
 
-/* The node's report: {"history", "now_us", "moments": [{"time", "us", "names"}]}, oldest snapshot
- * first. Returns NULL after printing the cause and setting cli->exit_status. */
+/* Fetches the list of snapshots from the node: {"history", "now_us", "moments": [{"time", "us",
+ * "names"}]}, oldest snapshot first. On failure, or if history is off, returns NULL after printing
+ * the cause and setting cli->exit_status. */
 json_t *snapshots_fetch(struct cli *cli);
-/* Prints why the report "moments" has failed, and returns the exit status. */
+/* Prints why the list of snapshots (the report "moments") could not be fetched, and returns the
+ * exit status. */
 int snapshots_print_failure(enum toystore_status status, const char *text);
 /* Switches the remote to the snapshot that `word` selects: a name, or a time or age as in
  * parse/when.h. Unless the word is that snapshot's name or exact time, standard error names the
@@ -18,15 +20,15 @@ bool snapshot_switch_to(struct cli *cli, const char *word);
 /* Prints that no snapshot exists yet. */
 void snapshots_print_none(void);
 
-/* Holds the snapshot with this "us" until the command ends, and switches the remote to it. Returns
- * false after printing the cause and setting cli->exit_status. snapshot_switch_to() holds too. */
+/* Keeps the snapshot at `time_us` from expiring until the command ends, and makes the connection
+ * read from it. Returns false after printing the cause and setting cli->exit_status. */
 bool snapshot_hold_and_switch(struct cli *cli, uint64_t time_us);
 /* Takes an unnamed snapshot of now, holds it until the command ends, and switches the remote to it.
  * If a storage node does not answer, prints that and waits for the next full minute. Returns false
  * with the reason in `why`, which is empty if history is off. */
 bool snapshot_take_and_switch(struct cli *cli, char *why, size_t why_size);
 
-/* The commands; they return the exit status. */
+/* Run `toystore history`, `snapshot` and `undelete`. Each returns the exit status. */
 int run_history(struct cli *cli);
 int run_snapshot(struct cli *cli);
 int run_undelete(struct cli *cli);

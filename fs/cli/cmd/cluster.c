@@ -12,8 +12,9 @@ enum { WORDS_SIZE = 1024 };
 
 /* ---- reports ---- */
 
-/* The report of a missing key succeeds and shows its tombstones, so the exit status comes from its
- * field "found". Older nodes omit that field. */
+/* Derives the status of `toystore stat` from the report's field "found", because the report of a
+ * missing key also succeeds, to show its tombstones. Older nodes omit that field, which counts as
+ * found. */
 static enum toystore_status status_of_stat(const char *report)
 {
     json_t *root = json_loads(report, JSON_ALLOW_NUL, NULL);
@@ -25,7 +26,8 @@ static enum toystore_status status_of_stat(const char *report)
     return status;
 }
 
-/* Gossip calls a member "left" after any clean stop. Readers would take that for a decommission. */
+/* Prints the report "members", showing the state "left" as "stopped". Gossip says "left" after any
+ * clean stop, which readers would take for a decommission. */
 static void print_members(const char *report)
 {
     json_t *members = json_loads(report, 0, NULL), *member;
@@ -77,7 +79,8 @@ int run_report(struct cli *cli)
     return status;
 }
 
-/* The report "plan" takes the words of CHANGE as one argument. */
+/* Runs `toystore ring`: prints the ring, or with --plan the effect of a membership change. The
+ * report "plan" takes the words of CHANGE as one argument. */
 int run_ring(struct cli *cli)
 {
     char change[WORDS_SIZE] = "";

@@ -25,8 +25,8 @@ static void copies_on_read(void *arg, const struct toystore_result *result)
         wanted->status = TOYSTORE_INVALID;
 }
 
-/* Returns the last requested replication factor, or else the one from bootstrap. The layout may not
- * have it yet. */
+/* Reads the last requested replication factor, or else the one from bootstrap, and warns if it is
+ * not in effect yet. Returns NULL after printing the cause. */
 static json_t *copies_read(struct cli *cli)
 {
     struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_COPIES), .strict = 1};

@@ -32,7 +32,8 @@ static bool is_running(const json_t *member)
     return is(member, "state", "alive") || is(member, "state", "suspect");
 }
 
-/* A stopped node counts for as long as it is in the ring. */
+/* Returns true if the member is a storage node whose disks are listed: it is running, or stopped
+ * but still in the ring. */
 static bool has_disks(const json_t *member)
 {
     return json_is_true(json_object_get(member, "storing")) &&
@@ -46,7 +47,7 @@ static void format_address(const json_t *member, char ret[ADDRESS_SIZE])
              number(member, "rpc_port"));
 }
 
-/* Returns NULL after printing the cause. */
+/* Opens an RPC connection to the member. Returns NULL after printing the cause. */
 static struct remote *connect_to(const json_t *member)
 {
     char address[ADDRESS_SIZE];
@@ -95,7 +96,8 @@ static json_t *scrub_cell(const json_t *disk)
     return json_string(cell);
 }
 
-/* The cells start as null, which is shown as "-". */
+/* Appends a row to the table of disks, and returns it. The cells other than node, path and state
+ * start as null, which is shown as "-". */
 static json_t *add_row(json_t *rows, const json_t *node, const char *path, const char *state)
 {
     json_t *row = json_pack("{ss ss sn sn sn ss sn sn}", "node", text(node, "name"), "path", path,
@@ -118,7 +120,8 @@ static void add_disk(json_t *rows, const json_t *node, const json_t *disk)
     json_object_set_new(row, "last_scrub", scrub_cell(disk));
 }
 
-/* Missing chunks that were never on one of the node's disks, or were corrupt, get their own row. */
+/* Appends a table row for each disk of the node. Missing chunks that were never on one of the
+ * node's disks, or were corrupt, get their own row. */
 static void add_node(json_t *rows, const json_t *node)
 {
     const json_t *disks = json_object_get(node, "disks");
@@ -221,7 +224,8 @@ static const json_t *find_node(const json_t *members, const char *word)
     return found;
 }
 
-/* A failed disk is still listed for a while after a new one has taken its path. */
+/* Returns the report's disk with this path, or NULL. Prefers one that has not failed, because a
+ * failed disk is still listed for a while after a new one has taken its path. */
 static const json_t *find_disk(const json_t *report, const char *path)
 {
     const json_t *disks = json_object_get(report, "disks");
@@ -234,9 +238,10 @@ static const json_t *find_disk(const json_t *report, const char *path)
     return found;
 }
 
-/* Returns an exit status, or -1 while the drain goes on. Unreadable chunks come from
- * other nodes. The node stops listing a disk that is no longer configured once it needs nothing
- * from it. */
+/* Checks in the node's report how far the drain of the disk at `path` is, and updates the progress
+ * display. Returns -1 while the drain goes on; otherwise an exit status, after printing the cause
+ * if it is stuck. Unreadable chunks come from other nodes. The node stops listing a disk that is no
+ * longer configured once it needs nothing from it. */
 static int judge_drain(const json_t *report, const char *path, struct progress *progress)
 {
     const json_t *disk = find_disk(report, path);

@@ -50,8 +50,9 @@ static void add(struct forget *forget, struct forgotten item)
         forget->list[forget->count++] = item;
 }
 
-/* A file with a record may live on under any name. It stays in the snapshots that show it as it is
- * now. UINT64_MAX stands for the time of entry. */
+/* Adds a file that has a file record to the list of files to forget. Such a file may live on under
+ * any name, and then stays in the snapshots that show its current version. In the item, UINT64_MAX
+ * stands for the time when it is entered in the settings. Returns false if a read fails. */
 static bool add_file_with_record(struct cli *cli, struct forget *forget,
                                  const struct stored_settings *stored,
                                  const struct file_version *old)
@@ -185,7 +186,8 @@ static bool is_working(const json_t *node, uint64_t serial)
            text_of(node, "remains")[0] == '\0';
 }
 
-/* Prints what remains on each node. Returns true if nothing does. */
+/* Prints why old versions remain on the disk of each node that still has some. Returns true if all
+ * nodes have erased them. */
 static bool report_remains(const json_t *nodes, uint64_t serial)
 {
     const json_t *node;
@@ -245,7 +247,9 @@ static bool ask_purge_again(struct cli *cli, struct stored_settings *stored, voi
     return true;
 }
 
-/* Chunks are deleted some time after their file, so a purge may come too early for them. */
+/* Waits until all storage nodes have erased the forgotten versions from their disks, and returns
+ * the exit status. Requests another purge if chunks remain: they are deleted some time after their
+ * file, so the first purge may come too early. */
 static int erase(struct cli *cli, struct forget *forget)
 {
     bool remain = false;

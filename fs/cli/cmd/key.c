@@ -33,7 +33,8 @@ static void record_on_read(void *arg, const struct toystore_result *result)
         exists ? slice_from(result->versions[0].value) : slice_str(""), &record->keys);
 }
 
-/* Returns the exit status. The caller frees ret->keys whatever the result. */
+/* Reads and decodes the record of all S3 access keys, with a quorum. Returns the exit status. The
+ * caller frees ret->keys whatever the result. */
 static int record_read(struct cli *cli, struct record *ret)
 {
     struct toystore_request get = {
@@ -76,7 +77,8 @@ static bool record_write(struct cli *cli, struct record *record)
 /* Changes the keys in memory. Returns the reason why it cannot, or NULL. */
 typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_access_key *key);
 
-/* Starts again if another command changed the record meanwhile. Returns the exit status. */
+/* Reads the access keys, applies `change` to them and writes them back. Starts again if another
+ * command changed the record meanwhile. Returns the exit status. */
 static int record_change(struct cli *cli, change_fn *change, const struct s3_access_key *key)
 {
     struct record record;
@@ -100,7 +102,8 @@ static int record_change(struct cli *cli, change_fn *change, const struct s3_acc
     return cli_exit_of(record.status);
 }
 
-/* Names and IDs are all distinct, so either identifies a key. Returns keys->count for none. */
+/* Returns the index of the access key whose name or ID is `word`, or keys->count if there is none.
+ * Names and IDs are all distinct. */
 static size_t find_key(const struct s3_access_keys *keys, const char *word)
 {
     size_t i = 0;
@@ -198,8 +201,9 @@ static const char *add_to(struct s3_access_keys *keys, const struct s3_access_ke
     return NULL;
 }
 
-/* Five random bits for each character, so a secret key has 200. Letters and digits need no quoting
- * in shells, URLs or configuration files. */
+/* Fills `text` with `size` random characters from `alphabet` and a NUL. Returns false if
+ * getrandom() fails. Each character has five random bits, so a secret key has 200. Letters and
+ * digits need no quoting in shells, URLs or configuration files. */
 static bool generate(char *text, size_t size, const char alphabet[32])
 {
     if (getrandom(text, size, 0) != (ssize_t)size)
@@ -210,8 +214,9 @@ static bool generate(char *text, size_t size, const char alphabet[32])
     return true;
 }
 
-/* Takes two words from standard input. If that is a terminal or empty, takes the two environment
- * variables. Neither shows up in the list of processes. */
+/* Reads an existing access key ID and secret key into `key`: two words from standard input or, if
+ * that is a terminal or empty, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Neither source shows up
+ * in the list of processes. Returns false if the input is missing or malformed. */
 static bool import(char input[INPUT_MAX + 1], struct s3_access_key *key)
 {
     static const char blanks[] = " \t\r\n";

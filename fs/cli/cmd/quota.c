@@ -42,7 +42,8 @@ static void list_on_read(void *arg, const struct toystore_result *result)
     list->malformed = list->count != stored.quotas.count;
 }
 
-/* Returns false after printing the cause and setting cli->exit_status. */
+/* Reads the list of all quotas into *ret, with a quorum. Returns false after printing the cause and
+ * setting cli->exit_status. */
 static bool list_read(struct cli *cli, struct list *ret)
 {
     struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_QUOTAS), .strict = 1};
@@ -98,8 +99,9 @@ static void directory_on_record(void *arg, const struct toystore_result *result)
     lookup_take_error(&directory->lookup, &failure);
 }
 
-/* A quota names its directory by the id in its record, which a majority must confirm. Prints
- * nothing. The caller frees *ret whatever the result. */
+/* Resolves `path` to a directory's id and key prefix, by which a quota refers to it. The id is read
+ * with a quorum. Returns false, without printing, with the error in ret->lookup. The caller frees
+ * *ret whatever the result. */
 static bool directory_find(struct cli *cli, const char *path, struct directory *ret)
 {
     *ret = (struct directory){0};
@@ -116,7 +118,7 @@ static bool directory_find(struct cli *cli, const char *path, struct directory *
     return ret->lookup.error == 0;
 }
 
-/* The path certainly leads to no directory, as opposed to a lookup that failed. */
+/* Returns true if the path certainly leads to no directory, as opposed to a lookup that failed. */
 static bool directory_is_gone(const struct directory *directory)
 {
     int error = directory->lookup.error;
@@ -157,7 +159,8 @@ static bool use_of(struct cli *cli, const struct quota_item *item, struct use *r
     return remote_call(cli->remote, &sum, use_on_sums, ret);
 }
 
-/* Whether the quota's directory is known to have left the path under which the quota was set. */
+/* Returns true if the quota's directory is known to be no longer at the path under which the quota
+ * was set. Prints a warning if that cannot be checked. */
 static bool has_moved(struct cli *cli, const struct quota_item *item)
 {
     struct directory directory;
@@ -201,7 +204,8 @@ static json_t *item_json(const struct quota_item *item)
                      (json_int_t)item->bytes, "files", (json_int_t)item->files);
 }
 
-/* Prints all quotas, or that of the directory `file` under its current path. */
+/* Prints the limits and current usage of all quotas or, if `file` is set, only of that directory's
+ * quota, under `path`. Returns the exit status. */
 static int show(struct cli *cli, const struct list *list, const struct op_id *file,
                 const char *path)
 {
@@ -261,7 +265,8 @@ json_t *quotas_read(struct cli *cli)
 
 /* ---- setting ---- */
 
-/* Reads SIZE and FILES. Returns false after printing the cause. */
+/* Parses the operands SIZE and FILES into the limits of *ret; "none" leaves them 0. Returns false
+ * after printing the cause. */
 static bool read_limits(const struct cli *cli, struct quota_item *ret)
 {
     bool removes = strcmp(cli->argv[2], "none") == 0;
@@ -282,8 +287,8 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     return why == NULL;
 }
 
-/* The index of the directory's quota, or list->count. A quota can also be removed by the path under
- * which it is listed, because its directory may be gone. */
+/* Returns the index of the directory's quota, or list->count if it has none. A removal also matches
+ * the path under which the quota is listed, because its directory may be gone. */
 static size_t find_item(const struct list *list, const struct directory *directory,
                         const struct quota_item *wanted)
 {
@@ -296,7 +301,8 @@ static size_t find_item(const struct list *list, const struct directory *directo
     return list->count;
 }
 
-/* Applies the change to the list in memory. Returns false after printing a refusal. */
+/* Adds, replaces or (if wanted->bytes is 0) removes the directory's quota in the list in memory.
+ * Returns false after printing a refusal. */
 static bool change(struct cli *cli, struct list *list, const struct directory *directory,
                    const struct quota_item *wanted)
 {
@@ -345,7 +351,8 @@ static int set(struct cli *cli, const struct directory *directory, const struct 
     return cli->exit_status;
 }
 
-/* Older members would ignore quotas. */
+/* Returns true if the cluster's protocol version supports quotas. Otherwise prints that an upgrade
+ * is needed, because older members would ignore them. */
 static bool cluster_has_quotas(struct cli *cli)
 {
     struct store_face face = remote_face(cli->remote);

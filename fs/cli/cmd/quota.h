@@ -6,8 +6,8 @@
 
 #include <jansson.h>
 
-/* Returns [{"path", "bytes", "files"}], where files 0 means no limit. Returns NULL after printing
- * the cause and setting cli->exit_status. */
+/* Reads all quotas from the cluster. Returns [{"path", "bytes", "files"}], where files 0 means no
+ * limit. Returns NULL after printing the cause and setting cli->exit_status. */
 json_t *quotas_read(struct cli *cli);
 
 #endif

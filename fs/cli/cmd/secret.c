@@ -74,7 +74,8 @@ static bool write_client(const char *directory, const struct secrets *secrets, c
     return good;
 }
 
-/* Prints the password. That of a limited scope is printed as NAME:PASSWORD, for `curl -u`. */
+/* Derives the HTTP password from the cluster secret and prints it. That of a limited scope
+ * (`right`) is printed as NAME:PASSWORD, for `curl -u`. Returns the exit status. */
 static int print_password(const struct secrets *secrets, const char *right)
 {
     char *rights = right ? secret_of_rights(secrets->texts[0]) : NULL;

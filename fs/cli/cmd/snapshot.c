@@ -41,7 +41,9 @@ static void take_on_result(void *arg, const struct toystore_result *result)
              result->message[0] ? result->message : toystore_status_meaning(taken->status));
 }
 
-/* An empty name takes a held snapshot. Returns false if the connection is lost. */
+/* Asks the node to take a snapshot with this name, and stores the outcome in *ret. An empty name
+ * takes an unnamed snapshot that is held while the command runs. Returns false if the connection is
+ * lost. */
 static bool take_at_node(struct cli *cli, const char *name, struct taken *ret)
 {
     struct buf value = {0};
@@ -54,8 +56,9 @@ static bool take_at_node(struct cli *cli, const char *name, struct taken *ret)
     return alive;
 }
 
-/* Returns true once the snapshot is listed. Otherwise *taken says why not, unless the settings
- * could not be read, which has been printed. */
+/* Polls the history settings until the snapshot is listed as sealed, and then returns true with its
+ * time. Returns false, with the reason in taken->why, if it is released or overdue or the settings
+ * cannot be read. Only the last case has been printed. */
 static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *ret_time_us,
                               char ret_text[SNAPSHOT_TEXT_SIZE])
 {
@@ -164,7 +167,8 @@ static bool release_name(struct cli *cli, struct stored_settings *stored, void *
            refuse(cli, "no snapshot has this name; toystore history lists them");
 }
 
-/* Under protocol version 4 no node takes part: all of them keep every full minute for a while. */
+/* Edits the settings to add a named snapshot at the next full minute. This is the method of
+ * protocol version 4, where no node takes part: all of them keep every full minute for a while. */
 static bool name_next_minute(struct cli *cli, struct stored_settings *stored, void *arg)
 {
     struct taken *taken = arg;
@@ -179,7 +183,8 @@ static bool name_next_minute(struct cli *cli, struct stored_settings *stored, vo
     return refusal == HISTORY_DONE || refuse(cli, history_refusal_text(refusal));
 }
 
-/* A snapshot that came about later would not be the one that the user asked for. */
+/* Edits the settings to remove the name of the requested snapshot, which did not complete in time.
+ * A snapshot that came about later would not be the one that the user asked for. */
 static bool withdraw_name(struct cli *cli, struct stored_settings *stored, void *arg)
 {
     const struct taken *taken = arg;

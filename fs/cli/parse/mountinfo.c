@@ -5,7 +5,8 @@
 
 #include <stdlib.h>
 
-/* The kernel writes blanks and backslashes as three octal digits. */
+/* Decodes in place the three-digit octal escapes that the kernel writes for blanks and backslashes.
+ * Returns `text`. */
 static char *unescape(char *text)
 {
     char *to = text;

@@ -17,13 +17,14 @@ struct mount_table {
     size_t count;
 };
 
-/* Copies the text. Returns false, and an empty table, if a line is malformed. */
+/* Parses a copy of the mountinfo text into *ret. Returns false, and an empty table, if a line is
+ * malformed. */
 bool mount_table_parse(struct slice text, struct mount_table *ret);
 void mount_table_free(struct mount_table *table);
-/* The mount that an absolute path without symbolic links, "." or ".." lies in. A mount that another
- * one hides is never returned. NULL if the table has none, as in a chroot. */
+/* Returns the mount that contains `path`, which is absolute and has no symbolic links, "." or "..".
+ * A mount that another one hides is never returned. NULL if the table has none, as in a chroot. */
 const struct mount_entry *mount_table_find(const struct mount_table *table, const char *path);
-/* The rest of `path` below the mount point: empty, or beginning with a slash. */
+/* Returns the rest of `path` below the mount point: empty, or beginning with a slash. */
 const char *mount_entry_rest(const struct mount_entry *mount, const char *path);
 bool mount_entry_is_toystore(const struct mount_entry *mount); /* accepts NULL */
 

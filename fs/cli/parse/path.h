@@ -14,8 +14,9 @@ enum path_form {
 enum path_form path_form_of(const char *text);
 /* Returns the next component and advances *rest past it. It is empty at the end of the path. */
 struct slice path_next(const char **rest);
-/* Drops leading, trailing and doubled slashes; the root becomes "". Returns NULL and a malloc()ed
- * *ret_key, or a static text with the cause and the remedy. */
+/* Turns a path into a key by dropping leading, trailing and doubled slashes; the root becomes "".
+ * Returns NULL and a malloc()ed *ret_key. For ".", ".." or too long a name, returns a static text
+ * with the cause and the remedy. */
 const char *path_normalize(const char *text, char **ret_key);
 /* If the normalized key is .toystore/at/NAME[/REST], changes it to REST and returns NAME,
  * malloc()ed. Otherwise returns NULL. */

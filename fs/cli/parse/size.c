@@ -26,7 +26,8 @@ static const char *read_unit(const char *text, struct unit *ret)
     return text + ret->of_bytes;
 }
 
-/* 0.DIGITS times the factor, rounded down. No factor exceeds 2^60, so ten times it fits. */
+/* Returns the decimal fraction 0.DIGITS, whose `size` digits are at `fraction`, times `factor`,
+ * rounded down. No factor exceeds 2^60, so ten times it fits. */
 static uint64_t scale_fraction(const char *fraction, size_t size, uint64_t factor)
 {
     uint64_t value = 0;

@@ -7,8 +7,9 @@
 
 #include <stdint.h>
 
-/* Returns NULL and sets *ret, which may be 0. Otherwise returns a static text with the cause and
- * the remedy, to be printed after `invalid size "TEXT": `. */
+/* Parses a size such as 50G into bytes. Returns NULL and sets *ret, which may be 0. Otherwise
+ * returns a static text with the cause and the remedy, to be printed after `invalid size "TEXT":
+ * `. */
 const char *size_parse(const char *text, uint64_t *ret);
 /* Like size_parse(), for a number of things: units that end in B are refused. */
 const char *size_parse_count(const char *text, uint64_t *ret);

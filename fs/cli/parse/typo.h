@@ -13,9 +13,9 @@ struct typo {
     size_t count, distance;
 };
 
-/* Records `suggestion` (borrowed) if the word is close to `candidate` and to no other one closer.
- * Close means a prefix, or one edit away; two for words of five letters or more. Case is ignored.
- */
+/* Compares the mistyped word with `candidate`, and records `suggestion` (borrowed) if it is close
+ * and no earlier candidate was closer. Close means a prefix, or one edit away; two for words of
+ * five letters or more. Case is ignored. */
 void typo_consider(struct typo *typo, const char *candidate, const char *suggestion);
 
 #endif

@@ -39,7 +39,8 @@ static bool take_digits(const char **at, size_t count, int *ret)
     return true;
 }
 
-/* Two digits after one of `separators`, or directly if that is empty. */
+/* Parses a two-digit number that follows one of `separators`, or comes directly if that is empty.
+ * Returns false, without advancing *at, if there is none. */
 static bool take_field(const char **at, const char *separators, int *ret)
 {
     const char *next = *at;
@@ -49,7 +50,7 @@ static bool take_field(const char **at, const char *separators, int *ret)
     return true;
 }
 
-/* Saturates at INT64_MAX. */
+/* Parses a decimal number, which saturates at INT64_MAX. Returns false if there is no digit. */
 static bool take_number(const char **at, int64_t *ret)
 {
     const char *start = *at;
@@ -58,7 +59,8 @@ static bool take_number(const char **at, int64_t *ret)
     return *at != start;
 }
 
-/* A decimal fraction of a second, rounded down to microseconds. */
+/* Parses an optional decimal fraction of a second, such as ".25", and returns it in microseconds,
+ * rounded down. */
 static int64_t take_fraction(const char **at)
 {
     int64_t us = 0;
@@ -130,7 +132,8 @@ static const char *take_time_of_day(const char **at, int64_t *ret_us)
     return NULL;
 }
 
-/* Reads the rest of the text as a zone; none means UTC. */
+/* Parses the rest of the text as a time zone into its offset from UTC; none means UTC. Returns NULL
+ * or an error message. */
 static const char *read_zone(const char *at, int64_t *ret_offset_s)
 {
     int hours = 0, minutes = 0;

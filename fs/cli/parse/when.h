@@ -19,9 +19,11 @@ struct when {
     int64_t us; /* since 1970 (negative before), or the age */
 };
 
-/* Both return NULL and set *ret, or return a static text with the cause and the remedy. */
+/* Parses a time or an age (see enum when_kind). Returns NULL and sets *ret, or returns a static
+ * text with the cause and the remedy. */
 const char *when_parse(const char *text, struct when *ret);
-/* A whole number and one of the units s, m, h, d and w. The result is at most INT64_MAX. */
+/* Parses a duration, which is a whole number and one of the units s, m, h, d and w, into at most
+ * INT64_MAX microseconds. Returns NULL, or a static text with the cause and the remedy. */
 const char *duration_parse(const char *text, uint64_t *ret_us);
 
 #endif
