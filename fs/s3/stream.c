@@ -104,7 +104,9 @@ void s3_stream_end(struct s3_request *request)
 
 /* ---- slow operations ---- */
 
-/* The XML declaration must be the first bytes of a document, so it precedes the spaces. */
+/* Keeps the client of a slow operation waiting, and rearms the timer. The first call sends status
+ * 200 and the XML declaration, which must be the first bytes of a document; later calls send a
+ * space. */
 static void spaces_on_timer(void *arg)
 {
     struct s3_exchange *exchange = arg;

@@ -14,10 +14,10 @@ struct s3_element {
     const struct s3_element *child, *next;
 };
 
-/* Returns the root element, to be freed with free(), or NULL if the document is malformed, has a
- * DOCTYPE, or exceeds a limit above. */
+/* Parses an XML document into a tree. Returns the root element, to be freed with free(), or NULL if
+ * the document is malformed, has a DOCTYPE, or exceeds a limit above. */
 struct s3_element *s3_xml_parse(struct slice document);
-/* The first child with this name, or NULL. `parent` may be NULL. */
+/* Returns the first child of `parent` with this name, or NULL. `parent` may be NULL. */
 const struct s3_element *s3_xml_child(const struct s3_element *parent, const char *name);
 const char *s3_xml_child_text(const struct s3_element *parent, const char *name); /* or NULL */
 
@@ -42,17 +42,18 @@ void s3_xml_close(struct s3_xml *xml);
  * characters other than tab, CR and LF) becomes U+FFFD, so the document is always well-formed. */
 void s3_xml_content(struct s3_xml *xml, struct slice text);
 
-/* These write a whole element. */
+/* Writes the whole element `name`, with `text` escaped as its content. */
 void s3_xml_text(struct s3_xml *xml, const char *name, const char *text);
 /* Writes the element `name` with an object key. With `url_encoded`, as for encoding-type=url, the
  * key is percent-encoded, except for "/". */
 void s3_xml_key(struct s3_xml *xml, const char *name, struct slice key, bool url_encoded);
 void s3_xml_number(struct s3_xml *xml, const char *name, uint64_t number);
 void s3_xml_bool(struct s3_xml *xml, const char *name, bool value);
-/* Like 2026-01-02T03:04:05.000Z. Whole seconds, so that it equals Last-Modified. */
+/* Writes the element `name` with a time like 2026-01-02T03:04:05.000Z. The time is in whole
+ * seconds, so that it equals Last-Modified. */
 void s3_xml_time(struct s3_xml *xml, const char *name, int64_t seconds);
 
-/* Closes all open elements. The result lasts until s3_xml_free(). */
+/* Closes all open elements. Returns the finished document, which is valid until s3_xml_free(). */
 struct slice s3_xml_finish(struct s3_xml *xml);
 void s3_xml_free(struct s3_xml *xml);
 

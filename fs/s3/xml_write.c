@@ -51,7 +51,9 @@ void s3_xml_close(struct s3_xml *xml)
     add(xml, ">");
 }
 
-/* Returns NULL if the character can be written as it is. `length` 0 means invalid UTF-8. */
+/* Returns the text to write in place of a UTF-8 character: an XML escape, or U+FFFD if XML cannot
+ * hold the character. Returns NULL if it can be written as it is. `length` 0 means invalid
+ * UTF-8. */
 static const char *escape_of(const uint8_t *character, size_t length)
 {
     switch (character[0]) {

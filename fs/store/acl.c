@@ -82,7 +82,7 @@ static int shift_of(uint32_t tag, bool masked)
     }
 }
 
-/* In a valid list the mask is the last entry but one. */
+/* Returns true if a valid ACL has a mask entry, which is then the last entry but one. */
 static bool has_mask(struct slice acl)
 {
     return entry_at(acl, entry_count(acl) - 2).e_tag == ACL_MASK;
@@ -117,7 +117,8 @@ struct blob *acl_chmod(struct slice access_acl, uint32_t mode)
     return changed;
 }
 
-/* An ACL with only owner, group and others is equivalent to a mode. */
+/* Returns true if the ACL has entries beyond owner, group and others, so that a mode alone cannot
+ * express it. */
 static bool is_more_than_mode(struct slice acl)
 {
     return entry_count(acl) > 3;

@@ -4,8 +4,8 @@
 
 #include "store/store_face.h"
 
-/* Returns the backend, which keeps the pointer `node`. The caller sets *node to NULL once the node,
- * and with it its timers, is freed. */
+/* Returns a backend that passes requests and timers to the embedded node *node. It keeps the
+ * pointer `node`. The caller sets *node to NULL once the node, and with it its timers, is freed. */
 struct store_face backend_node(struct toystore **node);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { FILE_KEY_SIZE_MAX = 160 };
 
-/* A key of the file layer's own, with its closing NUL. */
+/* An internal key of the file layer, NUL-terminated. */
 struct file_key {
     char text[FILE_KEY_SIZE_MAX];
     size_t size;
@@ -21,16 +21,18 @@ static inline struct slice file_key_slice(const struct file_key *key)
     return slice_of(key->text, key->size);
 }
 
-/* 0, -ENAMETOOLONG, -EINVAL ("." and "..", an empty one, with a slash). */
+/* Checks that `name` is a valid path component. Returns 0, -ENAMETOOLONG, or -EINVAL if it is
+ * empty, "." or "..", or contains a slash. */
 int name_check(struct slice name);
-/* The key of `name` in the directory `parent` ("" is the root): 0 and a copy that base_alloc made,
- * closed by a NUL; or as name_check, -ENAMETOOLONG also when the whole is too long. */
+/* Builds the key of `name` in the directory `parent` ("" is the root). Returns 0 and a
+ * NUL-terminated key that the caller frees, or an error of name_check(); also -ENAMETOOLONG if the
+ * whole key is too long. */
 int name_join(struct slice parent, struct slice name, struct slice *ret_key);
 struct slice key_parent_of(struct slice key); /* "" for a top-level key */
 struct slice key_last_of(struct slice key);
 
-/* A bucket, one of the other lists of a file's names (chunks/link_buckets.h), is called as the file
- * is, with its number in the first byte of the sequence, which no file gets to. */
+/* A bucket is an overflow list of a file's names (chunks/link_buckets.h). Its id is the file's id
+ * with the bucket's number in the top byte of the sequence, which is 0 for every file. */
 enum { BUCKET_SHIFT = 56 };
 
 static inline bool is_bucket(const struct toystore_op *file)
@@ -38,26 +40,28 @@ static inline bool is_bucket(const struct toystore_op *file)
     return file->sequence >> BUCKET_SHIFT != 0;
 }
 
-/* .toystore/files/FILEID, of a bucket .toystore/names/FILEID,
- * .toystore/chunks/FILEID/SESSION-SEQUENCE, and pages likewise. */
+/* Builds the key of a file's record: .toystore/files/FILEID, or .toystore/names/FILEID for a
+ * bucket. The keys of chunks are .toystore/chunks/FILEID/SESSION-SEQUENCE, and those of extent
+ * pages are alike. */
 void file_record_key(struct file_key *ret, const struct toystore_op *file);
 void file_lock_key(struct file_key *ret, const struct toystore_op *file); /* .toystore/locks/ */
 void dirs_key(struct file_key *ret, const struct toystore_op *file); /* .toystore/dirs/FILEID */
-bool dirs_file(struct slice key, struct toystore_op *ret_file);      /* is it such a key? */
+bool dirs_file(struct slice key, struct toystore_op *ret_file);      /* parses a key from
+                                                                      * dirs_key() */
 void chunk_key(struct file_key *ret, const struct toystore_op *file,
                const struct toystore_op *chunk);
 void page_key(struct file_key *ret, const struct toystore_op *file, const struct toystore_op *page);
 
-/* st_ino: a hash of the file id, so that it survives renames and remounts; never 0 or 1, which is
- * the root's. It has 63 bits, since programs keep these numbers in signed integers: libarchive 3.7
- * takes all greater ones for one file. */
+/* Returns a file's st_ino: a hash of the file id, so that it survives renames and remounts. It is
+ * never 0, or the root's 1. It has 63 bits, since programs keep these numbers in signed integers:
+ * libarchive 3.7 takes all greater ones for one file. */
 uint64_t ino_of(const struct toystore_op *file);
-uint64_t ino_of_key(struct slice key); /* of what is no file in the store: the control files */
+uint64_t ino_of_key(struct slice key); /* returns the st_ino of a control file, which has no id */
 
-/* With -o export: the node by which the kernel knows a file, and its generation. Both follow from
- * the file id, so that they are the same in each mount: a handle of the kernel's is made of them.
- * The highest bit tells such a node from one of a pool, the next one from those of
- * mount/notify/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
+/* Returns the node id by which the kernel knows a file with -o export. The node id and its
+ * generation follow from the file id, so that they, and the kernel's file handles made of them, are
+ * the same in each mount. The highest bit distinguishes such a node id from one of a pool, and the
+ * next bit from those of mount/notify/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
 uint64_t lasting_node(const struct toystore_op *file);
 uint32_t lasting_generation(const struct toystore_op *file); /* never 0, which is the root's */
 static inline bool node_lasts(uint64_t node)
@@ -66,7 +70,7 @@ static inline bool node_lasts(uint64_t node)
 }
 #define HANDLES_DIR NAMES_RESERVED "/handles"
 void handle_key(struct file_key *ret, uint64_t node);      /* .toystore/handles/NODE */
-bool handle_of_key(struct slice name, uint64_t *ret_node); /* from NODE */
+bool handle_of_key(struct slice name, uint64_t *ret_node); /* parses the NODE part of such a key */
 
 static inline bool op_none(const struct toystore_op *op)
 {

@@ -82,8 +82,9 @@ static void prefetch_on_timeout(void *arg)
     waitq_wake(&prefetch->waiters, 0);
 }
 
-/* Limits the wait to half the time that the prefetch has taken so far, during which other requests
- * were answered. The prefetch may depend on a member that is distant or unresponsive. */
+/* Starts a timer, unless one is running, that releases the requests waiting for a prefetch after
+ * half the time that the prefetch has taken so far, during which other requests were answered. The
+ * prefetch may depend on a member that is distant or unresponsive. */
 static void prefetch_limit_wait(struct prefetch *prefetch)
 {
     struct store_face *face = &prefetch->fs->face;

@@ -9,7 +9,8 @@
 #include "store/store_face.h"
 #include "wire/messages.h"
 
-/* The TOYSTORE_SNAPSHOT request for a message. It borrows `value`, which the caller frees. */
+/* Encodes `message` into `value` and returns a TOYSTORE_SNAPSHOT request that carries it. The
+ * request borrows `value`, which the caller frees. */
 struct toystore_request snapshot_request_of(const struct snapshot_request *message,
                                             struct buf *value);
 

@@ -34,7 +34,8 @@ static void number_record(struct buf *records, const char *key, uint64_t number)
     record(records, key, slice_str(text));
 }
 
-/* Before 1970 the fraction is negative too: -0.25 is 250 ms before the epoch. */
+/* Appends a pax record with a time as SECONDS.NANOSECONDS. Before 1970 the fraction is negative
+ * too: -0.25 is 250 ms before the epoch. */
 static void time_record(struct buf *records, const char *key, struct timespec time)
 {
     char text[40];
@@ -46,7 +47,8 @@ static void time_record(struct buf *records, const char *key, struct timespec ti
     record(records, key, slice_str(text));
 }
 
-/* A key ends at the first "=", so GNU tar escapes "=" and "%" as %3D and %25. */
+/* Appends the SCHILY.xattr.NAME record of an extended attribute. A key ends at the first "=", so
+ * "=" and "%" in the name are escaped as %3D and %25, as in GNU tar. */
 void pax_xattr(struct buf *records, const char *name, struct slice value)
 {
     struct buf key = {0};
@@ -146,7 +148,9 @@ static void append_map(struct buf *map, const struct pax_entry *entry)
     fill_block(map);
 }
 
-/* A reader that does not know the sparse format extracts the file as GNUSparseFile.0/NAME. */
+/* Marks a member as sparse: puts a placeholder name in `header`, and appends the GNU.sparse records
+ * with the real name and size. A reader that does not know the sparse format extracts the file as
+ * GNUSparseFile.0/NAME. */
 static void name_sparse(struct header *header, struct buf *records, const struct pax_entry *entry)
 {
     const char *slash = strrchr(entry->path, '/');

@@ -17,7 +17,7 @@ struct pax_piece {
     uint64_t offset, size;
 };
 
-/* All pointers are borrowed. */
+/* A member of the archive. All pointers are borrowed. */
 struct pax_entry {
     const char *path;
     const char *target; /* of a symbolic link, or with `linked` of a hard link */

@@ -66,7 +66,9 @@ static void simple_start(struct simple *simple)
                 slice_from(request->value), simple_on_result, simple);
 }
 
-/* A context names the version of the file record; one from an older node, that of the name. */
+/* Checks an IF_MATCH condition against the file just read, and starts the change if a requested
+ * version matches; otherwise reports a conflict, or the read's error. A client's context names the
+ * version of the file record or, if it came from an older node, that of the directory entry. */
 static void simple_on_stat(void *arg, const struct vfs_result *result)
 {
     struct simple *simple = arg;

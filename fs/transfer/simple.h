@@ -5,8 +5,9 @@
 
 #include "store/store_face.h"
 
-/* `request` is a PUT of SET_VALUE or DELETE, whose key is a path; it must last until `done`.
- * Follows no symbolic links, and is not refused by quotas. Calls `done` once, never from inside. */
+/* Writes or deletes a file through the file layer. `request` is a PUT of SET_VALUE or DELETE, whose
+ * key is the file's path; it must last until `done`. Follows no symbolic links, and is not refused
+ * by quotas. Calls `done` exactly once, never before returning. */
 void simple_change(const struct store_face *face, const struct toystore_request *request,
                    toystore_done_fn *done, void *arg);
 

@@ -1,4 +1,4 @@
-/* The life of a vfs, of its nodes and of its calls, and the words for errors. */
+/* Creates and frees a vfs, its nodes and its calls, and builds error messages. */
 #include "transfer/vfs_priv.h"
 
 #include <stdio.h>
@@ -134,8 +134,9 @@ void vfs_describe(struct vfs_call *call, struct vfs_node *node)
     call->result.siblings = vfs_inode(node)->seen.conflict;
 }
 
-/* The file layer stores a directory's times twice a second, or when its inode is forgotten. Keeping
- * the directory referenced saves a put for each change. */
+/* Keeps a reference to a changed directory, among the last VFS_CHANGED_MAX. The file layer stores a
+ * directory's times twice a second, or when its inode is forgotten. Keeping the directory
+ * referenced saves a put for each change. */
 void vfs_directory_changes(struct vfs_node *dir)
 {
     struct vfs *vfs = dir->vfs;
@@ -261,7 +262,8 @@ static void root_on_untouched(void *arg, int error)
     (void)error;
 }
 
-/* The callback may call vfs_free(), which frees nothing before the next turn of the loop. */
+/* Passes a call's result to its callback, then releases the call's nodes and frees the call. The
+ * callback may call vfs_free(), which frees nothing before the next turn of the loop. */
 static void deliver(void *arg)
 {
     struct vfs_call *call = arg;

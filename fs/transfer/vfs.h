@@ -111,19 +111,21 @@ void vfs_free(struct vfs *vfs, void (*done)(void *arg), void *arg);
 /* Frees the vfs at once and drops its background work. For use after the store has stopped. */
 void vfs_abandon(struct vfs *vfs);
 
-/* Keeps a node beyond the callback, for use as `at`. Such a path costs no lookups above it. */
+/* Takes a reference to a node and returns the node, which then outlives the callback. A path with
+ * it as `at` costs no lookups above it. */
 struct vfs_node *vfs_node_ref(struct vfs_node *node);
 void vfs_node_unref(struct vfs_node *node); /* accepts NULL */
-/* The key below which a directory's entries are stored. Borrowed until the next call. */
+/* Returns the key below which a directory's entries are stored. Borrowed until the next call. */
 struct slice vfs_node_prefix(const struct vfs_node *directory);
 
 /* ---- reading ---- */
 
-/* The key of the last component, which need not exist, in `bytes`. */
+/* Resolves a path to the store key of its last component, which need not exist. The key is in the
+ * result's `bytes`. */
 void vfs_resolve(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 void vfs_stat(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 void vfs_readlink(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
-/* All extended attributes with their values. */
+/* Reads all extended attributes of a file, with their values, into the result's `xattrs`. */
 void vfs_xattrs(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 
 enum { VFS_SMALL_MAX = 32 * 1024 };
@@ -132,24 +134,25 @@ enum { VFS_SMALL_MAX = 32 * 1024 };
 void vfs_inspect(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 /* Like vfs_inspect(). If the path is a regular file, `file` is that version, as from vfs_open(). */
 void vfs_inspect_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
-/* The value of one of the result's `xattrs`, or NULL. */
+/* Returns the value of the extended attribute `name` among the result's `xattrs`, or NULL. */
 const struct slice *vfs_xattr_find(const struct vfs_result *result, const char *name);
 
 enum { VFS_LIST_MAX = 1000 };
 enum vfs_list_detail { VFS_LIST_STAT, VFS_LIST_NAMES };
-/* Up to VFS_LIST_MAX entries behind the cookie `after` (0: from the start), in cookie order and
- * without "." and "..". A page may be empty although `next` is not 0. */
+/* Lists a directory: up to VFS_LIST_MAX entries that follow the cookie `after` (0: from the start),
+ * in cookie order and without "." and "..". A page may be empty although `next` is not 0. */
 void vfs_list(struct vfs *vfs, struct vfs_path path, uint64_t after, enum vfs_list_detail detail,
               vfs_done_fn *done, void *arg);
 
 /* Opens one version of a regular file; `attr` and `version` describe exactly that version.
  * Errors: -EISDIR, -ELOOP for a symbolic link, -ENXIO for a special file. */
 void vfs_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
-/* Fills `buffer`, which must last until `done`. A short read means the end of the file.
- * -ESTALE: the version was replaced and its data is gone. */
+/* Reads `size` bytes at `offset` of an open file into `buffer`, which must last until `done`. A
+ * short read means the end of the file. -ESTALE: the version was replaced and its data is gone. */
 void vfs_read(struct vfs_file *file, uint64_t offset, void *buffer, size_t size, vfs_done_fn *done,
               void *arg);
-/* lseek(2) with SEEK_DATA or SEEK_HOLE, including -ENXIO. */
+/* Finds the next data or hole at or after `offset`, like lseek(2) with SEEK_DATA or SEEK_HOLE,
+ * including -ENXIO. The offset found is in the result's `size`. */
 void vfs_seek(struct vfs_file *file, uint64_t offset, int whence, vfs_done_fn *done, void *arg);
 /* Frees the file; no call on it may be in progress. Writes that were not committed are discarded
  * and change nothing. Accepts NULL. */
@@ -168,7 +171,8 @@ enum {
     VFS_SET_XATTRS_BELOW = 128 /* likewise, among the names that start with `xattr_prefix` */
 };
 
-/* Applied in an order in which none undoes another: size, owner, mode, extended attributes. */
+/* Attributes to set, selected by the VFS_SET_ bits in `set`. They are applied in an order in which
+ * none undoes another: size, owner, mode, extended attributes. */
 struct vfs_attributes {
     unsigned set;
     struct stat attr;
@@ -195,11 +199,13 @@ struct vfs_condition {
     struct toystore_op if_version; /* the file must have this version when the change is made */
 };
 
-/* Starts a regular file. Others see nothing of it before vfs_commit(), and then all of it.
- * `condition` may be NULL, and must be NULL unless `existing` is VFS_OVERWRITE. */
+/* Opens a new regular file at `path`, or new contents for one, for vfs_write(). Other clients see
+ * nothing of it before vfs_commit(), and then all of it. `condition` may be NULL, and must be NULL
+ * unless `existing` is VFS_OVERWRITE. */
 void vfs_create(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                 const struct vfs_condition *condition, vfs_done_fn *done, void *arg);
-/* Ranges that are never written are holes. One write at a time for each file. */
+/* Writes `data` at `offset` of a file that is open for writing. Ranges that are never written are
+ * holes. One write at a time for each file. */
 void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_done_fn *done,
                void *arg);
 /* Publishes the contents together with `attributes` (may be NULL), and closes the file whatever the
@@ -208,8 +214,9 @@ void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_do
 void vfs_commit(struct vfs_file *file, const struct vfs_attributes *attributes, vfs_done_fn *done,
                 void *arg);
 enum { VFS_PUT_MAX = TOYSTORE_VALUE_SIZE_MAX };
-/* vfs_create(), vfs_write() and vfs_commit() for up to VFS_PUT_MAX bytes in memory. Starts again
- * after -EAGAIN. VFS_OVERWRITE also replaces a small file whose only copy is corrupt. */
+/* Stores `contents`, up to VFS_PUT_MAX bytes, as the file at `path`: vfs_create(), vfs_write() and
+ * vfs_commit() in one call. Starts again after -EAGAIN. VFS_OVERWRITE also replaces a small file
+ * whose only copy is corrupt. */
 void vfs_put(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
              const struct vfs_condition *condition, struct slice contents, vfs_done_fn *done,
              void *arg);

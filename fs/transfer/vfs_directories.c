@@ -99,8 +99,9 @@ void vfs_make_marked(struct vfs_call *call)
     }
 }
 
-/* Only now, because a changed directory no longer counts as unacknowledged (FLAG_INSTALLED).
- * call->made is the highest directory in which this call has created one. */
+/* Updates the times of the directories in which this call has created a directory, from `dir` up to
+ * call->made, the highest of them. This must follow the confirmation, because a changed directory
+ * no longer counts as unacknowledged (FLAG_INSTALLED). */
 void vfs_confirmed_changed(struct vfs_call *call, struct vfs_node *dir)
 {
     struct fs *fs = call->vfs->fs;
@@ -117,7 +118,9 @@ struct confirmation {
     vfs_step_fn *next;
 };
 
-/* A directory entry that has been durable stays so, whatever happens to its attributes. */
+/* Returns the slot for `dir` in the cache of directories whose entries are known to be durable, and
+ * in *ret_id the value that marks `dir` there. An entry that has been durable stays so, whatever
+ * happens to its attributes. */
 static uint64_t *synced_slot(const struct vfs_node *dir, uint64_t *ret_id)
 {
     const struct inode *inode = vfs_inode(dir);

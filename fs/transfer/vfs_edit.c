@@ -72,7 +72,8 @@ uint64_t vfs_stored(const struct vfs_file *file)
     return vfs_content(file)->view.extents.bytes;
 }
 
-/* Unlike content_punch(), this also covers data that another client publishes beyond the end. */
+/* Turns a range of the file into a hole. Unlike content_punch(), this also covers data that another
+ * client publishes beyond the end. */
 void vfs_punch(struct vfs_file *file, struct vfs_range range)
 {
     content_change(
@@ -115,8 +116,9 @@ static void commit_on_synced(void *arg, const struct fs_answer *answer)
     vfs_finish(arg, answer->error < 0 ? -ETIMEDOUT : 0);
 }
 
-/* The publication has synced the new chunks, unless syncs have failed or were paused meanwhile. An
- * fsync every time would name all chunks of the file again. */
+/* Finishes a commit once the edit is published, with -ECANCELED if the file was removed. Calls
+ * fsync first only if syncs have failed or were paused meanwhile; otherwise the publication has
+ * synced the new chunks. An fsync every time would name all chunks of the file again. */
 static void commit_on_published(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
@@ -152,8 +154,9 @@ static void commit_on_read(void *arg, int error, const struct seen *seen)
         content_revalidate(vfs_content(call->file), seen, false, commit_on_loaded, call);
 }
 
-/* After a long edit the file has usually changed. Reading it first saves a put that would conflict,
- * and whose chunks could then not be deleted before this node's session ends. */
+/* Starts a commit by reading the file's current version, or fails it if a write has failed. After a
+ * long edit the file has usually changed. Reading it first saves a put that would conflict, and
+ * whose chunks could then not be deleted before this node's session ends. */
 static void commit_start(struct vfs_call *call)
 {
     if (call->file->error < 0)

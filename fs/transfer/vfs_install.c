@@ -36,13 +36,15 @@ static bool is_absent(const struct seen *target)
     return target->kind == TOYSTORE_TOMBSTONE;
 }
 
-/* The file for the functions of chunks/links.h, which then read its record. */
+/* Returns a struct seen with only the id of the file being installed. The functions of
+ * chunks/links.h then read the file's record themselves. */
 static struct seen own_file(const struct vfs_call *call)
 {
     return (struct seen){.file = vfs_content(call->file)->file};
 }
 
-/* A staged file's record lists just the name that it was last published with. */
+/* Returns true if the file being installed already has other names, as an edited file does. A
+ * staged file's record lists just the name that it was last published with. */
 static bool has_other_names(const struct vfs_call *call)
 {
     return vfs_content(call->file)->base.name_count > 0;

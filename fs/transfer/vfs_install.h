@@ -38,11 +38,13 @@ struct vfs_placement {
  * implicit directories. */
 void vfs_install(struct vfs_file *file, struct vfs_path path, const struct vfs_placement *placement,
                  vfs_done_fn *done, void *arg);
-/* Makes the path a directory without the mark, and sets its extended attributes. With `exclusive`,
- * -EEXIST if it is one already. `if_version` is not allowed. */
+/* Makes the path an explicit directory, that is, one without the mark of implicit directories, and
+ * sets its extended attributes. With `exclusive`, -EEXIST if it is one already. `if_version` is not
+ * allowed. */
 void vfs_install_directory(struct vfs *vfs, struct vfs_path path,
                            const struct vfs_placement *placement, vfs_done_fn *done, void *arg);
-/* -EDQUOT if vfs_install() of `size` bytes would now exceed a quota. */
+/* Checks whether vfs_install() of `size` bytes at `path` would now exceed a quota, and fails with
+ * -EDQUOT if so. */
 void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                      void *arg);
 /* Removes the directories of the path that have `mark` and are empty, deepest first, but not the

@@ -67,8 +67,9 @@ static void list_on_lookup(void *arg, const struct fs_answer *answer)
         list_lookups(call);
 }
 
-/* Each lookup without a quorum waits for its timeout. After a window of those, the rest would fail
- * the same way, a thousand entries for minutes. */
+/* Returns the error with which to abort a listing once LOOKUPS_MAX of its requests have failed,
+ * unless the last failure was TOYSTORE_IO; otherwise 0. Each lookup without a quorum waits for its
+ * timeout, so a thousand entries would take minutes to fail. */
 static int list_outage(const struct vfs_call *call)
 {
     const struct vfs *vfs = call->vfs;
