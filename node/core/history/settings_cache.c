@@ -76,7 +76,9 @@ bool settings_are_newest(const struct core *core)
 
 /* ---- new settings ---- */
 
-/* The stored pair has the form that protocol version 4 uses, for a node that is downgraded. */
+/* Advances cache->aged_us, the clock by which snapshots expire, toward the cluster's time, by at
+ * most AGING_RATE times `elapsed_us`. Stores it when the stored value lags by AGED_STORED_S, in the
+ * form that protocol version 4 uses, for a node that is downgraded. */
 static void age(struct core *core, uint64_t elapsed_us)
 {
     struct settings_cache *cache = &core->history->cache;
@@ -99,7 +101,9 @@ static void age(struct core *core, uint64_t elapsed_us)
     cache->aged_stored_us = cache->aged_us;
 }
 
-/* A snapshot is in the settings before it is fenced, so a later read has it. */
+/* Drops the snapshot times that this node has confirmed and need no longer keep: those that were
+ * fenced before the last read of the settings, and unfenced ones that have timed out. A snapshot is
+ * in the settings before it is fenced, so a later read has it. */
 static void forget_confirmed(struct core *core)
 {
     struct settings_cache *cache = &core->history->cache;
@@ -123,7 +127,8 @@ static void observe_settings(struct core *core, const struct history_settings *s
     snapshot_clock_observe(core, marks);
 }
 
-/* Returns false if the record is malformed; the old settings then stay. */
+/* Replaces the cached settings with those decoded from `version`, or with the defaults if it is
+ * NULL. Returns false if the record is malformed; the old settings then stay. */
 static bool replace_settings(struct core *core, const struct toystore_version *version)
 {
     struct settings_cache *cache = &core->history->cache;

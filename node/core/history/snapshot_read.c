@@ -45,7 +45,8 @@ static void read_begin(struct core *core, struct history_call *call,
     ask_snapshot(core, &call->request, read_on_result, call->handle);
 }
 
-/* A full minute that has passed, and that the keeper has yet to seal. */
+/* Whether `time_us` is a full minute that has passed but whose automatic snapshot is not sealed
+ * yet, so that a read should wait for it. */
 static bool is_early(const struct core *core, const struct history_settings *settings,
                      uint64_t time_us)
 {

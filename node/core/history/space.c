@@ -35,7 +35,8 @@ uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes)
     return owned == 0 ? 0 : own_bytes * view_partition_count(core) / owned;
 }
 
-/* The bytes that only snapshots without a name keep on this node. */
+/* Returns the bytes that this node would free if all sealed snapshots without a name expired. Held
+ * snapshots count only if `held_too` is set. */
 static uint64_t expirable_bytes(const struct core *core, const struct history_settings *settings,
                                 bool held_too)
 {
@@ -67,13 +68,15 @@ static bool is_over_limit(const struct core *core, const struct history_settings
                settings->limit_bytes;
 }
 
-/* The free bytes, once the sweep has freed what no snapshot in `settings` needs. */
+/* Returns the disk's free bytes as they will be once all old versions that no snapshot in
+ * `settings` needs have been deleted. */
 static uint64_t free_bytes(const struct core *core, const struct history_settings *settings)
 {
     return core->condition.disk_free + retained_bytes(core) - space_kept_bytes(core, settings);
 }
 
-/* How many snapshots the shortage of this disk may take now. */
+/* Returns how many unnamed snapshots may be expired now because this node's disk is short of space;
+ * 0 if it is not short, or if they take too little space. */
 static size_t allowance(const struct core *core, const struct history_settings *settings)
 {
     const struct space *space = &core->history->space;

@@ -59,7 +59,8 @@ static struct take *take_of(struct operation *operation)
     return container_of(operation, struct take, op);
 }
 
-/* Only a time that the settings list is fenced. */
+/* Checks the state machine's invariant: a snapshot time is fenced or listed only after it has been
+ * recorded in the settings. */
 static bool take_holds(struct operation *operation)
 {
     const struct take *take = take_of(operation);
@@ -117,7 +118,8 @@ static void take_on_last_update(struct core *core, uint64_t handle, enum toystor
     move(core, TAKE_DONE);
 }
 
-/* Replaces the time that an earlier try has recorded by take->snapshot. */
+/* Edits the settings: adds the running take's snapshot, and removes the time that an earlier try
+ * has recorded. Returns true if the settings changed; a refusal is left in take->refusal. */
 static bool record_edit(struct core *core, uint64_t handle, struct history_settings *settings)
 {
     struct take *take = running(core);

@@ -394,7 +394,8 @@ bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct sl
     return true;
 }
 
-/* A change by another session would have recalled the lease, so `listing` would no longer match. */
+/* Ends a put of the key and, if its result is certain, updates the cached entry to `entry`. A
+ * change by another session would have recalled the lease, so `listing` would no longer match. */
 void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
                        const struct listing *entry, bool all)
 {

@@ -50,11 +50,13 @@ void dir_cache_page_end(struct core *core, uint64_t listing, struct slice direct
 /* Marks the key's entry as uncertain when a put from this node begins, because the replicas send no
  * recall for it. Returns the listing id for dir_cache_put_end(). */
 uint64_t dir_cache_put_begin(struct core *core, struct slice key);
-/* Returns the entry as it was cached when the put began, or false if it was absent or uncertain. */
+/* Stores in *ret the key's entry as it was cached when its pending put began. Returns false if the
+ * entry was absent or uncertain. */
 bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct slice key,
                             struct listing *ret);
-/* Ends the put. `entry` is the entry that it wrote, or NULL if the outcome is unknown. `all` means
- * that the key was absent before, so the entry has no siblings. */
+/* Ends a put of the key and updates its cached entry. `entry` is the entry that the put wrote, or
+ * NULL if the outcome is unknown; the cached entry then stays uncertain. `all` means that the key
+ * was absent before, so the entry has no siblings. */
 void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
                        const struct listing *entry, bool all);
 /* Drops the cached directory because another session is about to change it. */

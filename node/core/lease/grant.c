@@ -277,7 +277,8 @@ bool grant_watch(struct core *core, struct slice key, node_id from, const struct
 
 /* ---- recalling ---- */
 
-/* Whether the holder has left. A member stops using its cache before it announces that. */
+/* Whether the lease's holder has left the cluster. Such a holder needs no recall, because a member
+ * stops using its cache before it announces that it leaves. */
 static bool has_left(const struct core *core, const struct grant *grant)
 {
     const struct member *member = members_find(core, grant->node);

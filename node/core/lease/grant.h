@@ -32,8 +32,8 @@ bool grant_lease(struct core *core, struct slice key, node_id from, const struct
 /* Like grant_lease(), but the member only wants a notification, and no change waits for it. */
 bool grant_watch(struct core *core, struct slice key, node_id from, const struct op_id *asker);
 
-/* Call these before and after a change of the key. In between, no lease on the key's directory is
- * granted. */
+/* grants_changing() marks the start of a change of the key, and grants_changed() its end. In
+ * between, no lease on the key's directory is granted. */
 void grants_changing(struct core *core, struct slice key);
 void grants_changed(struct core *core, struct slice key);
 /* Recalls the leases on the key and its directory before a change on behalf of `writer` (sequence 0
@@ -53,7 +53,8 @@ bool grants_barred(const struct core *core);
 /* Bars changes until all granted leases have expired. Called when a member is permanently removed,
  * because quorums are then smaller than those that granted the leases. */
 void grants_on_member_removed(struct core *core);
-/* grants_linger() returns whether a lease may still be valid that was granted before this node
+/* grants_view_changed() records, on each new layout, when the leases granted so far expire.
+ * grants_linger() returns whether a lease may still be valid that was granted before this node
  * learned the newest layout, or before it restarted. The older layout must stay live until then. */
 void grants_view_changed(struct core *core);
 bool grants_linger(const struct core *core);

@@ -131,7 +131,8 @@ bool key_cache_may_watch(const struct core *core)
            read_quorums_overlap(core);
 }
 
-/* All members must support leases. Immutable keys need none. */
+/* Whether a get of the key may request leases now. All members must support leases. Immutable keys
+ * need none. */
 bool key_cache_may_lease(const struct core *core, struct slice key)
 {
     return protocol_allows(core, PROTOCOL_LEASES) && !core->config.asks_always &&
@@ -150,7 +151,8 @@ bool key_cache_unchanged(const struct core *core, struct slice key,
     return slot_of(core, key)->changes == ask->changes;
 }
 
-/* A node that has announced that it leaves gets no more recalls (grant.c). */
+/* Whether the lease requested by `ask` is within its term and this node may use its cache. It may
+ * not once it has announced that it leaves, because it gets no more recalls (grant.c). */
 bool key_cache_lease_valid(const struct core *core, const struct key_cache_request *ask)
 {
     return ask->asked_us + CACHE_TERM_MS * 1000 > core->now_us && !core->config.asks_always &&
@@ -304,7 +306,9 @@ bool key_cache_put_previous(const struct core *core, const struct key_cache_put 
     return true;
 }
 
-/* Another replica may still be applying the put, so gets sent before now must not be cached. */
+/* Ends a pending put and invalidates the key, then caches `record` if the earlier lease is still
+ * valid. Another replica may still be applying the put, so gets sent before now must not be
+ * cached. */
 void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure, struct blob *record)
 {
     list_remove(&put->link);

@@ -67,15 +67,16 @@ struct key_cache_put {
 };
 void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct slice key,
                          uint64_t after);
-/* Returns the key's record from before the put, or false if it is unknown. Unless put->held is set,
- * the record comes from the directory cache and has no value. */
+/* Stores in *ret the key's record from before the put. Returns false if it is unknown. Unless
+ * put->held is set, the record comes from the directory cache and has no value. */
 bool key_cache_put_previous(const struct core *core, const struct key_cache_put *put,
                             struct arena *arena, struct record *ret);
 /* Returns the key's only pending put if that put only advances timestamps and the previous record
  * is still under a valid lease. Otherwise returns NULL. */
 const struct key_cache_put *key_cache_pending_touch(const struct core *core, struct slice key);
-/* Ends a put. `sure` is false if the put may still be applied, in which case only other members get
- * a recall. `record` is the encoded result of applying it to the cached record, or NULL. */
+/* Ends a pending put and invalidates its key. `record` is the encoded result of applying the put to
+ * the cached record, or NULL; it is cached if the earlier lease is still valid. `sure` is false if
+ * the put may still be applied, in which case only other members get a recall. */
 void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure,
                        struct blob *record);
 /* Returns the list of pending puts. */

@@ -261,16 +261,18 @@ static const struct version *current_version(const struct record *record)
                                   : NULL;
 }
 
-/* False if a put of a file record has changed only its list of names. */
+/* Whether the size, mtime, atime, mode, owner or group differ. False if a put of a file record has
+ * changed only its list of names. */
 static bool file_differs(const struct toystore_attributes *a, const struct toystore_attributes *b)
 {
     return a->size != b->size || a->mtime_ns != b->mtime_ns || a->atime_ns != b->atime_ns ||
            a->mode != b->mode || a->uid != b->uid || a->gid != b->gid;
 }
 
-/* Reports the change of a file record under each name that it lists. A name in doubt may be about
- * to come or go, which is reported for the name itself. It may also stay in doubt for minutes, as
- * the first name of a file does after link(2); so a change of the file is reported under it too. */
+/* Queues a notification of a file record's change under each name that the record lists. A name in
+ * doubt (a link that may be about to appear or disappear) is skipped unless `changed` says that the
+ * file's attributes changed: its creation or removal is reported for the name itself, but it may
+ * stay in doubt for minutes, as the first name of a file does after link(2). */
 static void queue_file_change(struct core *core, struct changed_item *item, struct slice record,
                               bool changed)
 {

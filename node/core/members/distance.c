@@ -7,7 +7,8 @@
 
 enum { FAR_US = 3000, FAR_MIN = 2 };
 
-/* Uses the minimum of the recent pings, because a slower one only shows that a node was busy. */
+/* Returns the round-trip time to member `id`, or 0 for this node or if none was measured. Uses the
+ * minimum of the recent pings, because a slower one only shows that a node was busy. */
 uint64_t members_distance_us(const struct core *core, node_id id)
 {
     const struct member_entry *m = id == core->id ? NULL : members_get(core, id);

@@ -64,7 +64,8 @@ struct expect {
 
 /* ---- answering ---- */
 
-/* Dead members count too: their disks hold the cluster. */
+/* Returns a known storage node that belongs to a cluster, or NULL. Dead members count too: their
+ * disks hold the cluster. */
 static const struct member *member_in_cluster(const struct core *core)
 {
     static const uint8_t none[CLUSTER_ID_SIZE];
@@ -188,7 +189,8 @@ static bool round_is_complete(const struct core *core)
 
 /* ---- deciding ---- */
 
-/* Notes why the node waits, and returns false. */
+/* Records a printf-style reason why this node does not create the cluster yet, and returns
+ * false. */
 __attribute__((format(printf, 2, 3))) static bool wait_because(struct core *core,
                                                                const char *format, ...)
 {
@@ -205,8 +207,9 @@ static bool is_ipv6(const struct address *address)
     return strchr(address->host, ':') != NULL;
 }
 
-/* A name may stand for several nodes, so all of its addresses must answer, except those of the IP
- * version that this node does not use. */
+/* Whether the seed has answered in this round; if not, records the reason for waiting. A name may
+ * stand for several nodes, so all of its addresses must answer, except those of the IP version that
+ * this node does not use. */
 static bool seed_has_answered(struct core *core, unsigned seed)
 {
     const struct expect *expect = core->move->expect;
@@ -258,7 +261,8 @@ static int compare_ids(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
-/* Stores the distinct ids of this node and of the empty nodes, sorted; returns their number. */
+/* Fills `ids` with the sorted, distinct ids of this node and of the polled nodes that are empty
+ * (only seeds if `seeds_only`). Returns their number. */
 static size_t empty_nodes(const struct core *core, bool seeds_only, node_id ids[POLLS_MAX + 1])
 {
     const struct expect *expect = core->move->expect;
@@ -305,7 +309,8 @@ static bool seeds_agree(struct core *core)
     return true;
 }
 
-/* Applies the three rules to a complete round, and updates the seed set. */
+/* Whether this node may create the cluster after a complete round of polls, by the three rules at
+ * the top of this file. Updates the hash of the seed set, and records the reason for a refusal. */
 static bool round_allows_founding(struct core *core)
 {
     struct expect *expect = core->move->expect;

@@ -42,12 +42,14 @@ struct gives {
     uint64_t round_began_us, next_round_us;
 };
 
-/* Returns true if this node is a replica in no layout that is live or that it has heard of, and
- * every replica has caught up. */
+/* Whether this node may drop its copy of the partition: it is a replica of it in no layout that is
+ * live or that it has heard of, and every replica has caught up. */
 bool give_is_allowed(struct core *core, uint32_t partition);
 void give_end(struct core *core, struct give *give, bool succeeded);
 
-/* move_drop.c: the second half of an attempt, after the comparisons. It calls give_end(). */
+/* Runs the second half of a handover, after the comparisons with the replicas: deletes the
+ * partition's keys page by page or, if give->keeps is set, only checks that the replicas have the
+ * bodies. Ends by calling give_end(). */
 void give_drop(struct core *core, struct give *give);
 void give_clear(struct give *give);
 

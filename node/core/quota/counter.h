@@ -8,7 +8,8 @@
 struct counters;
 struct counters *counters_new(void);
 void counters_free(struct counters *counters);
-/* Serves METHOD_USE. */
+/* Serves METHOD_USE: adds a mount's reported change to the quota's usage, and replies with the
+ * usage. The reply waits for the first count of the directory. */
 void counter_handle(struct core *core, const struct rpc_request *request);
 
 #endif

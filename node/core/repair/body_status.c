@@ -44,8 +44,9 @@ static uint64_t count_on_absent_disks(const struct body_report *report)
     return min_u64(count, report->missing);
 }
 
-/* The store does not say why a body is missing. A corrupt body therefore counts as repaired only if
- * a body was fetched after it was found, and fewer are still missing than were corrupt. */
+/* Updates the count of corrupt bodies that have been repaired. The store does not say why a body is
+ * missing. A corrupt body therefore counts as repaired only if a body was fetched after it was
+ * found, and fewer are still missing than were corrupt. */
 static void count_repairs(struct body_status *status, struct filler_status filler)
 {
     const struct body_report *report = &status->report;

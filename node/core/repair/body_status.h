@@ -21,13 +21,14 @@ struct body_status *body_status_new(void);
 void body_status_free(struct body_status *status);
 void body_status_on_report(struct core *core, const struct body_report *report);
 
-/* Returns the last report, which is all zero before the first one. */
+/* Returns the body store's last report, which is all zero before the first one. */
 const struct body_report *body_status_report(const struct core *core);
 struct body_counts body_status_counts(const struct core *core);
 /* Whether the node has found a corrupt body within the last day. */
 bool body_status_has_bad_sectors(const struct core *core);
 
-/* Whether disk_room() tells anything about this node's store. */
+/* Whether this node's store can be measured with disk_room(): the node has started, and its store
+ * is on disk or has sent a report before. */
 bool body_status_can_measure(const struct core *core);
 /* Gets a new report and calls `reply`, which must answer the request. `reply` is called at once,
  * with `event` NULL, if the store cannot be measured or too many requests are waiting. */
@@ -36,7 +37,8 @@ typedef void body_status_reply_fn(struct core *core, const struct rpc_origin *or
 void body_status_refresh(struct core *core, const struct rpc_origin *origin,
                          body_status_reply_fn *reply);
 
-/* Serves the RPC method Missing. */
+/* Serves the RPC method Missing: replies with the number of chunk bodies that this node could not
+ * fetch, and the number that it has yet to try. */
 void body_status_handle_missing(struct core *core, const struct rpc_request *request);
 
 #endif

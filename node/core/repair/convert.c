@@ -88,7 +88,9 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
-/* A corrupt chunk does not hold up the conversion: its repair stores a head and a body. */
+/* Ends the conversion of one chunk, marks the page as failed if the chunk was not converted, and
+ * commits the page after its last chunk. A corrupt chunk does not hold up the conversion: its
+ * repair stores a head and a body. */
 static void chunk_on_done(struct core *core, struct replica_work *work)
 {
     if (work->status != 0 || work->unconverted)
