@@ -158,7 +158,8 @@ static uint64_t crc_multiply(enum s3_checksum_kind kind, uint64_t a, uint64_t b)
     return product;
 }
 
-/* Appending n bytes multiplies the first CRC by x^(8n). */
+/* Combines two CRCs into the CRC of their concatenated data, in *first. Appending n bytes
+ * multiplies the first CRC by x^(8n). */
 void s3_crc_append(struct s3_checksum *first, const struct s3_checksum *second,
                    uint64_t second_size)
 {

@@ -29,13 +29,16 @@ struct s3_checksum_info {
     size_t size;
 };
 const struct s3_checksum_info *s3_checksum_info(enum s3_checksum_kind kind); /* not for NONE */
-/* Ignores case. Returns S3_CHECKSUM_NONE for an unknown name. */
+/* Returns the checksum kind with this name, such as "CRC32", ignoring case; S3_CHECKSUM_NONE for an
+ * unknown name. */
 enum s3_checksum_kind s3_checksum_named(const char *name);
 enum s3_checksum_kind s3_checksum_of_header(const char *name); /* likewise, for x-amz-checksum-* */
-/* The name of a digest that OpenSSL lacks, as it lacks MD5 in FIPS mode, or NULL. */
+/* Returns the name of a required digest that OpenSSL lacks, such as MD5 in FIPS mode, or NULL if it
+ * has them all. */
 const char *s3_checksum_missing(void);
 
-/* The text form is base64. */
+/* Decodes a checksum of this kind from base64. Returns false if the text is malformed or has the
+ * wrong length. */
 bool s3_checksum_parse(enum s3_checksum_kind kind, struct slice text, struct s3_checksum *ret);
 void s3_checksum_format(const struct s3_checksum *checksum, char ret[S3_CHECKSUM_TEXT_SIZE]);
 bool s3_checksum_equal(const struct s3_checksum *a, const struct s3_checksum *b);

@@ -15,8 +15,8 @@ struct s3_error_info {
     const char *message;
 };
 const struct s3_error_info *s3_error_info(enum s3_error error); /* not for S3_OK */
-/* For a negative errno from the vfs. An unknown one is S3_SERVICE_UNAVAILABLE, which clients
- * retry. */
+/* Maps a negative errno from the vfs to an S3 error. An unknown errno becomes
+ * S3_SERVICE_UNAVAILABLE, which clients retry. */
 enum s3_error s3_error_from_errno(int error);
 
 #endif

@@ -100,7 +100,9 @@ static inline struct s3_exchange *s3_exchange_of(struct s3_request *request)
 /* ---- exchange.c ---- */
 struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connection *connection);
 void s3_exchange_free(struct s3_exchange *exchange);
-/* Soon calls the handler back if it can be, or frees the exchange if both owners have let go. */
+/* Schedules the exchange's timer to run at once. The timer completes the handler's pending read or
+ * write if that is ready, or frees the exchange if both the connection and the handler have
+ * finished. */
 void s3_exchange_schedule(struct s3_exchange *exchange);
 void s3_exchange_suspend(struct s3_exchange *exchange); /* only in a callback of libmicrohttpd */
 void s3_exchange_resume(struct s3_exchange *exchange);
@@ -115,8 +117,9 @@ void s3_fail_refused(struct s3_exchange *exchange);     /* ends it with the head
 /* ---- auth/identify.c ---- */
 /* Checks the signature, if any. Then ends the request, or calls s3_admit_identified(). */
 void s3_identify(struct s3_exchange *exchange);
-/* Checks that the access key still exists, and sets `revoked` if not. Returns false if that takes
- * time; the exchange is then scheduled again. */
+/* Checks that the request's access key still exists unchanged, and sets `revoked` if not. Returns
+ * true once checked. Returns false if the keys must be read first; the exchange is then scheduled
+ * again. */
 bool s3_identity_is_current(struct s3_exchange *exchange);
 
 /* ---- body.c ---- */
@@ -128,14 +131,16 @@ bool s3_input_is_due(const struct s3_exchange *exchange); /* a read can be answe
 void s3_input_deliver(struct s3_exchange *exchange);
 
 /* ---- reply.c ---- */
-/* Adds the headers to `response`, and makes it the exchange's. */
+/* Adds the collected and the standard headers to `response`, sets it as the exchange's response
+ * with `status`, and resumes the connection to send it. */
 void s3_output_set(struct s3_exchange *exchange, unsigned status, struct MHD_Response *response);
 struct MHD_Response *s3_output_copy(struct s3_exchange *exchange, struct slice body);
 
 /* ---- stream.c ---- */
 bool s3_output_is_due(const struct s3_exchange *exchange); /* a write can be answered */
 void s3_output_deliver(struct s3_exchange *exchange);
-/* Sends a document after an early 200. */
+/* Sends `document` as the rest of a response for which s3_keep_alive() has already sent status 200
+ * and spaces. */
 void s3_output_after_spaces(struct s3_exchange *exchange, struct slice document);
 
 /* ---- metrics.c ---- */

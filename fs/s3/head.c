@@ -112,7 +112,8 @@ bool s3_refuse_with(struct s3_head *head, enum s3_error error, const char *forma
 
 /* ---- decoding ---- */
 
-/* Accounts for one more field of `size` bytes. */
+/* Adds `size` bytes to the head's size, and refuses the request if it has too many bytes or fields.
+ * Returns false if the request has been refused, for any reason. */
 static bool has_room(struct s3_head *head, size_t size)
 {
     head->size += size;
@@ -177,7 +178,9 @@ bool s3_head_add_header(struct s3_head *head, const char *name, const char *valu
     return true;
 }
 
-/* The headers that delimit the body must have one meaning, also for a proxy in front. */
+/* Records the method, and validates Transfer-Encoding and Content-Length. These headers delimit the
+ * body, so they must be unambiguous, also for a proxy in front. Returns false if the request is
+ * refused. */
 bool s3_head_finish(struct s3_head *head, const char *method)
 {
     const char *coding = s3_head_header(head, "transfer-encoding");

@@ -36,7 +36,9 @@ struct s3_head {
     const char *message; /* NULL: that of errors.def */
 };
 
-/* Call these in this order. They return false once the request is refused. */
+/* These fill the head, and must be called in this order: the first parses the URL into path and
+ * query, the second adds one header, and the third sets the method and validates the headers that
+ * delimit the body. They return false once the request is refused. */
 bool s3_head_set_target(struct s3_head *head, const char *target);
 bool s3_head_add_header(struct s3_head *head, const char *name, const char *value);
 bool s3_head_finish(struct s3_head *head, const char *method);
@@ -44,8 +46,8 @@ void s3_head_free(struct s3_head *head);
 
 const char *s3_head_header(const struct s3_head *head, const char *lowercase_name); /* or NULL */
 const char *s3_head_query(const struct s3_head *head, const char *name);            /* or NULL */
-/* A header, or else the query parameter of that name in any case: presigned URLs carry x-amz-*
- * headers in their query. */
+/* Returns the value of a header, or else of the query parameter with that name, ignoring case; NULL
+ * if there is neither. Presigned URLs carry x-amz-* headers in their query. */
 const char *s3_head_value(const struct s3_head *head, const char *lowercase_name);
 
 /* Percent-decodes into the arena; "+" becomes `plus`. NULL if malformed or with a NUL byte. */
@@ -60,7 +62,8 @@ static inline bool s3_starts_with(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Both record the reason, unless there is one already, and return false. */
+/* These mark the request as refused with `error`, unless it has been refused already; the second
+ * also formats a message. Both always return false. */
 bool s3_refuse(struct s3_head *head, enum s3_error error);
 bool s3_refuse_with(struct s3_head *head, enum s3_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -149,8 +149,9 @@ bool s3_base64_decode(struct slice text, struct buf *out)
 
 /* ---- times ---- */
 
-/* In `pattern`, each of the letters a to f stands for a digit of one of the six `numbers`. Returns
- * the length of the pattern, or 0 if `text` does not start with it. */
+/* Parses the start of `text` by `pattern` into year, month, day, hour, minute and second. In
+ * `pattern`, each of the letters a to f stands for a digit of one of the six `numbers`. Returns the
+ * length of the pattern, or 0 if `text` does not start with it. */
 static size_t match_time(struct slice text, const char *pattern, int numbers[6])
 {
     size_t length = strlen(pattern);

@@ -20,12 +20,14 @@ enum s3_error s3_key_check(const char **key);
 
 /* Appends `text` with everything but letters, digits and "-._~" percent-encoded. */
 void s3_url_encode(struct slice text, bool keep_slashes, struct buf *out);
-/* Writes 2 * bytes.size lowercase digits and a NUL. */
+/* Encodes `bytes` in hexadecimal: writes 2 * bytes.size lowercase digits and a NUL to `ret`. */
 void s3_hex_encode(struct slice bytes, char *ret);
 int s3_hex_digit(uint8_t byte); /* its value, or -1 */
-/* Returns false unless `text` is exactly 2 * size hexadecimal digits. */
+/* Decodes hexadecimal `text` into `size` bytes at `ret`. Returns false unless `text` is exactly 2 *
+ * size hexadecimal digits. */
 bool s3_hex_decode(struct slice text, uint8_t *ret, size_t size);
-/* These append to `out`. Decoding requires the padding, and accepts no whitespace. */
+/* These encode and decode base64, and append the result to `out`. Decoding requires the padding,
+ * and accepts no whitespace. */
 void s3_base64_encode(struct slice bytes, struct buf *out);
 bool s3_base64_decode(struct slice text, struct buf *out);
 /* Parses 2026-01-02T03:04:05Z, with an optional fraction, or 20260102T030405Z. */

@@ -194,8 +194,9 @@ static enum s3_error take_size_line(struct s3_payload *payload, const char *line
     return size > 0 ? check_room(payload, size) : verify_chunk(payload);
 }
 
-/* The announced checksum, and then its signature if the chunks are signed. Clients differ in the
- * empty lines that they put between and after the two. */
+/* Parses one line of an aws-chunked trailer: first the announced checksum, and then, if the chunks
+ * are signed, its signature, which is verified. Skips empty lines, since clients differ in how many
+ * they send. */
 static enum s3_error take_trailer_line(struct s3_payload *payload, char *line)
 {
     size_t size = strlen(line);

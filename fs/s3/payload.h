@@ -42,15 +42,19 @@ struct s3_payload {
     unsigned trailer_lines;
 };
 
-/* The bytes that follow the headers, framing included: 0 or more, or S3_SIZE_UNKNOWN. */
+/* Returns the size of the request's body on the wire, framing included, from Content-Length: 0
+ * without a body, or S3_SIZE_UNKNOWN. */
 uint64_t s3_wire_size(const struct s3_head *head);
-/* Reads the headers of a checked request. Returns false after s3_refuse(). The caller frees the
- * payload in both cases. */
+/* Initialises `payload` to decode the body of a checked request, with the framing, size and digests
+ * that its headers announce. Returns false after s3_refuse(). The caller frees the payload in both
+ * cases. */
 bool s3_payload_begin(struct s3_payload *payload, struct s3_head *head,
                       const struct s3_request *request, const struct s3_signer *signer);
-/* Appends the decoded part of `bytes` to `out`. After an error, only freeing is allowed. */
+/* Decodes the next `bytes` of the body, and appends their data, without framing, to `out`. After an
+ * error, only freeing is allowed. */
 enum s3_error s3_payload_feed(struct s3_payload *payload, struct slice bytes, struct buf *out);
-/* S3_OK means that the body was complete, and matched every digest and signature. */
+/* Finishes decoding at the end of the body, and sets `md5` and `checksum`. S3_OK means that the
+ * body was complete, and matched every digest and signature. */
 enum s3_error s3_payload_end(struct s3_payload *payload);
 void s3_payload_free(struct s3_payload *payload); /* accepts the zero value */
 

@@ -82,12 +82,14 @@ const char *s3_query(const struct s3_request *request, const char *name);       
 
 /* ---- resources that last as long as the request ---- */
 
-/* A vfs that no other request uses meanwhile: strict quorum, durable, quotas enforced. It is reused
- * afterwards, so release all references to its nodes (s3_defer() helps). */
+/* Returns the request's vfs, which no other request uses meanwhile: strict quorum, durable, quotas
+ * enforced. It is reused afterwards, so release all references to its nodes (s3_defer() helps). */
 struct vfs *s3_vfs(struct s3_request *request);
-/* A second such vfs, for work that must not share open files with the first. */
+/* Returns a second vfs like that of s3_vfs(), for work that must not share open files with the
+ * first. */
 struct vfs *s3_second_vfs(struct s3_request *request);
-/* Timers, clocks, fresh IDs and the protocol version. Lasts as long as the server. */
+/* Returns the store backend, for timers, clocks, fresh IDs and the protocol version. It lasts as
+ * long as the server. */
 const struct store_face *s3_face(const struct s3_request *request);
 void *s3_alloc(struct s3_request *request, size_t size); /* zeroed */
 char *s3_string(struct s3_request *request, struct slice text);
@@ -158,13 +160,14 @@ void s3_reply_head(struct s3_request *request, unsigned status, uint64_t size);
 void s3_fail(struct s3_request *request, enum s3_error error); /* with the message of errors.def */
 void s3_fail_with(struct s3_request *request, enum s3_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Uses s3_error_from_errno(), so -ENOENT is NoSuchKey, and the message of the vfs where it says
- * more. */
+/* Ends the request with the S3 error for a failed vfs call. Uses s3_error_from_errno(), so -ENOENT
+ * is NoSuchKey, and the message of the vfs where it says more. */
 void s3_fail_vfs(struct s3_request *request, const struct vfs_result *result);
 
-/* For copies and completions. If the request has not ended after 10 seconds, sends status 200 with
- * the headers added so far, and then a space every few seconds. End the request with s3_reply_xml()
- * or s3_fail*(); the document then follows the spaces. */
+/* Keeps the client from timing out during a long copy or completion. If the request has not ended
+ * after 10 seconds, sends status 200 with the headers added so far, and then a space every few
+ * seconds. End the request with s3_reply_xml() or s3_fail*(); the document then follows the
+ * spaces. */
 void s3_keep_alive(struct s3_request *request);
 
 /* Starts a response of `size` bytes. Nothing is sent before the first s3_stream_write(). */
@@ -173,8 +176,9 @@ void s3_stream_begin(struct s3_request *request, unsigned status, uint64_t size)
  * may read the next piece meanwhile. `sent` is false if the client has gone. */
 void s3_stream_write(struct s3_request *request, struct slice data,
                      void (*done)(void *arg, bool sent), void *arg);
-/* Ends the request. If bytes are missing, the connection is broken off. So it is by s3_fail*()
- * after the first write; before that write, s3_fail*() drops the headers and sends the error. */
+/* Ends a streamed response and its request, and breaks off the connection if bytes are missing.
+ * After the first write, s3_fail*() breaks it off too; before that write, s3_fail*() drops the
+ * headers and sends the error. */
 void s3_stream_end(struct s3_request *request);
 
 /* ---- handlers ---- */
@@ -188,8 +192,8 @@ void s3_stream_end(struct s3_request *request);
 /* Whether the bucket's ACL or policy lets an anonymous client make this request. Decides from
  * `bucket_xattrs`. Called only for S3_NEEDS_OBJECT_READ, S3_NEEDS_PREFIX and S3_NEEDS_BUCKET. */
 bool s3_public_allows(const struct s3_request *request);
-/* For a request on an object with x-amz-acl: S3_OK if the header says what the bucket already does
- * for this key. */
+/* Checks an object request's x-amz-acl header. Returns S3_OK if it is absent or asks for the access
+ * that the bucket already gives to this key, and otherwise S3_NOT_IMPLEMENTED. */
 enum s3_error s3_object_acl_check(const struct s3_request *request);
 /* Adds the Access-Control-* headers, with s3_reply_header(). Called just before any response to a
  * request with an Origin header and an existing bucket, except a preflight. */

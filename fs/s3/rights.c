@@ -40,8 +40,9 @@ bool s3_sees_bucket(const struct s3_request *request, const char *bucket)
     return below[0] == '\0' || slice_equal(slice_of(below, strcspn(below, "/")), slice_str(bucket));
 }
 
-/* Every key with the prefix is below the directory that ends at the prefix's last slash. If that is
- * no valid path, no key has the prefix, and only those who may read the whole bucket learn this. */
+/* Returns true if the identity may read every key that starts with the "prefix" parameter. All such
+ * keys are below the directory that ends at the prefix's last slash. If that is no valid path, no
+ * key has the prefix, and only an identity that may read the whole bucket learns this. */
 static bool allows_prefix(const struct s3_request *request)
 {
     const char *prefix = s3_query(request, "prefix");

@@ -54,7 +54,7 @@ static enum s3_method method_of(const char *word)
     return method;
 }
 
-/* The bucket of a host BUCKET.DOMAIN, or NULL. */
+/* Returns the lowercase bucket name from a Host header of the form BUCKET.DOMAIN, or NULL. */
 static const char *bucket_of_host(struct s3_head *head, const char *domain)
 {
     const char *header = s3_head_header(head, "host");
@@ -101,7 +101,8 @@ static const char *without_aws_chunked(struct s3_head *head, const char *codings
     return text;
 }
 
-/* Presigners move these headers into the query; those for SigV2 also the two content headers. */
+/* Returns true if the query parameter `name` stands for a header. Presigned URLs carry x-amz-*
+ * headers in the query; those for SigV2 also Content-Type and Content-MD5. */
 static bool stands_for_header(const char *name)
 {
     return strncasecmp(name, "x-amz-", strlen("x-amz-")) == 0 ||
@@ -237,7 +238,8 @@ static bool check_parameters(struct s3_head *head, const struct s3_request *requ
     return true;
 }
 
-/* [/]BUCKET/KEY[?versionId=null], percent-encoded. */
+/* Parses x-amz-copy-source, a percent-encoded [/]BUCKET/KEY[?versionId=null], into the request's
+ * source_bucket and source_key. Returns false after s3_refuse(). */
 static bool read_copy_source(struct s3_head *head, struct s3_request *request)
 {
     const char *header = s3_header(request, "x-amz-copy-source");

@@ -22,9 +22,10 @@ enum s3_operation s3_route_named(const char *name);
 /* Sets the method, bucket, key, query, headers and operation of `request`, without judging them, so
  * that the signature can be checked first. `domain` is that of --s3-domain, or NULL. */
 void s3_route_find(struct s3_head *head, const char *domain, struct s3_request *request);
-/* Checks the names, parameters and headers, and sets the copy source. */
+/* Checks that the bucket name and key are valid and that the operation, its parameters and its
+ * headers are supported. Also sets the copy source. */
 bool s3_route_check(struct s3_head *head, struct s3_request *request);
-/* Checks only the headers of `request`, as for `operation`. */
+/* Refuses the request if it has a header that `operation` does not support. */
 bool s3_route_check_headers(struct s3_head *head, const struct s3_request *request,
                             enum s3_operation operation);
 

@@ -46,9 +46,10 @@ static enum MHD_Result respond_or_wait(struct s3_exchange *exchange)
     return MHD_queue_response(exchange->connection, output->status, output->response);
 }
 
-/* libmicrohttpd sends "100 Continue" and reads the body once this returns without suspending. From
- * then on it takes no response until the body has ended, so a large body is held back until the
- * handler asks for it. */
+/* Decides the step after the headers: lets libmicrohttpd read the body, queues an early response,
+ * or suspends the connection. libmicrohttpd sends "100 Continue" and reads the body once this
+ * returns without suspending. From then on it takes no response until the body has ended, so a
+ * large body is held back until the handler asks for it. */
 static enum MHD_Result after_headers(struct s3_exchange *exchange)
 {
     uint64_t size = s3_wire_size(&exchange->head);
@@ -80,7 +81,9 @@ static enum MHD_Result take_body(struct s3_exchange *exchange, const char *bytes
     return exchange->input.discarded <= tolerated ? MHD_YES : MHD_NO;
 }
 
-/* Called for the headers, for each piece of the body, for its end, and after every resumption. */
+/* Advances a request on each call from libmicrohttpd: admits it after the headers, passes on each
+ * piece of the body and its end, and queues the response when it is ready. Also called after every
+ * resumption. */
 static enum MHD_Result server_on_request(void *arg, struct MHD_Connection *connection,
                                          const char *url, const char *method, const char *version,
                                          const char *upload, size_t *upload_size, void **state)

@@ -39,7 +39,8 @@ const char *s3_access_key_check(const struct s3_access_key *key)
     return NULL;
 }
 
-/* Returns NULL at the end. The last byte before `end` is a NUL. */
+/* Returns the NUL-terminated string at *at and advances *at past it, or returns NULL at `end`. The
+ * last byte before `end` must be a NUL. */
 static const char *next_text(const char **at, const char *end)
 {
     const char *text = *at;

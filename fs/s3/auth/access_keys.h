@@ -27,10 +27,12 @@ struct s3_access_keys {
     char *text;
 };
 
-/* Returns NULL if the key can be stored, and otherwise the rule that it breaks. */
+/* Validates the key's name, ID, secret and directory. Returns NULL if the key can be stored, and
+ * otherwise a message with the rule that it breaks. */
 const char *s3_access_key_check(const struct s3_access_key *key);
-/* An empty value has no keys. Returns false if the value is malformed or in a newer format; *ret
- * then has no keys. The caller frees *ret in both cases. */
+/* Decodes the value of the stored record into a list of access keys. An empty value has no keys.
+ * Returns false if the value is malformed or in a newer format; *ret then has no keys. The caller
+ * frees *ret in both cases. */
 bool s3_access_keys_decode(struct slice value, struct s3_access_keys *ret);
 void s3_access_keys_encode(const struct s3_access_keys *keys, struct buf *out);
 const struct s3_access_key *s3_access_keys_find(const struct s3_access_keys *keys, const char *id);

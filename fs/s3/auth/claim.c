@@ -7,7 +7,8 @@
 
 enum { SKEW_MAX_S = 15 * 60, PRESIGNED_MAX_S = 7 * 24 * 3600, DAY_SIZE = 8, TIME_SIZE = 16 };
 
-/* ID/DAY/REGION/s3/aws4_request */
+/* Parses a SigV4 credential, ID/DAY/REGION/s3/aws4_request, into the claim's key ID and scope.
+ * Refuses the request with `malformed` if the syntax is wrong or DAY is not the request's date. */
 static bool read_credential(struct s3_head *head, const char *credential, enum s3_error malformed,
                             struct s3_claim *claim)
 {
@@ -48,7 +49,8 @@ static bool read_header_time(struct s3_head *head, int64_t now_s, struct s3_clai
     return true;
 }
 
-/* AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., Signature=... */
+/* Parses the Authorization header, "AWS4-HMAC-SHA256 Credential=..., SignedHeaders=...,
+ * Signature=...", into `claim`, and checks the request's time. Returns false after s3_refuse(). */
 static bool read_header(struct s3_head *head, const char *header, int64_t now_s,
                         struct s3_claim *claim)
 {

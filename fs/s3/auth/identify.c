@@ -8,7 +8,8 @@ static uint64_t oldest_accepted_ns(void)
     return max_u64(toystore_now_ns(), KEYS_AGE_MAX_NS) - KEYS_AGE_MAX_NS;
 }
 
-/* The credentials of a form are in its body, so the keys must be at hand while that is read. */
+/* Returns true if the request may be an upload from an HTML form: a POST with a streamed body. A
+ * form's credentials are in its body, so the access keys must be loaded while the body is read. */
 static bool may_be_form(const struct s3_request *request)
 {
     return request->method == S3_POST && request->operation != S3_OPERATION_UNKNOWN &&
@@ -24,7 +25,8 @@ static void wait_for_keys(struct s3_exchange *exchange, uint64_t since_ns,
         done(&exchange->waiter, strerror(-error));
 }
 
-/* Sets the identity, or refuses. */
+/* Looks up the claim's access key, verifies the signature with it, and sets the request's identity.
+ * Returns false after s3_refuse() if the key is unknown or the signature is wrong. */
 static bool verify(struct s3_exchange *exchange, const struct s3_claim *claim,
                    struct s3_signer *ret_signer)
 {
@@ -60,8 +62,9 @@ static void identify_on_keys(struct s3_keyring_waiter *waiter, const char *probl
         s3_admit_identified(exchange);
 }
 
-/* A recent copy of the keys is enough to accept a request, but only a new one can refuse it: a key
- * works on every node as soon as it has been added. */
+/* Authenticates the request, and then admits or fails it. A recently cached copy of the access keys
+ * is enough to accept a request, but the keys are read again before one is refused, so a key works
+ * on every node as soon as it has been added. */
 void s3_identify(struct s3_exchange *exchange)
 {
     struct s3_head *head = &exchange->head;

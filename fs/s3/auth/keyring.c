@@ -22,7 +22,8 @@ bool s3_keyring_is_since(const struct s3_keyring *keyring, uint64_t since_ns)
     return keyring->read_ns != 0 && keyring->read_ns >= since_ns;
 }
 
-/* Returns the reason why the result cannot be used, or NULL. */
+/* Updates the cached access keys from the result of reading their record, unless the version is
+ * unchanged. Returns NULL on success, or the reason why the result cannot be used. */
 static const char *take_result(struct s3_keyring *keyring, const struct toystore_result *result)
 {
     static const struct toystore_version none;

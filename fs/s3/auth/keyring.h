@@ -29,7 +29,9 @@ struct s3_keyring_waiter {
 void s3_keyring_init(struct s3_keyring *keyring, const struct store_face *face);
 void s3_keyring_free(struct s3_keyring *keyring);
 bool s3_keyring_is_since(const struct s3_keyring *keyring, uint64_t since_ns);
-/* Waiters share reads. Returns 0 and calls `done` later, or returns a negative errno. */
+/* Queues `waiter` until the access keys have been read from the store at `since_ns` or later, and
+ * starts a read if none is in progress. Returns 0 and calls the waiter's `done` later, or returns a
+ * negative errno. */
 int s3_keyring_wait(struct s3_keyring *keyring, struct s3_keyring_waiter *waiter);
 
 #endif

@@ -47,7 +47,8 @@ static void sort_fields(struct s3_fields *fields)
 
 /* ---- SigV4 ---- */
 
-/* Chains HMACs over the four parts of the scope. The region may be empty. */
+/* Derives the SigV4 signing key from `secret`, by chaining HMACs over the four parts of the scope.
+ * The region may be empty. */
 static void derive_key(const char *secret, const char *scope, uint8_t ret[S3_SHA256_SIZE])
 {
     struct buf first = {0};
@@ -65,7 +66,8 @@ static void derive_key(const char *secret, const char *scope, uint8_t ret[S3_SHA
     buf_free(&first);
 }
 
-/* If `signature` is that of `text`, makes it the previous one of the chain. */
+/* Returns true if `signature` is the HMAC of `text` under the signer's key. It is then saved as the
+ * previous signature, which the next one in the chain covers. */
 static bool signer_accepts(struct s3_signer *signer, struct slice text, struct slice signature)
 {
     uint8_t given[S3_SHA256_SIZE];
@@ -141,7 +143,7 @@ static void add_canonical_query(struct s3_head *head, struct buf *out)
     add(out, "\n");
 }
 
-/* Each run of blanks counts as one space. */
+/* Appends a header's value and a newline to `out`, with each run of blanks reduced to one space. */
 static void add_canonical_value(const char *value, struct buf *out)
 {
     while (*value) {
@@ -153,7 +155,9 @@ static void add_canonical_value(const char *value, struct buf *out)
     add(out, "\n");
 }
 
-/* An unsigned x-amz-* header could turn a presigned PUT into a copy of any other object. */
+/* Returns true if the signature must cover this header: host, and every x-amz-* except
+ * x-amz-content-sha256. An unsigned x-amz-* header could turn a presigned PUT into a copy of any
+ * other object. */
 static bool must_be_signed(const char *name)
 {
     return strcmp(name, "host") == 0 ||
@@ -187,7 +191,8 @@ static bool add_canonical_headers(struct s3_head *head, const char *names, struc
     return true;
 }
 
-/* The last line of the canonical request. A presigned URL covers the body only if it says so. */
+/* Returns the payload hash, which is the last line of the canonical request. For a presigned URL it
+ * is UNSIGNED-PAYLOAD, unless the URL signs x-amz-content-sha256. */
 static const char *signed_payload(const struct s3_head *head, const struct s3_claim *claim)
 {
     const char *hash = s3_head_value(head, "x-amz-content-sha256");
@@ -210,8 +215,9 @@ static bool verify_v4_path(const struct s3_head *head, const struct s3_claim *cl
     return verify_part(signer, REQUEST, &hash, slice_str(claim->signature));
 }
 
-/* Most clients sign the path as they send it. Others sign its standard encoding, and then a browser
- * or HTTP library sends another. Both name the same key. */
+/* Returns true if the request's SigV4 signature is valid for the path as sent, or for its standard
+ * encoding. Most clients sign the former. Others sign the latter, and then a browser or HTTP
+ * library sends another encoding. Both name the same key. */
 static bool verify_v4(struct s3_head *head, const struct s3_claim *claim, struct s3_signer *signer)
 {
     struct buf rest = {0};
@@ -235,7 +241,8 @@ static bool v2_accepts(const char *secret, struct slice text, const char *signat
            CRYPTO_memcmp(given.bytes, mac.bytes, sizeof mac.bytes) == 0;
 }
 
-/* The parameters that SigV2 signs. They include all that select a different kind of access. */
+/* Returns true if SigV2 signs the query parameter `name`. The signed parameters include all that
+ * select a different kind of access. */
 static bool is_subresource(const char *name)
 {
     static const char *const names[] = {
@@ -303,7 +310,8 @@ static bool verify_v2_path(struct s3_head *head, const struct s3_request *reques
     return valid;
 }
 
-/* boto3 signs the path of a bucket with a final slash, but sends it without. */
+/* Returns true if the SigV2 signature of a presigned URL is valid. For a bucket, also tries the
+ * path with a final slash: boto3 signs that path, but sends it without the slash. */
 static bool verify_v2(struct s3_head *head, const struct s3_request *request,
                       const struct s3_claim *claim, const char *secret)
 {

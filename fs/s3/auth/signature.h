@@ -9,7 +9,8 @@
 
 enum s3_scheme { S3_UNSIGNED, S3_V4_HEADER, S3_V4_QUERY, S3_V2_QUERY, S3_V4_FORM, S3_V2_FORM };
 
-/* Who claims to have signed a request, and how. Texts are borrowed from the head or the form. */
+/* The access key and signature that a request presents, not yet verified. Strings are borrowed from
+ * the head or the form. */
 struct s3_claim {
     enum s3_scheme scheme;
     const char *key_id;
@@ -29,18 +30,22 @@ struct s3_signer {
 
 /* ---- claim.c ---- */
 
-/* Also refuses a request that has expired, or whose time is too far from `now_s`. */
+/* Parses the request's signature, from its Authorization header or presigned URL, into *ret without
+ * verifying it. Refuses a request whose signature is malformed or has expired, or whose time is too
+ * far from `now_s`. */
 bool s3_claim_read(struct s3_head *head, int64_t now_s, struct s3_claim *ret);
 bool s3_claim_read_form(struct s3_head *head, const struct s3_field *fields, size_t count,
                         struct s3_claim *ret);
 
 /* ---- signature.c ---- */
 
-/* `request` comes from s3_route_find(). */
+/* Verifies the claim's signature with the secret key, and sets *ret_signer up for the signed chunks
+ * of the body. Returns false after s3_refuse(). `request` comes from s3_route_find(). */
 bool s3_signature_verify(struct s3_head *head, const struct s3_request *request,
                          const struct s3_claim *claim, const char *secret,
                          struct s3_signer *ret_signer);
-/* Both take the SHA-256 of the signed bytes, and the signature in hexadecimal. */
+/* These verify the next signature in a streamed body, of a chunk or of the trailer, and return true
+ * if it is valid. `hash` is the SHA-256 of the signed bytes; `signature` is hexadecimal. */
 bool s3_signer_verify_chunk(struct s3_signer *signer, const struct s3_checksum *hash,
                             struct slice signature);
 bool s3_signer_verify_trailer(struct s3_signer *signer, const struct s3_checksum *hash,

@@ -21,7 +21,8 @@ static bool is_public(const struct s3_request *request, enum s3_policy_action ac
            s3_policy_allows(s3_setting(request, S3_SETTING_POLICY), request->bucket, action, name);
 }
 
-/* With these, anybody could have a stored file served as a web page. */
+/* Returns true if the query has a response-* parameter, which overrides a response header. With
+ * these, an anonymous client could have a stored file served as a web page. */
 static bool overrides_response(const struct s3_request *request)
 {
     for (size_t i = 0; i < request->query_count; i++)
@@ -52,7 +53,9 @@ bool s3_public_allows(const struct s3_request *request)
 
 /* ---- ACLs ---- */
 
-/* As in Amazon S3, a policy overrides an object's ACL, but a bucket's ACL does not. */
+/* Returns true if the bucket's settings already give the object the requested ACL: public-read if
+ * `public`, and otherwise private. As in Amazon S3, a policy overrides an object's ACL, but a
+ * bucket's ACL does not. */
 static bool object_acl_holds(const struct s3_request *request, bool public)
 {
     return public ? is_public(request, S3_POLICY_GET_OBJECT, request->key)
@@ -118,7 +121,8 @@ static enum s3_error read_acl_document(const struct s3_element *document, bool *
                                                                                : S3_NOT_IMPLEMENTED;
 }
 
-/* Returns false after ending the request. */
+/* Reads the requested ACL from x-amz-acl or the XML body, and sets *ret_public if it is
+ * public-read. Fails the request and returns false if the ACL is invalid or unsupported. */
 static bool read_acl(struct s3_request *request, bool *ret_public)
 {
     const char *canned = s3_header(request, "x-amz-acl");

@@ -10,7 +10,8 @@ void s3_head_bucket(struct s3_request *request)
     s3_reply(request, 200);
 }
 
-/* An empty document means the default region, or that versioning has never been on. */
+/* Replies with an XML document that has only the empty element `root`. An empty document means the
+ * default region, or that versioning has never been on. */
 static void reply_empty(struct s3_request *request, const char *root)
 {
     struct s3_xml xml;
@@ -38,7 +39,8 @@ struct creation {
 
 static void create_look(struct creation *creation);
 
-/* Amazon's rules, with which the name can be part of a host name. */
+/* Returns true if `name` follows Amazon's rules for new buckets, so that it can be part of a host
+ * name. */
 static bool is_new_bucket_name(const char *name)
 {
     size_t size = strlen(name), dots = 0;
@@ -76,7 +78,8 @@ static void create_on_made(void *arg, const struct vfs_result *result)
         reply_created(creation->request);
 }
 
-/* Like every directory that S3 creates, a bucket gets the owner and mode of its parent. */
+/* Creates the bucket's directory, with its ACL, once the root's attributes have been read. Like
+ * every directory that S3 creates, a bucket gets the owner and mode of its parent. */
 static void create_on_root(void *arg, const struct vfs_result *result)
 {
     struct creation *creation = arg;
@@ -97,8 +100,9 @@ static void create_on_root(void *arg, const struct vfs_result *result)
              VFS_EXCLUSIVE, create_on_made, creation);
 }
 
-/* Many clients create their bucket before every upload, some with the ACL private. That succeeds
- * where it would change nothing, and never changes a bucket. */
+/* Answers CreateBucket for a name that exists, without changing anything: succeeds if it is a
+ * directory and the requested ACL, if any, is the current one. Many clients create their bucket
+ * before every upload, some with the ACL private. */
 static void create_existing(const struct creation *creation, const struct vfs_result *found)
 {
     const struct slice *acl = vfs_xattr_find(found, S3_SETTING_ACL);

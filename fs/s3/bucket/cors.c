@@ -64,7 +64,8 @@ static void add_list(struct s3_request *request, const char *header, const struc
     buf_free(&list);
 }
 
-/* Returns false if no rule allows the request. */
+/* Adds the Access-Control-* response headers of the first CORS rule that allows the request's
+ * origin, `method` and `headers`. Returns false if no rule allows the request. */
 static bool add_headers(struct s3_request *request, const char *method, const char *headers)
 {
     const char *origin = s3_header(request, "origin");

@@ -17,7 +17,8 @@ static bool is_one_of(const char *text, const char *const *words, size_t count)
     return false;
 }
 
-/* Printable ASCII without spaces or commas, which is safe in a list in a header. */
+/* Returns true if `text` is safe as a list item in a header: not empty, printable ASCII without
+ * spaces or commas, and with at most `stars_max` asterisks. */
 static bool is_word(const char *text, size_t stars_max)
 {
     size_t stars = 0;
@@ -29,7 +30,7 @@ static bool is_word(const char *text, size_t stars_max)
     return *text != '\0' && stars <= stars_max;
 }
 
-/* Returns NULL, or what is wrong with one element of a rule. */
+/* Validates one child element of a CORSRule. Returns NULL if it is valid, or an error message. */
 static const char *check_part(const struct s3_element *part)
 {
     static const char *const methods[] = {"GET", "HEAD", "PUT", "POST", "DELETE"};
@@ -84,7 +85,8 @@ void s3_cors_write(const struct s3_element *document, struct s3_xml *xml)
     }
 }
 
-/* Ignores case. The pattern has at most one "*". */
+/* Returns true if `text` matches `pattern`, ignoring case. The pattern has at most one wildcard
+ * "*". */
 static bool matches(const char *pattern, const char *text, size_t size)
 {
     size_t head = strcspn(pattern, "*");
@@ -104,7 +106,8 @@ static const struct s3_element *find_part(const struct s3_element *rule, const c
     return part;
 }
 
-/* The limit bounds the work that an anonymous request can cause. */
+/* Returns true if the rule allows every header in the comma-separated list. Refuses more than
+ * HEADERS_MAX, to bound the work that an anonymous request can cause. */
 static bool allows_headers(const struct s3_element *rule, const char *headers)
 {
     enum { HEADERS_MAX = 100 };

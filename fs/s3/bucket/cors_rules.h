@@ -7,17 +7,18 @@
 
 enum { S3_CORS_RULES_MAX = 100 };
 
-/* Returns S3_OK, or an error with a static sentence in *ret_why. `document` may be NULL. The other
- * functions take only documents that have passed. */
+/* Validates a CORSConfiguration document. Returns S3_OK, or an error with a static sentence in
+ * *ret_why. `document` may be NULL. The other functions take only documents that have passed. */
 enum s3_error s3_cors_check(const struct s3_element *document, const char **ret_why);
-/* Begins `xml`, and writes the rules. */
+/* Starts a CORSConfiguration document in `xml`, and writes the rules of `document` into it. */
 void s3_cors_write(const struct s3_element *document, struct s3_xml *xml);
 
 struct s3_cors_match {
     const struct s3_element *rule; /* the first that allows the request, or NULL */
     bool any_origin;               /* it does so with the origin "*" */
 };
-/* `headers` is the value of Access-Control-Request-Headers, or "". */
+/* Finds the first CORS rule that allows this origin, method and list of headers. `headers` is the
+ * value of Access-Control-Request-Headers, or "". */
 struct s3_cors_match s3_cors_find(const struct s3_element *document, const char *origin,
                                   const char *method, const char *headers);
 

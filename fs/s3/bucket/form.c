@@ -53,8 +53,10 @@ static bool refuse(struct post *post, enum s3_error error, const char *why)
     return false;
 }
 
-/* The policy applies to the expanded values. Only the first variable of a field is expanded, which
- * bounds their size. */
+/* Copies the form's fields to `post`, replaces ${filename} in them, and adds "bucket" if it is
+ * missing. Fails the request if there is no key, or the form names another bucket. The policy
+ * applies to the expanded values. Only the first variable of a field is expanded, which bounds
+ * their size. */
 static bool expand_fields(struct post *post)
 {
     struct s3_request *request = post->request;

@@ -89,7 +89,9 @@ static bool begin_file(struct s3_form *form, struct slice disposition)
     return true;
 }
 
-/* *rest starts just behind a delimiter. A field is taken only when all of it has arrived. */
+/* Parses the next part of the form from *rest, which starts just after a delimiter: stores a field,
+ * begins the file, or recognises the end of the form. A field is consumed only when all of it has
+ * arrived. */
 static bool step_part(struct s3_form *form, struct slice *rest)
 {
     struct slice part = *rest, headers, disposition, name, value;

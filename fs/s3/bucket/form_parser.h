@@ -28,10 +28,13 @@ struct s3_form {
     struct arena arena;
 };
 
-/* `type` is the header Content-Type. Call s3_form_free() whatever the result. */
+/* Initialises the parser with the boundary from `type`, the Content-Type header. Returns
+ * S3_MALFORMED_POST unless that is multipart/form-data with a valid boundary. Call s3_form_free()
+ * whatever the result. */
 enum s3_error s3_form_begin(struct s3_form *form, struct slice type);
-/* Takes the next piece of the body. *ret_file has the bytes of the file that have become known,
- * until the next call. The file is complete only if the call with `last` succeeds. */
+/* Parses the next piece of the body, and collects its fields. Sets *ret_file to the newly parsed
+ * bytes of the file, valid until the next call. The file is complete only if the call with `last`
+ * succeeds. */
 enum s3_error s3_form_feed(struct s3_form *form, struct slice piece, bool last,
                            struct slice *ret_file);
 void s3_form_free(struct s3_form *form);

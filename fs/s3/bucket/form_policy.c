@@ -29,7 +29,8 @@ static bool refuse_condition(struct check *check)
                   "");
 }
 
-/* A browser uses the last type of a list, so each must have the prefix. */
+/* Returns true if every media type in the comma-separated `list` starts with `prefix`. Checking the
+ * first is not enough, because a browser uses the last. */
 static bool each_starts_with(const char *list, const char *prefix)
 {
     for (;;) {
@@ -42,7 +43,9 @@ static bool each_starts_with(const char *list, const char *prefix)
     }
 }
 
-/* A missing field counts as empty. */
+/* Checks that the form field `name` equals `wanted`, or starts with it if `is_prefix`, and marks
+ * the field as mentioned by the policy. Otherwise records the refusal and returns false. A missing
+ * field counts as empty. */
 static bool check_field(struct check *check, const char *name, const json_t *wanted, bool is_prefix)
 {
     const char *value = "", *text = json_string_value(wanted);

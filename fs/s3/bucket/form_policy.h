@@ -11,7 +11,9 @@ struct s3_form_verdict {
     uint64_t size_min, size_max; /* of the file */
 };
 
-/* `policy` is in base64. `fields` has lowercase names, and includes "bucket". */
+/* Checks a form's fields against its policy's conditions and expiration, and returns the verdict
+ * with the allowed range of file sizes. `policy` is in base64. `fields` has lowercase names, and
+ * includes "bucket". */
 struct s3_form_verdict s3_form_policy_check(struct slice policy, const struct s3_field *fields,
                                             size_t count, int64_t now_seconds);
 

@@ -168,8 +168,9 @@ static bool xml_can_hold(const char *key)
     return !strstr(key, "\xef\xbf\xbe") && !strstr(key, "\xef\xbf\xbf"); /* U+FFFE, U+FFFF */
 }
 
-/* The client sends the last key back as its marker. If XML has altered that key, the next page
- * would skip others, so the page ends earlier. Returns false after ending the request. */
+/* Drops trailing items from a truncated page until its last key survives XML unaltered. The client
+ * sends that key back as its marker, and an altered one would make the next page skip keys. Fails
+ * the request and returns false if no item is left. */
 static bool end_at_exact_marker(const struct listing *listing, struct s3_page *page)
 {
     while (page->truncated && !listing->url_encoded && !xml_can_hold(last_key(page))) {

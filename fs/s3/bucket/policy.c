@@ -28,7 +28,8 @@ static bool unsupported(struct evaluation *evaluation, const char *why)
     return false;
 }
 
-/* Wherever a policy has a list, a single value may stand for it. */
+/* Returns the number of items in a policy's list. A single value counts as a list of one, and NULL
+ * as an empty list. */
 static size_t list_size(const json_t *list)
 {
     return json_is_array(list) ? json_array_size(list) : list != NULL;
@@ -60,7 +61,8 @@ static bool has_only(const json_t *object, const char *const *names, size_t coun
     return known == json_object_size(object);
 }
 
-/* Sets *matched if the name matches the pattern. */
+/* Sets *matched if the key or prefix under evaluation matches `pattern`. Records an error and
+ * returns false if the pattern is unsupported. */
 static bool match(struct evaluation *evaluation, const char *pattern, bool wildcards, bool *matched)
 {
     size_t literal = wildcards ? strcspn(pattern, "*?") : strlen(pattern);
@@ -79,7 +81,8 @@ static bool is_everybody(json_t *principal)
     return list_size(principal) == 1 && is_text(list_get(principal, 0), "*");
 }
 
-/* Sets a bit for each enum s3_policy_action. */
+/* Parses a statement's Action list into *ret, with one bit for each enum s3_policy_action. Records
+ * an error and returns false if the list is malformed or has an unsupported action. */
 static bool read_actions(struct evaluation *evaluation, json_t *list, unsigned *ret)
 {
     static const char *const names[] = {[S3_POLICY_GET_OBJECT] = "s3:GetObject",

@@ -12,15 +12,17 @@
 #define S3_SETTING_TAGS   "user.s3.tags"
 #define S3_PUBLIC_READ    "public-read"
 
-/* The value among the request's bucket_xattrs. Empty if it is not set. */
+/* Returns the bucket's setting `name` from the request's bucket_xattrs, or an empty slice if it is
+ * not set. */
 struct slice s3_setting(const struct s3_request *request, const char *name);
 /* Stores a setting, or removes it if `value` is empty, and ends the request with `status`. */
 void s3_setting_store(struct s3_request *request, const char *name, struct slice value,
                       unsigned status);
 
-/* Writes the element Owner. */
+/* Writes the XML element <Owner>, with S3_OWNER as its ID and display name. */
 void s3_write_owner(struct s3_xml *xml);
-/* Like s3_fail_vfs(), for a call on the bucket's own directory. */
+/* Ends the request with the error of a vfs call on the bucket's own directory: NoSuchBucket if that
+ * is missing, and otherwise as s3_fail_vfs() does. */
 void s3_fail_bucket(struct s3_request *request, const struct vfs_result *result);
 
 #endif

@@ -102,7 +102,8 @@ static size_t names_rank(const struct s3_sorted *names, size_t count, const char
     return low;
 }
 
-/* Everybody keeps at least one name, so that every listing makes progress. */
+/* Brings the pool within its memory limit by dropping names from the end of its largest lists. Each
+ * list keeps at least one name, so that every listing makes progress. */
 static void pool_make_room(struct s3_name_pool *pool)
 {
     while (pool->bytes > pool->bytes_max) {
@@ -124,7 +125,8 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Merging each batch at once spreads the work; one sort at the end would stall the node's loop. */
+/* Merges copies of the batch's names into the sorted list, and cuts lists that exceed the limits.
+ * Merging each batch at once spreads the work; one sort at the end would stall the node's loop. */
 void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count)
 {
     size_t old = names->count, wanted = 0;

@@ -20,15 +20,17 @@ enum {
 struct s3_name_pool;
 struct s3_sorted;
 
-/* Uses only the face's clock and timers. */
+/* Creates a pool that limits the memory of all its sorted name lists to `bytes_max`. Uses only the
+ * clock and timers of `face`. */
 struct s3_name_pool *s3_name_pool_new(const struct store_face *face, size_t bytes_max);
-/* Frees all names too. The face's timers must have stopped. */
+/* Frees the pool and all its name lists. The timers of its `face` must have stopped. */
 void s3_name_pool_free(struct s3_name_pool *pool);
 size_t s3_name_pool_bytes(const struct s3_name_pool *pool);
 
-/* Starts to collect the names that are greater than `after`. */
+/* Creates an empty sorted list in `pool`, which collects only names greater than `after`. */
 struct s3_sorted *s3_sorted_new(struct s3_name_pool *pool, const char *after);
-/* Adds copies of some names, in any order. Reorders `batch`. */
+/* Inserts copies of the names in `batch`, given in any order, into the sorted list. Reorders
+ * `batch`. */
 void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count);
 void s3_sorted_free(struct s3_sorted *names); /* accepts NULL */
 
@@ -42,14 +44,16 @@ enum s3_sorted_next {
 enum s3_sorted_next s3_sorted_next(const struct s3_sorted *names, const char *after,
                                    const char **ret_name);
 
-/* Gives the names behind `after` to the pool, for the next page of a listing. The pool frees them
- * after S3_SORTED_KEEP_MS, or sooner if it has many. */
+/* Hands `names` over to the pool, which caches those greater than `after` for the next page of a
+ * listing, under the labels `listing` and `directory`. The pool frees them after S3_SORTED_KEEP_MS,
+ * or sooner if it has many. */
 void s3_sorted_keep(struct s3_sorted *names, const char *after, struct slice listing,
                     struct slice directory);
-/* Takes back what was kept with these labels, or returns NULL. */
+/* Removes from the cache, and returns, the list that s3_sorted_keep() stored under these labels.
+ * Returns NULL if there is none. */
 struct s3_sorted *s3_sorted_take(struct s3_name_pool *pool, struct slice listing,
                                  struct slice directory);
-/* Frees all that was kept for a listing. */
+/* Frees every name list that s3_sorted_keep() has cached for `listing`. */
 void s3_sorted_forget(struct s3_name_pool *pool, struct slice listing);
 
 #endif

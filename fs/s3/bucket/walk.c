@@ -82,7 +82,7 @@ static void walk_fail(struct walk *walk, struct slice key, const struct vfs_resu
                           (const char *)key.data, result->why);
 }
 
-/* Moves behind all keys that start with the first `size` bytes of the position. */
+/* Advances the walk's position past all keys that start with the position's first `size` bytes. */
 static void walk_skip(struct walk *walk, size_t size)
 {
     memcpy(walk->after + size, BEYOND, sizeof BEYOND);
@@ -345,7 +345,9 @@ static struct slice walk_label(const struct walk *walk, const char *marker)
     return slice_of(memcpy(label, digest.bytes, sizeof digest.bytes), sizeof digest.bytes);
 }
 
-/* Small directories are read afresh for each page: that is cheap, and shows new keys. */
+/* Caches the sorted names of the large directories on the walk's current path, for the page after
+ * `last_key`. Small directories are read afresh for each page: that is cheap, and shows new
+ * keys. */
 static void walk_keep_names(struct walk *walk, const char *last_key)
 {
     struct slice label = walk_label(walk, last_key);
@@ -406,7 +408,8 @@ static void pool_destroy(void *pool)
     s3_name_pool_free(pool);
 }
 
-/* Sets the first position, and returns false if no key can follow it. */
+/* Sets the walk's starting position from the query's prefix and marker. Returns false if the page
+ * is certain to be empty. */
 static bool walk_seek(struct walk *walk, size_t directory_size)
 {
     const char *prefix = walk->query.prefix, *marker = walk->query.marker;

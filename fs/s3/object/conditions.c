@@ -26,7 +26,8 @@ const char *s3_etag_quoted(struct s3_request *request, const char *etag)
     return s3_format(request, "\"%s\"", etag);
 }
 
-/* Proxies that compress a response make its ETag weak. It still names one version. */
+/* Returns true if the header is "*" or lists `etag`. Weak ETags match too: a proxy that compresses
+ * a response makes its ETag weak, but the ETag still names one version. */
 bool s3_etag_matches(const char *header, const char *etag)
 {
     char quoted[S3_ETAG_SIZE + 2];
@@ -34,7 +35,8 @@ bool s3_etag_matches(const char *header, const char *etag)
     return strcmp(header, etag) == 0 || tags_have(slice_str(header), slice_str(quoted), true);
 }
 
-/* HTTP ignores a condition whose date is malformed. */
+/* Parses the HTTP date in `header`. Returns false if it is absent or malformed; HTTP then ignores
+ * the condition. */
 static bool read_date(const char *header, int64_t *ret_seconds)
 {
     return header && date_read(slice_str(header), ret_seconds);

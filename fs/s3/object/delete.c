@@ -127,7 +127,9 @@ static void deletion_on_inspected(void *arg, const struct vfs_result *found)
         deletion_remove(deletion, found);
 }
 
-/* The contents are not read, so a corrupt file can be deleted. */
+/* Removes the entry that the stat found if it is a regular file or corrupt; a missing key or
+ * another file type counts as deleted. The contents are not read, so a corrupt file can be
+ * deleted. */
 static void deletion_on_stat(void *arg, const struct vfs_result *found)
 {
     if (found->error == 0 ? S_ISREG(found->attr.st_mode) : found->status == TOYSTORE_IO)
@@ -150,7 +152,8 @@ static void deletion_look(struct deletion *deletion)
 
 /* ---- pruning ---- */
 
-/* Deleting must work on a full disk, even if an empty directory then has to stay. */
+/* Ends a deletion with the result of pruning its empty parent directories. -ENOSPC counts as
+ * success: deleting must work on a full disk, even if an empty directory then has to stay. */
 static void deletion_on_pruned(void *arg, const struct vfs_result *result)
 {
     if (result->error == 0 || result->error == -ENOTDIR || result->error == -ENOSPC)
@@ -159,7 +162,8 @@ static void deletion_on_pruned(void *arg, const struct vfs_result *result)
         deletion_fail(arg, result);
 }
 
-/* Returns false if the key has no directory, or the same as the previous one. */
+/* Starts to remove the deleted key's empty implicit parent directories. Returns false, and starts
+ * nothing, if the key has no directory or the same one as the previous key. */
 static bool deletion_prune(struct deletion *deletion)
 {
     struct batch *batch = deletion->batch;

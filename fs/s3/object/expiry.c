@@ -58,7 +58,8 @@ static struct vfs_path current_path(const struct s3_scan *scan)
                              .text = (const char *)buf_slice(&scan->ids).data + scan->at};
 }
 
-/* An upload that is gone, has changed or is corrupt does not stop the scan. */
+/* Advances the scan to the next upload, or ends it on an error. An upload that is gone, has changed
+ * or is corrupt does not stop the scan. */
 static void scan_on_upload_done(void *arg, const struct vfs_result *result)
 {
     struct s3_scan *scan = arg;

@@ -184,7 +184,8 @@ void s3_metadata_simplify(struct s3_metadata *metadata, const char *key)
 
 /* ---- responding ---- */
 
-/* What is not text becomes an encoded word (RFC 2047), as in Amazon S3. */
+/* Adds a response header with `value`. A value that is not UTF-8 or has control characters is sent
+ * as an encoded word (RFC 2047), as in Amazon S3. */
 static void reply_text(struct s3_request *request, const char *name, struct slice value)
 {
     bool is_utf8 = s3_is_utf8(value);

@@ -48,11 +48,11 @@ struct s3_object_info {
     bool etag_stored;        /* the contents are still those that were uploaded */
 };
 
-/* Describes the result of a successful vfs_inspect(). LIST, HEAD and GET all use this, so they
- * agree. */
+/* Fills *ret_info with an object's kind, size, mtime and ETag from the result of a successful
+ * vfs_inspect(). LIST, HEAD and GET all use this, so they agree. */
 void s3_object_describe(const struct vfs_result *found, struct s3_object_info *ret_info);
-/* Like s3_object_describe(), for any result of inspecting `key`. Returns 0, -ENOENT if there is no
- * object with that key, or the error of the lookup. */
+/* Fills *ret_info like s3_object_describe(), from any result of inspecting `key`, also a failed
+ * one. Returns 0, -ENOENT if there is no object with that key, or the error of the lookup. */
 int s3_object_find(const struct vfs_result *found, const char *key,
                    struct s3_object_info *ret_info);
 
@@ -70,8 +70,9 @@ struct s3_metadata {
     size_t user_size; /* of the x-amz-meta-* names and values */
 };
 
-/* Takes a header or form field if it is metadata, and ignores any other. Names are lowercase.
- * Errors: -E2BIG if there is too much; -EINVAL if the name or value is not text. */
+/* Adds a header or form field to `metadata` if it is an x-amz-meta-* or a content header, and
+ * ignores any other. Names are lowercase. Errors: -E2BIG if there is too much; -EINVAL if the name
+ * or value is not text. */
 int s3_metadata_add(struct s3_metadata *metadata, const char *name, const char *value);
 /* Sets the extended attribute `name` to a copy of `value`. */
 void s3_metadata_set(struct s3_metadata *metadata, const char *name, struct slice value);
@@ -80,9 +81,11 @@ void s3_metadata_free(struct s3_metadata *metadata);
 enum { S3_METADATA_HEADERS = 1, S3_METADATA_TAGS = 2 };
 /* Returns empty metadata that lasts as long as the request. */
 struct s3_metadata *s3_metadata_new(struct s3_request *request);
-/* Adds `which` parts from the request's headers. Returns false after it has ended the request. */
+/* Adds the request's metadata headers, its tags or both to `metadata`, as the S3_METADATA_* flags
+ * in `which` select. Fails the request and returns false if they are invalid or too large. */
 bool s3_metadata_take(struct s3_metadata *metadata, struct s3_request *request, unsigned which);
-/* Adds `which` parts from the object `key`. */
+/* Copies the stored headers, the tags or both of the object `key`, as inspected in `found`, to
+ * `metadata`. `which` has the S3_METADATA_* flags. */
 void s3_metadata_copy(struct s3_metadata *metadata, const struct vfs_result *found, const char *key,
                       unsigned which);
 /* Drops a Content-Type that `key` implies, so that a small object needs no file record. */
@@ -97,10 +100,12 @@ struct s3_writer;
 /* `etag` is set after a successful commit, and NULL otherwise. */
 typedef void s3_writer_done_fn(void *arg, const struct vfs_result *result, const char *etag);
 
-/* Both the writer and `metadata` last as long as the request. The commit honours the request's
- * If-Match and If-None-Match. Nothing is visible before it, not even the key's directories. */
+/* Creates a writer that stages a new object for the request's key. Both the writer and `metadata`
+ * last as long as the request. The commit honours the request's If-Match and If-None-Match. Nothing
+ * is visible before the commit, not even the key's directories. */
 struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata);
-/* Appends `data`. One call at a time, and none after an error. */
+/* Appends `data` to the staged object, and calls `done`. One call at a time, and none after an
+ * error. */
 void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done_fn *done,
                      void *arg);
 /* Publishes the object durably. */

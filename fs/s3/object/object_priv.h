@@ -23,9 +23,11 @@ struct s3_conditions {
 };
 enum s3_verdict { S3_HOLDS, S3_UNMODIFIED, S3_FAILS };
 
-/* Reads the headers `prefix` + "match" and so on. */
+/* Returns the request's four conditional headers: `prefix` followed by "match", "none-match",
+ * "modified-since" and "unmodified-since". */
 struct s3_conditions s3_conditions_of(struct s3_request *request, const char *prefix);
-/* Evaluates them for an existing object, in the order of RFC 9110, section 13.2.2. */
+/* Evaluates the If-* conditions against an existing object, in the order of RFC 9110, section
+ * 13.2.2. */
 enum s3_verdict s3_conditions_check(const struct s3_conditions *conditions,
                                     const struct s3_object_info *object);
 /* Returns true if the header is "*" or lists `etag`. A single ETag needs no quotes. */
@@ -50,10 +52,11 @@ struct s3_writer {
     void *arg;
 };
 
-/* Like s3_writer_new(), but without a file. The writer closes the one that it is given later. */
+/* Creates a writer like s3_writer_new(), but stages no file. The caller sets `file` later, and the
+ * writer closes it. */
 struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata *metadata);
-/* Like s3_writer_commit(), after `file`, `size` and `etag` have been set. A `modified` of zero
- * means now. */
+/* Publishes the object durably like s3_writer_commit(), but the caller has set `file`, `size` and
+ * `etag`. A `modified` of zero means now. */
 void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *arg);
 /* The number of leading directories of `key` that the identity may not remove. */
 unsigned s3_directories_kept(struct s3_request *request, const char *key);
@@ -83,9 +86,10 @@ struct s3_transfer {
     void *arg;
 };
 
-/* Returns a transfer of the request's body. */
+/* Allocates a transfer whose source is the request's body. It lasts as long as the request. */
 struct s3_transfer *s3_transfer_new(struct s3_request *request);
-/* Makes it one of the copy source instead, after checking the source's conditions and range. */
+/* Opens the request's copy source and makes it the transfer's source in place of the body. Checks
+ * the source's conditions and range, and then calls `done`. */
 void s3_transfer_open_source(struct s3_transfer *transfer,
                              void (*done)(void *arg, const struct vfs_result *source), void *arg);
 void s3_transfer_run(struct s3_transfer *transfer, void (*done)(void *arg), void *arg);

@@ -18,7 +18,8 @@ bool s3_part_number_parse(const char *text, unsigned *ret)
     return true;
 }
 
-/* Takes a number off `*text`, and the `separator` behind it unless the text ends there. */
+/* Parses a decimal number at the start of `*text`, and advances `*text` past the number and the
+ * `separator`, which may be missing at the end. Returns false if there is no valid number. */
 static bool take_number(struct slice *text, char separator, uint64_t *ret)
 {
     size_t size = 0;

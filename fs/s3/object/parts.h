@@ -34,7 +34,8 @@ bool s3_copy_range_parse(struct slice text, uint64_t *ret_first, uint64_t *ret_l
  * 32 bytes of checksum, 8 zeroes. Numbers are little-endian. ---- */
 
 void s3_part_encode(const struct s3_part *part, uint8_t ret[S3_PART_ENTRY_SIZE]);
-/* Returns false if the entry describes no part. Does not set the number. */
+/* Decodes an entry of the part table into *ret, except for the part's number. Returns false if the
+ * entry describes no part. */
 bool s3_part_decode(const uint8_t entry[S3_PART_ENTRY_SIZE], struct s3_part *ret);
 
 /* ---- completion ---- */
@@ -44,11 +45,13 @@ bool s3_part_decode(const uint8_t entry[S3_PART_ENTRY_SIZE], struct s3_part *ret
  * match no stored part. */
 enum s3_error s3_part_list_parse(const struct s3_element *document, struct s3_part **ret_parts,
                                  size_t *ret_count);
-/* Replaces each listed part by the stored one. Both lists are in ascending order. After an error,
- * `*ret_number` is the part at fault. */
+/* Checks that each part listed by the client is stored with the same MD5 and checksum, and replaces
+ * it by the stored one. All but the last must have S3_PART_SIZE_MIN bytes or more. Both lists are
+ * in ascending order. After an error, `*ret_number` is the part at fault. */
 enum s3_error s3_part_list_match(struct s3_part *listed, size_t count, const struct s3_part *stored,
                                  size_t stored_count, unsigned *ret_number);
-/* The object's ETag, of at most 38 characters. */
+/* Writes the multipart object's ETag, of at most 38 characters, to `ret`: the MD5 of the parts'
+ * MD5s, "-" and the number of parts. */
 void s3_parts_etag(const struct s3_part *parts, size_t count, char *ret);
 
 enum s3_checksum_type { S3_COMPOSITE, S3_FULL_OBJECT };
@@ -66,7 +69,9 @@ struct s3_part_place {
     unsigned count;        /* of all parts */
     uint64_t offset, size; /* zero if the part does not exist */
 };
-/* Returns false if the text is malformed, or does not add up to `object_size`. */
+/* Finds the offset and size of part `number`, and the number of parts, in a text from
+ * s3_part_sizes_encode(). Returns false if the text is malformed, or does not add up to
+ * `object_size`. */
 bool s3_part_sizes_find(struct slice text, uint64_t object_size, unsigned number,
                         struct s3_part_place *ret);
 

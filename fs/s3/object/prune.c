@@ -21,7 +21,8 @@ static void descent_not_empty(struct descent *descent)
                   &(struct vfs_result){.error = -ENOTEMPTY, .why = "the bucket is not empty"});
 }
 
-/* A directory that another client removes meanwhile is no error. */
+/* Restarts the descent at the top of the bucket, or ends it after an error or ROUNDS_MAX rounds. A
+ * directory that another client removes meanwhile is no error. */
 static void descent_restart(void *arg, const struct vfs_result *result)
 {
     struct descent *descent = arg;

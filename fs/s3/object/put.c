@@ -52,7 +52,8 @@ static void put_on_quota_checked(void *arg, const struct vfs_result *result)
         put_transfer(put);
 }
 
-/* The installation checks quotas in any case. A large object is refused before it is sent. */
+/* Starts the transfer, for a large object of known size only after a quota check, so that it is
+ * refused before it is sent. The installation checks quotas in any case. */
 static void put_check_quota(struct put *put)
 {
     struct s3_request *request = put->request;

@@ -8,13 +8,15 @@
 
 enum { S3_OBJECT_TAGS_MAX = 10, S3_TAGS_MAX = 50 };
 
-/* These append the stored form to `ret_stored`, or set `*ret_why` and return an error. */
+/* These parse and validate the tags of a Tagging document or an x-amz-tagging header. They append
+ * the stored form to `ret_stored`, or set `*ret_why` and return an error. */
 enum s3_error s3_tags_from_xml(const struct s3_element *tagging, size_t count_max,
                                struct buf *ret_stored, const char **ret_why);
 enum s3_error s3_tags_from_header(struct slice header, struct buf *ret_stored,
                                   const char **ret_why);
 
-/* A mount can store any bytes. These two treat what is not a valid set of tags as an empty one. */
+/* These write stored tags as XML, and count them. A mount can store any bytes, so both treat an
+ * invalid set of tags as empty. */
 void s3_tags_to_xml(struct slice stored, struct s3_xml *xml); /* writes <TagSet> */
 size_t s3_tags_count(struct slice stored);
 

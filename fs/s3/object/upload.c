@@ -86,7 +86,9 @@ void s3_upload_fail(struct s3_upload *upload, const struct vfs_result *result)
         s3_fail_write(upload->request, result);
 }
 
-/* Takes the result of vfs_hidden(). Returns false after it has called the upload's callback. */
+/* Saves the hidden directory of uploads, the result of vfs_hidden(), in `upload`. If the lookup
+ * failed or the upload's ID is invalid, calls the upload's callback with an error and returns
+ * false. */
 static bool take_directory(struct s3_upload *upload, const struct vfs_result *result)
 {
     if (result->error < 0) {
@@ -238,7 +240,8 @@ static void create_on_directory(void *arg, const struct vfs_result *result)
     vfs_install(upload->file, upload_path(upload), &placement, create_on_installed, upload);
 }
 
-/* Returns false if the headers do not name a valid combination. */
+/* Reads x-amz-checksum-algorithm and x-amz-checksum-type into `upload` and `metadata`. Returns
+ * false if the headers do not name a valid combination. */
 static bool take_checksum_headers(struct s3_upload *upload, struct s3_metadata *metadata)
 {
     const char *algorithm = s3_header(upload->request, "x-amz-checksum-algorithm");

@@ -44,16 +44,20 @@ struct s3_upload {
     void *arg;
 };
 
-/* Returns the upload that the request names, which need not exist. */
+/* Allocates a handle for the upload that the request's uploadId names, without checking that it
+ * exists. */
 struct s3_upload *s3_upload_new(struct s3_request *request);
-/* Calls vfs_edit(), and sets `file` and the fields after it. -ENOENT: there is no such upload. */
+/* Opens the upload's file with vfs_edit(), sets `file`, `is_open`, `algorithm` and `type`, and
+ * calls `done`. -ENOENT: there is no such upload. */
 void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
-/* Like s3_upload_edit(), but removes the upload. */
+/* Deletes the upload's file, and calls `done`. -ENOENT: there is no such upload. */
 void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
-/* Reads up to `most` parts with numbers from `first` to `last` into `parts`. */
+/* Reads the table entries of up to `most` stored parts, with numbers from `first` to `last`, into
+ * upload->parts, and calls `done`. */
 void s3_upload_read_parts(struct s3_upload *upload, unsigned first, unsigned last, size_t most,
                           vfs_done_fn *done, void *arg);
-/* Ends the request with the error of these calls. */
+/* Ends the request with the error of an operation on the upload: NoSuchUpload if the upload is gone
+ * or no longer open, and otherwise as s3_fail_write() does. */
 void s3_upload_fail(struct s3_upload *upload, const struct vfs_result *result);
 
 const char *s3_upload_bucket_prefix(struct s3_request *request); /* of the IDs of its bucket */

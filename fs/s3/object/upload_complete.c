@@ -60,7 +60,8 @@ static void completion_close(struct completion *completion)
     completion->writer->file = completion->upload->file = NULL;
 }
 
-/* Another request has added a part, or has completed or aborted the upload. */
+/* Closes the upload and starts the completion again, because another request has added a part, or
+ * has completed or aborted the upload. Fails the request after S3_TRIES_MAX tries. */
 static void completion_retry(struct completion *completion)
 {
     completion_close(completion);
@@ -70,7 +71,8 @@ static void completion_retry(struct completion *completion)
         s3_fail(completion->request, S3_OPERATION_ABORTED);
 }
 
-/* With the ID left, a repeated request could install the object over a newer one. */
+/* Replies to the completion once the upload's ID has been removed. Fails the request if the removal
+ * failed: with the ID left, a repeated request could install the object over a newer one. */
 static void completion_on_removed(void *arg, const struct vfs_result *result)
 {
     struct completion *completion = arg;
@@ -108,7 +110,8 @@ static void completion_publish(struct completion *completion)
 
 /* ---- an open upload ---- */
 
-/* Clients send a composite checksum with or without the number of parts. */
+/* Returns true if `given` is the full-object or the composite checksum of the listed parts. Clients
+ * send a composite checksum with or without the number of parts. */
 static bool checksum_matches(const struct completion *completion, enum s3_checksum_kind kind,
                              const char *given)
 {
@@ -121,7 +124,8 @@ static bool checksum_matches(const struct completion *completion, enum s3_checks
             slice_equal(slice_str(given), slice_of(text, strcspn(text, "-"))));
 }
 
-/* Returns false after it has ended the request. */
+/* Checks the request's x-amz-mp-object-size and x-amz-checksum-* headers against `size` and the
+ * parts' checksums. Fails the request and returns false on a mismatch. */
 static bool check_whole_object(const struct completion *completion, uint64_t size)
 {
     struct s3_request *request = completion->request;

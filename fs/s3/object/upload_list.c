@@ -7,7 +7,8 @@
 
 enum { PAGE_MAX = 1000 };
 
-/* Reads a parameter, and limits it to `most`. Returns false after it has ended the request. */
+/* Reads the numeric query parameter `name` into *value, which holds the default, and caps it at
+ * `most`. Fails the request and returns false if it is not a number. */
 static bool read_count(struct s3_request *request, const char *name, unsigned most, unsigned *value)
 {
     const char *text = s3_query(request, name);
@@ -119,7 +120,8 @@ static int compare_row(const struct row *row, const char *key, const char *id)
     return order != 0 ? order : strcmp(row->id, id);
 }
 
-/* Takes over the row's key. */
+/* Inserts `row` into the sorted page unless it is a duplicate, and keeps only the smallest `most` +
+ * 1 rows. Takes ownership of the row's key. */
 static void insert_row(struct upload_listing *listing, const struct row *row)
 {
     size_t at = listing->count;
@@ -135,7 +137,9 @@ static void insert_row(struct upload_listing *listing, const struct row *row)
         free(listing->rows[--listing->count].key);
 }
 
-/* A valid signature shows that this node's clock is right, so idle uploads can go at once. */
+/* Adds a scanned upload, or its common prefix, to the listing if it matches the prefix and follows
+ * the markers. Has an idle upload removed instead if the request is signed: a valid signature shows
+ * that this node's clock is right. */
 static enum s3_scan_action uploads_visit(void *arg, const char *id, const struct vfs_result *upload)
 {
     struct upload_listing *listing = arg;

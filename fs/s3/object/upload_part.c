@@ -37,7 +37,8 @@ static void part_on_committed(void *arg, const struct vfs_result *result)
     }
 }
 
-/* The commit reports a failed write. */
+/* Commits the part once its table entry has been written. Ignores `result`, because the commit
+ * reports a failed write. */
 static void part_on_entry_written(void *arg, const struct vfs_result *result)
 {
     struct part_upload *op = arg;
@@ -65,7 +66,8 @@ static void part_write_entry(void *arg, const struct vfs_result *quota)
               slice_of(entry, sizeof entry), part_on_entry_written, op);
 }
 
-/* Uploads count against no quota. The upload so far, with `more` bytes, must fit as an object. */
+/* Checks that the upload so far, plus `more` bytes, would fit the quota as an object at its key,
+ * and calls `done`. Uploads themselves count against no quota. */
 static void part_check_quota(struct part_upload *op, uint64_t more, vfs_done_fn *done)
 {
     struct s3_request *request = op->request;

@@ -85,7 +85,9 @@ static void writer_on_pruned(void *arg, const struct vfs_result *result)
     writer->done(writer->arg, &writer->failure, NULL);
 }
 
-/* A refused object leaves no directories behind. Without a quorum, pruning would only add delay. */
+/* Removes the empty implicit directories of the failed object's key, and then reports the error to
+ * the writer's callback. Skips the pruning after -EIO or -ETIMEDOUT: without a quorum it would only
+ * add delay. */
 static void writer_fail(struct s3_writer *writer, const struct vfs_result *result)
 {
     struct s3_request *request = writer->request;
