@@ -136,28 +136,31 @@ struct content *content_new_unpublished(struct fs *fs, struct inode *inode, stru
                                         struct blob *xattrs);
 struct content *content_ref(struct content *content);
 void content_unref(struct content *content);
-/* Counts the handles that begin (+1) or cease (-1) to be writers or readers. */
+/* Adds `writers` and `readers` (+1, 0 or -1) to the counts of handles that write and read the
+ * file. */
 void content_count_handles(struct content *content, int writers, int readers);
 void content_note_read(struct content *content);
-/* Returns true if the members are consistent with each other. */
+/* Returns true if the fields of the content are consistent with each other. */
 bool content_invariant(const struct content *content);
-/* Asserts the invariant if the backend asks for such checks, as those of the tests do. */
+/* Asserts content_invariant() if the backend asks for such checks, as those of the tests do. */
 static inline void content_check(const struct content *content)
 {
     assert(!content->fs->face.checks_invariants || content_invariant(content));
 }
 
 /* ---- content/load.c ---- */
-/* Loads the version `seen`. The previous version stays in use until the load is complete. May call
- * `done` before returning. */
+/* Loads the file version `seen` as the content's base, and rebuilds the view. The previous version
+ * stays in use until the load is complete. If a load is in progress, only waits for that one. May
+ * call `done` before returning. */
 void content_load(struct content *content, const struct seen *seen,
                   void (*done)(void *arg, int error), void *arg);
-/* Like content_load(), unless the loaded version is at least as new: a read that overlapped a load
- * or a publication may return an older version. With `follows`, switches only to a version that
- * appends to the current one. -ESTALE: the file was removed meanwhile. */
+/* Loads the file version `seen` as the base, unless the loaded version is at least as new: a read
+ * that overlapped a load or a publication may return an older version. With `follows`, switches
+ * only to a version that appends to the current one. -ESTALE: the file was removed meanwhile. */
 void content_revalidate(struct content *content, const struct seen *seen, bool follows,
                         void (*done)(void *arg, int error), void *arg);
-/* Loads another version of the file record. */
+/* Like content_load(), given only a `version` of the file record. The directory entry is
+ * unchanged. */
 void content_load_record(struct content *content, const struct toystore_version *version,
                          void (*done)(void *arg, int error), void *arg);
 static inline bool content_loading(const struct content *content)
@@ -178,10 +181,12 @@ static inline bool content_is_lost(const struct content *content)
 {
     return content->name == NAME_LOST;
 }
-bool content_nameless(const struct content *content); /* the view is its only copy */
-bool content_dirty(const struct content *content);    /* it has something to publish */
-/* Returns how much longer a publication waits for the deletion of the file record, which fails only
- * if another mount is adding a link. 0: no deletion is pending. */
+/* Returns true if the file is unlinked or has no name yet, so that the view is its only copy. */
+bool content_nameless(const struct content *content);
+/* Returns true if the file has changes to publish, which include its creation or its promotion. */
+bool content_dirty(const struct content *content);
+/* Returns the milliseconds that a publication must still wait for the pending deletion of the file
+ * record, or 0 if none is pending. That deletion fails only if another mount is adding a link. */
 unsigned content_doomed_ms(const struct content *content);
 /* Returns true if this mount has an unpublished new file in the directory with this prefix. */
 bool content_made_in(const struct fs *fs, struct slice prefix);
@@ -191,26 +196,31 @@ static inline const struct toystore_op *content_op(const struct content *content
     return content->base.reference ? &content->base.record_op : &content->base.name_op;
 }
 bool content_matches(const struct content *content, const struct seen *seen);
-uint64_t content_version(const struct content *content); /* a hash of what is published */
-bool content_small(const struct content *content);       /* it fits in an inline file */
+/* Returns a nonzero hash that identifies the published version of the file. */
+uint64_t content_version(const struct content *content);
+/* Returns true if the file can be published inline, in its directory entry, without a file record.
+ */
+bool content_small(const struct content *content);
 
 /* Records that `thread` (0: unknown) is about to add to the log. */
 void content_note_changer(struct content *content, uint32_t thread);
-/* Adds to the log and to the view. A `time_ns` of 0 means now. */
+/* Appends a change to the log and applies it to the view. A `time_ns` of 0 means now. */
 void content_change(struct content *content, struct change change);
-/* `how` has these bits. An awaited change is taken back if its publication fails (content/log.h).
- */
+/* Bits of `how` in content_write(). WRITE_APPEND writes at the end of the file. A WRITE_AWAITED
+ * write is undone if its publication fails (content/log.h). */
 enum { WRITE_APPEND = 1, WRITE_AWAITED = 2 };
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how);
 void content_truncate(struct content *content, uint64_t size);
-/* After a write, truncation or chown, drops the file's capabilities and (`set_id`) set-id bits. */
+/* Removes the file's capabilities and, if `set_id`, its set-id bits, as a write, truncation or
+ * chown requires. */
 void content_lose_privileges(struct content *content, bool set_id);
-/* Like content_change(), for a truncation, chmod, chown, utimes or setxattr with its side effects.
- */
+/* Logs a truncation, chmod, chown, utimes or setxattr, and applies it to the view. A truncation or
+ * chown also removes the file's capabilities. */
 void content_setattr(struct content *content, struct change change);
 /* Sets the ctime after a change of the file's names, which publishes no version by itself. */
 void content_set_ctime(struct content *content, int64_t ctime_ns);
-void content_note_synced(struct content *content); /* call before its version is made durable */
+/* Marks a published file as synced (ORIGIN_STORED). Call it before its version is made durable. */
+void content_note_synced(struct content *content);
 /* Punches a hole. The file's times change even if the range is empty. */
 void content_punch(struct content *content, uint64_t offset, uint64_t size);
 /* Rebuilds the view from the base and the log. */
@@ -221,48 +231,55 @@ void content_drop_log(struct content *content, size_t count);
 /* Returns true if changes that failed to upload or publish are kept for a retry, which is the case
  * while the file is open for writing. Otherwise they are lost. */
 bool content_keeps(const struct content *content);
-/* Call before a lock is released. Ensures that writes made under the lock are not published after
- * the next holder's writes. */
+/* Marks the unpublished changes so that they are discarded, not retried, if their publication
+ * fails. Call it before a lock is released, so that writes made under the lock are not published
+ * after the next holder's writes. */
 void content_unlock(struct content *content);
-void content_note_lock(struct content *content); /* call before the file is locked */
+/* Forbids sloppy-quorum puts of the file from now on. Call it before the file is locked. */
+void content_note_lock(struct content *content);
 /* Ties the file's puts to the session that holds its locks; none: it is not locked. */
 void content_set_lock_session(struct content *content, struct toystore_op session);
-/* Call when this mount has lost the file's locks. The unpublished changes fail with -EIO. */
+/* Discards the unpublished changes with -EIO, because this mount has lost the file's locks. A
+ * publication in progress is marked to fail instead. */
 void content_lose_locks(struct content *content);
 /* Discards all unpublished changes. */
 void content_drop_all(struct content *content);
-/* Like content_drop_all(), and reports `error` to the writers. */
+/* Discards all unpublished changes, and records `error` to be reported to the writers. A nameless
+ * file keeps its view. */
 void content_lose(struct content *content, int error);
 /* Discards the changes if the last upload has failed and will not be retried, and returns its
  * error. Returns 0 if nothing has failed, or if there will be a retry. */
 int content_lose_failed(struct content *content);
 
-/* Publishes under `key` from now on. No version of that entry is known yet. */
+/* Changes the name under which the file is published to `key`. If that differs from the old name,
+ * no version of its directory entry is known yet. */
 void content_rename(struct content *content, struct slice key);
 /* Records that the published version is stored at its new name as version `op`, with `extra`. */
 void content_set_entry_version(struct content *content, const struct toystore_op *op,
                                struct blob *extra);
-/* content_name() gives a nameless file its first name; content_unname() reverts that if the put
- * fails. */
+/* Gives a nameless file its first name, `key`, under which the next publication creates it.
+ * content_unname() reverts that if the put fails. */
 void content_name(struct content *content, struct slice key);
 void content_unname(struct content *content);
 /* Makes the next publication of a nameless file put a file record that lists `key`, but no entry.
  * The caller puts the reference, or calls reclaim_file(). A change must follow. */
 void content_name_record(struct content *content, struct slice key);
-/* Changes the name state. When the file becomes unlinked, its handles keep the view. */
+/* Advances the state of the file's name (enum name_state) by `event`. When the file becomes
+ * unlinked, its log is dropped and its handles keep the view. */
 void content_name_event(struct content *content, enum name_event event);
 static inline void content_unlink(struct content *content)
 {
     content_name_event(content, NAME_ON_DELETED);
 }
-/* Records the result of a promotion before a change. After an error, the file is changed inline. */
+/* Updates the name state after an attempt to promote an inline file to a file record. After an
+ * error, the file stays inline and is changed there. */
 void content_note_promotion(struct content *content, int error);
 void published_free(struct published *published);
 void content_notify(struct content *content, enum content_event event);
 
 /* ---- content/publish.c ---- */
-/* Publishes the current log. Calls `done` (may be NULL) when a quorum has it, possibly before
- * returning. */
+/* Publishes the logged changes as a new version of the file, which other mounts can read. Calls
+ * `done` (may be NULL) when a quorum has it, possibly before returning. */
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg);
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
@@ -272,7 +289,8 @@ struct publish_options {
     bool majority;  /* fail rather than make a sloppy put */
     bool durable;   /* make the puts durable, which saves a separate sync */
 };
-/* Like content_publish(). The options apply to all puts of the file until `done` is called. */
+/* Publishes the logged changes like content_publish(), with `options`. They apply to all puts of
+ * the file until `done` is called. */
 void content_publish_with(struct content *content, struct publish_options options, waitq_fn *done,
                           void *arg);
 /* Stops all timed publications of this content. Unless `only_over` is none, a publication fails

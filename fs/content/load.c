@@ -96,7 +96,8 @@ void content_wait_loaded(struct content *content, void (*done)(void *arg, int er
     waitq_add(&content->load_waiters, done, arg);
 }
 
-/* Starts to load `seen`, unless a load is in progress. Calls `done` when either one ends. */
+/* Starts to load the version `seen` (its inline data or its file record) as the content's base,
+ * unless a load is in progress. Calls `done` when either load ends. */
 static void load_begin(struct content *content, const struct seen *seen, bool append_only,
                        bool name_pending, waitq_fn *done, void *arg)
 {
@@ -180,7 +181,8 @@ static void revalidate_end(void *arg, int error)
     free(revalidation);
 }
 
-/* Compares again, after another version was loaded or a local one was published. */
+/* Repeats the comparison of the base with the version that was read, after another version was
+ * loaded or a local one was published. */
 static void revalidate_on_base_changed(void *arg, int error)
 {
     (void)error; /* reported to the callers of that operation */

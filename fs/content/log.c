@@ -1,4 +1,4 @@
-/* log: a log of operations on a file, and what they make of an image. */
+/* log: the log of unpublished changes to a file, and their application to an image of the file. */
 #include "content/log.h"
 #include "store/acl.h"
 #include "store/keys.h"
@@ -94,8 +94,9 @@ void changes_free(struct changes *changes)
     *changes = (struct changes){0};
 }
 
-/* A change of the contents removes the attributes that describe them: the ETag, and the times and
- * checksums that rclone and s3cmd store and later trust. */
+/* Sets mtime and ctime after a change of the contents, and removes the extended attributes that
+ * describe the old contents: the ETag, and the times and checksums that rclone and s3cmd store and
+ * later trust. */
 static void modified(struct image *image, const struct change *change)
 {
     static const char *const outdated[] = {XATTR_ETAG, "user.s3.meta.mtime",
@@ -120,7 +121,7 @@ static uint32_t without_set_id(uint32_t mode)
     return mode;
 }
 
-/* An access control list and the mode say the same. */
+/* Updates the file's access ACL, if it has one, to match its new mode. */
 static void mode_was_set(struct image *image)
 {
     struct slice acl, old = blob_slice(image->xattrs);
@@ -168,7 +169,7 @@ static void set_xattr(struct image *image, const struct change *change)
     image->attributes.ctime_ns = change->time_ns;
     if (is_access && (change->set & CLEAR_SET_GID))
         image->attributes.mode &= ~(uint32_t)S_ISGID;
-    if (error < 0) /* it was gone already, or others have filled the room */
+    if (error < 0) /* it was already removed, or other attributes have used up the space */
         return;
     blob_unref(&image->xattrs);
     image->xattrs = xattrs;
@@ -236,7 +237,8 @@ static bool same_bytes(const struct extent *a, const struct extent *b, uint64_t 
     return memcmp(a->segment->data + a->start, b->segment->data + b->start, size) == 0;
 }
 
-/* A hole of the shorter one must still be one; so must not what was a hole at its end. */
+/* Compares the two images extent by extent, up to the size of `shorter`. A hole in `shorter` must
+ * still be a hole in `longer`; a hole at its end gives false. */
 bool image_extends(const struct image *longer, const struct image *shorter)
 {
     uint64_t at = 0, end = shorter->attributes.size;

@@ -1,5 +1,5 @@
-/* log: what was done to a file here since it was last published, in order, so that it can be
- * done again over a newer version. */
+/* log: the changes that this mount has made to a file since it was last published, in order, so
+ * that they can be replayed on a newer version. */
 #ifndef TOYSTORE_FS_CONTENT_LOG_H
 #define TOYSTORE_FS_CONTENT_LOG_H
 
@@ -7,21 +7,21 @@
 
 #include "base/blob.h"
 
-/* A file as it stands at one moment. attributes.size is its length. */
+/* The state of a file at one point in time. attributes.size is its length. */
 struct image {
     struct toystore_attributes attributes;
     struct extent_map extents;
-    struct blob *xattrs; /* as store/xattr_list.h has them; NULL: none */
+    struct blob *xattrs; /* encoded as in store/xattr_list.h; NULL: none */
 };
 
 enum change_type {
     CHANGE_WRITE,    /* a piece of a segment at an offset */
-    CHANGE_APPEND,   /* the same at the end, wherever that is then */
+    CHANGE_APPEND,   /* a piece of a segment at the end of the file, wherever that is then */
     CHANGE_TRUNCATE, /* to `offset` bytes */
     CHANGE_GROW,     /* to `offset` bytes at least */
     CHANGE_PUNCH,    /* `length` bytes at `offset` become a hole */
     CHANGE_SET,      /* the attributes in `set` */
-    CHANGE_XATTR     /* the extended attribute `name` has this value, or, NULL, is gone */
+    CHANGE_XATTR     /* sets the extended attribute `name` to `value`; NULL removes it */
 };
 
 /* Which attributes a CHANGE_SET sets. */
@@ -31,8 +31,8 @@ enum {
     SET_GID = 4,
     SET_ATIME = 8,
     SET_MTIME = 16,
-    CLEAR_SET_ID = 32, /* what a write by an ordinary user does to set-id bits */
-    CLEAR_SET_GID = 64 /* what an access control list does that is set by no member of the group */
+    CLEAR_SET_ID = 32, /* clear set-id bits, as a write by an ordinary user does */
+    CLEAR_SET_GID = 64 /* clear set-gid, as an ACL set by a non-member of the group does */
 };
 
 struct change {
@@ -46,7 +46,7 @@ struct change {
     unsigned set;
     struct toystore_attributes attributes;
     int64_t time_ns; /* when it was made */
-    bool awaited; /* who made it is answered when it is published, or told that it was not made */
+    bool awaited;    /* its caller waits for the publication; if that fails, it is undone */
 };
 
 struct changes {
@@ -54,26 +54,27 @@ struct changes {
     size_t count, capacity;
 };
 
-/* Takes over the reference to the segment. A write that goes on where the last one ended, in the
- * same segment, becomes part of it unless that is among the first `frozen`. */
+/* Appends a change to the log, and takes over its references. A write that continues the last one
+ * in the same segment is merged into it, unless that is among the first `frozen` changes. */
 void changes_add(struct changes *changes, struct change change, size_t frozen);
-void changes_drop(struct changes *changes, size_t count); /* forgets the first ones */
-/* Takes those back, among the first ones, that are awaited. `ret_bytes`: which they wrote. False:
- * there are none. */
+void changes_drop(struct changes *changes, size_t count); /* removes the first `count` changes */
+/* Removes the awaited changes among the first `count`, and sets *ret_bytes to the bytes that they
+ * wrote. Returns false if there were none. */
 bool changes_take_back(struct changes *changes, size_t count, size_t *ret_bytes);
 void changes_free(struct changes *changes);
 void change_free(struct change *change);
-/* They are about to be done once more: it is now that they happen. */
+/* Sets the time of the first `count` changes to `now_ns`, before they are replayed. */
 void changes_restamp(struct changes *changes, size_t count, int64_t now_ns);
 
-/* Do they empty the file, and nothing else? */
+/* Returns true if the changes do nothing but truncate the file to 0 bytes and clear set-id bits. */
 bool changes_only_empty(const struct changes *changes);
 
 void image_apply(struct image *image, const struct change *change);
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to);
 void image_copy(struct image *to, const struct image *from); /* `to` is replaced */
 void image_free(struct image *image);
-/* Whether `longer` begins with all that `shorter` holds, as far as can be told from memory. */
+/* Returns true if `longer` begins with all the data of `shorter`. Reads no chunks, so returns false
+ * if the data in memory does not prove it. */
 bool image_extends(const struct image *longer, const struct image *shorter);
 
 #endif

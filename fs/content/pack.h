@@ -21,7 +21,8 @@ void pack_end(struct pack *pack);
 /* Offers a full segment for packing. Returns true if it stays in memory, to be packed with
  * others. */
 bool pack_later(struct content *content, struct segment *segment);
-/* Resets the packing state when a publication begins, because that packs the data itself. */
+/* Resets the packing state when a publication begins, because the publication packs the data
+ * itself. */
 void pack_frozen(struct content *content);
 
 #endif

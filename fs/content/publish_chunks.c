@@ -12,8 +12,9 @@ static bool has_no_chunk(const struct extent *extent)
     return op_none(&extent->segment->chunk);
 }
 
-/* Returns the space for patches. A record of up to INLINE_SIZE_MAX is cheap to put, and at least a
- * quarter of that is available for patches. */
+/* Returns how many bytes of patches (data stored in the file record itself) fit beside the extents.
+ * A record of up to INLINE_SIZE_MAX is cheap to put, and at least a quarter of that is available
+ * for patches. */
 static size_t patch_space(const struct extent_map *map)
 {
     size_t index_bytes = map->page_count * FILE_PAGE_SIZE + map->top.count * FILE_EXTENT_SIZE;

@@ -7,7 +7,8 @@
 
 #include <stdlib.h>
 
-/* The file record has confirmed this name beside its others, so no link cleanup can miss it. */
+/* Ends the publication once the file record has confirmed the new name beside its others, so that
+ * no link cleanup can miss it. If the record is gone, handles that as a conflict. */
 static void name_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
     struct publication *publication = arg;
@@ -196,8 +197,8 @@ static void conflict_on_unpinned(void *arg, int error)
     publish_next(arg, PUBLISH_CONFLICT);
 }
 
-/* Returns true if this mount is renaming the file, or has done so since the name was read. The name
- * is then read again, after the rename. */
+/* If this mount is renaming the file, or has done so since the name was read, arranges for the name
+ * to be read again after the rename and returns true. Otherwise returns false. */
 static bool wait_for_local_rename(struct publication *publication)
 {
     const struct content *content = publication->content;
@@ -219,8 +220,9 @@ static bool is_orphan_record(const struct publication *publication,
            op_equal(record, &publication->content->orphan);
 }
 
-/* Continues with the number of the file's names. With none, the file was removed, or was renamed
- * inline to a name that this mount does not know. */
+/* Continues a conflict once the file's names are counted: reads the entry again if there are any.
+ * With none, ends the publication as unlinked: the file was removed, or was renamed inline to a
+ * name that this mount does not know. */
 static void conflict_on_links_counted(void *arg, int error, unsigned count)
 {
     struct publication *publication = arg;

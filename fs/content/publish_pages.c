@@ -25,7 +25,8 @@ static uint64_t hidden_bytes(const struct extent_map *map)
     return sum - map->bytes;
 }
 
-/* Decides which extents go into pages. Members that support only protocol 1 let pages override the
+/* Moves extents from the file record into extent pages if the record has too many, or if the pages
+ * keep too much overwritten data. Members that support only protocol 1 let pages override the
  * record, so for them no page may overlap an extent in the record. */
 static void arrange_extents(const struct publication *publication, struct extent_map *map)
 {

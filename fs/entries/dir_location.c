@@ -72,7 +72,8 @@ static void location_put(struct location *location, toystore_done_fn *done)
 
 static void update_on_location_read(void *arg, const struct toystore_result *result);
 
-/* Starts over after a conflict: the concurrent put may have stored an outdated location. */
+/* Ends the update with the result of the put, or starts over after a conflict: the concurrent put
+ * may have stored an outdated location. */
 static void update_on_put(void *arg, const struct toystore_result *result)
 {
     if (result->status == TOYSTORE_CONFLICT)

@@ -9,7 +9,8 @@
 
 enum { DIR_PREFIX_FLAGS = TOYSTORE_FLAG_APART | TOYSTORE_FLAG_PREFIX | TOYSTORE_FLAG_MOVING };
 
-/* Returns the prefix of the directory `seen` at `key`, borrowed from `room`, `seen` or `key`. */
+/* Returns the key prefix of the entries of the directory `seen` at `key`, borrowed from `room`,
+ * `seen` or `key`. */
 struct slice dir_prefix_of(const struct seen *seen, struct slice key, struct file_key *room);
 /* Returns true if the directory's prefix can be determined without its value. */
 static inline bool dir_prefix_is_implicit(uint32_t flags)
@@ -25,8 +26,8 @@ static inline uint32_t dir_prefix_strip_flags(uint32_t flags)
 struct blob *dir_prefix_encode(struct slice prefix);
 /* Returns true if every member supports directory renames. */
 bool dir_renames_supported(const struct fs *fs);
-/* Waits until dir_renames_supported() is true. `agreed` is false if the wait times out, or did so
- * recently. */
+/* Waits until every member supports directory renames, and calls `done`. `agreed` is false if the
+ * wait times out, or did so recently. */
 void dir_renames_await_support(struct fs *fs, void (*done)(void *arg, bool agreed), void *arg);
 
 #endif

@@ -49,9 +49,10 @@ static bool has_only_intents(const struct toystore_result *result)
     return true;
 }
 
-/* Evaluates a listing. An intent record does not count as an entry, so it is resolved and the
- * listing repeated: the rename that moved the last entry away may have returned before its cleanup,
- * or its mount may have died. */
+/* Calls seal->listed with 0 if the listing is empty, and otherwise with -ENOTEMPTY or the listing's
+ * error. A rename intent record does not count as an entry, so it is resolved and the listing
+ * repeated: the rename that moved the last entry away may have returned before its cleanup, or its
+ * mount may have died. */
 static void seal_on_list_reply(void *arg, const struct toystore_result *result)
 {
     struct seal *seal = arg;

@@ -168,8 +168,9 @@ static void update_location(struct settling *settling, const struct rename_end *
         done(settling, 0);
 }
 
-/* After a claim's location, updates that of the entry that goes to the old name, because that entry
- * leaves the new name now. */
+/* Continues after a directory's location record was updated. If the name being completed is the
+ * claim (the new name), next updates the location of the entry that goes to the old name, because
+ * that entry leaves the new name now. Then replaces the intent record. */
 static void settle_on_location_updated(void *arg, int error)
 {
     struct settling *settling = arg;
@@ -211,8 +212,9 @@ static bool counts(const struct rename_end *done, const struct rename_end *claim
     return claim->state == MOVING_CLAIM && rename_intent_resolve(claim, done) == RENAME_COMMITTED;
 }
 
-/* Resolves a claim at the key. Removing a claim is safe only because the source was read after
- * it. */
+/* Resolves the intent record at a rename's new name (the claim): waits if the rename is pending,
+ * completes it if it is committed, and otherwise restores the previous entry. That is safe only
+ * because the source was read after the claim. */
 static void resolve_claim(struct settling *settling)
 {
     const struct rename_end *claim = &settling->end, *source = &settling->other;
@@ -225,7 +227,8 @@ static void resolve_claim(struct settling *settling)
         settle_replace(settling, settling->key, claim, &claim->here);
 }
 
-/* Resolves the old name of a committed rename. The new name must be completed first. */
+/* Completes a committed rename that was found at its old name. If the new name still holds its
+ * claim, completes that name first. */
 static void resolve_committed(struct settling *settling)
 {
     bool stands = !counts(&settling->end, &settling->other);
@@ -256,7 +259,8 @@ static void settle_on_key_read(void *arg, const struct toystore_result *result)
         fs_get(settling->fs, settling->end.other, 1, settle_on_other_read, settling);
 }
 
-/* Reads the key again. Both names are read strictly: during a network partition, a sloppy read
+/* Begins the next step of resolving an intent record by reading its key, or fails with -ETIMEDOUT
+ * after STEPS_MAX steps. Both names are read strictly: during a network partition, a sloppy read
  * could return the entry that an intent record replaced, and the rename would be undone. */
 static void settle_step(void *arg)
 {
@@ -289,7 +293,8 @@ static void settle_on_local_cleanup(void *arg, int error)
     settle_step(arg);
 }
 
-/* First waits for this mount's own cleanup of the key: the puts of two cleanups would conflict. */
+/* Resolves any intent record at `key`, after waiting for this mount's own cleanup of that key: the
+ * puts of two cleanups would conflict. */
 void rename_intent_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
                         void *arg)
 {

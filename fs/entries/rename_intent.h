@@ -33,9 +33,9 @@ struct rename_intent {
     const struct saved_entry *here, *comes;
 };
 
-/* Puts `mark` at `key`, or `standing` if `mark` is NULL. The put is conditional on the versions in
- * `over`, or on absence if there are none. If `session` is given, the put is tied to that
- * session. */
+/* Puts the intent record `mark` at `key`, or the entry `standing` if `mark` is NULL. The put is
+ * conditional on the versions in `over`, or on absence if there are none. If `session` is given,
+ * the put is tied to that session. */
 void rename_intent_put(struct fs *fs, struct slice key, const struct rename_intent *mark,
                        const struct saved_entry *standing, const struct match *over,
                        const struct toystore_op *session, toystore_done_fn *done, void *arg);
@@ -43,8 +43,9 @@ void rename_intent_put(struct fs *fs, struct slice key, const struct rename_inte
 /* Waits until no rename is in progress at `key`. Completes or undoes an abandoned one. */
 void rename_intent_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
                         void *arg);
-/* Like rename_intent_wait(), for the renaming operation, which must not wait for its own
- * cleanup. */
+/* Resolves the intent record at `key` by completing or undoing its rename. Unlike
+ * rename_intent_wait(), it does not wait for this mount's own cleanup, so the renaming operation
+ * can use it. */
 void rename_intent_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
                             void *arg);
 
@@ -65,6 +66,7 @@ void dir_location_update(struct fs *fs, const struct toystore_op *file, struct s
 void dir_location_write(struct fs *fs, const struct toystore_op *file, struct slice key,
                         const struct toystore_op *said, void (*done)(void *arg, int error),
                         void *arg);
-void dir_location_delete(struct fs *fs, const struct toystore_op *file); /* call after a removal */
+/* Deletes the location record of a removed directory, in the background. */
+void dir_location_delete(struct fs *fs, const struct toystore_op *file);
 
 #endif

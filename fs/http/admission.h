@@ -17,8 +17,10 @@ struct credentials {
     int address_error; /* of getifaddrs(): the certificate lacks some addresses */
     X509 *names;       /* the certificate of --http-cert, whose host names are accepted */
 };
-/* `file` is that of --http-cert, or NULL; `secrets` are the cluster's, or NULL; `host` is where the
- * server listens. 0, or a negative errno with a message that names the option. */
+/* Gets the certificate and key for HTTPS: reads `file` (--http-cert) if given, or else derives them
+ * from the cluster's `secrets` for `host`, where the server listens. With no file, and no secrets
+ * or a loopback host, sets none (plain HTTP). Returns 0, or a negative errno with a message that
+ * names the option. */
 int credentials_find(const char *file, const struct secrets *secrets, const char *host,
                      struct credentials *ret, char *error, size_t error_size);
 bool credentials_match_host(const struct credentials *credentials, const char *host);
@@ -40,11 +42,12 @@ struct admission {
  * errno with a message that names the option. */
 int admission_begin(struct admission *admission, struct toystore *node,
                     const struct http_config *config, char *error, size_t error_size);
-/* Reloads the files if they have changed. An invalid file changes nothing, and is logged. */
+/* Reloads the secret and certificate files if they have changed. An invalid file changes nothing,
+ * and is logged. */
 void admission_reload(struct admission *admission);
 void admission_free(struct admission *admission);
-/* The certificate callback. libmicrohttpd passes it no argument, so it uses the latest
- * admission_begin(). A second server must have the same certificate file. */
+/* Supplies the server's certificate during a TLS handshake. libmicrohttpd passes it no argument, so
+ * it uses the latest admission_begin(). A second server must have the same certificate file. */
 extern gnutls_certificate_retrieve_function3 admission_certificate;
 
 #endif

@@ -37,7 +37,8 @@ static char *path_of(const struct archive *archive, bool directory)
     return path;
 }
 
-/* Takes over `path`. */
+/* Descends into the directory `node`, making it the deepest level of the traversal. Takes over
+ * `path`. */
 static void level_enter(struct archive *archive, struct vfs_node *node, char *path)
 {
     struct level *level = base_alloc(sizeof *level);
@@ -164,7 +165,9 @@ static void step_on_listed(void *arg, const struct vfs_result *result)
     step_end(exchange, result->error);
 }
 
-/* Appends to exchange->piece, or starts a call, or leaves a directory. */
+/* Advances the tar archive by one step: starts to read file data, open or stat the next entry, or
+ * list more names; appends padding or the end marker to exchange->piece; or leaves a finished
+ * directory. */
 static void step(struct exchange *exchange)
 {
     static const uint8_t zeros[2 * PAX_BLOCK];

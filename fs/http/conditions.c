@@ -47,7 +47,8 @@ static bool header_matches(const struct exchange *exchange, const char *name,
     return matches;
 }
 
-/* False if the header is absent or not one valid date; it is then ignored. */
+/* Parses the date in the request header `name` into *ret_seconds. Returns false if the header is
+ * absent or not one valid date; it is then ignored. */
 static bool header_date(const struct exchange *exchange, const char *name, int64_t *ret_seconds)
 {
     struct buf list = {0};

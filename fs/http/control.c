@@ -55,7 +55,8 @@ static unsigned replicas_needed(const json_t *ring)
     return (unsigned)max_size(majority, max_size((size_t)write_quorum, (size_t)read_quorum));
 }
 
-/* The get has an explicit read quorum, so that it bypasses this node's cache. */
+/* Serves the health check: makes a test get, and replies 200 if it reaches its quorum, or else 503.
+ * The get has an explicit read quorum, so that it bypasses this node's cache. */
 static void serve_health(struct exchange *exchange)
 {
     char *text = toystore_report(http_node(exchange->http), "ring");

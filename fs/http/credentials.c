@@ -43,7 +43,8 @@ static void add_ipv4_addresses(struct buf *names)
     }
 }
 
-/* A server that listens at 0.0.0.0 or :: is reached at each address of the machine. */
+/* Adds all IP addresses of this machine to `names`, for a server that listens at 0.0.0.0 or ::. If
+ * getifaddrs() fails, adds only the IPv4 addresses and returns its negative errno. */
 static int add_every_address(struct buf *names)
 {
     struct ifaddrs *all = NULL;
@@ -68,7 +69,8 @@ static int add_every_address(struct buf *names)
     return 0;
 }
 
-/* All names that admission.c accepts. 0, or the error of getifaddrs(). */
+/* Builds the certificate's list of alternative names: the host names and addresses of this server
+ * that admission.c accepts. Returns 0, or the error of getifaddrs(). */
 static int own_names(const char *host, struct buf *names)
 {
     static const char letters[] =
@@ -111,7 +113,8 @@ static bool issue(const struct authority *authority, const char *names, char **r
     return good;
 }
 
-/* One certificate from each authority in the ca.crt of `toystore secret --client`. */
+/* Issues two server certificates with keys for `names`: one from the browsers' authority and one
+ * from the members'. Both authorities are in the ca.crt of `toystore secret --client`. */
 static bool issue_both(const char *secret, const char *names, struct credentials *ret)
 {
     struct authority browsers = {0}, members = {0};

@@ -94,7 +94,9 @@ static void add_file_headers(struct exchange *exchange, const struct stat *attr,
     reply_header(exchange, "Content-Range", text);
 }
 
-/* A range is ignored unless the file has the version that If-Range names. */
+/* Works out from the Range header which part of the file to send, and stores it in *ret. That is
+ * the whole file unless the request is a GET with a range, and any If-Range names the file's
+ * version. */
 static enum range_wants wanted_range(const struct exchange *exchange, const char *tag,
                                      uint64_t size, struct range *ret)
 {

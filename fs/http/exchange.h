@@ -68,7 +68,7 @@ const char *exchange_header(const struct exchange *exchange, const char *name); 
 /* Appends all lines of a header as one comma-separated list. Returns their number. */
 unsigned exchange_header_list(const struct exchange *exchange, const char *name, struct buf *out);
 
-/* These set the response. Texts are copied. */
+/* Sets the response to `status`, with a copy of `text` as its body of media type `type`. */
 void reply_text(struct exchange *exchange, unsigned status, const char *type, struct slice text);
 /* Replies with one line of text that states the problem and its remedy. */
 void reply_problem(struct exchange *exchange, unsigned status, const char *format, ...)
@@ -82,29 +82,37 @@ struct toystore *http_node(struct http *http);
 /* Returns the vfs for a call that is about to be made. No other exchange uses it while this one
  * exists. The call's callback must begin with exchange_returned(). */
 struct vfs *exchange_call(struct exchange *exchange);
-/* Ends a vfs call. Returns false if the client has gone; the exchange must then not be used. */
+/* Records that a vfs call has returned. Returns false if the client has gone; the exchange must
+ * then not be used. */
 bool exchange_returned(struct exchange *exchange);
 /* Submits a request to the node. `done` is called with the exchange, even if its client has
  * gone. */
 void exchange_submit(struct exchange *exchange, const struct toystore_request *request,
                      toystore_done_fn *done);
-/* Must be called first in that `done`, which then checks exchange->gone. */
+/* Records that a request from exchange_submit() has ended. Its `done` must call this first, and
+ * then check exchange->gone. */
 void exchange_submit_done(struct exchange *exchange);
 
 /* ---- admission.c ---- */
-/* Returns false, with the response set, if the request is refused. */
+/* Checks the request's host, origin, password and scope. Returns false, with the error response
+ * set, if the request is refused. */
 bool admission_check(const struct admission *admission, struct exchange *exchange);
 
 /* ---- files.c ---- */
-void files_begin(struct exchange *exchange); /* after the headers; the body may follow */
-void files_serve(struct exchange *exchange); /* after a small or empty body has arrived */
+/* Checks a request once its headers have arrived, and starts to stream a PUT with a large body. */
+void files_begin(struct exchange *exchange);
+/* Serves a request for a file or directory once its small or empty body has arrived. */
+void files_serve(struct exchange *exchange);
 
 /* ---- conditions.c: RFC 9110, section 13 ---- */
-bool conditions_present(const struct exchange *exchange); /* that apply to a write */
+/* Returns true if the request has a precondition header that applies to a write. */
+bool conditions_present(const struct exchange *exchange);
 bool conditions_well_formed(const struct exchange *exchange);
-/* 0, 304 or 412. `file` is NULL if nothing has the name. */
+/* Evaluates the request's preconditions (If-Match and the like) against `file`, which is NULL if
+ * nothing has the name. Returns 0 if they hold, or else the status 304 or 412. */
 unsigned conditions_evaluate(const struct exchange *exchange, const struct vfs_result *file);
-/* Makes a write depend on the state for which the conditions held. */
+/* Makes the request's write conditional on the state of `file` (NULL: absent) for which the
+ * preconditions held, so that it fails if the file changes meanwhile. */
 void conditions_bind(struct exchange *exchange, const struct vfs_result *file);
 
 /* ---- download.c: GET and HEAD of a file ---- */
@@ -113,23 +121,26 @@ void download_serve(struct exchange *exchange);
  * the result to download_took(). */
 void download_read(struct exchange *exchange, vfs_done_fn *done);
 void download_took(struct exchange *exchange, const struct vfs_result *result);
-/* For a content reader of libmicrohttpd: copies from exchange->piece, which must have unsent
- * bytes. */
+/* Copies up to `room` unsent bytes of exchange->piece, which must have some, to `to`, and returns
+ * their number. For a content reader of libmicrohttpd. */
 ssize_t download_send(struct exchange *exchange, char *to, size_t room);
-/* For a content reader that has started a call: it is called again after exchange_wake(). */
+/* Suspends the connection until exchange_wake(), and returns 0. For a content reader that has
+ * started a call; libmicrohttpd then calls the reader again. */
 ssize_t download_wait(struct exchange *exchange);
 
 /* ---- upload.c: PUT and DELETE ---- */
 void upload_serve(struct exchange *exchange);
-/* Called when more of a streamed body, or its end, has arrived. */
+/* Writes the buffered part of a streamed PUT body to the file, and commits the file at the end of
+ * the body. Call it whenever more of the body, or its end, has arrived. */
 void upload_body(struct exchange *exchange);
 
 /* ---- listing.c ---- */
 void listing_serve(struct exchange *exchange);
 void listing_free(struct rows *rows); /* may be NULL */
 /* ---- archive.c: a directory tree as a tar file ---- */
-void archive_serve(struct exchange *exchange); /* its path ends without a slash */
-void archive_free(struct archive *archive);    /* may be NULL */
+/* Replies with the directory at exchange->path, which has no trailing slash, as a tar file. */
+void archive_serve(struct exchange *exchange);
+void archive_free(struct archive *archive); /* may be NULL */
 /* ---- form.c: POST / with the fields key and value ---- */
 void form_serve(struct exchange *exchange);
 /* ---- control.c: .toystore/ ---- */
