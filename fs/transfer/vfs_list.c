@@ -110,7 +110,9 @@ static bool list_take(void *arg, const char *name, const struct fs_entry *entry,
     return !page->full;
 }
 
-/* The listing answers lookups only briefly, so those that it can answer come first. */
+/* Builds the ordered list of lookups for a page's entries, and sets their `siblings`. The cached
+ * listing answers lookups only briefly, so those that it can answer come first, then directories
+ * and files with a file record. */
 static void list_plan_lookups(struct vfs_call *call, const struct dir *dir)
 {
     struct page *page = call->state;

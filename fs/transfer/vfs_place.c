@@ -165,7 +165,9 @@ static void make_on_walked(struct vfs_call *call)
     }
 }
 
-/* What mknod(2) and symlink(2) refuse before they reach a file system. */
+/* Validates the kind and symlink target given to vfs_make(), as mknod(2) and symlink(2) do. Returns
+ * 0, -ENOENT for an empty target, -ENAMETOOLONG for a long one, or -EINVAL for an unsupported
+ * kind. */
 static int make_check(const struct vfs_call *call)
 {
     enum { TARGET_SIZE_MAX = 4095 };

@@ -31,15 +31,17 @@ static void change_xattr(struct content *content, const char *name, const struct
                                             .value = value ? blob_copy(*value) : NULL});
 }
 
-/* Returns false if the attribute does not fit. */
+/* Sets an extended attribute in `content`. Returns false if the attribute does not fit. */
 static bool set_xattr(struct content *content, const char *name, struct slice value)
 {
     change_xattr(content, name, &value);
     return xattr_has(blob_slice(content->view.xattrs), name) || strcmp(name, ACL_ACCESS) == 0;
 }
 
-/* Gives the file exactly the attributes that it is to have; an earlier attempt may have set others.
- */
+/* Gives call->file the owner and mode of `base`, the extended attributes in `kept` that the call
+ * does not replace, and the call's own mtime and extended attributes. First removes all extended
+ * attributes, since an earlier attempt may have set others. Returns 0, -E2BIG if they do not fit,
+ * or -EOPNOTSUPP if the cluster does not support them. */
 static int set_attributes(struct vfs_call *call, struct toystore_attributes base, struct slice kept)
 {
     struct content *content = vfs_content(call->file);
@@ -92,7 +94,8 @@ uint64_t vfs_stored_by(const struct seen *seen)
     return seen->kind == TOYSTORE_REFERENCE ? seen->stored : seen->attributes.size;
 }
 
-/* As on a mount, a file may become as large as the one that it replaces. */
+/* Returns 0 if quotas allow a file of `size` bytes to replace `target` in call->dir, or else
+ * -EDQUOT. As on a mount, a file may become as large as the one that it replaces. */
 int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uint64_t size)
 {
     bool absent = target->kind == TOYSTORE_TOMBSTONE;

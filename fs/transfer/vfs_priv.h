@@ -134,30 +134,37 @@ struct vfs_call {
 extern const struct fs_caller vfs_caller;
 struct vfs_call *vfs_call_new(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 void vfs_call_start(struct vfs_call *call, vfs_step_fn *first);
-/* Like vfs_call_start(), for a call that can begin again, and that changes the store if `writes`.
- */
+/* Starts a call by running `first`, which runs again if the call is restarted after a race.
+ * `writes` says that the call changes the store; on a snapshot it then fails with -EROFS. */
 void vfs_call_start_restartable(struct vfs_call *call, vfs_step_fn *first, bool writes);
-/* Ends the call. -ESTALE, a race with another client, restarts it if that is possible. */
+/* Ends the call with `error` (0: success) and delivers its result. After -ESTALE from a race with
+ * another client, restarts the call instead if that is possible. */
 void vfs_finish(struct vfs_call *call, int error);
 /* Restarts the call after a race; ends it with `error` if it has been tried too often. */
 void vfs_retry(struct vfs_call *call, int error);
-/* The store's failure behind `error`, or OK. */
+/* Returns the store's status that caused `error` during this call, or TOYSTORE_OK if no store
+ * failure did. */
 enum toystore_status vfs_cause(const struct vfs_call *call, int error);
-/* Runs the next round of a loop whose requests may be answered at once, on a bounded stack. */
+/* Runs `step`, the next round of a loop whose requests may be answered synchronously. Every 32nd
+ * round runs from a timer, which bounds the stack. */
 void vfs_trampoline(struct vfs_call *call, vfs_step_fn *step);
 /* Removes the first string from a list of NUL-terminated ones, and returns it. */
 const char *vfs_names_pop(struct slice *names);
-char *vfs_text(struct vfs_call *call, struct slice text); /* a copy in the arena */
-/* Takes over the lookup count that came with an entry. */
+char *vfs_text(struct vfs_call *call, struct slice text); /* copies `text` into the call's arena,
+                                                           * and adds a NUL */
+/* Returns a new node for the inode `id` below `parent`, with one reference. The node takes over the
+ * lookup count that came with the entry. */
 struct vfs_node *vfs_node_new(struct vfs_node *parent, uint64_t id);
-/* Takes over `node`, and drops the previous reference. */
+/* Stores `node` in *slot, taking over the caller's reference, and releases the node that was
+ * there. */
 void vfs_node_set(struct vfs_node **slot, struct vfs_node *node);
 struct inode *vfs_inode(const struct vfs_node *node);
 mode_t vfs_kind(const struct vfs_node *node); /* S_IFMT bits */
 struct toystore_op vfs_version(const struct vfs_node *node);
-/* Makes `node` the file that the result describes. */
+/* Fills in the call's result with `node` and its attributes, version and `siblings`. */
 void vfs_describe(struct vfs_call *call, struct vfs_node *node);
-/* To be called before an entry of the directory is created or removed. */
+/* Keeps a directory referenced, so that the updates of its times are batched. Call it before an
+ * entry of the directory is created or removed. */
 void vfs_directory_changes(struct vfs_node *dir);
 
 /* ---- vfs_store.c ---- */
@@ -172,7 +179,8 @@ enum {
 };
 void vfs_walk(struct vfs_call *call, unsigned flags, vfs_step_fn *next);
 bool vfs_walk_at_last(const struct vfs_call *call); /* call->name is the last component */
-void vfs_walk_resume(struct vfs_call *call);        /* looks call->name up again, and goes on */
+void vfs_walk_resume(struct vfs_call *call);        /* looks call->name up again, and continues the
+                                                     * walk */
 /* Sets call->key to the key of call->name in call->dir. */
 int vfs_find_key(struct vfs_call *call);
 /* Reads what a new entry of call->dir depends on: the directory's attributes, and its quotas. */
@@ -187,13 +195,15 @@ void vfs_file_free(struct vfs_file *file);
 /* ---- vfs_inspect.c ---- */
 /* Decodes a list of extended attributes (store/xattr_list.h) into the result. */
 void vfs_describe_xattrs(struct vfs_call *call, struct slice list);
-/* The list of an entry that was read together with its file record. */
+/* Returns the encoded extended attributes of an entry that was read together with its file record.
+ * They are borrowed from `seen`. */
 struct slice vfs_xattrs_of(const struct seen *seen);
 
 /* ---- vfs_directories.c ---- */
 /* Starts the call again, after a pause if it keeps losing; ends it with -EAGAIN after too many. */
 void vfs_race_lost(struct vfs_call *call);
-/* The owner, mode and ACL of a new entry of `kind` in call->dir. The caller owns `*ret_xattrs`. */
+/* Returns the owner, mode and ACL of a new entry of `kind` in call->dir. The caller owns
+ * `*ret_xattrs`. */
 struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind,
                                        struct blob **ret_xattrs);
 /* Creates call->name in call->dir as a directory with call->mark, and resumes the walk. */
@@ -204,23 +214,28 @@ void vfs_make_marked(struct vfs_call *call);
 void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_step_fn *next);
 /* Updates the times of the ancestors of `dir` in which this call has created a directory. */
 void vfs_confirmed_changed(struct vfs_call *call, struct vfs_node *dir);
-/* After vfs_confirm(): removes the empty directories from `dir` up to call->dead, and restarts. */
+/* Cleans up after vfs_confirm() has found that the ancestor call->dead was removed: removes the
+ * empty implicit directories from `dir` up to it, and restarts the call. Ends the call with -ENOENT
+ * if path.at is gone too. */
 void vfs_leave_dead(struct vfs_call *call, struct vfs_node *dir);
 
 /* ---- vfs_placement.c: `target` has the name now; its kind is TOMBSTONE if nothing has ---- */
 struct vfs_call *vfs_placement_call(struct vfs *vfs, struct vfs_path path,
                                     const struct vfs_placement *placement, vfs_done_fn *done,
                                     void *arg);
-/* Gives call->file the attributes that vfs_install() describes. */
+/* Gives call->file the owner, mode and extended attributes of `target` if that is a regular file,
+ * or else those inherited from call->dir, and then the call's own; see vfs_install(). */
 int vfs_take_attributes(struct vfs_call *call, const struct seen *target);
 uint64_t vfs_stored_by(const struct seen *seen); /* bytes that count against quotas */
 int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uint64_t size);
 
 /* ---- vfs_write.c ---- */
-/* The largest size that quotas allow for a file in call->dir that replaces `had` stored bytes. */
+/* Returns the largest size that quotas allow for a file in call->dir that replaces `had` stored
+ * bytes. */
 uint64_t vfs_quota_allowance(const struct vfs_call *call, uint64_t had);
 struct vfs_call *vfs_file_call_new(struct vfs_file *file, vfs_done_fn *done, void *arg);
-/* vfs_create() in two steps. */
+/* Allocates the call of a vfs_create() without starting it, so that the caller can adjust it before
+ * vfs_create_start(). */
 struct vfs_call *vfs_create_call(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                                  const struct vfs_condition *condition, vfs_done_fn *done,
                                  void *arg);
@@ -228,15 +243,16 @@ void vfs_create_start(struct vfs_call *call);
 
 /* ---- vfs_attributes.c ---- */
 void vfs_attributes_copy(struct vfs_call *call, const struct vfs_attributes *attributes);
-/* Returns true if these copied attributes decide whether the file has this extended attribute. */
+/* Returns true if `attributes`, as from vfs_attributes_copy(), replace the extended attribute
+ * `name`: they set extended attributes, and `name` has their prefix. */
 bool vfs_attributes_replace(const struct vfs_attributes *attributes, const char *name);
 /* Applies call->attributes to call->made. Calls `next` with call->result.error set or 0. */
 void vfs_attributes_apply(struct vfs_call *call, vfs_step_fn *next);
 
 /* ---- vfs_place.c ---- */
-/* Gives an object the name call->name in call->dir, where call->node is now, as call->existing
- * says. `create` makes a new entry exclusively; call->attributes are then applied to it. Calls
- * `next` with call->result.error set or 0. */
+/* Creates an object as call->name in call->dir. If call->node has that name now, call->existing
+ * decides between replacing it and -EEXIST. `create` makes the new entry exclusively;
+ * call->attributes are then applied to it. Calls `next` with call->result.error set or 0. */
 void vfs_place(struct vfs_call *call, vfs_entry_fn *create, vfs_step_fn *next);
 /* A vfs_entry_fn that makes the name a hard link to call->made. */
 void vfs_link_entry(struct vfs_call *call, const char *name, fs_done_fn *done);
@@ -246,7 +262,7 @@ static inline bool vfs_is_conditional(const struct vfs_condition *condition)
 {
     return condition->exists || !op_none(&condition->if_version);
 }
-/* Is call->node what call->condition asks for? */
+/* Returns true if call->node, which may be NULL, satisfies the preconditions in call->condition. */
 bool vfs_condition_holds(const struct vfs_call *call);
 /* Overwrites or deletes a name whose only copy is corrupt, without reading it. Ends the call. */
 void vfs_replace_corrupt(struct vfs_call *call, enum toystore_change change, struct slice value);

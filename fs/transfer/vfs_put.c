@@ -19,7 +19,7 @@ static void put_on_committed(void *arg, const struct vfs_result *result)
         put_end(arg, result);
 }
 
-/* The commit reports a failed write. */
+/* Commits the file once its contents are written. The commit reports a failed write. */
 static void put_on_written(void *arg, const struct vfs_result *result)
 {
     struct vfs_call *call = arg;

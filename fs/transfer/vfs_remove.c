@@ -56,7 +56,8 @@ static void remove_corrupt(struct vfs_call *call)
     vfs_replace_corrupt(call, TOYSTORE_DELETE, slice_of(NULL, 0));
 }
 
-/* Removing the visible version uncovers the next sibling, which is removed in turn. */
+/* Ends the call after a removal, or starts another removal if the name had siblings: removing the
+ * visible version uncovers the next one. */
 static void remove_on_removed(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;

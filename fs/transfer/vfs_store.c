@@ -13,7 +13,8 @@ struct forwarded {
     bool is_put;
 };
 
-/* The file layer expects these, and reacts to them by itself. */
+/* Returns true if `status` is a real failure, rather than OK or an outcome that the file layer
+ * expects and handles itself, such as NOT_FOUND or CONFLICT. */
 static bool is_failure(enum toystore_status status)
 {
     return status != TOYSTORE_OK && status != TOYSTORE_NOT_FOUND && status != TOYSTORE_CONFLICT &&

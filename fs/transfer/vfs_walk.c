@@ -18,7 +18,7 @@ enum {
 static void walk_next(struct vfs_call *call);
 static void walk_lookup(struct vfs_call *call);
 
-/* Skips empty components and ".". */
+/* Returns `text` advanced past leading slashes and "." components. */
 static char *skip_nothing(char *text)
 {
     while (text[0] == '/' || (text[0] == '.' && (text[1] == '/' || text[1] == '\0')))
@@ -47,7 +47,8 @@ static void walk_fail(struct vfs_call *call, int error, const char *what)
     vfs_finish(call, error);
 }
 
-/* Takes over `node`. */
+/* Ends the walk with `node` as its result, taking over the reference, and runs the call's next
+ * step. If `node` is NULL under VFS_WALK_EXISTS, fails the call with -ENOENT. */
 static void walk_end(struct vfs_call *call, struct vfs_node *node)
 {
     vfs_node_set(&call->node, node);
@@ -192,7 +193,8 @@ static void walk_on_glance(void *arg, int error, const struct seen *seen)
     inode_release(inode);
 }
 
-/* A lookup with a short deadline, which leaves time for the write that can do without it. */
+/* Looks up the last component with the short deadline BLIND_AFTER_MS. That leaves time for the
+ * write, which can proceed without the answer. */
 static void walk_glance(struct vfs_call *call)
 {
     int error = vfs_find_key(call);

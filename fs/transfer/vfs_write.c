@@ -41,9 +41,10 @@ void vfs_close(struct vfs_file *file)
 
 /* ---- create ---- */
 
-/* A mount refuses the write after the one that fills a quota. A whole file can be refused as soon
- * as it is known not to fit. As on a mount, it may become as large as the file that it overwrites.
- */
+/* Returns the largest size that quotas allow for a file in call->dir that replaces `had` stored
+ * bytes, or UINT64_MAX without a quota. A mount refuses the write after the one that fills a quota.
+ * A whole file can be refused as soon as it is known not to fit. As on a mount, it may become as
+ * large as the file that it overwrites. */
 uint64_t vfs_quota_allowance(const struct vfs_call *call, uint64_t had)
 {
     uint64_t limit, left;
@@ -123,8 +124,9 @@ static void create_on_walked(struct vfs_call *call)
         vfs_prepare_directory(call, create_open);
 }
 
-/* A write needs no read quorum: the put of a new file is conditional on finding nothing, and
- * becomes a sibling if it goes to stand-ins. */
+/* Starts vfs_create() by resolving the path. An unconditional overwrite continues even if the name
+ * cannot be read: the put of a new file is conditional on finding nothing, and becomes a sibling if
+ * it goes to fallback nodes. */
 static void create_start(struct vfs_call *call)
 {
     bool blind = call->existing == VFS_OVERWRITE && !vfs_is_conditional(&call->condition);
@@ -291,8 +293,9 @@ static void commit_apply(struct vfs_call *call)
     vfs_attributes_apply(call, commit_on_applied);
 }
 
-/* If the directory is merely gone, the file layer brings it back once the name is stored. If
- * another one has its name, it would come back under a different name, where the user does not
+/* Continues a commit after its path was resolved again, or fails it with -EAGAIN if the parent
+ * directory was replaced. A directory that is merely gone is recreated by the file layer once the
+ * name is stored. A replaced one would be recreated under a different name, where the user does not
  * look. */
 static void commit_on_resolved(void *arg, const struct vfs_result *result)
 {

@@ -10,7 +10,8 @@ enum { TEXT_SIZE_MAX = 1 << 20 };
 /* Reads a file as UTF-8 with LF line endings; the caller frees *ret_text. On failure, returns a
  * negative errno and a message in `error`. */
 int text_read(const char *path, char **ret_text, char *error, size_t error_size);
-/* Like text_read(), for bytes in memory. */
+/* Converts `bytes` to UTF-8 with LF line endings, like text_read() for a file. The caller frees
+ * *ret_text. Returns -EILSEQ and a message in `error` for invalid text. */
 int text_convert(struct slice bytes, char **ret_text, char *error, size_t error_size);
 /* Returns `path` as an absolute path, which stays valid after a chdir. The caller frees it. */
 char *text_path(const char *path);

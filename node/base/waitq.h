@@ -25,7 +25,7 @@ static inline bool waitq_empty(const struct waitq *queue)
     return !list_linked(&queue->waiters) || list_empty(&queue->waiters);
 }
 
-/* Like waitq_add(), for a waiter that needs a counter to reach `upto`; see waitq_wake_upto(). */
+/* Queues `done` to be called once a counter reaches `upto`; see waitq_wake_upto(). */
 static inline void waitq_add_upto(struct waitq *queue, uint64_t upto, waitq_fn *done, void *arg)
 {
     struct waiter *waiter = base_alloc(sizeof *waiter);
@@ -63,7 +63,7 @@ static inline void waitq_move(struct waitq *to, struct waitq *from)
     waitq_move_upto(to, from, UINT64_MAX);
 }
 
-/* Like waitq_wake(), but only for the waiters that need at most `reached`. */
+/* Removes the waiters whose `upto` is at most `reached`, and calls them with `error`. */
 static inline void waitq_wake_upto(struct waitq *queue, uint64_t reached, int error)
 {
     struct waitq woken = {0};

@@ -45,8 +45,8 @@ static enum ask_kind kind_of(enum toystore_request_type type)
     }
 }
 
-/* Whether the request failed for lack of replicas or resources. The caller's own errors, and
- * statuses that ask it to retry, do not count. */
+/* Returns true if `status` means that the request failed for lack of replicas or resources. The
+ * caller's own errors, and statuses that ask it to retry, do not count. */
 static bool has_failed(enum toystore_status status)
 {
     switch (status) {

@@ -225,7 +225,8 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
     start_lookups(core, past);
 }
 
-/* False: there are too many under way. */
+/* Starts reading entry `index` of the listing page at the snapshot. Returns false if too many such
+ * reads are in progress. */
 static bool entry_lookup(struct core *core, struct ask_snapshot *past, size_t index)
 {
     pool_handle own;

@@ -215,8 +215,9 @@ void raw_other(struct core *core, struct operation *operation)
     ask(core, &get, &raw->session, walk_on_other_end, raw->op.handle);
 }
 
-/* Retries when the key itself was being renamed. The rename is about to finish, or a mount that
- * reads the name will clean it up. */
+/* Retries the request after the pause for a key that was being renamed, or fails it with BUSY if
+ * its deadline is near. The rename is about to finish, or a mount that reads the name will clean it
+ * up. */
 static void pause_on_timer(struct core *core, struct timer *timer)
 {
     struct raw *raw = raw_find(core, timer->handle);

@@ -32,7 +32,8 @@ static void members_finish(struct core *core, uint64_t handle, const struct toys
     pool_delete(&core->coord->members, handle);
 }
 
-/* Adds up the disks. A node whose disk size is unknown counts as the average of the others. */
+/* Answers a ROOM request with the sums of the nodes' disk sizes and free space, divided by the
+ * replication factor. A node whose disk size is unknown counts as the average of the others. */
 static void space_on_replies(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                              size_t count)
 {
@@ -69,7 +70,8 @@ static void ended_on_replies(struct core *core, uint64_t handle, const struct rp
     members_finish(core, handle, &result);
 }
 
-/* Succeeds if any node accepted the subscription. The next renewal retries the others. */
+/* Answers a FOLLOW request from the nodes' replies: OK if any node accepted the subscription. The
+ * next renewal retries the others. */
 static void subscribe_on_replies(struct core *core, uint64_t handle,
                                  const struct rpc_answer *answers, size_t count)
 {

@@ -83,7 +83,8 @@ void quorum_free_all(struct pool *pool);
 
 /* Begins an attempt under the current view, with an empty tally. */
 void quorum_begin(struct core *core, struct quorum_call *call);
-/* Begins a request, without sending it yet. Takes the reference of `params`. */
+/* Makes `method` with `params` the operation's current request, without sending it yet, and clears
+ * the masks of replies. Takes the reference of `params`. */
 void quorum_begin_request(struct quorum_call *call, enum wire_method method, struct blob *params,
                           rpc_done_fn *answered);
 /* Ends the current request, so that further replies to it are dropped. */
@@ -102,9 +103,9 @@ void quorum_send_outsider(struct core *core, struct quorum_call *call, node_id i
 /* Returns how long to wait for the pending members: the largest of their 95th-percentile latencies
  * and round-trip times. */
 unsigned quorum_expected_latency_ms(const struct core *core, const struct quorum_call *call);
-/* Call this when some replicas have failed or were unreachable, but the pending ones suffice. Those
- * may take long to sync, so a durable request is also resent to the others once they are
- * reachable. */
+/* For a durable request, starts a timer that resends it to the replicas that have failed or were
+ * unreachable, once they are reachable. Call this when the pending replicas suffice, since those
+ * may take long to sync. Does nothing for other requests. */
 void quorum_wait(struct core *core, struct quorum_call *call);
 /* Sends a message to `members` and ignores their replies. Takes the reference of `params`. */
 void quorum_notify(struct core *core, const struct quorum_call *call, uint32_t members,
@@ -118,7 +119,7 @@ static inline unsigned quorum_member(uint64_t index)
 {
     return index & 0xff;
 }
-/* Whether a reply belongs to the current request. */
+/* Returns true if the reply with this RPC index belongs to the current request. */
 static inline bool quorum_is_current(const struct quorum_call *call, uint64_t index)
 {
     return index >> 8 == call->question;
@@ -146,13 +147,16 @@ uint32_t electorate_equally_near(const struct core *core, const struct electorat
 /* Returns the bit of the nearest member in `mask`. Rank decides between similar distances. */
 uint32_t electorate_nearest(const struct core *core, const struct electorate *electorate,
                             uint32_t mask);
-/* Whether a majority of the key's replicas is reachable now. */
+/* Returns true if a majority of the key's replicas is reachable now. */
 bool quorum_is_reachable(const struct core *core, struct slice key);
 
-/* Entry functions of PAUSE, STALE and DONE. */
+/* Enters state PAUSE: ends the current request, and begins a new attempt after COORD_PAUSE_MS.
+ * Likewise, quorum_stale() enters STALE and adopts the newer view, and quorum_end() enters DONE and
+ * frees the operation. */
 void quorum_pause(struct core *core, struct operation *operation);
 void quorum_stale(struct core *core, struct operation *operation);
 void quorum_end(struct core *core, struct operation *operation);
-void quorum_on_view_adopted(struct core *core, struct quorum_call *call); /* NULL if it has ended */
+void quorum_on_view_adopted(struct core *core, struct quorum_call *call); /* retries; `call` may be
+                                                                           * NULL */
 
 #endif

@@ -71,7 +71,9 @@ static void on_trimmed(struct core *core, uint64_t handle, uint64_t index,
     retained_sweep_continue(core);
 }
 
-/* A round that accepts a register unchanged leaves out the versions that no snapshot needs. */
+/* Drops from the register of `key` the old versions that no snapshot needs, by a Paxos round that
+ * accepts it unchanged, and then continues the sweep. Skips the key unless this node is its first
+ * reachable replica and a majority is reachable. */
 static void trim_register(struct core *core, struct slice key)
 {
     struct electorate electorate;
@@ -141,8 +143,9 @@ void history_start(struct core *core)
     history_on_view_changed(core);
 }
 
-/* A snapshot is confirmed by the nodes of the live layouts. A node that enters one may have missed
- * that, and keeps everything until it has read the settings again. */
+/* Rereads the history settings when this node enters a live layout, and triggers the first read if
+ * there was none. A snapshot is confirmed by the nodes of the live layouts. A node that enters one
+ * may have missed that, and keeps everything until it has read the settings again. */
 void history_on_view_changed(struct core *core)
 {
     struct history *history = core->history;

@@ -43,15 +43,16 @@ struct settings_cache {
 
 void settings_cache_init(struct settings_cache *cache);
 void settings_cache_free(struct settings_cache *cache);
-/* Calls `done`, which may be NULL, after a quorum read that begins after this call. */
+/* Rereads the history settings into the cache, by a quorum read that begins after this call. Then
+ * calls `done`, which may be NULL. */
 void settings_refresh(struct core *core, history_done_fn *done, uint64_t handle);
-/* The settings as last read, with their snapshots; NULL if they have never been read. */
+/* Returns the settings as last read, with their snapshots; NULL if they have never been read. */
 const struct history_settings *settings_current(struct core *core);
 /* Returns true if no member has told this node of newer settings. */
 bool settings_are_newest(const struct core *core);
 /* Rebuilds core->retention from the cache. */
 void settings_plan(struct core *core);
-/* The conditional put of `settings` over the version in the cache. */
+/* Stores `settings`, on the condition that the stored version is still the cached one. */
 void settings_put(struct core *core, const struct history_settings *settings, ask_done_fn *done,
                   uint64_t handle);
 
@@ -108,11 +109,13 @@ struct history_call {
     pool_handle hold;
 };
 
-/* Returns NULL, after arranging the answer, if too many are under way. */
+/* Allocates the state of a client's request. If too many are in progress, returns NULL, and `done`,
+ * unless it is NULL, gets BUSY. */
 struct history_call *history_call_new(struct core *core, ask_done_fn *done, uint64_t handle);
 struct history_call *history_call_find(struct core *core, uint64_t handle);
 void history_call_free(struct core *core, struct history_call *call);
-/* Each answers the call and frees it. */
+/* Answers the call with `result` and frees it. The next two functions do the same with an error or
+ * with a value. */
 void history_call_answer(struct core *core, struct history_call *call,
                          const struct toystore_result *result);
 void history_call_fail(struct core *core, struct history_call *call, enum toystore_status status,
@@ -169,9 +172,10 @@ struct space {
     uint64_t expiring;       /* by the update under way, for lack of space */
 };
 void space_tick(struct core *core);
-/* What all nodes together keep of one copy, if this node keeps `own_bytes`. */
+/* Estimates the bytes that all nodes together keep for snapshots, without replication, if this node
+ * keeps `own_bytes`. */
 uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes);
-/* What this node keeps for the snapshots in `settings`. */
+/* Returns the bytes that this node keeps for the snapshots in `settings`. */
 uint64_t space_kept_bytes(const struct core *core, const struct history_settings *settings);
 
 struct purge {
@@ -196,7 +200,8 @@ struct history {
     struct purge purge;
 };
 
-/* New settings have been read, or a time is due: runs the periodic work soon. */
+/* Schedules the module's periodic work to run at once, as when new settings have been read or a
+ * time is due. */
 void history_wake(struct core *core);
 
 #endif

@@ -16,7 +16,7 @@ void history_report(const struct core *core, struct json *json)
     json_u64(json, "snapshots_expired_early", cache->settings.expired_early.count);
 }
 
-/* What this node would free if the name were released now. */
+/* Returns the bytes that this node would free if the snapshot name were released now. */
 static uint64_t exclusive_bytes(const struct core *core, const struct history_settings *settings,
                                 const struct snapshot_name *name)
 {
@@ -33,7 +33,8 @@ static uint64_t exclusive_bytes(const struct core *core, const struct history_se
     return all - retained_bytes_for(core, &plan);
 }
 
-/* What this node keeps that the snapshot shows, also if others show it too. */
+/* Returns the bytes that this node keeps for the snapshot at `at_us`, including those shared with
+ * other snapshots. */
 static uint64_t shown_bytes(const struct core *core, uint64_t at_us)
 {
     struct retention plan = {.known = true};
@@ -41,7 +42,8 @@ static uint64_t shown_bytes(const struct core *core, uint64_t at_us)
     return retained_bytes_for(core, &plan);
 }
 
-/* Only a storage node has a share from which to estimate. */
+/* Writes to `json` the estimated cluster-wide space of all snapshots, and of each named one. Writes
+ * nothing unless this is a storage node in a layout, since the estimate starts from its share. */
 static void put_space(const struct core *core, const struct history_settings *settings,
                       struct json *json)
 {

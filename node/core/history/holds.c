@@ -37,7 +37,7 @@ static bool needs_renewal(const struct core *core, const struct history_settings
            !history_is_named(settings, hold->at_us);
 }
 
-/* A hold of this node in the settings that no reader uses any more, or NULL. */
+/* Returns a hold of this node in the settings that no reader uses any more, or NULL. */
 static const struct snapshot_hold *find_unused(const struct core *core,
                                                const struct history_settings *settings)
 {
@@ -48,7 +48,8 @@ static const struct snapshot_hold *find_unused(const struct core *core,
     return NULL;
 }
 
-/* Makes this node's holds in the settings agree with the local ones. */
+/* Makes this node's holds in the settings agree with the local ones: removes unused holds, and adds
+ * or renews the others. Returns true if it changed `settings`. */
 static bool sync_edit(struct core *core, uint64_t handle, struct history_settings *settings)
 {
     const struct snapshot_hold *unused;

@@ -45,7 +45,9 @@ static struct confirmed_time *find_confirmed(struct settings_cache *cache, uint6
     return NULL;
 }
 
-/* A version that this node has replaced with a stamp after `at_us` may be gone already. */
+/* Confirms `at_us` as a snapshot time: this node starts to keep versions for it. Returns TOO_LATE
+ * if the time is confirmed already, if too many are, or if this node's snapshot clock has reached
+ * it, since a version replaced with a later stamp may be gone. */
 static enum toystore_status confirm(struct core *core, uint64_t at_us)
 {
     struct settings_cache *cache = &core->history->cache;
@@ -75,7 +77,8 @@ static void fence_on_synced(struct core *core, const struct core_event *event, s
                 event->status == 0 ? (enum toystore_status)resume.index : TOYSTORE_IO);
 }
 
-/* The status is NOT_FOUND if the node has not kept versions for the time without a break: it has
+/* Raises this node's snapshot fence to `at_us`, stores the fence durably, and then replies. The
+ * status is NOT_FOUND if the node has not kept versions for the time without a break: it has
  * restarted since it confirmed an instant snapshot. */
 static void fence(struct core *core, struct history_call *call, enum seal_step step, uint64_t at_us)
 {
@@ -179,8 +182,9 @@ static bool blocks_every_quorum(const struct core *core, const node_id *fenced, 
     return true;
 }
 
-/* A node that has just started knows only its own clock. To one that was paused, the other clocks
- * seem slow, because their gossip has waited. Neither may name a snapshot by that. */
+/* Records the wall clocks that the nodes report in their Seal replies, so that a snapshot is named
+ * by a current cluster time. A node that has just started knows only its own clock. To one that was
+ * paused, the other clocks seem slow, because their gossip has waited. */
 static void learn_clocks(struct core *core, const struct rpc_answer *answers, size_t count)
 {
     struct seal_reply in;

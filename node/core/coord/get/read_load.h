@@ -5,14 +5,15 @@
 
 #include "core/state/state.h"
 
-/* Call read_load_end() exactly once for each read_load_begin(). `latency_us` is 0 if the reply
- * carried no data, since such a reply has not waited for a disk. */
+/* Counts a chunk read sent to storage node `id` as pending. Call read_load_end() exactly once for
+ * it, which ends the read and records its latency. `latency_us` is 0 if the reply carried no data,
+ * since such a reply has not waited for a disk. */
 void read_load_begin(struct core *core, node_id id);
 void read_load_end(struct core *core, node_id id, uint64_t latency_us);
 
 /* Returns the number of this node's chunk reads that the storage node has not answered. */
 unsigned read_load_pending(const struct core *core, node_id id);
-/* Returns how long a chunk read would take there now. */
+/* Returns an estimate of how long a chunk read from storage node `id` would take now. */
 uint64_t read_load_latency_us(const struct core *core, node_id id);
 
 void read_load_free(struct map *loads);

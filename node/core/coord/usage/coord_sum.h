@@ -97,13 +97,13 @@ static inline struct coord_sum *sum_of(struct operation *operation)
     return container_of(operation, struct coord_sum, op);
 }
 
-/* coord_sum.c: */
+/* ---- coord_sum.c ---- */
 void sum_move(struct core *core, struct coord_sum *sum, unsigned state);
 /* sum_fail() ends the count with an error. sum_retry() restarts it after a pause. */
 void sum_fail(struct core *core, struct coord_sum *sum, enum toystore_status status,
               const char *message);
 void sum_retry(struct core *core, struct coord_sum *sum);
-/* Returns a free request slot, or NULL if all are in use. */
+/* Claims and returns a free slot for a request to a member, or returns NULL if all are in use. */
 struct sum_call *sum_call_new(struct coord_sum *sum);
 void sum_call_end(struct coord_sum *sum, struct sum_call *question);
 /* sum_index() returns the RPC index that identifies a request. sum_find_request() maps it back to
@@ -119,7 +119,7 @@ void sum_handle_failure(struct core *core, struct coord_sum *sum, const struct r
 /* Appends a zeroed item of `size` bytes to a growable array, and returns the array. */
 void *sum_array_append(void *items, size_t *count, size_t *capacity, size_t size);
 
-/* coord_sum_walk.c: */
+/* ---- coord_sum_walk.c ---- */
 void sum_walk(struct core *core, struct operation *operation);
 void sum_walk_continue(struct core *core, struct coord_sum *sum);
 /* Queues the directory with this prefix for reading, unless it was seen before, and counts it in
@@ -128,13 +128,13 @@ void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line
                        struct slice name);
 void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line);
 
-/* coord_sum_lookup.c: */
+/* ---- coord_sum_lookup.c ---- */
 extern const size_t sum_lookup_size;
 void sum_lookups_free(struct coord *coord);
 void sum_lookup_add(struct coord_sum *sum, struct slice prefix, struct slice name, uint32_t line);
 void sum_lookups_continue(struct core *core, struct coord_sum *sum);
 
-/* coord_sum_files.c: */
+/* ---- coord_sum_files.c ---- */
 void sum_files(struct core *core, struct operation *operation);
 
 #endif
