@@ -46,8 +46,7 @@ static inline bool is_bucket(const struct toystore_op *file)
 void file_record_key(struct file_key *ret, const struct toystore_op *file);
 void file_lock_key(struct file_key *ret, const struct toystore_op *file); /* .toystore/locks/ */
 void dirs_key(struct file_key *ret, const struct toystore_op *file); /* .toystore/dirs/FILEID */
-bool dirs_file(struct slice key, struct toystore_op *ret_file);      /* parses a key from
-                                                                      * dirs_key() */
+bool dirs_file(struct slice key, struct toystore_op *ret_file);      /* parses such a key */
 void chunk_key(struct file_key *ret, const struct toystore_op *file,
                const struct toystore_op *chunk);
 void page_key(struct file_key *ret, const struct toystore_op *file, const struct toystore_op *page);

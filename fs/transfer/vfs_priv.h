@@ -150,8 +150,7 @@ enum toystore_status vfs_cause(const struct vfs_call *call, int error);
 void vfs_trampoline(struct vfs_call *call, vfs_step_fn *step);
 /* Removes the first string from a list of NUL-terminated ones, and returns it. */
 const char *vfs_names_pop(struct slice *names);
-char *vfs_text(struct vfs_call *call, struct slice text); /* copies `text` into the call's arena,
-                                                           * and adds a NUL */
+char *vfs_text(struct vfs_call *call, struct slice text); /* copies `text` into the arena */
 /* Returns a new node for the inode `id` below `parent`, with one reference. The node takes over the
  * lookup count that came with the entry. */
 struct vfs_node *vfs_node_new(struct vfs_node *parent, uint64_t id);

@@ -156,7 +156,6 @@ bool quorum_is_reachable(const struct core *core, struct slice key);
 void quorum_pause(struct core *core, struct operation *operation);
 void quorum_stale(struct core *core, struct operation *operation);
 void quorum_end(struct core *core, struct operation *operation);
-void quorum_on_view_adopted(struct core *core, struct quorum_call *call); /* retries; `call` may be
-                                                                           * NULL */
+void quorum_on_view_adopted(struct core *core, struct quorum_call *call); /* retries unless NULL */
 
 #endif
