@@ -108,7 +108,8 @@ static void fill_end(struct core *core, struct fill *fill)
     pump(core);
 }
 
-/* No restore can replace such a chunk, so it must not be reported as a loss of the current file. */
+/* Whether the chunk has been deleted and is kept only for snapshots. No restore can replace such a
+ * chunk, so it must not be reported as a loss of the current file. */
 static bool is_only_in_snapshots(const struct fill *fill)
 {
     struct arena arena = {0};
@@ -199,8 +200,9 @@ static void ask_next(struct core *core, struct fill *fill)
     fill_fail(core, fill);
 }
 
-/* The replicas, starting at one that depends on the key, so that they share the load. Then all
- * other storage nodes: a former replica or a fallback node may have the only copy. */
+/* Lists in fill->sources the nodes to ask for the body. First come the other replicas, starting at
+ * one that depends on the key, so that they share the load. Then come all other storage nodes: a
+ * former replica or a fallback node may have the only copy. */
 static void list_sources(struct core *core, struct fill *fill, const struct electorate *replicas)
 {
     uint64_t first = hash64(blob_slice(fill->key));
@@ -392,7 +394,8 @@ void filler_hurry(struct core *core, struct slice key)
     pump(core);
 }
 
-/* While the number of missing bodies stays the same, the pause after a failed pass holds. */
+/* Schedules a pass if the body store reports missing bodies. After a failed pass it does so only if
+ * their number has changed; otherwise the pause before the retry holds. */
 void filler_on_report(struct core *core, const struct body_report *report)
 {
     struct filler *filler = core->filler;

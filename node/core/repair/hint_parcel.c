@@ -300,7 +300,8 @@ static void read_work(struct core *core, struct replica_work *work)
     (void)work;
 }
 
-/* Leaves a large value to the pass for large values, which reads it again. Returns true if so. */
+/* Defers a hint whose record is large to the pass for large values, which reads it again. Returns
+ * true if the hint was deferred. */
 static bool defer_if_large(struct hint_lane *lane, const struct replica_work *work)
 {
     if (lane->size == HINT_LARGE || work->entry.record.size <= HINT_SMALL_SIZE)

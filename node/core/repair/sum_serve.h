@@ -11,7 +11,7 @@ struct sum_serves {
 };
 struct sum_serves *sum_serves_new(void);
 void sum_serves_free(struct sum_serves *serves);
-/* file_sizes_serve.c */
+/* Initialize and free the pool of METHOD_STORED requests (file_sizes_serve.c). */
 void stored_serves_init(struct pool *pool);
 void stored_serves_free(struct pool *pool);
 

@@ -133,7 +133,8 @@ static void change_body(struct replica_op *op, enum body_change_kind kind)
     op->body.state = kind == BODY_ATTACH ? BODY_STORED : op->body.state;
 }
 
-/* The key ends with a head. Returns an error if the body that goes with it cannot be stored. */
+/* Adds to the commit the body change that the key's resulting head needs: attaches the staged body,
+ * or lists the body as missing. Returns an error if the body is at hand but cannot be stored. */
 static int follow_head(struct replica_op *op)
 {
     struct replica_work *work = &op->work;

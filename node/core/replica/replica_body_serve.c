@@ -11,7 +11,8 @@
 
 /* ---- Get and Part ---- */
 
-/* Encodes a replica_reply whose record is encoded in place, to copy the body only once. */
+/* Replies to the request with `record`. The record is encoded directly into the replica_reply, to
+ * copy the body only once. */
 static void reply_with_record(struct core *core, const struct replica_request *request,
                               const struct record *record)
 {
@@ -78,7 +79,9 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
-/* The body may have outlived a corrupt head. A chunk that is not yet converted has it inside. */
+/* Answers a Body request once the key's record has been read. Loads the body from the body store,
+ * also if the head is corrupt, because the body may have outlived it. For a chunk that is not yet
+ * converted, replies with the value in its record. */
 static void body_on_record(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);

@@ -17,7 +17,8 @@
 struct retained;
 struct retained *retained_new(void);
 void retained_free(struct retained *retained);
-/* Reads back a note with either prefix. */
+/* Adds a note read from disk at startup to the counters in memory. The note may have either prefix,
+ * META_RETAINED or META_RETAINED_V4. */
 void retained_restore(struct core *core, struct slice meta_key, struct slice value);
 
 /* Merges work->incoming into the record of an immutable key. A tombstone replaces a chunk unless a
@@ -30,17 +31,19 @@ enum toystore_status retained_immutable(struct core *core, struct replica_work *
 
 size_t retained_chunk_count(const struct core *core);
 uint64_t retained_bytes(const struct core *core);
-/* The bytes that some snapshot of `plan` shows. */
+/* Returns the bytes of the deleted chunks and old versions that some snapshot of `plan` shows. */
 uint64_t retained_bytes_for(const struct core *core, const struct retention *plan);
 
 /* ---- retained_sweep.c ---- */
 
-/* Old versions leave a register only by a put. The sweep calls this for each register that has some
- * to lose, and the function calls retained_sweep_continue() when it is done with the key. */
+/* The sweep calls a retained_trim_fn for each register with old versions that no snapshot needs. It
+ * must remove them by a put, the only way that they can leave a register, and then call
+ * retained_sweep_continue(), which lets the sweep go on. */
 typedef void retained_trim_fn(struct core *core, struct slice key);
 void retained_sweep_continue(struct core *core);
 
-/* Starts to free what core->retention no longer needs, unless a sweep is running. */
+/* Starts a sweep, which frees the deleted chunks and old versions that no snapshot in
+ * core->retention needs. Does nothing if a sweep is running or the retention plan is unknown. */
 void retained_sweep(struct core *core, retained_trim_fn *trim);
 /* Makes the next sweep visit every note, as is needed after `history --forget`. */
 void retained_sweep_all(struct core *core);

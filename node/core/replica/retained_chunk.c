@@ -78,7 +78,8 @@ void retained_chunk_free(struct core *core, struct replica_work *work, uint64_t 
     buf_free(&out);
 }
 
-/* Returns true if the deleted chunk stays. It then has a note. */
+/* Keeps a deleted chunk as the key's record, with a note in the index of retained items, if a
+ * snapshot may need it. Returns true if the chunk stays. */
 static bool retain(struct core *core, struct replica_work *work, struct copy own, struct copy chunk,
                    uint64_t deleted_us)
 {

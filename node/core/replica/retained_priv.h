@@ -58,19 +58,23 @@ struct retained {
 };
 
 void retained_note_add(struct replica_work *work, struct retained_note note);
-/* `meta_key` is where the note was read. */
+/* Adds the removal of `note` to the work's batch. `meta_key` is the key under which it is
+ * stored. */
 void retained_note_remove(struct replica_work *work, struct slice meta_key,
                           struct retained_note note);
-/* Returns false if the pair is malformed. A note of protocol version 4 has no span and no bytes. */
+/* Decodes a stored note into *ret_note, and the key of its item into *ret_key. Returns false if it
+ * is malformed. A note of protocol version 4 has no span and no bytes. */
 bool retained_note_decode(struct slice meta_key, struct slice value, struct retained_note *ret_note,
                           struct slice *ret_key);
-/* The lowest key of the notes that are filed under `pin_us`. */
+/* Appends to `out` the lowest key of the notes that are filed under the snapshot at `pin_us`. */
 void retained_pin_key(struct buf *out, uint64_t pin_us);
 
-/* The note of work->record.reg.past[index], as the current plan has it. */
+/* Returns the note for the old version work->record.reg.past[index]: its size, and the span of
+ * snapshots that need it under the current retention plan. */
 struct retained_note retained_version_note(const struct core *core, const struct replica_work *work,
                                            size_t index);
-/* Returns true, with a note, if a snapshot needs the encoded `chunk`, deleted at `deleted_us`. */
+/* Whether a snapshot needs the encoded `chunk`, which was deleted at `deleted_us`. If so, *ret_note
+ * is the note to store for it. */
 bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
                          uint64_t deleted_us, struct retained_note *ret_note);
 /* Makes `chunk` the key's record, marked as deleted if the note says so. */

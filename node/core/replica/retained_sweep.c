@@ -16,7 +16,8 @@ static bool pin_is_gone(const struct core *core, uint64_t pin_us)
     return !retention_needs(&core->retention, pin_us, pin_us + 1, NULL);
 }
 
-/* Finds the lowest pin from `from_us` on that has notes and is no snapshot. */
+/* Finds the earliest snapshot time from `from_us` on that still has notes although its snapshot is
+ * gone, and stores it in *ret_pin_us. Returns false if there is none. */
 static bool find_due_pin(const struct core *core, uint64_t from_us, uint64_t *ret_pin_us)
 {
     *ret_pin_us = UINT64_MAX;
@@ -67,7 +68,9 @@ static void refile(struct core *core, struct replica_work *work, const struct re
         retained_note_add(work, *now);
 }
 
-/* The only copy of a chunk is never repaired, so its note alone decides how long it stays. */
+/* Visits the note of a deleted chunk whose record is corrupt: files it under a snapshot that still
+ * needs the chunk, or else replaces the chunk with a tombstone. The only copy of a chunk is never
+ * repaired, so its note alone decides how long it stays. */
 static void corrupt_chunk_work(struct core *core, struct replica_work *work)
 {
     struct retained_note note = core->retained->sweep.notes[work->index];
@@ -98,7 +101,9 @@ static void chunk_work(struct core *core, struct replica_work *work)
         retained_chunk_free(core, work, deleted_us);
 }
 
-/* Sets work->handle if the register has a version to lose. */
+/* Visits the note of an old version in a register: files it under the newest snapshot that needs
+ * the version, or removes it if the version is gone. Sets work->handle if no snapshot needs the
+ * version, so that the register is trimmed next. */
 static void register_work(struct core *core, struct replica_work *work)
 {
     const struct retained_note *before = &core->retained->sweep.notes[work->index];
@@ -139,7 +144,8 @@ static void on_visited(struct core *core, struct replica_work *work)
 
 /* ---- pages ---- */
 
-/* A note that was written twice was counted twice, and leaves a bucket behind. */
+/* Frees the counting buckets of the snapshot at `pin_us`, which has no notes left on disk. A note
+ * that was written twice was counted twice, and leaves a bucket behind. */
 static void drop_buckets(struct retained *retained, uint64_t pin_us)
 {
     for (bool dropped = true; dropped;) {

@@ -177,7 +177,8 @@ static void missing_on_listed(struct core *core, const struct core_event *event,
     resolve_next(core);
 }
 
-/* Returns 0 if the node has no corrupt body that it has failed to repair. */
+/* Returns a digest of this node's unrepaired bodies, which changes when that set does. Returns 0 if
+ * the node has no corrupt body that it has failed to repair. */
 static uint64_t digest_bodies(const struct core *core)
 {
     struct body_counts counts = body_status_counts(core);

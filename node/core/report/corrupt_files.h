@@ -21,9 +21,11 @@ struct corrupt_files *corrupt_files_new(void);
 void corrupt_files_free(struct corrupt_files *damage);
 /* Starts to update the list in the background, if the set of corrupt copies has changed. */
 void corrupt_files_update(struct core *core);
-/* Returns the result of the last update, which has at most CORRUPT_FILES_MAX names. */
+/* Returns the list of files with a corrupt copy as of the last update. It has at most
+ * CORRUPT_FILES_MAX names. */
 const struct corrupt_file_list *corrupt_files_get(const struct core *core);
-/* Whether that result is for the present set of corrupt copies. */
+/* Whether the list from corrupt_files_get() is up to date with the present set of corrupt
+ * copies. */
 bool corrupt_files_are_current(const struct core *core);
 
 #endif

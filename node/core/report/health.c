@@ -298,7 +298,8 @@ static void check_on_disk_result(struct core *core, const struct core_event *eve
     health_on_disk_measured(core, event);
 }
 
-/* Counts late checks, so that a single pause of the process causes no warning. */
+/* Raises the count of late health checks if this one is at least SILENT_MS late, and lowers it
+ * otherwise, so that a single pause of the process causes no warning. */
 static void note_late(struct health_checks *troubles, uint64_t late_us)
 {
     if (late_us >= SILENT_MS * 1000) /* long enough for peers to consider it silent */

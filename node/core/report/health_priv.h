@@ -15,7 +15,8 @@ struct health_sink {
     void *arg;
 };
 
-/* The text is also a label of a metric, so it should not contain a number that keeps changing. */
+/* Formats a health warning of this kind about `member`, and passes it to the sink's callback. The
+ * text is also a label of a metric, so it should not contain a number that keeps changing. */
 __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink *sink,
                                                        enum health_kind kind,
                                                        const struct member *member,

@@ -33,7 +33,8 @@ static void put_disk(struct json *json, const struct disk_report *disk)
     json_close(json, '}');
 }
 
-/* The list is null while the names are being looked up. */
+/* Adds "lost_files" to the report: the names of the files with a chunk that no node can supply. The
+ * list is null while the names are being looked up. */
 static void put_lost_files(const struct core *core, struct json *json)
 {
     const struct corrupt_file_list *files = corrupt_files_get(core);

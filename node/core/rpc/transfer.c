@@ -3,8 +3,9 @@
 
 #include "wire/pack.h"
 
-/* The records are the last field, and an empty list takes one byte. Replacing that byte with the
- * header of a one-item list lets the caller encode the item in place. */
+/* Encodes a Transfer request up to its one record, which the caller appends. The records are the
+ * last field, and an empty list takes one byte. Replacing that byte with the header of a one-item
+ * list lets the caller encode the item in place. */
 void transfer_pack_head(struct buf *out, struct transfer_request head)
 {
     head.records = (struct wire_list){0};

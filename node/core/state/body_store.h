@@ -25,9 +25,10 @@ void body_unstage(struct core *core, uint64_t ticket);
  * just been found corrupt or is on an absent disk; -EBUSY if the disk's queue is full. */
 void body_load(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
-/* Like body_load(), but reads no body. With BODY_DURABLE, status 0 means that the body has been
- * fsynced; the index entry that locates it is durable after the next durable commit. The error for
- * a body on an absent disk is -ENXIO. */
+/* Checks whether the store has the key's body, without reading it. The errors are those of
+ * body_load(), but -ENXIO for a body on an absent disk. With BODY_DURABLE, status 0 means that the
+ * body has been fsynced; the index entry that locates it is durable after the next durable
+ * commit. */
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks

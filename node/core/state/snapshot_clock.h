@@ -20,19 +20,22 @@ struct snapshot_clock {
     uint64_t offset_us;           /* from the history settings */
 };
 
-/* The current logical time, without the stamps that may be ahead of it. */
+/* Returns the current logical time, as derived from the cluster's wall clock. It ignores the
+ * observed stamps, which may be ahead of it. */
 uint64_t snapshot_clock_now_us(const struct core *core);
-/* Raises the marks. A storage node commits them before any later write. */
+/* Raises this node's marks (clock, fence and generation of the settings) to at least `marks`. A
+ * storage node commits them before any later write. */
 void snapshot_clock_observe(struct core *core, struct snapshot_marks marks);
 /* Raises the clock to the stamps in a record. */
 void snapshot_clock_observe_record(struct core *core, const struct record *record);
-/* Adds the marks to a batch, for a caller that must know when they are durable. */
+/* Adds a write of this node's marks to `batch`, for a caller that must know when they are
+ * durable. */
 void snapshot_clock_save(struct core *core, struct batch *batch);
 void snapshot_clock_restore(struct core *core, struct slice value);
 
 /* Returns true if snapshots show the key: names, directories and file records. */
 bool snapshot_covers_key(struct slice key);
-/* The rules by which this node stamps, keeps and reads versions of the key now. */
+/* Returns the rules by which this node stamps, keeps and reads versions of the key now. */
 struct old_version_rules snapshot_rules(const struct core *core, struct slice key);
 
 #endif

@@ -268,7 +268,8 @@ static void report_member(const struct core *core, struct json *json, node_id id
     }
 }
 
-/* Whether `guest` is the name of a member in `ids`, or of a guest of one of the first `before`. */
+/* Whether the status report already covers `guest`, a connected non-member: it is the name of a
+ * member in `ids`, or of the guest of one of the first `before` members. */
 static bool is_reported(const struct core *core, const node_id *ids, size_t count, size_t before,
                         const char *guest)
 {

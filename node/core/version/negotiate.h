@@ -25,7 +25,8 @@ struct negotiation;
 struct negotiation *negotiate_new(void);
 void negotiate_free(struct negotiation *levels);
 void negotiate_start(struct core *core);
-/* Serves METHOD_PROTOCOL. */
+/* Serves METHOD_PROTOCOL: records the sender's versions, and replies with the protocol versions
+ * that this node supports, accepts and has active. */
 void negotiate_handle(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_WANT. It only replies, because this node activates all versions automatically. */
 void negotiate_handle_want(struct core *core, const struct rpc_request *request);

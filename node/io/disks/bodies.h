@@ -8,7 +8,8 @@
 #include "core/state/event.h"
 #include "io/disks/workers.h"
 
-/* What a body store uses. No callback may call back into the body store. */
+/* The store, worker threads and callbacks that a body store uses. No callback may call back into
+ * the body store. */
 struct bodies_host {
     struct toystore_store *store;
     struct workers *workers;
@@ -60,23 +61,27 @@ struct packs_options {
     struct mount_notes mounts;
 };
 
-/* Loads the tables of disks and packs, and looks at each disk. Fails, with a message, for a disk of
- * another node and for a new directory that cannot be used. *ret must be freed even then. */
+/* Opens the body store that uses pack files: loads the tables of disks and packs, and checks each
+ * disk. Fails, with a message, for a disk of another node and for a new directory that cannot be
+ * used. *ret must be freed even then. */
 int packs_open(const struct bodies_host *host, const struct packs_options *options,
                struct bodies **ret, char *error, size_t error_size);
-/* Until this is called, no disk is changed. `reserve` is the space to keep free on the file system
- * of the data directory. Call it before each request, and before each tick. */
+/* Allows the body store to write to its disks as node `id`; until then no disk is changed.
+ * `reserve` is the space to keep free on the file system of the data directory. Call it before each
+ * request, and before each tick. */
 void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);
 uint64_t packs_tick_ms(const struct bodies *bodies);
 
-/* Space is freed only when the commit that freed it is durable. Call packs_sync_begins() before
- * each sync of the store, and pass its result to packs_synced() if the sync succeeds. */
+/* Report a sync of the store, so that the space of bodies freed before it can be reclaimed: that is
+ * safe only once the commit that freed them is durable. Call packs_sync_begins() before each sync,
+ * and pass its result to packs_synced() if the sync succeeds. */
 uint64_t packs_sync_begins(struct bodies *bodies);
 void packs_synced(struct bodies *bodies, uint64_t generation);
-/* Whether the bodies freed before that sync are off the disks: 0, -EAGAIN if not yet, or -EIO if an
- * absent disk still has some. */
+/* Checks whether the bodies freed before the sync `generation` (from packs_sync_begins()) are
+ * erased from the disks. Returns 0 if so, -EAGAIN if not yet, or -EIO if an absent disk still has
+ * some. */
 int packs_purged(struct bodies *bodies, uint64_t generation);
 
 /* Turns the size and free space of the data directory into those of the node. */

@@ -99,7 +99,8 @@ static struct pack *pack_at(struct packs *packs, const struct place *place)
     return pack_ensure(disk_by_number(packs, place->disk), place->pack);
 }
 
-/* A write that has failed may still be in the database, so a count may be too low. */
+/* Subtracts the body at `place` from the count of missing bodies and from its pack's counts. They
+ * stop at 0: a write that has failed may still be in the database, so a count may be too low. */
 static void count_out(struct packs *packs, const struct place *place)
 {
     packs->missing -= is_listed(place) && packs->missing > 0;
@@ -180,7 +181,8 @@ static bool step_frees(const struct index_step *step)
     return place_located(&step->before) && !place_same(&step->before, &step->after);
 }
 
-/* The rows of the packs that free a body come last, so that they replace the others. */
+/* Adds to the update the row of each pack that gains or frees a body. The rows of the packs that
+ * free a body come last, so that they replace the others. */
 static void put_pack_rows(struct index_update *update)
 {
     for (int frees = 0; frees < 2; frees++) {
@@ -197,7 +199,8 @@ static void put_pack_rows(struct index_update *update)
     }
 }
 
-/* A failed write may reappear when the database is reopened. So nothing is freed here, and a sweep
+/* Reverts the counts in memory after an update has failed, and marks its packs for a sweep. A
+ * failed write may reappear when the database is reopened. So nothing is freed here, and the sweep
  * later follows whatever the index says. */
 static void update_undo(struct index_update *update)
 {
@@ -259,7 +262,7 @@ int bodies_page(struct disk *disk, const struct place *from, uint32_t end, struc
     return locations_page(disk, from, end, slice_of(NULL, 0), page);
 }
 
-/* The failed disk with bodies that has the lowest number above `number`. */
+/* Returns the failed disk with bodies that has the lowest number above `number`, or NULL. */
 static struct disk *next_failed(struct packs *packs, uint32_t number)
 {
     struct disk *next = NULL;
@@ -272,7 +275,9 @@ static struct disk *next_failed(struct packs *packs, uint32_t number)
     return next;
 }
 
-/* A position is the key of a row: first come the missing bodies, then those of failed disks. */
+/* Reads a page of the bodies to fetch from other nodes, after position `after`: first the missing
+ * bodies, then those of failed disks. In each pair the key is a position (the key of an index row),
+ * and the value is the chunk's key. */
 int missing_page(struct packs *packs, struct slice after, struct index_page *page)
 {
     const uint8_t first = ROW_MISSING, end = ROW_MISSING + 1;

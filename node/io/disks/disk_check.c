@@ -25,7 +25,8 @@ static void make_directories(char *path)
     mkdir(path, 0700); /* an error shows when it is opened */
 }
 
-/* A process that was just killed may hold the lock a little longer. */
+/* Takes an exclusive flock() on the directory, in up to `tries` attempts, because a process that
+ * was just killed may hold the lock a little longer. Returns false if the lock stays taken. */
 static bool lock(int dir, int tries)
 {
     while (flock(dir, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
@@ -63,7 +64,8 @@ static int write_draft(int dir, const char *text)
     return status;
 }
 
-/* A full disk is not a failing one. */
+/* Tests whether the directory is writable, by writing, fsyncing and deleting a small file. Returns
+ * 0 or a negative errno. A full disk is not a failing one, so it passes. */
 static int test_write(int dir)
 {
     int status = write_draft(dir, "probe\n");
@@ -82,7 +84,8 @@ static int write_label(const struct disk_check *check, int dir)
     return status;
 }
 
-/* Returns 0, -ENOTEMPTY, or why it cannot be listed. */
+/* Checks that the directory is empty, apart from dot files, lost+found and NEW. Returns 0,
+ * -ENOTEMPTY, or the error from listing it. */
 static int check_empty(int dir)
 {
     int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);

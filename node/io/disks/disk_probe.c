@@ -86,7 +86,9 @@ static void log_label_command(struct disk *disk)
               label.node, disk->path);
 }
 
-/* A known disk that fails must not stop the node. A mistake in the options does. */
+/* Handles a failed check of a disk: marks the disk absent and logs why, because a known disk that
+ * fails must not stop the node. At startup, a mistake in the --disk options is instead recorded as
+ * a refusal to start. */
 static void check_failed(struct disk *disk, const struct disk_check *check)
 {
     struct packs *packs = disk->packs;
@@ -111,7 +113,8 @@ static void check_failed(struct disk *disk, const struct disk_check *check)
 
 /* ---- going online ---- */
 
-/* `disk` has been found at the path of `other`, which takes its former path in exchange. */
+/* Swaps the paths and configuration of two disks, and saves both, after `disk` has been found at
+ * the path of `other`. */
 static void exchange_paths(struct disk *disk, struct disk *other)
 {
     char *path = disk->path;
@@ -128,7 +131,9 @@ static void exchange_paths(struct disk *disk, struct disk *other)
     disk_save(disk);
 }
 
-/* Returns the disk with this number, which is now at the path of `at`; NULL if it cannot be. */
+/* Records that the disk with this number is now at the path of `at`, and returns it. An unknown
+ * disk is added to the table. Returns NULL if the disk is already online, or if the table is
+ * full. */
 static struct disk *identify(struct disk *at, uint32_t number, bool is_new)
 {
     struct disk *disk = disk_by_number(at->packs, number);

@@ -64,7 +64,9 @@ bool disk_takes_bodies(const struct disk *disk)
     return disk->dir != NULL && disk->configured && disk->drain.state == DRAIN_OFF;
 }
 
-/* A file system needs some free blocks to punch a hole. */
+/* Returns the bytes to keep free on the disk: the node's reserve on the file system of the data
+ * directory, and elsewhere 1/64 of the size, up to DISK_RESERVE_MAX. A file system needs some free
+ * blocks to punch a hole. */
 uint64_t disk_reserve(const struct disk *disk)
 {
     if (disk->device == disk->packs->disks[0]->device)

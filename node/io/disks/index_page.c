@@ -50,7 +50,7 @@ void index_page_free(struct index_page *page)
     arena_free(&page->arena);
 }
 
-/* The lowest key above all that start with `prefix`; NULL if there is none. */
+/* Returns the lowest key above all that start with `prefix`, or NULL if there is none. */
 static struct blob *prefix_end(struct slice prefix)
 {
     while (prefix.size > 0 && prefix.data[prefix.size - 1] == 0xff)

@@ -16,7 +16,8 @@ struct index_page {
     struct arena arena;
 };
 
-/* Appends the rows from `first` on that are above `after` and below `end` (empty: no limit). */
+/* Appends to `page`, up to its limit, the store's rows from `first` on that are above `after` and
+ * below `end` (empty: no bound). Sets page->more if further rows follow. */
 int index_page_read(struct index_page *page, struct toystore_store *store,
                     enum toystore_space space, struct slice first, struct slice after,
                     struct slice end);
@@ -26,7 +27,8 @@ void index_page_free(struct index_page *page);
 /* Calls `row` for each row that starts with `prefix`, until it returns an error. */
 int index_walk(struct toystore_store *store, enum toystore_space space, struct slice prefix,
                int (*row)(void *arg, struct slice key, struct slice value), void *arg);
-/* `ret_value` may be NULL. */
+/* Reads the row `key` into a new blob in *ret_value. Returns -ENOENT if there is no such row.
+ * `ret_value` may be NULL. */
 int index_read(struct toystore_store *store, enum toystore_space space, struct slice key,
                struct blob **ret_value);
 /* Writes `writes` and `rows` as one batch. */

@@ -61,7 +61,8 @@ static int restore_place(void *arg, struct slice row, struct slice value)
     return commit_if_large(update);
 }
 
-/* Walks the tokens, whose scan reads no value file. */
+/* Lists a chunk's body as missing if its head has no place in the index. It is called for each row
+ * of the tokens, because a scan of those reads no value file. */
 static int want_body(void *arg, struct slice token, struct slice value)
 {
     struct index_update *update = arg;

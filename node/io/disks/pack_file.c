@@ -79,7 +79,8 @@ int pack_sync(const struct pack_name *name, int fd, bool is_new)
 
 /* ---- bodies ---- */
 
-/* Moves both parts, or fails. -EBADMSG at the end of the file. */
+/* Reads or writes both buffers in full at `offset`, by repeating `call` (preadv or pwritev).
+ * Returns 0 or a negative errno; -EBADMSG at the end of the file. */
 static int transfer(ssize_t (*call)(int, const struct iovec *, int, off_t), int fd,
                     struct iovec parts[2], off_t offset)
 {
@@ -153,7 +154,8 @@ int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice
     return verify(header, seed_of(name, offset), key, body);
 }
 
-/* FUSE and network file systems, whose open() waits for a server, refuse RWF_NOWAIT. */
+/* Whether the file system of `fd` supports reads that never block (RWF_NOWAIT). FUSE and network
+ * file systems, whose open() waits for a server, refuse them. */
 bool pack_can_read_cached(int fd)
 {
     uint8_t byte;
@@ -176,7 +178,8 @@ bool pack_can_read_cached(int fd)
 
 /* ---- holes ---- */
 
-/* The first offset from `at` on that is not in a hole; `end` if there is none before it. */
+/* Returns the first offset from `at` on that is not in a hole, or `end` if there is none before
+ * it. */
 static off_t next_data(int fd, off_t at, off_t end)
 {
     off_t data = lseek(fd, at, SEEK_DATA);
