@@ -84,7 +84,8 @@ void packs_synced(struct bodies *bodies, uint64_t generation);
  * some. */
 int packs_purged(struct bodies *bodies, uint64_t generation);
 
-/* Turns the size and free space of the data directory into those of the node. */
+/* Replaces *size and *free, the size and free space of the data directory, with the totals over the
+ * node's usable disks. A file system that several disks share counts once. */
 void packs_space(struct bodies *bodies, uint64_t *size, uint64_t *free);
 /* Blocks until all bodies are fsynced, or their disks have failed or hang. */
 void packs_flush(struct bodies *bodies);
