@@ -5,10 +5,10 @@
 
 #include "base/base.h"
 
-/* Returns when the kernel has written back all files that the process has mapped from the file
- * system with that minor device number. The calling thread opens and closes them, so another thread
- * must serve the requests. Returns false if some mapping may have been missed: the process is
- * unknown (0) or cannot be inspected, or a file could not be opened. */
+/* Makes the kernel write back all files that the process has mapped shared from the file system
+ * with that minor device number, and waits for that. The calling thread opens and closes the files,
+ * so another thread must serve the requests. Returns false if some mapping may have been missed:
+ * the process is unknown (0) or cannot be inspected, or a file could not be opened. */
 bool mappings_write_back(uint32_t process, unsigned device);
 
 #endif

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Returns the number that follows `word` at the start of a line, or `otherwise` if there is
- * none. */
+/* Reads the file `path` and returns the number that follows `word` at the start of a line, or
+ * `otherwise` if there is none. */
 static uint64_t read_number(const char *path, const char *word, uint64_t otherwise)
 {
     char line[200], *end = line;
@@ -43,8 +43,9 @@ static uint64_t read_in(const char *directory, const char *name, uint64_t otherw
     return read_number(path, "", otherwise);
 }
 
-/* The limit of any cgroup above ours applies too. In a container the upper part of the path may not
- * exist; the walk then ends at the container's own cgroup, which is mounted at the top. */
+/* Returns the bytes left under the tightest memory limit of the cgroup `group` and its ancestors;
+ * UINT64_MAX if there is no limit. In a container the upper part of the path may not exist; the
+ * walk then ends at the container's own cgroup, which is mounted at the top. */
 static uint64_t spare_in(const char *root, const struct controller *controller, const char *group)
 {
     char directory[PATH_MAX];
@@ -66,7 +67,8 @@ static uint64_t spare_in(const char *root, const struct controller *controller, 
     }
 }
 
-/* A cgroup counts its page cache as used, so this errs on the low side. */
+/* Returns the machine's available memory in bytes, capped by the free space in this process's
+ * cgroups. A cgroup counts its page cache as used, so this errs on the low side. */
 uint64_t meminfo_available(const char *root)
 {
     char path[PATH_MAX], line[PATH_MAX];

@@ -4,8 +4,8 @@
 
 #include <stdint.h>
 
-/* Bytes that are available on the machine and within every cgroup limit above this process. /proc
- * and /sys are read below `root`, which is "" except in tests. */
+/* Returns how many bytes of memory are available both on the machine and within every cgroup limit
+ * of this process. /proc and /sys are read below `root`, which is "" except in tests. */
 uint64_t meminfo_available(const char *root);
 
 #endif

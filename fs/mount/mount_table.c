@@ -95,7 +95,7 @@ struct subdir_query {
     bool read_only, found;
 };
 
-/* Compares paths of the store, ignoring empty and "." components. */
+/* Returns true if two paths in the store are equal, ignoring empty and "." components. */
 static bool same_path(const char *a, const char *b)
 {
     for (;;) {
@@ -145,8 +145,9 @@ static void collect_names(void *arg, struct mount_line *mount)
         map_put(&names->names, slice_str(name), names);
 }
 
-/* Reads the mounts of every mount namespace: containers and services have their own. Also calls
- * `each_process`, if it is not NULL, with the name of each process's directory in /proc. */
+/* Calls `each` for every mount in every mount namespace: containers and services have their own.
+ * Also calls `each_process`, if it is not NULL, with the name of each process's directory in
+ * /proc. */
 static void read_all_mounts(void (*each)(void *arg, struct mount_line *mount),
                             void (*each_process)(void *arg, const char *process), void *arg)
 {
@@ -212,7 +213,8 @@ static void search_mount(void *arg, struct mount_line *mount)
     search_path(search, mount->where);
 }
 
-/* Reading the link sends no request to any file system, so it cannot hang, as stat(2) could. */
+/* Reports the snapshots that contain the working or root directory of `process`. Reading the links
+ * in /proc sends no request to any file system, so it cannot hang, as stat(2) could. */
 static void search_process(void *arg, const char *process)
 {
     static const char *const links[] = {"cwd", "root"};

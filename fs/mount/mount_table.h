@@ -12,7 +12,8 @@ enum { MOUNTED_OPTIONS_SIZE = 1024 };
  * none. */
 bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE]);
 
-/* True if the directory `root` of the store `source` is mounted at `path`, in that mode. */
+/* Returns true if the directory `root` of the store `source` is mounted at `path`, read-only or
+ * writable as `read_only` says. */
 bool mounts_have_subdir(const char *path, const char *source, const char *root, bool read_only);
 
 /* A cache of the path components of all mount points, in every readable mount namespace. A zeroed
@@ -26,9 +27,10 @@ struct mounts_names {
 bool mounts_have(struct mounts_names *names, struct slice name, uint64_t now_ns);
 void mounts_free(struct mounts_names *names);
 
-/* Calls `found`, perhaps repeatedly, with each name in .toystore/at below which a process has its
- * working or root directory, or from which or on which something is mounted. A working directory in
- * another toystore mount counts too: its path does not tell them apart. */
+/* Finds the snapshots that are in use. Calls `found`, perhaps repeatedly, with each name in
+ * .toystore/at below which a process has its working or root directory, or which contains the
+ * source or target of a mount. A working directory in another toystore mount counts too: its path
+ * does not tell the mounts apart. */
 void mounts_snapshots_in_use(unsigned device, void (*found)(void *arg, struct slice name),
                              void *arg);
 

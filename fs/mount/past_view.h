@@ -13,7 +13,7 @@ enum { PAST_VIEWS_MAX = 255 }; /* a node has eight bits for the number of its vi
 
 struct past_view;
 
-/* All that is pointed to must outlive the view. */
+/* The parameters of a view. Everything that they point to must outlive the view. */
 struct past_view_config {
     struct fs *present;
     const struct fs_config *config; /* of `present` */
@@ -30,26 +30,28 @@ struct fs *past_view_fs(const struct past_view *view);
 bool past_view_gone(const struct past_view *view);
 bool past_view_idle(const struct past_view *view); /* no request and no hold is under way */
 
-/* Brackets each FUSE request in the view. */
+/* These count a FUSE request in the view as begun and as ended. The view is not idle in between. */
 void past_view_request_begin(struct past_view *view);
 void past_view_request_end(struct past_view *view);
 
-/* Takes the hold, unless the view has it. If that fails, reads go on without it, and a later call
- * tries again. */
+/* Starts taking the hold that keeps the snapshot from expiring, unless the view has it. If that
+ * fails, reads go on without it, and a later call tries again. */
 void past_view_hold(struct past_view *view);
 void past_view_unhold(struct past_view *view);
-/* Returns true if the hold is being taken, and then calls `done` when that has succeeded or failed.
- */
+/* If the snapshot's hold is being taken, returns true and calls `done` when that has succeeded or
+ * failed. Otherwise, or if an earlier attempt has failed, returns false and does not call
+ * `done`. */
 bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int error), void *arg);
 
 /* ---- numbers, as the kernel and as the view's file system have them ---- */
 unsigned past_view_number(uint64_t kernel_node); /* 0: the node is in no view */
 uint64_t past_view_inner_node(uint64_t kernel_node);
 uint64_t past_view_kernel_node(const struct past_view *view, uint64_t node);
-/* A file has another inode number in each snapshot, or cp and diff would take two versions for one.
- */
+/* Returns the inode number that this snapshot shows for the file `ino`. It differs in each
+ * snapshot, or cp and diff would take two versions for one file. */
 uint64_t past_view_ino(const struct past_view *view, uint64_t ino);
-/* Distinguishes a file handle from one of an earlier view with the same number. */
+/* Returns the generation number to give the kernel for `node` in this view. It distinguishes a file
+ * handle from one of an earlier view with the same number. */
 uint32_t past_view_generation(const struct past_view *view, uint64_t node, uint32_t generation);
 
 #endif

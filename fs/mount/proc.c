@@ -9,7 +9,8 @@ static pthread_once_t opened = PTHREAD_ONCE_INIT;
 static int directory = -1;
 static bool matches;
 
-/* The NSpid line lists our pid in each PID namespace from that of /proc inwards. */
+/* Returns true if our /proc/self/status shows only one pid, which means that /proc belongs to our
+ * PID namespace. The NSpid line lists our pid in each PID namespace from that of /proc inwards. */
 static bool has_one_pid(FILE *status)
 {
     char line[256];

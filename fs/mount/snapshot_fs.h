@@ -7,23 +7,26 @@
 #include "mount/fuse/ops.h"
 
 struct snapshot_fs;
-/* `config` is that of `present`. `is_part`: the mount shows one directory (--root), so a snapshot
- * that is entered at all is in use for as long as the mount exists. */
+/* Creates the set of snapshot views, initially empty, for the live file system `present`, whose
+ * configuration is `config`. `is_part`: the mount shows one directory (--root), so a snapshot that
+ * is entered at all is in use for as long as the mount exists. */
 struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
                                     bool is_part);
 void snapshot_fs_free(struct snapshot_fs *pasts); /* before `present` is freed */
 
-/* Call this for each request. If it concerns a snapshot, ops->fs and ops->view are that snapshot's
- * until snapshot_fs_leave(), and the node in the request is translated. Returns 0, or the size of
- * an answer to send instead: the request would change the snapshot, asks for a lock, or comes after
- * the snapshot is gone. */
+/* Routes a raw FUSE request to its snapshot; call it for each request. If the request concerns a
+ * snapshot, points ops->fs and ops->view at that snapshot until snapshot_fs_leave(), and translates
+ * the node in the request. Returns 0, or the size of an answer to send instead: the request would
+ * change the snapshot, asks for a lock, comes after the snapshot is gone, or needs one view too
+ * many. */
 size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes, size_t size,
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
 void snapshot_fs_leave(struct snapshot_fs *pasts, struct ops *ops);
 bool snapshot_fs_has(struct fs *present, uint64_t node); /* the node is in a snapshot */
 void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count);
 
-/* Call this about once a second. `device` is the minor device number of the mount. */
+/* Holds the snapshots that are in use, releases the others, and frees views that have long been
+ * idle. Call this about once a second. `device` is the minor device number of the mount. */
 void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device);
 void snapshot_fs_end(struct snapshot_fs *pasts); /* the mount ends: releases all holds */
 

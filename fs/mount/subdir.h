@@ -15,7 +15,8 @@ struct view {
     int hidden;            /* set by subdir_begin(): the private namespace for the whole store */
 };
 
-/* Creates the private namespace. Returns 0, or -errno with a message in `error`. */
+/* Creates the private mount namespace in which the whole store will be mounted, and stores it in
+ * view->hidden. Returns 0, or -errno with a message in `error`. */
 int subdir_begin(struct view *view, char *error, size_t error_size);
 /* Attaches the directory at the mount point, once the whole store is being served. Returns as
  * subdir_begin() does. The caller then closes `hidden`, which unmounts the private mount. */

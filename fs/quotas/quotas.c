@@ -137,7 +137,8 @@ static void list_on_read(void *arg, const struct toystore_result *result)
     waitq_wake(&quotas->waiting, 0);
 }
 
-/* Rereads the list in the background if it is outdated. Writes wait only for the first read. */
+/* Rereads the list of quotas in the background if it is outdated. Writes wait only for the first
+ * read. */
 static void list_refresh(struct fs *fs)
 {
     struct quotas *quotas = fs->quotas;
@@ -206,7 +207,9 @@ static void report_on_reply(void *arg, const struct toystore_result *result)
         waitq_wake(&quota->waiting, 0);
 }
 
-/* Not while a tree is measured: a count may include the tree, so it must be in our next report. */
+/* Sends this mount's usage changes to the node that counts the quota, which replies with the
+ * current usage. Does nothing while a report is in flight or a moved tree is being measured: a
+ * count may include the tree, so the tree must be in our next report. */
 void quotas_ask_use(struct fs *fs, struct quota *quota)
 {
     if (quota->asking || quota->measuring > 0)
@@ -266,7 +269,8 @@ void quotas_in_use(struct fs *fs, struct quota *quota)
         fs->quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report_on_timer, fs);
 }
 
-/* Returns the counter's last usage plus this mount's changes since. */
+/* Returns the estimated usage of a quota in bytes or files: the last figure from the counting node,
+ * plus this mount's changes since. */
 static uint64_t used_now(const struct quota *quota, enum quota_kind kind)
 {
     uint64_t most = quota->used[kind] + quota->told.added[kind] + quota->change.added[kind];

@@ -20,15 +20,17 @@ bool quotas_is_set(struct fs *fs, struct slice directory);
 int quotas_check(struct fs *fs, struct slice directory);
 /* Like quotas_check(), for a move into `to`. Ignores the quotas that also cover `from`. */
 int quotas_check_move(struct fs *fs, struct slice from, struct slice to);
-/* Returns true if the cached quotas or usage are missing or too old for a check. `go` is then
- * called when the read has ended, successfully or not. */
+/* Prepares a quota check of `directory`. If the cached quotas or usage are missing or too old,
+ * starts reading them, returns true, and calls `go` when the read has ended, successfully or not.
+ * Otherwise returns false. */
 bool quotas_wait(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
 /* Like quotas_wait(), for a lookup that may precede a create. Readers make such lookups too, so it
  * waits only if outdated usage would refuse the create, the first usage is being read, or a moved
  * tree is being measured. */
 bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
-/* Like quotas_wait(), for a reread of the list of quotas. Writes do not wait for that; they use the
- * old list. */
+/* Rereads the list of quotas if it is outdated. While a read is in flight, returns true and calls
+ * `go` when it ends; otherwise returns false. Writes do not wait for a reread; they use the old
+ * list. */
 bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg);
 
 /* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
@@ -38,13 +40,14 @@ void quotas_expire(struct fs *fs);
 void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes);
 /* Accounts for a change in the content's stored size, which was `before` bytes. */
 void quotas_count_resize(const struct content *content, uint64_t before);
-/* Accounts for a file that has moved to another directory. */
+/* Transfers a moved file's usage from the quotas above the directory `from` to those above `to`. */
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes);
-/* Likewise for a directory tree; `prefix` is that of the moved directory. The tree's size is
- * measured, and the wait functions above wait for the result. */
+/* Transfers a moved directory tree's usage from the quotas above `from` to those above `to`.
+ * `prefix` is that of the moved directory. The tree is measured in the background, and writes below
+ * those quotas wait for the result. */
 void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix);
-/* Call this before such a move. `go` runs, possibly before the function returns, when the usage of
- * each quota that the directory will enter is current. */
+/* Refreshes the usage of each quota that a directory will enter by moving from `from` to `to`, and
+ * then calls `go`, possibly before returning. Call it before the move. */
 void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
                               void (*go)(void *arg), void *arg);
 

@@ -1,4 +1,4 @@
-/* What the files of this module share. */
+/* Types and functions shared by the files of the quotas module. */
 #ifndef TOYSTORE_FS_QUOTAS_QUOTAS_PRIV_H
 #define TOYSTORE_FS_QUOTAS_QUOTAS_PRIV_H
 
@@ -15,7 +15,7 @@ struct quota {
     unsigned measuring;            /* trees that have moved in or out, and are being summed up */
     uint64_t answered_ns, used_ns; /* 0: never */
     uint64_t used[QUOTA_KINDS];
-    struct quota_change change, told; /* since the last answer: not told yet, and on its way */
+    struct quota_change change, told; /* usage changes: not reported yet; being reported */
     struct waitq waiting;
 };
 
@@ -25,7 +25,7 @@ struct quotas {
     struct map by_prefix;
     bool looking;
     uint64_t looked_ns;   /* 0: the list is not known yet */
-    struct waitq waiting; /* for it */
+    struct waitq waiting; /* for the list */
     uint64_t timer;
 };
 
@@ -37,12 +37,14 @@ struct above {
 
 void quotas_find_above(struct fs *fs, struct slice directory, struct above *ret);
 bool quotas_include(const struct above *above, const struct quota *quota);
-/* The quota of the directory with this FILEID; NULL if it has ended. */
+/* Returns the quota of the directory with this FILEID; NULL if it has none, or no longer has
+ * one. */
 struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op *file);
-/* Reports our changes to the counter, unless a report is under way. The answer wakes
+/* Sends this mount's usage changes to the node that counts the quota, unless a report is in flight
+ * or a moved tree is being measured. The reply updates the cached usage and wakes
  * quota->waiting. */
 void quotas_ask_use(struct fs *fs, struct quota *quota);
-/* Keeps the periodic reports for this quota going. */
+/* Marks the quota as recently used, which starts or prolongs its periodic usage reports. */
 void quotas_in_use(struct fs *fs, struct quota *quota);
 
 #endif

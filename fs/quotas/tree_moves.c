@@ -9,7 +9,7 @@
 
 enum { MEASURE_MS = 3000 };
 
-/* The quotas above `directory` that are not above `other`. */
+/* Stores in `ret` the quotas that apply to `directory` but not to `other`. */
 static void find_only_above(struct fs *fs, struct slice directory, struct slice other,
                             struct above *ret)
 {
@@ -42,7 +42,10 @@ static void prepare_on_answer(void *arg, int error)
     free(preparing);
 }
 
-/* A report just before the move makes the counter accept the one after it, which has the tree. */
+/* Continues preparing a tree move once the list of quotas is known. Sends a usage report for each
+ * quota that the tree enters, and waits for the replies and for measurements in the quotas that it
+ * leaves. A report just before the move makes the counting node accept the one after it, which has
+ * the tree. */
 static void prepare_on_list(void *arg, int error)
 {
     struct preparing *preparing = arg;
@@ -77,7 +80,8 @@ void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
         prepare_on_list(preparing, 0);
 }
 
-/* The quotas are named by FILEID, since any of them may end before the sum arrives. */
+/* The measurement of a moved tree. The quotas are named by FILEID, since any of them may end before
+ * the sum arrives. */
 struct measuring {
     struct fs *fs;
     size_t count, left_count; /* the tree has left the first `left_count`, and entered the others */

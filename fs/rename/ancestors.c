@@ -70,8 +70,9 @@ static void walk_read_parent(struct walk *walk, struct slice key)
     dentry_read(walk->fs, walk->key, walk_on_parent_read, walk);
 }
 
-/* Tries the recorded location, unless this version was already tried. Another mount may have
- * renamed the directory since the last attempt. */
+/* Continues the walk at the key in the parent's location record; another mount may have renamed the
+ * parent since the last attempt. Fails with -ENOENT if the record has no key or this version of it
+ * was already tried. */
 static void walk_on_parent_location_read(void *arg, int error, struct slice key,
                                          const struct toystore_op *location_op)
 {

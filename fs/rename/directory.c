@@ -37,7 +37,7 @@ struct fs_move {
 /* The steps, in order. After a concurrent change, the rename restarts at the second step. */
 static void move_on_protocol_known(void *arg, bool supported); /* all members must support it */
 static void move_read_source(struct fs_move *move);
-/* Only a move to another parent takes the rename lock. */
+/* Restarts the reads once the rename lock is held. Only a move to another parent takes the lock. */
 static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn);
 static void move_read_target(struct fs_move *move);
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
@@ -176,8 +176,9 @@ static int move_check(const struct fs_move *move)
     return is_directory(target) ? 0 : -ENOTDIR;
 }
 
-/* Both names had the same file. If the source is unchanged, they are hard links and there is
- * nothing to do. Otherwise the file may have just moved from one name to the other. */
+/* Handles the second read of the source, after both names were found to have the same file. If the
+ * source is unchanged, they are hard links and the rename succeeds without a change. Otherwise
+ * retries, because the file may have just moved from one name to the other. */
 static void move_on_source_reread(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;

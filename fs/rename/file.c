@@ -73,8 +73,9 @@ static relink_step_fn relink_read_source, relink_read_target, relink_prepare, re
     relink_list_name, relink_sync_data, relink_mark_target, relink_put, relink_sync_name,
     relink_delete_source, relink_update_local_state, relink_undo, relink_finish;
 
-/* A crash leaves at least one name: the old one is deleted only after the new one was put, and a
- * reference is put only after its record lists it. Another rename's put is never undone. */
+/* Returns true if the rename's state obeys these rules. A crash leaves at least one name: the old
+ * one is deleted only after the new one was put, and a reference is put only after its record lists
+ * it. Another rename's put is never undone. */
 static bool relink_invariant(const struct relink *relink)
 {
     bool needs_new_name = (1u << relink->state) & (TO(DELETE) | TO(UPDATE) | TO(UNDO));
@@ -127,8 +128,9 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
 
 /* ---- rereading the old name ---- */
 
-/* Checks that the old name still has this file. A concurrent unlink, rename or replacement may have
- * taken it, and only one of the operations may succeed. */
+/* Checks that the old name still has this file, and continues the rename if so. Otherwise ends it,
+ * first undoing its own put of the new name. A concurrent unlink, rename or replacement may have
+ * taken the old name, and only one of the operations may succeed. */
 static void relink_on_source_read(void *arg, int error, const struct seen *seen)
 {
     struct relink *relink = arg;
@@ -249,7 +251,8 @@ static void relink_promote(struct relink *relink)
     promote_for_rename(relink->fs, relink->from, &relink->source, relink_on_promoted, relink);
 }
 
-/* From here on the file record lists both names, whatever happens next. */
+/* Continues the rename after the new name was added to the file record, or rereads the source if
+ * the record is gone. After a success the record lists both names, whatever happens next. */
 static void relink_on_link_added(void *arg, int error, const struct links_record *record)
 {
     struct relink *relink = arg;

@@ -53,8 +53,9 @@ static void clean_up(struct rename_steps *moving)
 
 static void finish_name(struct finishing *finishing);
 
-/* Continues after step 4 or 5. The next rename is notified first, because it may take over the old
- * name too. */
+/* Handles the put that finalizes the new name (step 4) or the old name (step 5): goes on to step 5,
+ * ends the rename, or cleans up after a failure. A rename that takes the name over is notified
+ * first, because it may take over the old name too. */
 static void finish_on_put(void *arg, const struct toystore_result *result)
 {
     struct finishing *finishing = arg;
@@ -67,7 +68,8 @@ static void finish_on_put(void *arg, const struct toystore_result *result)
         step_end(finishing->of, 0);
 }
 
-/* Puts step 4 or 5, or in its place the intent record of the rename that takes the name over. */
+/* Replaces the intent record at one name with its final entry (step 4 or 5), or with the intent
+ * record of the rename that takes the name over. */
 static void finish_name(struct finishing *finishing)
 {
     struct committed_name *name = &finishing->name;

@@ -24,16 +24,16 @@ void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *
              fs_done_fn *done, void *arg);
 
 /* ---- rename/ancestors.c ---- */
-/* Checks every ancestor directory of `key`. Errors: -EINVAL if `below` is one of them; -ENOENT if
- * one was removed; -EBUSY if concurrent renames prevent the walk. `key` and `below` must remain
- * valid until `done`. */
+/* Walks from `key` up to the root to check that the directory `below` is not among its ancestors.
+ * Errors: -EINVAL if it is; -ENOENT if an ancestor was removed; -EBUSY if concurrent renames
+ * prevent the walk. `key` and `below` must remain valid until `done`. */
 void ancestors_walk(struct fs *fs, struct slice key, const struct toystore_op *below,
                     void (*done)(void *arg, int error), void *arg);
 
 /* ---- rename/global_lock.c ---- */
 struct rename_lock;
-/* Waits for the cluster-wide rename lock. Errors: -EIO if the lock record's replicas are
- * unavailable; -ETIMEDOUT if the lock is granted too late. */
+/* Acquires the cluster-wide rename lock, waiting if needed, and passes it to `done`. Errors: -EIO
+ * if the lock record's replicas are unavailable; -ETIMEDOUT if the lock is granted too late. */
 void rename_lock_acquire(struct fs *fs,
                          void (*done)(void *arg, int error, struct rename_lock *turn), void *arg);
 void rename_lock_release(struct rename_lock *turn);
@@ -51,9 +51,10 @@ struct rename_steps_args {
     struct rename_lock *
         *turn; /* the rename lock; a successful move may take it over and release it */
 };
-/* Runs the steps of a rename. -EAGAIN: one of the names has changed, and nothing was moved. A
- * directory rename that is not an exchange calls `done` at the commit, and finishes in the
- * background. Source and target may come from rename_committed_entry(). */
+/* Performs the puts of a directory rename or an exchange (PROTOCOL 11). -EAGAIN: one of the names
+ * has changed, and nothing was moved. A directory rename that is not an exchange calls `done` at
+ * the commit, and finishes in the background. Source and target may come from
+ * rename_committed_entry(). */
 void rename_steps_run(struct fs *fs, const struct rename_steps_args *of,
                       void (*done)(void *arg, int error), void *arg);
 /* Returns the attributes of a whiteout: character device 0/0, which hides lower layers in

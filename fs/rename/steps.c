@@ -75,8 +75,9 @@ static void outcome_on_target_read(void *arg, int error, const struct seen *seen
         dentry_read(moving->fs, moving->from, outcome_on_source_read, moving);
 }
 
-/* Determines the outcome by reading both names, which resolves their intent records. The entry is
- * then at one of them, unless it has been renamed again. */
+/* Finds out whether the rename took effect after a put failed with `error`, and ends it
+ * accordingly. Reads both names, which resolves their intent records. The entry is then at one of
+ * them, unless it has been renamed again. */
 static void find_outcome(struct rename_steps *moving, int error)
 {
     moving->error = error;
@@ -91,8 +92,10 @@ static void step_on_undone_elsewhere(void *arg, int error)
     step_end(arg, -EAGAIN);
 }
 
-/* Handles the result of step 3. The location record was read before this step, at which the claim
- * still existed, so the version that was read is not from a later rename. */
+/* Handles the result of the commit (step 3): starts the final steps, ends with -EAGAIN if another
+ * mount has undone the rename, or else finds out the outcome. The location record was read before
+ * this step, at which the claim still existed, so the version that was read is not from a later
+ * rename. */
 static void step_on_commit(void *arg, const struct toystore_result *result)
 {
     struct rename_steps *moving = arg;

@@ -38,8 +38,9 @@ static inline bool moves_one_directory(const struct rename_steps *moving)
 }
 
 /* ---- rename/steps.c ---- */
-/* step_begin() puts step 1, conditional on `source`. step_put() puts step 2 (MOVING_CLAIM),
- * conditional on `target`, or step 3 (MOVING_DONE). */
+/* These put the intent records of a rename. step_begin() puts the one at the old name (step 1),
+ * conditional on `source`. step_put() puts the claim at the new name (step 2, MOVING_CLAIM),
+ * conditional on `target`, or the commit at the old name (step 3, MOVING_DONE). */
 void step_begin(struct rename_steps *moving, toystore_done_fn *done, void *arg);
 void step_put(struct rename_steps *moving, enum moving_state state, toystore_done_fn *done,
               void *arg);
@@ -47,11 +48,12 @@ toystore_done_fn step_begun, step_claimed; /* continue after steps 1 and 2 */
 void step_end(struct rename_steps *moving, int error);
 
 /* ---- rename/finish.c ---- */
-/* Starts steps 4 and 5. `done` is the version that step 3 has put. */
+/* Starts replacing the intent records of a committed rename with the final entries (steps 4 and 5).
+ * `done` is the version that the commit has put. */
 void finish_begin(struct rename_steps *moving, const struct toystore_op *done);
-/* Returns true if `key` belongs to an earlier rename that will leave `wanted` there, and can be
- * taken over. That rename then puts this one's step 1 (if `wanted` is `moved`) or step 2 (`over`)
- * in place of its own step. */
+/* Tries to take `key` over from an earlier, committed rename of this mount that will leave `wanted`
+ * there. Returns true on success. That rename then puts this one's step 1 (if `wanted` is `moved`)
+ * or step 2 (`over`) in place of its own step. */
 bool finish_take_over(struct rename_steps *moving, struct slice key,
                       const struct saved_entry *wanted);
 

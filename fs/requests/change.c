@@ -37,7 +37,8 @@ static void change_end(void *arg, int error)
     free(op);
 }
 
-/* Checks a change of an extended attribute against `image`. Returns 0 or a negative errno. */
+/* Checks that a change of an extended attribute or ACL can be applied to `image`. Returns 0 or a
+ * negative errno; other kinds of change always pass. */
 static int change_check(const struct change_op *op, const struct image *image)
 {
     const struct change *change = &op->changes[0];
@@ -83,8 +84,9 @@ static void log_changes(struct change_op *op, bool awaited)
     quotas_count_resize(content, before);
 }
 
-/* A file that is neither open nor named was removed or renamed after the kernel looked it up.
- * ESTALE makes the kernel repeat the lookup. */
+/* Ends the change after its publication. Fails with -ESTALE if the file is neither open nor named:
+ * it was removed or renamed after the kernel looked it up, and the kernel must repeat the
+ * lookup. */
 static void change_on_published(void *arg, int error)
 {
     const struct change_op *op = arg;
@@ -93,8 +95,9 @@ static void change_on_published(void *arg, int error)
     change_end(arg, error == 0 && content_is_unlinked(content) && !open ? -ESTALE : error);
 }
 
-/* If a writer has unpublished changes, this change is published with them, and a failure is
- * reported then, as it is for the data. */
+/* Checks the changes, appends them to the loaded file's log, and normally publishes them before the
+ * reply. If a writer has unpublished changes, or the file is being replaced through a handle, they
+ * are published later with the data, and a failure is reported then. */
 static void change_on_loaded(void *arg, int error)
 {
     struct change_op *op = arg;

@@ -239,7 +239,8 @@ static void node_lookup_on_parent(void *arg, int error, const struct seen *seen)
         inode_release(inode);
 }
 
-/* The inode has been revalidated. Replies with the inode, or goes on to find its parent. */
+/* Continues a lookup of "." or ".." after the inode was revalidated: replies with the inode, or
+ * goes on to find its parent. */
 static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
 {
     struct node_lookup *lookup = arg;

@@ -22,7 +22,7 @@ void fs_free(struct fs *fs);            /* requires that nothing is in flight */
 bool fs_has_open(const struct fs *fs);  /* a file or directory is open */
 bool fs_forgotten(const struct fs *fs); /* the kernel has no inode and no open handle */
 
-/* Returns the total capacity for files, and the free space. */
+/* Replies with the cluster's total capacity for files, and its free space. */
 void fs_statfs(struct fs *fs, fs_done_fn *done, void *arg);
 /* Like fs_statfs(), but limited by any quota that applies to `node`. */
 void fs_statfs_at(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
@@ -35,16 +35,18 @@ void fs_forget(struct fs *fs, uint64_t node, uint64_t count);
  * forgotten. -ESTALE: the file no longer exists, or never had a handle record. */
 void fs_lookup_node(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 void fs_lookup_parent(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
-/* With config.exports, call this before returning a node to the kernel. Calls `done`, possibly
- * before returning, when other mounts can resolve the node's handle too, or the store has
- * failed. */
+/* Stores the NFS handle record of `node`, if needed. With config.exports, call this before
+ * returning a node to the kernel. Calls `done`, possibly before returning, when other mounts can
+ * resolve the node's handle too, or the store has failed. */
 void fs_export_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg);
 uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the id is valid only in this mount */
-/* Reports how much of this machine's memory is free. The read cache may use part of it. */
+/* Sets the limit of the read cache from `bytes`, the free memory of this machine. The cache may use
+ * part of it. */
 void fs_set_free_memory(struct fs *fs, uint64_t bytes);
-/* The st_ino of a node, from local memory; 0 if the node is unknown. */
+/* Returns the st_ino of a node, from local memory; 0 if the node is unknown. */
 uint64_t fs_inode_number(struct fs *fs, uint64_t node);
-/* handle 0: none. */
+/* Replies with the attributes of `node`, revalidated if the cached ones are too old. `handle` is 0
+ * if there is none. */
 void fs_getattr(struct fs *fs, uint64_t node, uint64_t handle, fs_done_fn *done, void *arg);
 
 enum {
@@ -72,20 +74,24 @@ void fs_create(struct fs *fs, uint64_t parent, const char *name, mode_t mode, in
                struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_read(struct fs *fs, uint64_t handle, uint64_t offset, size_t size, fs_done_fn *done,
              void *arg);
-/* `data` is copied before the call returns. */
+/* Writes `data` to the open file at `offset`, or at its end with O_APPEND, and replies with the
+ * size written. `data` is copied before the call returns. */
 void fs_write(struct fs *fs, uint64_t handle, uint64_t offset, struct slice data, int flags,
               struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_flush(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
-/* Like fs_flush(), and releases the locks of `owner`. `thread` is one of that owner's threads. */
+/* Handles close(2): flushes the handle like fs_flush(), and releases the locks of `owner`. `thread`
+ * is one of that owner's threads. */
 void fs_flush_by(struct fs *fs, uint64_t handle, uint64_t owner, uint32_t thread, fs_done_fn *done,
                  void *arg);
 void fs_fsync(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
 void fs_release(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
 
-/* Modes are those of fallocate(2): 0, KEEP_SIZE, PUNCH_HOLE, ZERO_RANGE. */
+/* Extends the open file or zeroes a range of it, as fallocate(2) does, but reserves no space.
+ * Modes: 0, KEEP_SIZE, PUNCH_HOLE, ZERO_RANGE. */
 void fs_allocate(struct fs *fs, uint64_t handle, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg);
-/* `whence`: SEEK_DATA or SEEK_HOLE. */
+/* Replies with the offset of the next data (SEEK_DATA) or hole (SEEK_HOLE) at or after `offset`, as
+ * lseek(2) does. -ENXIO if there is none. */
 void fs_seek(struct fs *fs, uint64_t handle, uint64_t offset, int whence, fs_done_fn *done,
              void *arg);
 /* Creates and opens an unnamed file, as O_TMPFILE does. fs_link() can give it a name. */
@@ -138,12 +144,15 @@ void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const cha
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };
 void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_parent,
                const char *new_name, unsigned flags, fs_done_fn *done, void *arg);
-/* Reports that the kernel missed a rename of `node` (0: none), because the calling process was
- * killed first. The kernel still has the node under its old name. */
+/* Handles a rename of `node` (0: none) that the kernel missed because the calling process was
+ * killed first. The kernel still has the node under its old name, so a lookup of the new name will
+ * get another node. */
 void fs_rename_unacknowledged(struct fs *fs, uint64_t node);
 
 /* ---- directories: listing/listing.h ---- */
-/* `with_times`: fsync(2), not fdatasync(2). Other mounts see the directory's times from then on. */
+/* Makes the open directory's entry and the names that this mount has put in it durable.
+ * `with_times` (fsync(2), not fdatasync(2)) also stores its times, which other mounts see from then
+ * on. */
 void fs_fsyncdir(struct fs *fs, uint64_t handle, bool with_times, fs_done_fn *done, void *arg);
 
 #endif

@@ -87,9 +87,10 @@ static void allocate_on_statfs(void *arg, const struct fs_answer *answer)
     free(op);
 }
 
-/* Reserves nothing, because the cluster's free space is shared. A request that exceeds the free
- * space fails now, though, and not at a later write. Databases make many small requests, so one
- * statfs result serves later requests for up to a quarter of the remaining space. */
+/* Performs fallocate(2): extends the file or zeroes a range. Reserves nothing, because the
+ * cluster's free space is shared. A request that exceeds the free space fails now, though, and not
+ * at a later write. Databases make many small requests, so one statfs result serves later requests
+ * for up to a quarter of the remaining space. */
 void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg)
 {

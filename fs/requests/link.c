@@ -97,7 +97,9 @@ static void link_on_confirmed(void *arg, int error, const struct links_record *r
 
 static void link_retry(void *arg, int error);
 
-/* A conflict may be only the intent record that a rename left at the new name. */
+/* Handles the put of the new name: confirms the link in the file record, or fails. The first
+ * conflict is retried, because it may be only the intent record that a rename left at the new
+ * name. */
 static void link_on_put(void *arg, const struct toystore_result *result)
 {
     struct link_op *op = arg;

@@ -63,7 +63,8 @@ static void lock_op_submit(struct lock_op *op,
     locks_submit(op->inode, request);
 }
 
-/* Continues after the new file, or the changes made under the lock, have been published. */
+/* Submits the lock request after the new file, or the changes made under the lock, have been
+ * published. Replies -ENOLCK if that failed. */
 static void lock_on_published(void *arg, int error)
 {
     struct lock_op *op = arg;
@@ -161,7 +162,8 @@ static void write_back_all_on_dropped(void *arg)
     free(all);
 }
 
-/* A writable shared mapping needs a handle opened with O_RDWR, and keeps that handle open. */
+/* Makes the kernel write back and drop the pages of every file that is open with O_RDWR, then calls
+ * `done`. A writable shared mapping needs such a handle, and keeps it open. */
 void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg)
 {
     struct write_back_all *all = base_alloc(sizeof *all);
@@ -207,8 +209,9 @@ static void close_on_published(void *arg, int error)
     fs_flush(op->inode->fs, op->lock.handle, close_on_flushed, op);
 }
 
-/* Closing the file, also by being killed, releases locks like an explicit unlock: all changes of
- * the process are published first. */
+/* Flushes a handle that is being closed, and releases the locks of `owner` on its file. Closing the
+ * file, also by being killed, releases locks like an explicit unlock: all changes of the process
+ * are published first. */
 void fs_flush_by(struct fs *fs, uint64_t id, uint64_t owner, uint32_t thread, fs_done_fn *done,
                  void *arg)
 {

@@ -63,8 +63,9 @@ enum { LOOKUP_STATES(OPERATION_ENUM) };
 typedef void lookup_step_fn(struct lookup *lookup);
 static lookup_step_fn lookup_read, lookup_found, lookup_absent, lookup_failed, lookup_reply;
 
-/* The reply has an inode or an error, and no inode is held before. A first name that is known to
- * exist is not read again, so a lookup cannot alternate between two names for ever. */
+/* Returns true if the lookup's state obeys these rules. The reply has an inode or an error, and no
+ * inode is held before. A first name that is known to exist is not read again, so a lookup cannot
+ * alternate between two names for ever. */
 static bool lookup_invariant(const struct lookup *lookup)
 {
     return (lookup->inode != NULL) == (lookup->state == LOOKUP_END && lookup->error == 0) &&
@@ -73,7 +74,8 @@ static bool lookup_invariant(const struct lookup *lookup)
 
 FS_STATE_MACHINE(lookup, LOOKUP_STATES, lookup_invariant, key)
 
-/* Takes over a hold on `inode`, which is NULL if there is an error. */
+/* Ends the lookup and replies with `inode` or `error`. Takes over a hold on `inode`, which is NULL
+ * if there is an error. */
 static void lookup_end(struct lookup *lookup, struct inode *inode, int error)
 {
     lookup->inode = inode;
@@ -92,7 +94,8 @@ static void lookup_on_woken(void *arg, int error)
     lookup_move(arg, LOOKUP_READ);
 }
 
-/* Returns true if this mount is renaming `inode`, which may be NULL. The lookup then waits. */
+/* If this mount is renaming `inode`, which may be NULL, makes the lookup wait for that rename and
+ * read the name again, and returns true. */
 static bool lookup_wait_if_pinned(struct lookup *lookup, struct inode *inode)
 {
     if (!rename_pin_wait(inode, lookup_on_woken, lookup))

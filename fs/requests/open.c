@@ -205,8 +205,8 @@ static void begin_anew(struct opening *opening, const struct seen *seen)
     fs_submit(opening->fs, &request, begun_anew, opening);
 }
 
-/* Continues an open with O_TRUNC of a file whose only copy is corrupt. The old data is not
- * needed. */
+/* Continues an open with O_TRUNC of a file whose only copy is corrupt. The old data is not needed,
+ * so an inline file is opened as empty, and a file with a lost record is replaced. */
 static void emptied(void *arg, int error, const struct seen *seen)
 {
     struct opening *opening = arg;

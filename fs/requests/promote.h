@@ -6,11 +6,12 @@
 
 #include "inodes/inode.h"
 
-/* Promotes a loaded file that is about to be changed, if it needs a file record. Calls `done`
- * afterwards, possibly before returning. */
+/* Gives a loaded inline file that is about to be changed a file record, if another live session
+ * created it. Calls `done` afterwards, possibly before returning. */
 void promote_before_change(struct inode *inode, void (*done)(void *arg, int error), void *arg);
 
-/* Promotes the entry `seen` at `key`, and calls `done`, which must read the entry again. */
+/* Gives the inline file `seen` at `key` a file record, so that it can be renamed. Calls `done`,
+ * which must read the entry again. */
 void promote_for_rename(struct fs *fs, struct slice key, const struct seen *seen,
                         void (*done)(void *arg, int error), void *arg);
 

@@ -1,10 +1,8 @@
-/* read: read: the pieces that a range consists of, from memory or fetched.
+/* read: replies to READ with the pieces of a range, from memory or fetched from the store.
  *
- * One READ shows one version. A version that was replaced keeps its chunks for some seconds
- * (chunks/reclaim.c); who reads it longer and misses one goes on with the newest version of the
- * file, and is told ESTALE when the file is no more.
- *
- * Enters from mount/fuse/ops.c; leaves to chunks/segments.c. */
+ * One READ shows one version. A replaced version keeps its chunks for some seconds
+ * (chunks/reclaim.c). A read that finds a chunk gone continues with the newest version of the file,
+ * or fails with ESTALE if the file no longer exists. */
 #include "entries/look.h"
 #include "inodes/compat.h"
 #include "requests/fs.h"
@@ -17,7 +15,7 @@ struct reading {
     uint64_t offset;
     size_t wanted, size, pending;
     unsigned tries, renewals;
-    struct toystore_op record; /* of which a chunk is gone */
+    struct toystore_op record; /* the version of the file record that is being read */
     int error;
     fs_done_fn *done;
     void *arg;
@@ -48,7 +46,8 @@ static size_t add_zeroes(struct iovec *iov, size_t count, uint64_t size)
     return count;
 }
 
-/* Pieces of segments, without a copy; 0 when there are too many. */
+/* Fills `iov` with pointers to the range's data in memory, and to zeroes for holes, without
+ * copying. Returns the number of pieces, or 0 if there are too many. */
 static size_t gather(const struct extent_map *map, uint64_t offset, size_t size, struct iovec *iov)
 {
     uint64_t at = offset, end = offset + size;
@@ -117,7 +116,9 @@ static void read_renewed(void *arg, int error)
 
 static void read_renew(void *arg, int error);
 
-/* That takes the newest version, too; what it is made over must stay what it is meanwhile. */
+/* If the file is being published, makes the read wait for that before it reloads the file, and
+ * returns true. A publication loads the newest version too, and its base version must not change
+ * meanwhile. */
 static bool waits_for_publication(struct reading *reading)
 {
     if (!reading->content->publication)
@@ -126,7 +127,9 @@ static bool waits_for_publication(struct reading *reading)
     return true;
 }
 
-/* A raw put has taken the content out of its chunks, or the file is deleted. */
+/* Handles the directory entry of a file whose record is gone. If the name still has this file, a
+ * path-based put has made it inline: loads it and resumes the read. If the file was deleted or
+ * replaced, fails with -ESTALE. */
 static void looked_at_name(void *arg, int error, const struct seen *seen)
 {
     struct reading *reading = arg;
@@ -187,7 +190,7 @@ static void piece_fetched(void *arg, int error)
         read_pieces(reading);
 }
 
-/* What of the range is not in memory, with references. */
+/* Adds to `ret`, with a reference each, the segments of the range that are not in memory. */
 static void read_missing(const struct extent_map *map, uint64_t offset, uint64_t end,
                          struct segments *ret)
 {
@@ -198,8 +201,9 @@ static void read_missing(const struct extent_map *map, uint64_t offset, uint64_t
             segments_add(ret, piece.segment);
 }
 
-/* Fetches what is missing, and sees afterwards whether anything still is: the file may have
- * changed under the read, and the cache is bounded. */
+/* Fetches the segments of the range that are not in memory, and replies once all are. Checks again
+ * after each round of fetches: the file may have changed during the read, and the cache is
+ * bounded. */
 static void read_pieces(struct reading *reading)
 {
     const struct image *view = &reading->content->view;
@@ -244,9 +248,11 @@ static void part_fetched(void *arg, const struct toystore_result *result)
     read_end(reading);
 }
 
-/* Who reads here and there in a file that is larger than what is kept of it would fetch each chunk
- * again and again. The kernel keeps what it has read. Where there is room for all of it, a chunk of
- * which several parts were wanted comes behind them. */
+/* Serves a small random read of a large file by fetching only the requested bytes of a chunk.
+ * Returns false, and does nothing, if the read does not qualify. Random reads of a file that
+ * exceeds the cache would otherwise fetch each chunk repeatedly; the kernel caches the bytes that
+ * it has read. If the file fits in the cache, a chunk that has had several partial reads is also
+ * fetched whole, in the background. */
 static bool read_part(struct reading *reading)
 {
     const struct image *view = &reading->content->view;
@@ -277,8 +283,8 @@ static bool read_part(struct reading *reading)
     return true;
 }
 
-/* Whoever has begun to read a file, and has not come to its end, keeps the version that is there
- * (requests/attributes.c). */
+/* Records whether the handle is partway through reading the file, after a read up to `end`. Such a
+ * reader keeps the file at its current version (requests/attributes.c). */
 static void note_reader(struct handle *handle, uint64_t end)
 {
     bool reading = end < handle->content->view.attributes.size;
@@ -287,7 +293,8 @@ static void note_reader(struct handle *handle, uint64_t end)
     content_note_read(handle->content);
 }
 
-/* Does somebody read one piece after the other? */
+/* Returns true if the handle is being read sequentially, and then prefetches the chunks after
+ * `end`. */
 static bool read_ahead(struct fs *fs, struct handle *handle, uint64_t offset, uint64_t end)
 {
     bool sequential = offset <= handle->read_next + CHUNK_SIZE_MAX &&

@@ -11,7 +11,8 @@
  * second open uses its result, so no program gets ESTALE for a name that other mounts replace
  * rapidly. */
 struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
-/* Performs RELEASE, except for releasing the handle's locks. */
+/* Closes a file handle (RELEASE) and publishes its changes if needed. Does not release its
+ * locks. */
 void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
 /* Creates a regular file without opening it, for mknod(2). */
 void make_closed_file(struct inode *parent, const char *name, mode_t mode, struct fs_caller caller,

@@ -1,9 +1,7 @@
 /* write: write and flush.
  *
- * A handle that gets a FLUSH before its first WRITE is a shell's redirection: bash, dash and awk
- * never look at the result of close, so each small WRITE reaches its quorum before it is answered.
- *
- * Enters from mount/fuse/ops.c; leaves to content/publish.c. */
+ * A handle that gets a FLUSH before its first WRITE is a shell's redirection. bash, dash and awk
+ * never check the result of close, so each small WRITE reaches its quorum before it is answered. */
 #include "inodes/compat.h"
 #include "quotas/quotas.h"
 #include "requests/fs.h"
@@ -19,13 +17,13 @@ struct writing {
     struct fs *fs;
     uint64_t handle;
     uint64_t offset;
-    struct blob *data; /* while it waits for room */
+    struct blob *data; /* a copy, while the write waits */
     size_t size;
     int flags;
     int error;
     uint32_t thread; /* that made the change; 0: unknown */
     bool set_id_goes, writes_back;
-    unsigned waited; /* for quotas: first for which there are, then for what is used */
+    unsigned waited; /* for quotas: first for their list, then for their usage */
     fs_done_fn *done;
     void *arg;
 };
@@ -44,7 +42,8 @@ static void write_pages_dropped(void *arg)
     write_end(writing, writing->error);
 }
 
-/* Everybody here sees it, and whoever shall, elsewhere. */
+/* Replies to a write that has been applied locally and, if required, published. For a direct I/O
+ * handle, first drops the written range from the kernel's page cache. */
 static void write_written(void *arg, int error)
 {
     struct writing *writing = arg;
@@ -65,8 +64,9 @@ static bool has_room(const struct fs *fs, const struct handle *handle)
     return fs->chunks->memory->unsent < DIRTY_MAX || unsent == 0;
 }
 
-/* A write over what is there needs no more room; nor one that brings back what a truncation has
- * taken, as cp(1) does when it overwrites. */
+/* Returns true if the write increases the file's stored size, and so needs a quota check.
+ * Overwriting data does not count, nor does refilling space that a truncation has freed, as cp(1)
+ * does when it overwrites. */
 static bool is_growing(const struct content *content, const struct writing *writing)
 {
     struct extent piece;
@@ -80,7 +80,8 @@ static bool is_growing(const struct content *content, const struct writing *writ
     return at < end;
 }
 
-/* Where nothing of the new content fits, the file that O_TRUNC has emptied stays as it was. */
+/* Fails the write with -EDQUOT. If O_TRUNC has emptied the file and nothing was written since, also
+ * drops the unpublished truncation, so that the file keeps its old content. */
 static void refuse_over_quota(struct writing *writing, const struct handle *handle)
 {
     struct content *content = handle->content;
@@ -174,7 +175,9 @@ static void room_made(void *arg, int error)
     write_when_possible(arg);
 }
 
-/* What waits must leave by itself: the open segments of other files do. */
+/* Schedules the immediate publication of the files that buffer unsent data, so that a write that
+ * waits for buffer space gets some. Skips files that have little unsent data, are being replaced or
+ * published, or have failed to upload. */
 static void press(struct fs *fs)
 {
     LIST_EACH(link, &fs->contents->all)
@@ -186,8 +189,9 @@ static void press(struct fs *fs)
     }
 }
 
-/* Behind what could not be stored nothing is written before another attempt has succeeded: so a
- * full disk is told to the next write, which then was not made, and no more is kept in memory. */
+/* Returns true if the file still buffers data that could not be stored. A new write must then wait
+ * until another attempt has succeeded. So a full disk fails the next write before it is applied,
+ * and no more data piles up in memory. */
 static bool is_behind_failure(const struct handle *handle)
 {
     return handle->content->outbox->failed && content_keeps(handle->content);
@@ -195,7 +199,8 @@ static bool is_behind_failure(const struct handle *handle)
 
 static void quotas_known(void *arg, int error);
 
-/* The first write below a quota waits until it is known how much is used. */
+/* Returns true if the write must wait for the list of quotas or their usage, as the first write
+ * below a quota does. The write then resumes when they have been read. */
 static bool waits_for_quotas(struct writing *writing, const struct handle *handle)
 {
     struct slice key = handle ? handle->content->key : slice_of(NULL, 0);

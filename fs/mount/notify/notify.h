@@ -18,7 +18,8 @@ struct notify_config {
     bool debug;      /* log each step */
 };
 
-/* Call on the node's thread, or before it runs. Returns -errno if a thread cannot be started. */
+/* Starts the threads that find local watches and replay remote changes for them. Call it on the
+ * node's thread, or before that runs. Returns -errno if a thread cannot be started. */
 int notify_new(const struct notify_config *config, struct notify **ret_notify);
 /* Notes that `thread` has looked up a file, and so may be adding a watch. `notify` may be NULL. */
 void notify_note_request(struct notify *notify, uint32_t thread);

@@ -127,9 +127,10 @@ static int open_directory(struct replay *replay, const char *path, _Atomic(uint6
 
 /* ---- the calls ---- */
 
-/* Generates IN_OPEN, IN_MODIFY and IN_CLOSE_WRITE. Setting only mtime gives IN_MODIFY and leaves
- * the size alone. The file is opened only if a watcher wants those events, because an open for
- * writing conflicts with executing the file (ETXTBSY). */
+/* Replays a remote write, so that the kernel generates IN_OPEN, IN_MODIFY and IN_CLOSE_WRITE.
+ * Setting only mtime gives IN_MODIFY and leaves the size alone. The file is opened only if a
+ * watcher wants the open or close event, because an open for writing conflicts with executing the
+ * file (ETXTBSY). */
 static int replay_write(int directory, const char *name, const struct feed_step *step)
 {
     const struct timespec times[2] = {
@@ -180,7 +181,8 @@ static int replay_rename(int from, const char *name, int to, const char *new_nam
     return result;
 }
 
-/* Opens the directory of one end of a step. An end without a path is in the hidden directory. */
+/* Opens the source or target directory of a step, like open_directory(). If `directory` is NULL,
+ * opens the hidden directory. */
 static int open_end(struct replay *replay, const char *directory, _Atomic(uint64_t) *ret_node)
 {
     return open_directory(replay, directory ? directory : replay->hidden, ret_node);
@@ -204,7 +206,8 @@ static int replay_call(const struct feed_step *step, int from, const char *from_
     return -1;
 }
 
-/* Makes the call between these directories; NULL stands for the hidden one. Returns 0 or errno. */
+/* Replays `step` as a system call from `from_directory` to `to_directory`; NULL stands for the
+ * hidden directory. Returns 0 or a positive errno. */
 static int replay_call_in(struct replay *replay, const struct feed_step *step,
                           const char *from_directory, const char *to_directory)
 {
@@ -237,8 +240,9 @@ static int replay_call_in(struct replay *replay, const struct feed_step *step,
     return error;
 }
 
-/* The path of a step may be unknown, or outdated by now. A file that has a watch of its own gets
- * its events all the same, through the hidden directory. */
+/* Replays one remote change as a system call, and stores the errno for replay_error(). The path of
+ * the step may be unknown, or outdated by now. A file that has a watch of its own then gets its
+ * events through the hidden directory. */
 static void run_step(struct replay *replay, const struct feed_step *step)
 {
     int error = ENOENT;

@@ -15,14 +15,14 @@ struct replay_config {
 };
 
 int replay_new(const struct replay_config *config, struct replay **ret_replay);
-/* Starts replaying `step`, and takes ownership of its contents. Only one step runs at a time. No
- * request may wait for it: its calls need locks that programs hold while their own requests are
- * served. */
+/* Hands the remote change `step` to the replay thread, which takes ownership of its contents. Only
+ * one step runs at a time. No request may wait for the step: its calls need locks that programs
+ * hold while their own requests are served. */
 void replay_start(struct replay *replay, struct feed_step *step);
 /* Returns an eventfd(2) that is signalled when a step has ended, or replay_top() has become
  * known. */
 int replay_done_fd(const struct replay *replay);
-/* Returns the node at the mount point; 0 if it is not known yet. */
+/* Returns the FUSE node id of the directory at the mount point; 0 if it is not known yet. */
 uint64_t replay_top(const struct replay *replay);
 int replay_error(const struct replay *replay); /* errno of the last step; 0 on success */
 void replay_free(struct replay *replay);       /* close the device first, so that its calls fail */

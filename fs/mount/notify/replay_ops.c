@@ -62,14 +62,15 @@ static void reply_cached_entry(void *arg, const struct fs_answer *answer)
     reply_with_links(arg, answer, answer->attr.st_nlink);
 }
 
-/* Replies with one more link: the kernel is about to subtract a name that the store has already
- * removed. */
+/* Answers a lookup with the entry and a link count that is one too high: the kernel is about to
+ * subtract a name that the store has already removed. */
 static void reply_old(void *arg, const struct fs_answer *answer)
 {
     reply_with_links(arg, answer, answer->attr.st_nlink + 1);
 }
 
-/* The kernel reports IN_DELETE_SELF when the link count reaches 0. */
+/* Answers a lookup with a link count of 1, so that the replayed removal brings it to 0 and the
+ * kernel reports IN_DELETE_SELF. */
 static void reply_last_link(void *arg, const struct fs_answer *answer)
 {
     reply_with_links(arg, answer, 1);
@@ -80,8 +81,8 @@ static void reply_surviving(void *arg, const struct fs_answer *answer)
     reply_with_links(arg, answer, answer->attr.st_nlink > 2 ? answer->attr.st_nlink : 2);
 }
 
-/* Replies with the file's watched node. Returns false, without replying, if it has no watch of its
- * own. */
+/* Answers a lookup with the node on which the file is watched. Returns false, without replying, if
+ * the file has no watch of its own. */
 static bool lookup_watched(fuse_req_t req, const struct feed_watched *watched)
 {
     return change_feed_answer_node(fs_of(req), watched->node, true,
@@ -245,7 +246,8 @@ static void reply_cached_attr(void *arg, const struct fs_answer *answer)
     fuse_reply_attr(arg, &attr, 0);
 }
 
-/* The store may not have the watched file of a step under a name that we know. */
+/* Answers the replay thread with the attributes of `ino`. For the step's watched file they come
+ * from the cache, because the store may not have that file under a name that we know. */
 static void replay_getattr(fuse_req_t req, const struct replay *replay, fuse_ino_t ino)
 {
     const struct feed_step *step = replay_step(replay);
@@ -287,8 +289,8 @@ static void replay_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
         ops_table.getxattr(req, ino, name, size);
 }
 
-/* The replay thread writes nothing, so its open gets no handle in the file layer, like some opens
- * in mount/fuse/ops.c. */
+/* Handles OPEN. The replay thread writes nothing, so its open succeeds without a handle in the file
+ * layer. All other opens go to the normal handler. */
 static void replay_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
 {
     if (replay_of(req) == NULL) {

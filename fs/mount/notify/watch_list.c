@@ -10,8 +10,8 @@
 
 enum { WATCHES_MAX = 1 << 20 };
 
-/* A file handle of FUSE: the upper half of the node, then the lower one, each as it is in memory.
- */
+/* Parses the node id from a FUSE file handle in hexadecimal; returns false if it is malformed. The
+ * handle has the upper half of the id, then the lower one, each in host byte order. */
 static bool node_of(const char *hex, uint64_t *ret)
 {
     uint32_t halves[2];
@@ -85,8 +85,9 @@ static enum watch_list_result read_thread(struct watch_list *list, uint32_t thre
     return result;
 }
 
-/* A thread that is exiting has no memory map. Its /proc files then belong to root, so an ordinary
- * user is denied access to them although nothing is hidden. */
+/* Returns true if the thread is exiting or gone, which shows as a missing memory map. Its /proc
+ * files then belong to root, so an ordinary user is denied access to them although nothing is
+ * hidden. */
 static bool is_exiting(uint32_t thread)
 {
     char path[64];

@@ -22,7 +22,8 @@ enum watch_list_result {
 enum watch_list_result watch_list_read(struct watch_list *list, uint32_t process, unsigned device);
 bool watch_list_equal(const struct watch_list *a, const struct watch_list *b);
 
-/* Parses a line of /proc/PID/fdinfo/FD. Returns false unless it is a watch on this mount. */
+/* Parses a line of /proc/PID/fdinfo/FD into the watched node and event mask. Returns false unless
+ * the line is an inotify or fanotify watch on this mount. */
 bool watch_list_parse_line(const char *line, unsigned device, struct feed_watch *ret);
 
 #endif

@@ -85,7 +85,8 @@ static int64_t wall_ns(void)
 
 /* ---- the table of processes; the mutex is held ---- */
 
-/* NULL if the table is full; the full scan then finds the watches later. */
+/* Returns the table's entry for `pid`, adding one if needed. Returns NULL if the table is full; the
+ * full scan then finds the watches later. */
 static struct process *process_get(struct watch_scan *watchers, uint32_t pid)
 {
     struct slice key = slice_of(&pid, sizeof pid);
@@ -105,7 +106,8 @@ static void process_free(struct watch_scan *watchers, struct process *process)
     free(process);
 }
 
-/* The processes that have ended, or else those that are due. The caller frees the array. */
+/* Returns an array of the processes that have ended (if `ended`), or else of those that are due for
+ * inspection. The caller frees the array. */
 static struct process **processes_select(const struct watch_scan *watchers, bool ended,
                                          size_t *ret_count)
 {
@@ -188,7 +190,8 @@ static void process_plan(struct watch_scan *watchers, struct process *process, b
     wake_at(watchers, &process->due_ns, now_ns + max_u64(wait_ns, process->interval_ns));
 }
 
-/* May free the process. */
+/* Rereads the watches of a process from /proc, notes whether they have changed, and schedules its
+ * next inspection. Frees the entry of a process that is long idle and has no watches. */
 static void process_inspect(struct watch_scan *watchers, struct process *process)
 {
     struct watch_list list = {0};
@@ -236,7 +239,8 @@ static int compare_pids(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-/* The mutex is not held. */
+/* Reads the watches of `pid`. If it has any, and they differ from the recorded ones, adds the
+ * process to the table and inspects it. Call it without the mutex. */
 static void scan_process(struct watch_scan *watchers, uint32_t pid, int64_t since_ns)
 {
     struct watch_list list = {0};
@@ -253,7 +257,8 @@ static void scan_process(struct watch_scan *watchers, uint32_t pid, int64_t sinc
     free(list.watches);
 }
 
-/* The mutex is not held. */
+/* Looks for watches in all processes in /proc (if `full`), or else in those that are new since the
+ * last scan. Call it without the mutex. */
 static void scan_processes(struct watch_scan *watchers, bool full, int64_t since_ns)
 {
     uint32_t *pids = NULL;
@@ -290,7 +295,9 @@ static void forget_ended(struct watch_scan *watchers)
     free(ended);
 }
 
-/* Runs a scan. A full scan also finds inherited watches, so it replaces a planned scan for them. */
+/* Runs the full scan of /proc or the scan for new child processes, forgets ended processes, and
+ * sets the earliest time of the next scan. A full scan also finds inherited watches, so it replaces
+ * a planned scan for them. */
 static void scan_run(struct watch_scan *watchers, struct scan *scan)
 {
     bool full = scan == &watchers->full;
