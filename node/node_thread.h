@@ -34,7 +34,8 @@ struct toystore {
     void *change_arg;
 };
 
-void node_log(struct toystore *node, int level, const char *line); /* writes to its log */
+/* Writes one line to the node's log. */
+void node_log(struct toystore *node, int level, const char *line);
 /* Whether the caller runs on the node's thread. */
 bool node_on_own_thread(struct toystore *node);
 /* Runs `call` on the node's thread and waits for it. While the node is not running, `call` runs on

@@ -15,7 +15,8 @@ static void new_op_on_node_thread(void *arg)
     call->id = core_op_new(driver_core(call->driver));
 }
 
-/* Allocates the op id in the core, because all threads share the session's one sequence. */
+/* Returns a new op id. The core allocates it on the node's thread, because all threads share the
+ * session's one sequence. */
 struct toystore_op toystore_op_new(struct toystore *node)
 {
     struct new_op_call call = {.driver = node->driver};

@@ -5,12 +5,13 @@
 
 #include <stdbool.h>
 
-/* Call this once, before the other functions. Returns false if there is no service manager; the
- * other functions then do nothing. */
+/* Opens a socket for notifications to the service manager at $NOTIFY_SOCKET. Call this once, before
+ * the other functions. Returns false if there is no service manager; the other functions then do
+ * nothing. */
 bool notify_open(void);
-/* Sends lines like "READY=1". Safe in a signal handler. */
+/* Sends lines like "READY=1" to the service manager. Safe in a signal handler. */
 void notify_send(const char *lines);
-/* Sends one line of text for people: `systemctl status` shows it. */
+/* Sends the service manager one line of status text, which `systemctl status` shows. */
 void notify_status(const char *text);
 
 #endif

@@ -63,7 +63,8 @@ bool access_scope_parse(struct slice name, struct access_scope *ret)
     return is_user_key(slice_of(ret->below, ret->size)) && (ret->size != 0 || !ret->writes);
 }
 
-/* Every entry point rejects keys with `..` and the like. They are denied here as well. */
+/* Returns true if the scope permits reading the key or, with `writes`, changing it. Invalid keys,
+ * such as those with `..`, are denied, although every entry point rejects them too. */
 bool access_scope_allows(const struct access_scope *right, bool writes, struct slice key)
 {
     char error[160];

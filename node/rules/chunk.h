@@ -9,15 +9,17 @@
  * or has a ballot or sloppy puts. */
 const struct record *chunk_decode(struct arena *arena, struct slice bytes);
 
-/* Returns the size of the body if `bytes` is a head, and otherwise 0. */
+/* Returns the size of the chunk's body if `bytes` encodes a head (a record without its value), and
+ * otherwise 0. */
 uint64_t chunk_body_size(struct slice bytes);
 
-/* If the record has a value of at least `body_min` bytes, returns true with the head, encoded in
- * `arena`, and the body, which points into `bytes`. */
+/* Splits an encoded chunk record into its head, encoded in `arena`, and its body (the value), which
+ * points into `bytes`. Returns false unless the record has a value of at least `body_min` bytes. */
 bool chunk_split(struct arena *arena, struct slice bytes, size_t body_min, struct slice *ret_head,
                  struct slice *ret_body);
 
-/* Returns the plain record that `head` and `body` stand for. It borrows from both. */
+/* Returns the plain record made of the record `head` with `body` as its value. It borrows from
+ * both. */
 struct record chunk_join(const struct record *head, struct slice body);
 
 /* Returns true if `body` has the size and checksum that `head` names. */
@@ -26,8 +28,8 @@ bool chunk_body_fits(const struct record *head, struct slice body);
 /* Returns the record with its time of deletion set, encoded in `arena`. */
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us);
 
-/* The hash of any encoded record for Merkle trees. A head has the hash of its plain record, so
- * replicas stay equal whichever of them converts a chunk first. */
+/* Returns the hash of any encoded record for Merkle trees. A head has the hash of its plain record,
+ * so replicas stay equal whichever of them converts a chunk first. */
 struct hash128 chunk_hash(struct slice bytes);
 
 /* Of two records of one immutable key, returns true if all replicas keep `stored` rather than

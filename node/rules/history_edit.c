@@ -64,7 +64,8 @@ static uint64_t free_label(const struct history_settings *settings, uint64_t tim
     return time_us;
 }
 
-/* Adds a label to the ranges. If that makes too many, the two closest become one. */
+/* Records in settings->labelled that the wall-clock time `time_us` has been used as a snapshot's
+ * label. If that makes too many ranges, merges the two closest. */
 static void note_label(struct history_settings *settings, uint64_t time_us)
 {
     struct snapshot_span *ranges = settings->labelled;
@@ -83,8 +84,9 @@ static void note_label(struct history_settings *settings, uint64_t time_us)
             (--settings->labelled_count - closest - 1) * sizeof *ranges);
 }
 
-/* After a clock was set back, the same minute comes twice. The second label then gets some
- * microseconds, so that a reader of the first snapshot is never given the second. */
+/* Returns the wall-clock label for the snapshot of the minute `time_us`, and records it as used.
+ * After a clock was set back, the same minute comes twice. The second label then gets some
+ * microseconds added, so that a reader of the first snapshot is never given the second. */
 static uint64_t label_minute(struct history_settings *settings, uint64_t at_us, uint64_t time_us)
 {
     for (size_t i = 0; i < settings->labelled_count; i++)
@@ -144,7 +146,8 @@ void history_remove(struct history_settings *settings, uint64_t at_us)
     prune(settings);
 }
 
-/* Snapshots that the schedule alone might not keep. */
+/* Returns the number of snapshots that are named or held, which the schedule alone might not
+ * keep. */
 static size_t pinned_count(const struct history_settings *settings)
 {
     size_t count = 0;
@@ -159,8 +162,9 @@ static bool can_pin_one_more(const struct history_settings *settings)
     return schedule_capacity(&settings->schedule) + pinned_count(settings) < SNAPSHOTS_MAX;
 }
 
-/* Wrong clocks can leave more automatic snapshots than the schedule's capacity. If the list is
- * full, the one with the shortest lifetime goes. Returns false if none can. */
+/* Makes room for one more snapshot: if the list is full, removes the unnamed, unheld snapshot with
+ * the shortest lifetime. Returns false if there is none. Wrong clocks can leave more automatic
+ * snapshots than the schedule's capacity. */
 static bool make_room(struct history_settings *settings)
 {
     uint64_t victim_us = 0, shortest_us = UINT64_MAX;
@@ -249,8 +253,8 @@ bool history_is_behind(const struct history_settings *settings, uint64_t wall_us
            logical_us(settings, wall_us) + LEAD_S * SECOND_US;
 }
 
-/* Moves the logical clock past all stamps, by whole minutes so that it keeps the phase of the wall
- * clock. The minutes in between never happened, and get no snapshots. */
+/* Raises the logical clock's offset so that the clock is past all version stamps, by whole minutes
+ * so that it keeps the phase of the wall clock. The skipped minutes get no snapshots. */
 static void catch_up(struct history_settings *settings, const struct history_clocks *clocks)
 {
     uint64_t minute_us = settings->minute_us;

@@ -22,24 +22,27 @@ enum history_refusal {
     HISTORY_NO_SUCH_SNAPSHOT
 };
 
-/* The cause and the remedy, as a phrase that follows the name of the object. */
+/* Returns the message for a refusal: the cause and the remedy, as a phrase that follows the name of
+ * the object. */
 const char *history_refusal_text(enum history_refusal refusal);
 
-/* Must precede every other change. Under protocol version 5 (`sealed`) it converts older settings,
- * as of the wall-clock time `now_us`, and raises the generation above `heard_generation`. */
+/* Prepares the settings for a change, and must precede every other one. Derives the snapshot list
+ * of older settings as of the wall-clock time `now_us`. Under protocol version 5 (`sealed`) it also
+ * raises the generation above its own value and `heard_generation`. */
 void history_begin_edit(struct history_settings *settings, bool sealed, uint64_t now_us,
                         uint64_t heard_generation);
 
 /* ---- the passing of time ---- */
 
-/* Settings of protocol version 4 list no snapshots: they follow from the time. Fills in those that
- * the schedule keeps at `aged_us`, and the named ones. Minutes after `closed_us` stay open. */
+/* Fills in the snapshot list of settings of protocol version 4, which store none: the snapshots
+ * that the schedule keeps at the time `aged_us`, and the named ones. Minutes after `closed_us` stay
+ * open. */
 void history_derive(struct history_settings *settings, uint64_t aged_us, uint64_t closed_us);
 /* Derives the snapshots that a node of protocol version 4 lists at the wall-clock time `now_us`. */
 void history_derive_listed(struct history_settings *settings, uint64_t now_us);
 
-/* The logical time at the wall-clock time `wall_us`. It includes less of the offset once a clock
- * that was set back has been corrected. */
+/* Converts the wall-clock time `wall_us` to the logical snapshot clock, by adding `offset_us`. It
+ * adds less of the offset once a clock that was set back has been corrected. */
 uint64_t history_logical_us(uint64_t minute_us, uint64_t closed_us, uint64_t offset_us,
                             uint64_t wall_us);
 
@@ -54,8 +57,9 @@ struct history_clocks {
  * must grow, as happens after a wall clock was wrong. */
 bool history_is_behind(const struct history_settings *settings, uint64_t wall_us,
                        uint64_t highest_us);
-/* Lists the minutes up to clocks->sealed_us, gives up earlier ones that could not be sealed, and
- * expires snapshots and holds. Returns false if there was nothing to do. */
+/* Advances the settings to the current time: adds the automatic snapshots for the minutes up to
+ * clocks->sealed_us, skips earlier minutes that could not be sealed, and expires snapshots and
+ * holds. Returns false if there was nothing to do. */
 bool history_advance(struct history_settings *settings, const struct history_clocks *clocks);
 
 /* ---- named snapshots and holds ---- */
@@ -70,37 +74,42 @@ struct snapshot_owner {
     "a snapshot name has 1 to 64 bytes, no slash or control character, and does not begin with "   \
     "a digit or a dot"
 bool history_name_is_valid(struct slice name);
-/* The first full minute after the logical time `after_us` that every node keeps versions for. */
+/* Returns an awaited snapshot for the first full minute after the logical time `after_us` that
+ * every node keeps versions for. It does not add the snapshot. */
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us);
 /* Checks whether history_add() would find room for one more snapshot. */
 enum history_refusal history_check_add(const struct history_settings *settings,
                                        const struct snapshot_owner *owner);
-/* Adds `snapshot`, which is not sealed yet, or shares the awaited minute that has its time. */
+/* Adds `snapshot`, which is not sealed yet, with the name or hold of `owner`. If an awaited
+ * snapshot has the same time, adds the name or hold to that one. */
 enum history_refusal history_add(struct history_settings *settings,
                                  const struct snapshot_owner *owner, struct snapshot snapshot);
-/* Lists a confirmed snapshot. */
+/* Marks the confirmed snapshot at `at_us` as sealed, which makes it listed and readable. */
 enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us);
 /* Removes a snapshot with its names and holds. */
 void history_remove(struct history_settings *settings, uint64_t at_us);
-/* Removes a name. With the last name of a snapshot, its holds end too. */
+/* Removes a snapshot name. With its last name, a snapshot loses its holds too, and is removed
+ * unless it is automatic. */
 enum history_refusal history_release(struct history_settings *settings, const char *name);
 
-/* Adds or renews a hold. */
+/* Adds or renews the hold of `holder` on the snapshot at `at_us`, which keeps it from expiring. */
 enum history_refusal history_hold(struct history_settings *settings, const struct session *holder,
                                   uint64_t at_us);
 void history_unhold(struct history_settings *settings, const struct session *holder,
                     uint64_t at_us);
-/* The minutes that a hold lasts without renewal. */
+/* Returns the number of minutes that a hold on a snapshot lasts without renewal. */
 uint32_t history_hold_minutes(const struct history_settings *settings);
 
 /* ---- settings ---- */
 
-/* Applies from the next call of history_advance(). */
+/* Sets the retention schedule, unless it would allow too many snapshots. It applies from the next
+ * call of history_advance(). */
 enum history_refusal history_set_schedule(struct history_settings *settings,
                                           const struct schedule *schedule);
-/* Automatic snapshots begin once no node can believe any longer that history is off. */
+/* Turns snapshot history on. Automatic snapshots begin after a delay, once no node can still have
+ * cached that history is off. */
 void history_turn_on(struct history_settings *settings, uint64_t logical_now_us);
-/* Removes all snapshots, and keeps the schedule and the limit. */
+/* Turns snapshot history off and removes all snapshots. Keeps the schedule and the size limit. */
 void history_turn_off(struct history_settings *settings);
 /* Expires one snapshot without a name: the oldest that is not held, or else with `held_too` the
  * oldest that is. Returns false if there is none. */

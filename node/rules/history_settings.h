@@ -78,13 +78,16 @@ struct history_settings {
     size_t snapshot_count, name_count, hold_count, forgotten_count, labelled_count;
 };
 
-/* The settings of a cluster that has no record: history is off. */
+/* Sets *ret to the settings of a cluster that has no record: history is off, with the default
+ * schedule. */
 void history_settings_init(struct history_settings *ret);
-/* Returns false if the value is malformed or exceeds a limit; *ret is then unusable. */
+/* Decodes the stored settings record into *ret. Returns false if the value is malformed or exceeds
+ * a limit; *ret is then unusable. */
 bool history_settings_decode(struct slice value, struct history_settings *ret);
 void history_settings_encode(const struct history_settings *settings, struct buf *out);
 
-/* Each returns NULL if there is no such snapshot or name. Only the second requires a sealed one. */
+/* These three find a snapshot by its logical time, a sealed snapshot by its wall-clock label, and a
+ * snapshot name by its text. Each returns NULL if there is none. */
 const struct snapshot *history_find_at(const struct history_settings *settings, uint64_t at_us);
 const struct snapshot *history_find_time(const struct history_settings *settings, uint64_t time_us);
 const struct snapshot_name *history_find_name(const struct history_settings *settings,
@@ -92,10 +95,12 @@ const struct snapshot_name *history_find_name(const struct history_settings *set
 bool history_is_named(const struct history_settings *settings, uint64_t at_us);
 bool history_is_held(const struct history_settings *settings, uint64_t at_us);
 
-/* The plan that these settings ask for. It borrows from them. */
+/* Fills *ret with the retention plan of these settings: the times for which old versions must be
+ * kept. The plan borrows from the settings. */
 void history_retention(const struct history_settings *settings, struct retention *ret);
 
-/* "2026-12-24T13.05" in UTC, followed by seconds and microseconds where the time has them. */
+/* Formats a snapshot's time as "2026-12-24T13.05" in UTC, followed by seconds and microseconds
+ * where the time has them. */
 void history_time_text(uint64_t minute_us, uint64_t time_us, char ret[SNAPSHOT_TEXT_SIZE]);
 
 #endif

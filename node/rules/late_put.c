@@ -19,7 +19,8 @@ bool late_put_is_fenced(const struct record *incoming, const struct record *own,
            !has_same_version(incoming, own);
 }
 
-/* A put may have been chosen before the other layout was live. */
+/* Returns true if the replicas in the bit mask `members` are a quorum in at least one live layout.
+ * One is enough, since a put may have been chosen before the other layout was live. */
 static bool is_quorum_of_any_layout(const struct electorate *electorate, uint32_t members)
 {
     for (unsigned i = 0; i < electorate->layout_count; i++)
@@ -82,7 +83,8 @@ bool late_put_check(struct tally *tally, uint64_t fence_us)
     return base->reg.vouched || !is_sealed(base, fence_us);
 }
 
-/* The record with the highest ballot below that of `above`; else one without a register. */
+/* Returns the record among the votes with the highest ballot below that of `above`, or an empty
+ * record if there is none. */
 static const struct record *next_lower(const struct tally *tally, const struct record *above)
 {
     static const struct record none;

@@ -169,7 +169,8 @@ static size_t limit_count(struct past *list, size_t count)
     return PAST_VERSIONS_MAX;
 }
 
-/* Sets the history of `reg` to the entries that snapshots need. Its stamp must be set. */
+/* Filters `list` in place to the old versions that snapshots need, and makes it the history of
+ * `reg`. The stamp of `reg` must be set. */
 static void keep_needed(const struct old_version_rules *rules, struct past *list, size_t count,
                         struct reg *reg)
 {
@@ -265,7 +266,8 @@ static size_t inline_bytes(const struct reg *reg)
     return bytes;
 }
 
-/* Values without a copy stay in the record as long as it has room for them. */
+/* Replaces large old values in `list` by gaps, newest first, until the register's values fit into
+ * INLINE_BYTES_MAX. Values without a copy stay in the record as long as it has room for them. */
 static void fit_record(struct past *list, const struct reg *reg)
 {
     for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > INLINE_BYTES_MAX;)
@@ -282,8 +284,8 @@ static const struct old_version_copy *copy_of(const struct old_version_rules *ru
     return NULL;
 }
 
-/* Describes the copy to store for list[first]. A sloppy put can have several entries, which share
- * one copy. */
+/* Returns the description of the copy to store for the old version list[first]: its op, and when it
+ * was current. A sloppy put can have several entries, which share one copy. */
 static struct old_version_copy wanted_copy(const struct past *list, size_t count, size_t first)
 {
     size_t last = count - 1;
@@ -307,8 +309,9 @@ static void refer_to_copy(struct arena *arena, struct past *past,
     buf_free(&name);
 }
 
-/* Moves large values to copies, because every put of a live register carries its whole history.
- * Returns false if the copy *ret_copy must be stored first. */
+/* Replaces large old values in `list` by references to their separately stored copies, because
+ * every put of a live register carries its whole history. Returns false if the copy *ret_copy must
+ * be stored first. */
 static bool move_to_copies(struct arena *arena, const struct old_version_rules *rules,
                            struct past *list, const struct reg *reg,
                            struct old_version_copy *ret_copy)

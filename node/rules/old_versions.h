@@ -33,27 +33,32 @@ struct old_version_copy {
     const struct version *version;
 };
 
-/* Stamps `reg`, which is about to replace `base`, and gives it its history. `asker_us` is the time
- * of the op. Returns false if the copy *ret_copy must be stored first. */
+/* Gives `reg`, which is about to replace `base`, its snapshot timestamp and the old versions of
+ * `base` that snapshots need. `asker_us` is the time of the op. Returns false if the copy *ret_copy
+ * must be stored first. */
 bool old_versions_on_put(struct arena *arena, const struct old_version_rules *rules,
                          const struct record *base, uint64_t asker_us, struct reg *reg,
                          struct old_version_copy *ret_copy);
-/* Stamps a new sloppy put, whose covers are complete, made over `base`. */
+/* Sets the snapshot timestamps of a new sloppy put made over `base`. Its list of the puts that it
+ * covers must be complete. */
 void old_versions_stamp_sloppy(const struct old_version_rules *rules, const struct record *base,
                                struct sloppy *sloppy);
 
-/* For a register that reached too few replicas before its stamp was sealed. Both give it a new
- * stamp. The first is for one that was certainly never chosen: snapshots go on showing `chosen`.
- * The second is for one that may have been: reading it in those snapshots becomes an error. */
+/* Gives a new stamp to a register that reached too few replicas before its stamp was sealed, and
+ * was certainly never chosen. Rebuilds its history from `chosen`, which snapshots go on showing. */
 void old_versions_restamp(struct arena *arena, const struct old_version_rules *rules,
                           const struct record *chosen, struct reg *reg);
+/* Gives a new stamp to a register that reached too few replicas before its stamp was sealed, but
+ * may have been chosen. Adds a gap to its history, so that reading the key in the affected
+ * snapshots is an error. */
 void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,
                                    const struct record *older, struct reg *reg);
 
-/* Removes the versions that no snapshot needs. */
+/* Removes from the register's history the old versions that no snapshot needs. */
 void old_versions_expire(struct arena *arena, const struct old_version_rules *rules,
                          struct reg *reg);
-/* Returns true if a snapshot needs reg->past[index] as it is, and then which snapshots. */
+/* Returns true if a snapshot needs the old version reg->past[index] as it is. *ret_span then has
+ * the first and the last such snapshot. */
 bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
                            size_t index, struct snapshot_span *ret_span);
 
@@ -67,8 +72,8 @@ enum old_version_result {
 enum old_version_result old_version_at(struct arena *arena, const struct old_version_rules *rules,
                                        const struct record *record, uint64_t at_us,
                                        const struct version **ret_version);
-/* The copy of a OLD_VERSION_COPIED version with this op and value is the chunk "OP/NAME". Returns
- * NAME. */
+/* Returns the NAME in "OP/NAME", the chunk that holds the copy of an OLD_VERSION_COPIED version
+ * with this op and value. */
 struct op_id old_version_copy_name(const struct op_id *op, struct slice value);
 
 #endif

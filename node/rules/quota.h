@@ -27,18 +27,22 @@ struct quota_use {
     size_t teller_count;
 };
 
-void quota_begin(struct quota_use *use); /* a count begins */
+/* Records that a new count of the usage begins. */
+void quota_begin(struct quota_use *use);
 void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS]);
 void quota_add_report(struct quota_use *use, const struct session *teller,
                       const struct quota_change *change);
-void quota_moved(struct quota_use *use); /* a directory of unknown size moved in or out */
+/* Marks the usage as unknown until the next count, because a directory of unknown size has moved in
+ * or out. */
+void quota_moved(struct quota_use *use);
 /* Returns an upper bound of the usage, according to the mounts' reports. It decides when to count,
  * never whether to refuse a write. */
 uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind);
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind);
 
-/* Whether writes must be refused. The 1% margin is for inline files that were renamed during a
- * count, and counted twice. */
+/* Returns true if `used` is at least 1% over `limit`, so that writes must be refused; a limit of 0
+ * means none. The margin is for inline files that were renamed during a count, and counted
+ * twice. */
 static inline bool quota_is_full(uint64_t used, uint64_t limit)
 {
     return limit != 0 && used >= limit && used - limit >= limit / 100;

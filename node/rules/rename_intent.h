@@ -32,16 +32,18 @@ enum rename_outcome {
 };
 
 bool version_is_rename_intent(const struct toystore_version *version);
-/* Decodes the newest version in the result of a get. A key without an intent record gives
- * MOVING_NONE. With an `arena`, the value is copied there first. Returns false if the record is
- * malformed. */
+/* Decodes the newest version in the result of a get as a rename's intent record. A key without an
+ * intent record gives MOVING_NONE. With an `arena`, the value is copied there first. Returns false
+ * if the record is malformed. */
 bool rename_intent_decode(const struct toystore_result *result, struct arena *arena,
                           struct rename_end *ret);
-/* Decides the intent record `end`. For a claim, `source` is the record at `end->other`, read later
- * than the claim; otherwise it is ignored. */
+/* Returns whether the rename with the intent record `end` is pending, committed or void. For a
+ * claim, `source` is the record at `end->other`, read later than the claim; otherwise it is
+ * ignored. */
 enum rename_outcome rename_intent_resolve(const struct rename_end *end,
                                           const struct rename_end *source);
-/* Returns the entry that `end` stands for. The arguments are those of rename_intent_resolve(). */
+/* Returns the directory entry that the intent record `end` stands for: the one after the rename if
+ * that is committed, else the one before. The arguments are those of rename_intent_resolve(). */
 const struct standing *rename_intent_entry(const struct rename_end *end,
                                            const struct rename_end *source);
 

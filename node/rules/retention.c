@@ -1,7 +1,7 @@
 /* retention: see retention.h. */
 #include "rules/retention.h"
 
-/* The index of the first time that is not before `at_us`. */
+/* Returns the index of the plan's first snapshot time that is not before `at_us`. */
 static size_t lower_bound(const struct retention *plan, uint64_t at_us)
 {
     size_t low = 0, high = plan->time_count;

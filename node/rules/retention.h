@@ -45,10 +45,12 @@ bool retention_is_off(const struct retention *plan);
  * `ret_span` may be NULL. */
 bool retention_needs(const struct retention *plan, uint64_t from_us, uint64_t to_us,
                      struct snapshot_span *ret_span);
-/* Returns true if the version `op` of the file `file`, replaced at `to_us`, was forgotten. */
+/* Returns true if `history --forget` has removed from the snapshots the version `op` of the file
+ * `file`, which was replaced at `to_us`. */
 bool retention_forgets(const struct retention *plan, const struct op_id *op,
                        const struct op_id *file, uint64_t to_us);
-/* Snapshots before the returned time do not show the file; 0 if it was never forgotten. */
+/* Returns the time before which snapshots hide the file because of `history --forget`, or 0 if it
+ * was never forgotten. */
 uint64_t retention_visible_from(const struct retention *plan, const struct op_id *file);
 
 #endif

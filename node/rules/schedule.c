@@ -27,7 +27,8 @@ const char *schedule_check(const struct schedule *schedule)
     return NULL;
 }
 
-/* Returns the text after the duration, or NULL. Too large a value is left to schedule_check(). */
+/* Parses a duration such as "5m" or "2d" into minutes. Returns the text after it, or NULL if it is
+ * malformed. Too large a value is left to schedule_check(). */
 static const char *parse_duration(const char *text, uint32_t *ret_minutes)
 {
     const uint64_t too_large = SCHEDULE_AGE_MINUTES_MAX + 1ull;

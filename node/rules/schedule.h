@@ -25,17 +25,18 @@ struct schedule {
 
 extern const struct schedule schedule_default;
 
-/* Returns NULL if the tiers are in order and in range, or else what is wrong with them. */
+/* Validates a schedule. Returns NULL if its tiers are in order and in range, or else an error
+ * message. */
 const char *schedule_check(const struct schedule *schedule);
 /* Parses "1m:10m,5m:1h", "default" or "none". Returns NULL, or what is wrong with the text. */
 const char *schedule_parse(const char *text, struct schedule *ret);
 void schedule_format(const struct schedule *schedule, char ret[SCHEDULE_TEXT_SIZE]);
 
-/* The largest number of snapshots that the schedule keeps at one time. */
+/* Returns the largest number of snapshots that the schedule keeps at one time. */
 uint64_t schedule_capacity(const struct schedule *schedule);
 
-/* How long the snapshot taken at `time_us` is kept, if the one before it was taken at
- * `previous_us`. Returns 0 if no tier keeps it. */
+/* Returns how long the schedule keeps the snapshot taken at `time_us`, if the one before it was
+ * taken at `previous_us`; 0 if no tier keeps it. */
 uint64_t schedule_lifetime_us(const struct schedule *schedule, uint64_t minute_us,
                               uint64_t previous_us, uint64_t time_us);
 

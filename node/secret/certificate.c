@@ -55,7 +55,8 @@ static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *
     return good;
 }
 
-/* Ed25519 hashes the message itself, so only ECDSA needs a digest. */
+/* Signs the certificate with `key`. Ed25519 hashes the message itself, so only ECDSA needs a
+ * digest. */
 static bool sign(X509 *certificate, EVP_PKEY *key)
 {
     return X509_sign(certificate, key, EVP_PKEY_is_a(key, "EC") ? EVP_sha256() : NULL) > 0;
@@ -118,8 +119,9 @@ static EVP_PKEY *p256_key_of(const BIGNUM *scalar, struct slice point)
     return key;
 }
 
-/* The private key is seed mod (n - 1) + 1. The seed is 64 bits longer than the order n, which makes
- * the bias negligible. */
+/* Derives a P-256 key pair from `seed`, or returns NULL. The private key is seed mod (n - 1) + 1,
+ * where n is the order of the curve. The seed is 64 bits longer than n, which makes the bias
+ * negligible. */
 static EVP_PKEY *p256_key_from_seed(const uint8_t seed[P256_SEED_SIZE])
 {
     uint8_t encoded[1 + 2 * KEY_SIZE];
@@ -142,8 +144,9 @@ static EVP_PKEY *p256_key_from_seed(const uint8_t seed[P256_SEED_SIZE])
     return key;
 }
 
-/* The name and key are derived from the secret. The serial number is random: ECDSA signatures
- * differ each time, and NSS refuses two different certificates with the same issuer and number. */
+/* Creates the self-signed P-256 certificate authority for HTTPS. The name and key are derived from
+ * the secret. The serial number is random: ECDSA signatures differ each time, and NSS refuses two
+ * different certificates with the same issuer and number. */
 bool browser_authority_new(const char *secret, struct authority *ret)
 {
     static const char title[] = "toystore https";
@@ -204,8 +207,8 @@ char *certificate_scope(const X509 *certificate)
 
 /* ---- issued certificates ---- */
 
-/* Includes the host, because a TLS client in another language may verify the name that it
- * dialed. */
+/* Formats a certificate's subject alternative names: "toystore", and `host` as an IP address or DNS
+ * name. A TLS client in another language may verify the name that it dialed. */
 static void format_alt_names(const char *host, char *ret, size_t size)
 {
     uint8_t address[16];

@@ -19,8 +19,9 @@ struct authority {
 };
 
 bool authority_new(const char *secret, enum authority_kind kind, struct authority *ret);
-/* The authority for HTTPS servers. Browsers cannot verify the Ed25519 signatures of the others, so
- * its key is of P-256. No node accepts a certificate from it. */
+/* Derives the certificate authority for HTTPS servers from the secret. Its key is P-256, because
+ * browsers cannot verify the Ed25519 signatures of the other authorities. No node accepts a
+ * certificate from it. */
 bool browser_authority_new(const char *secret, struct authority *ret);
 void authority_free(struct authority *authority);
 
@@ -33,7 +34,8 @@ struct own_certificate {
 
 bool own_certificate_new(const struct authority *authority, enum authority_kind kind,
                          const char *host_or_right, struct own_certificate *ret);
-/* A certificate for an HTTPS server, with a P-256 key. `names` is like "DNS:name,IP:address". */
+/* Generates a P-256 key for an HTTPS server, and a certificate for it signed by `authority`.
+ * `names` is like "DNS:name,IP:address". */
 bool browser_certificate_new(const struct authority *authority, const char *names,
                              struct own_certificate *ret);
 void own_certificate_free(struct own_certificate *own);

@@ -10,7 +10,8 @@ static bool trust(SSL_CTX *context, const struct authority *authority)
     return X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority->certificate) == 1;
 }
 
-/* Trusts members and clients on incoming connections, but only members on outgoing ones. */
+/* Adds the certificate authorities of every secret to the guard's trust stores: those of members
+ * and clients for incoming connections, but only those of members for outgoing ones. */
 static bool trust_all(struct guard *guard)
 {
     bool good = true;

@@ -20,7 +20,9 @@ bool guard_is_open(const struct guard *guard);
 
 struct tls;
 
-struct tls *tls_new(const struct guard *guard, bool accepts); /* NULL: no memory */
+/* Creates the TLS state of one connection, as the server if `accepts`, else as the client. Returns
+ * NULL if memory runs out. */
+struct tls *tls_new(const struct guard *guard, bool accepts);
 void tls_free(struct tls *tls);
 /* Consumes received data from *bytes and decrypts it into `plain`. Returns the number of plaintext
  * bytes, 0 if more input is needed, or -EBADMSG if authentication fails. Data that must be sent to
@@ -31,7 +33,8 @@ ssize_t tls_read(struct tls *tls, struct slice *bytes, uint8_t *plain, size_t ro
 bool tls_has_pending(const struct tls *tls);
 /* Encrypts `plain` and appends the result to `bytes`. Returns false if the connection is broken. */
 bool tls_write(struct tls *tls, struct slice plain, struct buf *bytes);
-bool tls_ready(const struct tls *tls); /* the handshake is complete */
+/* Whether the TLS handshake is complete. */
+bool tls_ready(const struct tls *tls);
 /* Whether `guard` would also accept the peer's certificate. */
 bool tls_is_trusted(const struct tls *tls, const struct guard *guard);
 /* Whether the peer has a client certificate, and therefore no secret. */

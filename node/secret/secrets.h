@@ -16,14 +16,16 @@ struct secrets {
     char texts[SECRETS_MAX][SECRET_SIZE_MAX + 1];
 };
 
-/* Reads the file. Returns 0, or a negative errno with a message that names the remedy. */
+/* Reads and parses the secret file, after checking its permissions. Returns 0, or a negative errno
+ * with a message that names the remedy. */
 int secrets_read(const char *path, struct secrets *ret, char *error, size_t error_size);
 /* Like secrets_read(), for the file's contents. Modifies `text`. */
 int secrets_parse(char *text, struct secrets *ret, char *error, size_t error_size);
 /* Generates a secret from the kernel's random source. Returns 0 or -EIO. */
 int secret_new(char *ret, size_t size);
 
-/* Returns the password for HTTP requests, which the caller frees, or NULL on failure. */
+/* Derives the password for HTTP requests from the secret. Returns it, for the caller to free, or
+ * NULL on failure. */
 char *secret_password(const char *secret);
 /* Derive the secret for limited scopes (rules/access_scope.h), and from it the password for one
  * scope name. Both return strings as secret_password() does. */

@@ -65,7 +65,8 @@ static void pipe_make(void)
     pipe_method = method;
 }
 
-/* Returns the BIO method, which is global because connections may outlive their guard. */
+/* Returns the BIO method that connects OpenSSL to a connection's memory buffers, and creates it on
+ * first use. It is global because connections may outlive their guard. */
 static const BIO_METHOD *pipe_get(void)
 {
     static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
@@ -99,7 +100,8 @@ void tls_free(struct tls *tls)
     free(tls);
 }
 
-/* Returns 0 if OpenSSL needs more input, and -EBADMSG for any other error. */
+/* Translates the `result` of a failed OpenSSL read or handshake: 0 if OpenSSL needs more input, and
+ * -EBADMSG for any other error. */
 static ssize_t read_error(const struct tls *tls, int result)
 {
     int error = SSL_get_error(tls->ssl, result);

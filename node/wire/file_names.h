@@ -47,7 +47,8 @@ bool file_name_is_bucket(struct slice key);
  * file_pieces_open(). */
 int file_names_open(struct arena *arena, struct slice record, struct file_names *ret);
 struct file_name *file_names_find(const struct file_names *names, struct slice key);
-/* Adds a name, in doubt. If the file had one name, that one is now in doubt too. Call this at most
+/* Adds a name (a hard link) to the list, marked as in doubt: it must be read to check that it
+ * refers to the file. If the file had one name, that one is now in doubt too. Call this at most
  * twice per list. Returns -EMLINK if there are too many names. */
 int file_names_add(struct file_names *names, struct slice key);
 
@@ -55,8 +56,8 @@ int file_names_add(struct file_names *names, struct slice key);
  * may be read concurrently. The others are read one at a time, until one refers to the file. The
  * check is complete when this returns NULL and no read is pending. */
 struct file_name *file_names_next(const struct file_names *names);
-struct file_name *
-file_names_pending(const struct file_names *names); /* a name being read, or NULL */
+/* Returns a name whose read is pending, or NULL if there is none. */
+struct file_name *file_names_pending(const struct file_names *names);
 /* Sets name->found and name->shown from the result of reading the name. */
 void file_name_set_result(struct file_name *name, const struct toystore_result *result,
                           const struct toystore_op *file);

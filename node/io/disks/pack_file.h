@@ -21,28 +21,34 @@ struct disk_space {
     uint64_t used, available;
 };
 
-int pack_open(const struct pack_name *name, int flags); /* returns the descriptor */
-int pack_create(const struct pack_name *name);          /* the same; -EEXIST */
+/* Opens the pack file with the open(2) `flags`, and returns its descriptor. */
+int pack_open(const struct pack_name *name, int flags);
+/* Creates the pack file for writing, and returns its descriptor. -EEXIST if it exists. */
+int pack_create(const struct pack_name *name);
 int pack_unlink(const struct pack_name *name);
 /* Fsyncs the file, and with `is_new` its directories. -ENOENT if it has been deleted. */
 int pack_sync(const struct pack_name *name, int fd, bool is_new);
 
 int pack_write_body(const struct pack_name *name, int fd, uint32_t offset, struct slice key,
                     struct slice body);
-/* Fills `body`, which has the expected size. -EBADMSG if the key or a checksum is wrong. */
+/* Reads the body at `offset` of the pack into `body`, which has the expected size, and verifies it.
+ * -EBADMSG if the key or a checksum is wrong. */
 int pack_read_body(const struct pack_name *name, int fd, uint32_t offset, struct slice key,
                    struct blob *body);
-/* Opens and reads without waiting for the disk. Any error means only that this was not possible. */
+/* Opens the pack and reads the body at `offset` from the page cache, without waiting for the disk.
+ * An error means only that this was not possible; pack_read_body() may still succeed. */
 int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
                      struct blob *body);
 /* Whether pack_read_cached() is certain not to block on the file system of this file. */
 bool pack_can_read_cached(int fd);
 
-/* Frees the range, or overwrites it with zeros if the file system cannot punch holes. */
+/* Frees a range of the file by punching a hole, or overwrites the range with zeros if the file
+ * system cannot punch holes. */
 int pack_punch(int fd, struct pack_range range);
-bool pack_can_punch(int fd); /* `fd` is an empty file */
+/* Tests whether the file system can punch holes, by trying it on the empty file `fd`. */
+bool pack_can_punch(int fd);
 
-/* Calls `found` for each intact body that starts in the range. */
+/* Scans a range of the pack file, and calls `found` for each intact body that starts in it. */
 void pack_search(const struct pack_name *name, int fd, struct pack_range range,
                  void (*found)(void *arg, uint32_t offset, const struct pack_header *header),
                  void *arg);

@@ -58,7 +58,8 @@ void disk_label_encode(char out[DISK_LABEL_MAX], const struct disk_label *label)
              LABEL_VERSION, label->owner, label->number, cluster, node);
 }
 
-/* Reads the line "PREFIXvalue" at *at. */
+/* Parses the line at *at, which must begin with `prefix`: copies the rest of it to `ret_value`, and
+ * advances *at to the next line. Returns false if there is no such line. */
 static bool take_line(const char **at, const char *prefix, char ret_value[65])
 {
     const char *end = strchr(*at, '\n');

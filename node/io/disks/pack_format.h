@@ -27,12 +27,14 @@ struct pack_header {
     uint64_t checksum; /* hash64() of the body */
 };
 
-/* Writes PACK_HEADER_FIXED + key.size bytes. */
+/* Encodes a body's header into `out`: PACK_HEADER_FIXED + key.size bytes. `seed` seeds the header
+ * checksum. */
 void pack_header_encode(uint8_t *out, const struct pack_header *header, uint64_t seed);
-/* `bytes` may go on after the header. The key points into them. */
+/* Decodes the body header at the start of `bytes`. Returns false if it is malformed or its checksum
+ * is wrong. The decoded key points into `bytes`. */
 bool pack_header_decode(struct slice bytes, uint64_t seed, struct pack_header *ret);
 
-/* The space that a body takes in its pack. */
+/* Returns the bytes that a body and its header take in a pack, rounded up to whole blocks. */
 static inline uint32_t pack_span(size_t key_size, size_t body_size)
 {
     return (uint32_t)((PACK_HEADER_FIXED + key_size + body_size + PACK_BLOCK - 1) / PACK_BLOCK *

@@ -300,7 +300,8 @@ static struct disk *disk_at(struct packs *packs, const char *path)
     return NULL;
 }
 
-/* Disks that are empty and no longer configured would fill the table. */
+/* Removes the disks that are empty and no longer configured, and their stored rows, so that they do
+ * not fill the disk table. */
 static void forget_unused_disks(struct packs *packs)
 {
     size_t kept = 1;
@@ -378,7 +379,8 @@ static void find_disks(struct packs *packs)
     }
 }
 
-/* A single node has no other copy, so it must find its bodies before it answers. */
+/* After a repair, searches the pack files for bodies that the index has lost, and blocks until that
+ * is done. A single node has no other copy, so it must find its bodies before it answers. */
 static void search_packs(struct packs *packs)
 {
     packs->state = PACKS_REPAIRING;

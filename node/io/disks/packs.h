@@ -199,9 +199,11 @@ __attribute__((format(printf, 3, 4))) void packs_log(struct packs *packs, int le
                                                      const char *format, ...);
 struct request *request_new(struct packs *packs, enum body_call_kind kind, struct slice key,
                             unsigned flags);
-void request_finish(struct request *request, int status); /* and frees it */
-void request_detach(struct request *request);             /* from its job and its list */
-/* Starts whatever background work the disk has next. */
+/* Reports `status` to the request's callback or to the core, and frees the request. */
+void request_finish(struct request *request, int status);
+/* Unlinks the request from its job and from the list that it is in. */
+void request_detach(struct request *request);
+/* Starts the disk's next background work: fsyncs, freeing of space, scrub and drain. */
 void disk_advance(struct disk *disk);
 
 /* ---- packs_report.c ---- */
@@ -211,20 +213,25 @@ void packs_report(struct bodies *bodies, struct body_report *ret);
 
 /* ---- disk_table.c ---- */
 
-struct disk *disk_add(struct packs *packs, uint32_t number, const char *path); /* NULL: too many */
+/* Adds a disk to the table in memory, and returns it. Returns NULL if the table is full. */
+struct disk *disk_add(struct packs *packs, uint32_t number, const char *path);
 struct disk *disk_by_number(struct packs *packs, uint32_t number);
 void disk_destroy(struct disk *disk);
 enum disk_state disk_state(const struct disk *disk);
 bool disk_takes_bodies(const struct disk *disk);
 uint64_t disk_reserve(const struct disk *disk);
-size_t pack_position(const struct disk *disk, uint32_t number); /* of the first one not below it */
+/* Returns the index in disk->table of the first pack whose number is at least `number`. */
+size_t pack_position(const struct disk *disk, uint32_t number);
 struct pack *pack_find(struct disk *disk, uint32_t number);
 struct pack *pack_insert(struct disk *disk, uint32_t number, enum pack_state state);
-/* Like pack_find(), but adds a pack about which nothing is known, and which must be examined. */
+/* Returns the disk's pack with this number. If there is none, adds an entry for it, marked so that
+ * the file will be examined. */
 struct pack *pack_ensure(struct disk *disk, uint32_t number);
-void pack_count(struct pack *pack, uint32_t bodies, uint32_t bad, uint64_t bytes); /* sets them */
+/* Sets the pack's counts of bodies, unreadable bodies and bytes. */
+void pack_count(struct pack *pack, uint32_t bodies, uint32_t bad, uint64_t bytes);
 void pack_destroy(struct pack *pack);
-/* For a job. `dir` must outlive the name. */
+/* Returns the name by which a worker thread opens the disk's pack number `pack`. `dir` must outlive
+ * the name. */
 struct pack_name pack_name_of(const struct disk *disk, const struct shared_fd *dir, uint32_t pack);
 struct shared_fd *shared_fd_new(int fd, const char *path);
 struct shared_fd *shared_fd_ref(struct shared_fd *shared);
@@ -246,11 +253,13 @@ int body_find(struct packs *packs, struct slice key, struct place *ret);
 int update_find(struct index_update *update, struct slice key, struct place *ret);
 void update_set(struct index_update *update, struct slice key, const struct place *before,
                 const struct place *after);
-/* Writes the update, with `writes`, unless `status` is an error. Frees it in any case. */
+/* Writes the update's index rows to the store in one batch with `writes`, unless `status` is an
+ * error. Undoes the counts in memory on failure. Frees the update in any case. */
 int update_commit(struct index_update *update, int status, const struct toystore_write *writes,
                   size_t count);
 
-/* Reads the bodies of a disk in the order of their locations, from `from` up to the pack `end`. */
+/* Reads one page of the index rows of a disk's bodies, in the order of their locations, starting at
+ * `from` and stopping before the pack number `end`. */
 int bodies_page(struct disk *disk, const struct place *from, uint32_t end, struct index_page *page);
 bool place_decode(struct slice value, struct place *ret);
 bool location_decode(struct scan_pair row, struct place *ret_place, struct slice *ret_key);
@@ -261,14 +270,17 @@ int missing_page(struct packs *packs, struct slice after, struct index_page *pag
 enum index_row { ROW_PLACE = 0x10, ROW_MISSING, ROW_LOCATION, ROW_PACK, ROW_DISK, ROW_OWNER };
 
 int tables_load(struct packs *packs);
-/* Like disk_by_number(), but adds a disk whose row is lost, without a path. */
+/* Returns the disk with this number. If its row is lost, adds the disk, without a path. */
 struct disk *disk_ensure(struct packs *packs, uint32_t number);
 void pack_row(struct batch *rows, const struct pack *pack, bool frees);
-/* A failed write of these rows is harmless: the stored ones only cause more checking. */
+/* Writes the pack's row to the index. A failed write of a pack's or a disk's row is harmless: the
+ * older stored row only causes more checking. */
 void pack_save(const struct pack *pack);
-void pack_forget(struct pack *pack); /* removes its row, and destroys it */
+/* Removes the pack's row from the index, and destroys the pack in memory. */
+void pack_forget(struct pack *pack);
 void disk_save(struct disk *disk);
-void disk_forget(struct disk *disk); /* removes its rows */
+/* Removes the rows of the disk and of its packs from the index. */
+void disk_forget(struct disk *disk);
 
 /* ---- index_rebuild.c ---- */
 
@@ -277,18 +289,24 @@ int index_rebuild(struct packs *packs);
 /* ---- disk_probe.c ---- */
 
 void disk_probe(struct disk *disk);
-/* Takes the disk offline until a probe finds it well. Its requests go elsewhere, or fail. */
+/* Takes the disk offline until a probe succeeds, and records `what` and `status` as its problem.
+ * Its requests go to other disks, or fail. */
 void disk_fail(struct disk *disk, const char *what, int status);
-void disk_release(struct disk *disk); /* the same without a problem */
+/* Takes the disk offline like disk_fail(), but records no problem. */
+void disk_release(struct disk *disk);
 
 /* ---- packs_write.c ---- */
 
 void stage_begin(struct request *request);
-/* Queues the request for another disk; stages_dispatch() must follow. `not_on` may be NULL. */
+/* Puts a write request back at the front of the queue, to be retried on a disk other than `not_on`,
+ * which may be NULL. `status` is the error of the last attempt. stages_dispatch() must follow. */
 void stage_again(struct request *request, const struct disk *not_on, int status);
 void stages_dispatch(struct packs *packs);
-void stages_evade(struct disk *disk); /* stage_again() for its writes, if another disk is ready */
-/* Uses up the ticket. The body is bad if its write may have been lost since. */
+/* Requeues the pending writes of a stalled disk with stage_again(), if another disk is ready for
+ * them. */
+void stages_evade(struct disk *disk);
+/* Consumes the ticket of a staged body, and returns the body's location. Its state is PLACE_BAD if
+ * the write may have been lost since. */
 struct place ticket_take(struct packs *packs, uint64_t ticket);
 void ticket_discard(struct packs *packs, uint64_t ticket);
 int packs_write(struct bodies *bodies, const struct toystore_write *writes, size_t count,
@@ -296,16 +314,21 @@ int packs_write(struct bodies *bodies, const struct toystore_write *writes, size
 
 /* ---- packs_read.c ---- */
 
-void read_begin(struct request *request); /* a load or a check */
+/* Starts a load or a check of a body: looks up its location, and then reads the body or checks that
+ * it is stored. Ends with request_finish(), possibly before it returns. */
+void read_begin(struct request *request);
 bool read_error_is_passing(int status);
-/* Reads some bodies of one pack from the platter, from `offset` on, and notes the results. With
- * `verifies` the pack is fsynced first. `done` gets the offset to go on from, or PACK_SIZE_MAX. */
+/* The outcome of inspect_begin(). `next` is the offset to go on from, or PACK_SIZE_MAX at the end
+ * of the pack. */
 struct inspection_result {
     int status;
     uint32_t next, bodies, unreadable;
     uint64_t bytes;
     unsigned tag;
 };
+/* Starts a job that reads some bodies of the pack from `offset` on, bypassing the page cache, and
+ * records in the index which are readable. With `verifies` the pack is fsynced first. Calls `done`
+ * with the result, unless it returns an error or the store closes first. */
 int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
                   void (*done)(struct pack *pack, const struct inspection_result *result));
 
@@ -313,9 +336,12 @@ int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned ta
 
 void pack_seal(struct pack *pack);
 void pack_set_state(struct pack *pack, enum pack_state state);
-void pack_distrust(struct pack *pack); /* its unsynced writes may be lost */
+/* Marks the pack as unverified because its unsynced writes may be lost. They will be read back, and
+ * write requests that wait for them are requeued for another disk. */
+void pack_distrust(struct pack *pack);
 bool pack_has_synced(const struct pack *pack, uint32_t offset);
-/* Goes on with the request when the body at its place is fsynced or verified, or is lost. */
+/* Suspends the request until the body at its place is fsynced or verified, or is lost, and then
+ * resumes it. */
 void pack_wait(struct pack *pack, struct request *request);
 void sync_advance(struct disk *disk);
 
@@ -325,7 +351,9 @@ void pack_free_range(struct pack *pack, struct pack_range range);
 void pack_want_sweep(struct pack *pack);
 void pack_want_tidy(struct pack *pack);
 void tidy_advance(struct disk *disk);
-int disk_purged(const struct disk *disk, uint64_t generation); /* see packs_purged() */
+/* Checks whether the bodies freed before the sync `generation` are erased from this disk. Returns 0
+ * if so, -EAGAIN if not yet, or -EIO if the disk is offline or fails to erase them. */
+int disk_purged(const struct disk *disk, uint64_t generation);
 
 /* ---- packs_scrub.c, packs_drain.c ---- */
 
@@ -333,7 +361,9 @@ void scrub_ask(struct disk *disk);
 void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms);
 void scrub_advance(struct disk *disk);
 int drain_begin(struct packs *packs, struct slice path);
-void drain_problem(const struct disk *disk, char *text, size_t size); /* if there is one */
+/* Writes to `text` why the disk's drain cannot finish. Leaves `text` alone if nothing hinders
+ * it. */
+void drain_problem(const struct disk *disk, char *text, size_t size);
 void drain_advance(struct disk *disk);
 
 #endif

@@ -30,7 +30,8 @@ static void count_corrupt(struct disk *disk, struct slice key, const struct plac
                   (unsigned long long)disk->corrupt);
 }
 
-/* Records the result of a read. Returns 1 if the body has moved or gone since the read began. */
+/* Marks a body as good or bad in the index, according to the `status` of a read of it at `place`.
+ * Returns 0, a negative errno, or 1 if the body has moved or gone since the read began. */
 static int note_read(struct disk *disk, struct slice key, const struct place *place, int status)
 {
     struct index_update update = {.packs = disk->packs};
@@ -206,7 +207,9 @@ static void drop_cache(int fd, const struct inspection *inspection)
                   POSIX_FADV_DONTNEED);
 }
 
-/* After a failed fsync the kernel keeps the lost pages in its cache, marked as clean. */
+/* On a worker thread: reads and verifies the inspection's bodies, after an fsync if it `verifies`.
+ * Drops them from the page cache first, because after a failed fsync the kernel keeps the lost
+ * pages there, marked as clean. */
 static void inspect_run(struct job *job)
 {
     struct inspection *inspection = container_of(job, struct inspection, job);

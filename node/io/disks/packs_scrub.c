@@ -46,7 +46,9 @@ void scrub_ask(struct disk *disk)
     scrub_advance(disk);
 }
 
-/* A start in the future means that the clock is or was wrong. A node first settles down. */
+/* Returns true if a new scrub pass should start: the disk has bodies, the node has run for a while,
+ * and the last pass began PERIOD_S ago, or in the future, which means that the clock is or was
+ * wrong. */
 static bool pass_is_due(const struct disk *disk)
 {
     const struct packs *packs = disk->packs;

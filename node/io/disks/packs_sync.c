@@ -52,7 +52,8 @@ bool pack_has_synced(const struct pack *pack, uint32_t offset)
 
 /* ---- requests that wait ---- */
 
-/* Ends the waits that can end. Stages that go to another disk need stages_dispatch(). */
+/* Resumes the pack's waiting requests whose body is now synced, or whose disk is offline. Requeues
+ * writes that may be lost for another disk; stages_dispatch() must follow. */
 static void pack_wake(struct pack *pack)
 {
     struct list ready, *link;
@@ -190,7 +191,8 @@ static bool sync_is_due(const struct pack *pack)
             workers_now_ms() - pack->unsynced_since_ms >= BODY_SYNC_MS);
 }
 
-/* The first pack in the list that needs something now. Packs with waiting requests are in front. */
+/* Returns the disk's next pack to fsync, verify or mark as stable, or NULL if none is due. Packs
+ * with waiting requests come first. */
 static struct pack *next_pack(struct disk *disk)
 {
     LIST_EACH(link, &disk->unstable)

@@ -124,7 +124,8 @@ static int adopt_body(struct disk *disk, struct finding *finding)
     return update_commit(&update, 0, NULL, 0);
 }
 
-/* Frees the findings, and uses them unless `status` is an error. */
+/* Adds what a chore found on the disk to the index: bodies that were missing or bad, and unknown
+ * packs. Adds nothing if `status` is an error. Frees the findings' keys in any case. */
 static int take_findings(struct chore *chore, int status)
 {
     struct slice findings = buf_slice(&chore->findings);
@@ -241,7 +242,9 @@ static int find_gaps(struct pack *pack, struct buf *gaps)
     return status;
 }
 
-/* Begins a chore on the gaps. The index, and not the counts, decides whether the pack is empty. */
+/* Starts a chore that punches or searches the gaps between the pack's bodies, or unlinks the pack.
+ * The index, and not the counts, decides whether the pack is empty; if it is not, an unlink becomes
+ * a sweep. */
 static void gaps_begin(struct pack *pack, enum chore_kind kind)
 {
     struct disk *disk = pack->disk;

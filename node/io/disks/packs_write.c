@@ -180,7 +180,9 @@ static void write_on_done(struct job *job)
     stages_dispatch(packs);
 }
 
-/* The row is written first, so that a crash leaves no pack that the next start does not know. */
+/* Returns the disk's open pack, first starting a new one if there is none or `span` more bytes do
+ * not fit. A new pack's row is written before its file, so that a crash leaves no pack that the
+ * next start does not know. */
 static struct pack *pack_for(struct disk *disk, uint32_t span)
 {
     uint32_t size_max = disk->cannot_punch ? SMALL_PACK_SIZE : PACK_SIZE_MAX;
@@ -248,8 +250,9 @@ static bool has_room_in_queue(const struct request *request, const struct disk *
     return lane_jobs(lane) < limit && lane_stuck_ms(lane) < STALLED_MS / 4;
 }
 
-/* Draws a disk in proportion to free space. A disk that seems full has a tiny weight: only the
- * write measures it exactly. *ret_busy: there is a disk to wait for. */
+/* Picks a disk for the write at random, in proportion to free space, or returns NULL. A disk that
+ * seems full has a tiny weight: only the write measures it exactly. Sets *ret_busy if a suitable
+ * disk was skipped because its queue is full or stalled. */
 static struct disk *draw_disk(struct request *request, bool *ret_busy)
 {
     struct packs *packs = request->packs;
@@ -272,7 +275,8 @@ static struct disk *draw_disk(struct request *request, bool *ret_busy)
     return chosen;
 }
 
-/* Before a request fails, the absent disks get one more look. Returns true while that lasts. */
+/* Probes the offline disks once for a write that has no disk left, before it fails. Returns true
+ * while such a probe is running and the request should wait for it. */
 static bool awaits_probe(struct request *request)
 {
     struct packs *packs = request->packs;
@@ -290,7 +294,9 @@ static bool awaits_probe(struct request *request)
     return waits;
 }
 
-/* Returns false if the request must go on waiting. */
+/* Starts a queued write on a suitable disk, or fails it if there is none. If all disks are full, a
+ * write that replaces a body stays queued, to try the reserved space. Returns false if the request
+ * must go on waiting. */
 static bool dispatch(struct request *request)
 {
     bool busy = false;

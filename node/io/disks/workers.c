@@ -35,7 +35,8 @@ uint64_t workers_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* The caller holds the mutex. */
+/* Queues a finished or cancelled job for its `done` callback, and wakes the event loop. The caller
+ * holds the mutex. */
 static void job_end(struct workers *workers, struct job *job)
 {
     job->lane->unfinished--;
@@ -76,7 +77,8 @@ static void *lane_thread(void *arg)
     return NULL;
 }
 
-/* Handles only the jobs that have ended so far, so that a chain of jobs cannot hold the loop. */
+/* Calls `done` for the jobs that have ended. Jobs that end meanwhile wait for the next call, so
+ * that a chain of jobs cannot hold the loop. */
 static void deliver(struct workers *workers)
 {
     struct list ended, *link;
@@ -185,7 +187,8 @@ struct lane *lane_new(struct workers *workers, unsigned threads_max)
     return lane;
 }
 
-/* Signals are for the program's own threads. */
+/* Starts one more thread for the lane, if possible. The thread blocks all signals, which are for
+ * the program's own threads. */
 static void lane_add_thread(struct lane *lane)
 {
     sigset_t all, before;

@@ -32,13 +32,18 @@ bool workers_wait(struct workers *workers, uint64_t deadline_ms);
 /* Cancels the queued jobs and waits a few seconds for the running ones. Jobs that are still running
  * then are abandoned with their memory. Call it before the loop ends; it may be called again. */
 void workers_stop(struct workers *workers);
-void workers_free(struct workers *workers); /* after the loop has ended; also frees the lanes */
+/* Joins the threads and frees the workers and their lanes, unless jobs were abandoned. Call it
+ * after the loop has ended. */
+void workers_free(struct workers *workers);
 uint64_t workers_now_ms(void);
 
 struct lane *lane_new(struct workers *workers, unsigned threads_max);
 void lane_submit(struct lane *lane, struct job *job, enum job_priority priority);
-void lane_cancel(struct lane *lane);             /* the jobs that have not started */
-size_t lane_jobs(const struct lane *lane);       /* submitted, and not yet done */
-uint64_t lane_stuck_ms(const struct lane *lane); /* how long its oldest running job has run */
+/* Cancels the lane's jobs that have not started. Their `done` is still called. */
+void lane_cancel(struct lane *lane);
+/* Returns the number of the lane's jobs that were submitted and are not yet done. */
+size_t lane_jobs(const struct lane *lane);
+/* Returns how long the lane's oldest running job has run, or 0 if none is running. */
+uint64_t lane_stuck_ms(const struct lane *lane);
 
 #endif

@@ -35,9 +35,9 @@ void tcp_greet(struct tcp_conn *conn)
         tcp_conn_close(conn, true);
 }
 
-/* Chooses between TLS and plaintext for the next attempt, if plaintext is allowed. A peer that
- * fails the handshake may have no secret yet. After a plaintext connection ends, it may have
- * one. */
+/* Records whether the next connection to this peer uses TLS or plaintext, if plaintext is allowed.
+ * After a failed handshake it is plaintext, since the peer may have no secret yet. After a
+ * plaintext connection it is TLS, since the peer may have one now. */
 void tcp_greet_otherwise(struct tcp_conn *conn)
 {
     struct tcp *tcp = conn->tcp;

@@ -178,8 +178,9 @@ int database_repair_current(const char *path)
 
 /* ---- inspection and removal ---- */
 
-/* RocksDB creates CURRENT first and never removes it. A non-empty log without CURRENT therefore
- * belongs to a database that has lost that file. */
+/* Returns true if `path` has a table file, or a non-empty log but no CURRENT. RocksDB creates
+ * CURRENT first and never removes it, so such a log belongs to a database that has lost that
+ * file. */
 bool database_has_data(const char *path)
 {
     char name[PATH_MAX + 16];

@@ -18,7 +18,8 @@ int database_add_tables(const char *from, const char *to);
  * none. */
 int database_repair_current(const char *path);
 
-/* Returns true if `path` has files that only a once complete database can have. */
+/* Returns true if `path` holds the data of a database that was once complete: a table file, or a
+ * non-empty log whose CURRENT file is lost. */
 bool database_has_data(const char *path);
 
 /* Recursively removes a working directory that this process, or an earlier one, created. */

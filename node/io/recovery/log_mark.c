@@ -80,7 +80,9 @@ bool log_mark_torn(const char *database)
     return read_mark(database, &mark) && wal_is_torn(database, mark.number, mark.size);
 }
 
-/* A log is removed once its content is in tables, but then a newer log always exists. */
+/* Checks that the write-ahead log named by the stored mark still has its synced size. A newer log
+ * also passes: a log is removed once its content is in tables, but then a newer log always
+ * exists. */
 int log_mark_check(const char *database, char *error, size_t error_size)
 {
     struct log_mark mark;

@@ -12,10 +12,13 @@ struct log_mark {
     uint64_t number, size;
 };
 
-void log_mark_put(const char *database, const struct log_mark *mark); /* best effort */
+/* Stores the mark in the file beside the database. Errors are ignored. */
+void log_mark_put(const char *database, const struct log_mark *mark);
 void log_mark_remove(const char *database);
-bool log_mark_torn(const char *database); /* wal_is_torn() at the stored mark */
-/* Returns -EUCLEAN, with the log's name in `error`, if it is missing or shorter than the mark. */
+/* Returns true if the write-ahead log is corrupt only beyond the stored mark; see wal_is_torn(). */
+bool log_mark_torn(const char *database);
+/* Checks the write-ahead log against the stored mark, if there is one. Returns -EUCLEAN, with the
+ * log's name in `error`, if the log is missing or shorter than the mark. */
 int log_mark_check(const char *database, char *error, size_t error_size);
 
 #endif

@@ -1,5 +1,5 @@
-/* quarantine: quarantine. A starting node never deletes data that corruption or a repair has
- * orphaned. It moves the data to aside-DATE in the data directory, where it stays until the
+/* quarantine: keeps suspect data. A starting node never deletes data that corruption or a repair
+ * has orphaned. It moves the data to aside-DATE in the data directory, where it stays until the
  * administrator removes it. */
 #ifndef TOYSTORE_IO_RECOVERY_QUARANTINE_H
 #define TOYSTORE_IO_RECOVERY_QUARANTINE_H

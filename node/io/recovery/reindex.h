@@ -8,11 +8,12 @@
 
 #include "base/buf.h"
 
-/* Returns 0 or the store's error. */
+/* Walks all records and tokens of the store, and repairs the index entries that disagree with them.
+ * Returns 0 or the store's error. */
 int reindex(struct toystore_store *store);
 
-/* The state of an incremental rebuild of the listing index alone, while the store is in use.
- * Records written meanwhile already have correct entries, which are simply written again. */
+/* Rebuilds the listing index entries of the next few keys. Returns 1 if more remain, 0 when the
+ * index is complete, or the store's error, after which the next call retries the same keys. */
 struct reindex_names {
     struct buf from; /* the next key; the caller frees it */
     bool by_tokens;  /* walk the tokens, because some records cannot be scanned */

@@ -38,7 +38,7 @@ struct footer {
     off_t end_at;
 };
 
-/* Returns the number of bytes used, at most 10. */
+/* Decodes a varint from `bytes` into *ret. Returns the number of bytes used, at most 10. */
 static size_t get_varint(const uint8_t *bytes, uint64_t *ret)
 {
     size_t used = 0;
@@ -79,7 +79,8 @@ static struct footer parse_footer(const uint8_t bytes[FOOTER_SIZE], off_t file_s
     return footer;
 }
 
-/* A file that is not a table, or cannot be read, is FOOTER_OTHER. */
+/* Reads and classifies the footer of the table file `name`. A file that is not a table, or cannot
+ * be read, is FOOTER_OTHER. */
 static struct footer read_footer(int folder, const char *name)
 {
     struct stat st;

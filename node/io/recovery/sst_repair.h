@@ -8,8 +8,9 @@
 /* The table format that we write and parse. Every supported RocksDB reads it. */
 enum { TABLE_FORMAT = 5 };
 
-/* Returns -EPROTO, with the file's name in `error`, if a table has a later format that the linked
- * RocksDB cannot read. RocksDB itself calls such a table corrupt, and a repair would drop it. */
+/* Checks the format version of every table file of the database. Returns -EPROTO, with the file's
+ * name in `error`, if a table has a later format that the linked RocksDB cannot read. RocksDB
+ * itself calls such a table corrupt, and a repair would drop it. */
 int sst_check_formats(const char *database, char *error, size_t error_size);
 
 /* Replaces each table that is recognisably of TABLE_FORMAT, but has a few wrong bytes in its

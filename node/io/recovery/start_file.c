@@ -162,7 +162,8 @@ static int fsync_directory(const char *path)
     return status;
 }
 
-/* The other start file stays intact during the write. */
+/* Writes `bytes` durably to START.0 or START.1, whichever the serial number selects, and then
+ * removes the marker of a finished repair. The other start file stays intact during the write. */
 int start_file_write(const struct start_file *start, const struct blob *bytes)
 {
     char path[PATH_MAX];

@@ -22,8 +22,9 @@ struct start_file {
 
 void start_file_open(struct start_file *start, struct toystore_store *store, const char *directory);
 void start_file_note(struct start_file *start, const struct toystore_write *write);
-/* Returns the bytes to write once the store is synced, or NULL if nothing has changed. Any thread
- * may pass them to start_file_write(). */
+/* Encodes the current pairs as the next start file, and clears `dirty`. Returns the bytes to write
+ * once the store is synced, or NULL if nothing has changed. Any thread may pass them to
+ * start_file_write(). */
 struct blob *start_file_take(struct start_file *start);
 int start_file_write(const struct start_file *start, const struct blob *bytes);
 void start_file_free(struct start_file *start);

@@ -18,7 +18,7 @@ enum { EMPTY_SIZE_MAX = HEADER_SIZE + 11, LOG_NUMBER_SIZE = 4 };
 
 /* ---- records ---- */
 
-/* Half a byte at a time. */
+/* Computes the CRC-32C of the data, half a byte at a time. */
 static uint32_t crc32c(const uint8_t *data, size_t size)
 {
     static const uint32_t table[16] = {0x00000000, 0x105ec76f, 0x20bd8ede, 0x30e349b1,
@@ -63,7 +63,8 @@ static bool is_intact(const uint8_t *record, size_t left)
            checksum_matches(record, size_of(record), left);
 }
 
-/* An intact record of another type. In a recycled log the header also has the log's number. */
+/* Returns true if the record has a valid checksum but a type that we never write. In a recycled log
+ * the header also has the log's number. */
 static bool is_foreign(const uint8_t *record, size_t left)
 {
     return record[TYPE_AT] > TYPE_LAST &&
@@ -147,7 +148,8 @@ static uint64_t first_corrupt(int fd)
     return found;
 }
 
-/* Returns the type of the first foreign record, or 0. */
+/* Scans a log file for an intact record of a type that we never write. Returns the first such type,
+ * or 0. */
 static unsigned first_foreign_type(int fd)
 {
     uint8_t *block = base_alloc(BLOCK_SIZE);

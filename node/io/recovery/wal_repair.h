@@ -6,8 +6,9 @@
 
 #include "base/base.h"
 
-/* Returns -EPROTO, with the file's name in `error`, if a log has an intact record of a type that we
- * never write. The functions below would take that record for corruption. */
+/* Checks the record types in all write-ahead logs of the database. Returns -EPROTO, with the file's
+ * name in `error`, if a log has an intact record of a type that we never write. The functions below
+ * would take that record for corruption. */
 int wal_check_formats(const char *database, char *error, size_t error_size);
 
 /* Repairs all logs of a closed database in place, so call it on a copy. */

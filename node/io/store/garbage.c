@@ -59,7 +59,8 @@ void garbage_note_write(struct garbage *garbage, struct slice key, size_t old_si
     garbage->keys[garbage->key_count++] = blob_copy(key);
 }
 
-/* Plain overwrites count only when space is short: otherwise RocksDB's own compactions keep up. */
+/* Returns true if enough bytes were freed or overwritten to justify a compaction. Plain overwrites
+ * count only when space is short: otherwise RocksDB's own compactions keep up. */
 bool garbage_is_due(const struct garbage *garbage, uint64_t database_bytes, uint64_t available)
 {
     return garbage->freed_bytes >= max_u64(WORTH_BYTES, database_bytes / DATABASE_SHARE) ||

@@ -23,12 +23,15 @@ struct garbage {
 void garbage_note_read(struct garbage *garbage, struct slice key, size_t size);
 /* Returns the size of the key's value if it was read lately, else 0, and forgets that read. */
 size_t garbage_take_read(struct garbage *garbage, struct slice key);
-/* A write replaced `old_size` bytes in the database by `new_size` bytes. */
+/* Updates the estimate for a write that replaced `old_size` bytes of the key's value by `new_size`
+ * bytes, and may add the key to the sample. */
 void garbage_note_write(struct garbage *garbage, struct slice key, size_t old_size,
                         size_t new_size);
 
-/* Is a compaction worth its cost? `available`: the disk's free bytes beyond the reserve. */
+/* Returns true if there is enough garbage to make a compaction worth its cost. `available` is the
+ * disk's free bytes beyond the reserve. */
 bool garbage_is_due(const struct garbage *garbage, uint64_t database_bytes, uint64_t available);
-void garbage_clear(struct garbage *garbage); /* also frees it */
+/* Resets the estimate to zero, and frees the sampled keys. */
+void garbage_clear(struct garbage *garbage);
 
 #endif

@@ -54,7 +54,9 @@ static void on_reclaimed(void *arg)
     ledger_purge_resume(arg);
 }
 
-/* Returns false while the cluster's protocol version does not allow bodies. */
+/* Activates the pack files, if the node has an id and the cluster's protocol version allows bodies,
+ * or if `is_asked` (the core is staging a body). Returns false if not, or if the node has no pack
+ * store. */
 static bool allow_packs(struct ledger *ledger, bool is_asked)
 {
     const struct core *core = ledger->driver->core;
@@ -84,7 +86,8 @@ static void tick_on_timer(uv_timer_t *timer)
 
 /* ---- starting and stopping ---- */
 
-/* The start files have the identity even if the database has lost it. */
+/* Returns the node's id from the start files, or 0 if they have none. They have the identity even
+ * if the database has lost it. */
 static uint64_t stored_node_id(const struct ledger *ledger)
 {
     for (size_t i = 0; i < ledger->start.pair_count; i++) {
@@ -144,7 +147,8 @@ void ledger_stop_workers(struct ledger *ledger)
 
 /* ---- requests and commits ---- */
 
-/* Each body adds a head, so the metadata disk needs space too. */
+/* Returns true if a new body must be refused because the metadata disk's free space is below its
+ * reserve: each body adds a head record there. A body that replaces another is never refused. */
 static bool metadata_disk_is_full(struct ledger *ledger, const struct body_call *call)
 {
     ledger_measure_room(ledger);

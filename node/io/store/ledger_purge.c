@@ -90,7 +90,9 @@ static void purge_on_work_done(uv_work_t *work, int status)
     start_next(ledger);
 }
 
-/* Syncs complete in order, so only the oldest request can be the next one. */
+/* Starts the oldest purge request on the thread pool, if its sync is complete and the bodies that
+ * it waits for are erased. Syncs complete in order, so only the oldest request can be the next
+ * one. */
 static void start_next(struct ledger *ledger)
 {
     if (list_empty(&ledger->purges) || ledger->driver->closing)
@@ -122,7 +124,8 @@ void ledger_purge_synced(struct ledger_purge *purge, int status)
     start_next(ledger);
 }
 
-/* Takes the keys. */
+/* Queues a purge request for `keys`, asks for the sync that must precede it, and returns the
+ * request. Takes ownership of the keys. */
 static struct ledger_purge *purge_begin(struct ledger *ledger, struct batch *keys)
 {
     struct ledger_purge *purge = base_alloc(sizeof *purge);

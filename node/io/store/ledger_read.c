@@ -24,7 +24,8 @@ static void read_run(struct job *job)
     read->status = value_file_read(read->directory, &read->reference, &read->value);
 }
 
-/* A commit may replace the record, and a sync delete its file, while the read is queued. */
+/* Returns true if the record no longer refers to the value file that was read, or has a pending
+ * write. A commit may replace the record, and a sync delete its file, while the read is queued. */
 static bool was_replaced(const struct value_read *read)
 {
     struct value_reference now;

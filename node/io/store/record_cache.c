@@ -17,7 +17,8 @@ static struct slice key_of(const struct cached *cached)
     return slice_of(cached->bytes, cached->key_size);
 }
 
-/* Returns the memory used, including the map entry and its own copy of the key. */
+/* Returns the memory that a cache entry uses, including the map entry and the map's copy of the
+ * key. */
 static size_t size_of(const struct cached *cached)
 {
     return sizeof *cached + sizeof(struct map_entry) + 2 * cached->key_size + cached->capacity;

@@ -23,8 +23,8 @@ struct record_cache {
 
 void record_cache_init(struct record_cache *cache);
 void record_cache_clear(struct record_cache *cache);
-/* Returns true if the key is cached. *ret_value is valid until the next call; its data is NULL if
- * the key is known to be absent. */
+/* Looks up the key, marks it as recently used, and returns true if it is cached. *ret_value is
+ * valid until the next call; its data is NULL if the key is known to be absent. */
 bool record_cache_get(struct record_cache *cache, struct slice key, struct slice *ret_value);
 /* Caches `value`. NULL data records that the key is absent from the database. */
 void record_cache_put(struct record_cache *cache, struct slice key, struct slice value);

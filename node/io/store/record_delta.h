@@ -17,8 +17,9 @@ enum { RECORD_DELTA_VALUE_MAX = 64 << 10 }; /* of a base and of a result */
 /* Appends to `out` a delta that turns `base` into `value`. */
 void record_delta_make(struct buf *out, struct slice base, struct slice value);
 
-/* Appends the result to `out`. Returns false if the delta is malformed or does not fit `base`. It
- * cannot tell a wrong base of sufficient size: the record's own checksum does that. */
+/* Applies `delta` to `base`, and appends the resulting value to `out`. Returns false if the delta
+ * is malformed or does not fit `base`. It cannot detect a wrong base of sufficient size: the
+ * record's own checksum does that. */
 bool record_delta_apply(struct buf *out, struct slice base, struct slice delta);
 
 #endif

@@ -23,8 +23,9 @@ enum {
     SMALL_DISK_WORKSPACE = 256 << 20,
 };
 
-/* The defaults change with the version of RocksDB. Our repair code parses these files, and a data
- * directory must be able to move to a machine with an older library. */
+/* Sets the table format, checksum, compression and log format explicitly. The defaults change with
+ * the version of RocksDB. Our repair code parses these files, and a data directory must be able to
+ * move to a machine with an older library. */
 static void pin_formats(rocksdb_options_t *options, rocksdb_block_based_table_options_t *table)
 {
     rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
@@ -74,9 +75,9 @@ static uint64_t workspace_at(const char *path)
     return max_u64(WORKSPACE_MIN, rocks_workspace(disk_bytes));
 }
 
-/* A compaction writes its output before it deletes its input. Tables, levels and logs are sized so
- * that one compaction fits into the workspace, which a full disk keeps free. From 32 GiB of disk
- * on, tables and levels have RocksDB's default sizes. */
+/* Sets the sizes of memtables, tables, levels and logs so that one compaction fits into
+ * `workspace`, the bytes that a full disk keeps free: a compaction writes its output before it
+ * deletes its input. From 32 GiB of disk on, tables and levels have RocksDB's default sizes. */
 static void set_sizes(rocksdb_options_t *options, uint64_t workspace)
 {
     uint64_t memtable = min_u64(MEMTABLE_SIZE, workspace / 16);
@@ -99,7 +100,8 @@ static void set_sizes(rocksdb_options_t *options, uint64_t workspace)
 
 /* ---- the merge operator: see record_delta.h ---- */
 
-/* Never fails, since RocksDB would stop all writes. If a repair has lost the base, the result is
+/* RocksDB's full merge callback: applies the deltas to `base` in order, and returns the new value.
+ * Never fails, since RocksDB would stop all writes. If a repair has lost the base, the result is
  * empty, which reads as a damaged value and is fetched again from another replica. */
 static char *merge_deltas(void *state, const char *key, size_t key_size, const char *base,
                           size_t base_size, const char *const *deltas, const size_t *delta_sizes,

@@ -94,7 +94,8 @@ static struct overlap find_overlap(struct rocks *rocks, size_t family, struct ke
     return found;
 }
 
-/* Returns the lowest key from `from` on with which a table ends, or NULL if there is none. */
+/* Returns a copy of the lowest key, at or after `from`, that is the last key of one of the family's
+ * tables, or NULL if there is none. */
 static struct blob *next_table_end(struct rocks *rocks, size_t family, struct slice from)
 {
     struct slice end = {0};
@@ -130,9 +131,9 @@ static void compact(struct rocks *rocks, size_t family, struct key_range range)
     rocksdb_compactoptions_destroy(options);
 }
 
-/* RocksDB skips a table that spans the range without having a key in it, which looks like a failed
- * compaction. This compacts each table up to number `newest` that overlaps the range, by naming a
- * key that the table has. */
+/* Compacts each table up to number `newest` that overlaps the range, by naming a key that the table
+ * has. RocksDB skips a table that spans the range without having a key in it, which looks like a
+ * failed compaction. */
 static void compact_skipped(struct rocks *rocks, size_t family, struct key_range wanted,
                             uint64_t newest)
 {
@@ -145,7 +146,9 @@ static void compact_skipped(struct rocks *rocks, size_t family, struct key_range
     rocksdb_livefiles_destroy(tables);
 }
 
-/* Lets a thread through that waits to open the database again, which may be the event loop. */
+/* Releases and retakes the database's read lock, so that a thread that waits to reopen the database
+ * can proceed; it may be the event loop. Returns -ESHUTDOWN if the purge was cancelled, or -EBUSY
+ * if the database is closed or has failed. */
 static int yield_lock(struct rocks *rocks)
 {
     pthread_rwlock_unlock(&rocks->lock);
@@ -155,8 +158,10 @@ static int yield_lock(struct rocks *rocks)
     return rocks->db == NULL || atomic_load(&rocks->failed) ? -EBUSY : 0;
 }
 
-/* The size of the output is not known in advance, and is tiny after a mass deletion. So this just
- * tries; a step normally fits into the workspace (rocks_options.c). */
+/* Compacts the key range, and checks in the list of tables that no old value remains, retrying a
+ * few times. Returns -ENOSPC or -EBUSY if that fails. Free space is not checked first: the output's
+ * size is unknown, and tiny after a mass deletion, and a step normally fits into the workspace
+ * (rocks_options.c). */
 static int compact_and_verify(struct rocks *rocks, size_t family, struct key_range range)
 {
     struct overlap before = find_overlap(rocks, family, range);
@@ -232,7 +237,7 @@ static int flush_all(struct rocks *rocks)
     return rocks_error(rocks, ROCKS_FAMILIES, text);
 }
 
-/* Adds the numbers of the database's files whose names end in `suffix`. */
+/* Adds to `numbers` the file numbers of the database's files whose names end in `suffix`. */
 static int list_files(const struct rocks *rocks, const char *suffix, struct numbers *numbers)
 {
     DIR *directory = opendir(rocks->path);
@@ -293,8 +298,9 @@ static bool is_idle(struct rocks *rocks)
     return compactions == 0 && flushes == 0;
 }
 
-/* RocksDB deletes obsolete files in the background, once no iterator uses them. A table that is
- * not live may also be the output of a running compaction, and then becomes live. */
+/* Polls until the files in `logs` and all obsolete tables are deleted; -EBUSY on a timeout. RocksDB
+ * deletes obsolete files in the background, once no iterator uses them. A table that is not live
+ * may also be the output of a running compaction, and then becomes live. */
 static int wait_for_deletion(struct rocks *rocks, struct numbers *logs)
 {
     const struct timespec pause = {.tv_nsec = DELETE_POLL_MS * 1000000L};

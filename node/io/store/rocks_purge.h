@@ -4,7 +4,9 @@
 
 #include "io/store/rocks.h"
 
-/* After a return of 0, no log or table holds a value of these keys of `family` that had been
+/* Erases old values of `keys` from the database's files, by flushing and compacting.
+ *
+ * After a return of 0, no log or table holds a value of these keys of `family` that had been
  * overwritten or deleted before the call. A count of 0 means all keys. Key names
  * may remain. Sorts `keys`. Blocks; may run on
  * any thread while others read and write, but only one call at a time.

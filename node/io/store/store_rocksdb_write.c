@@ -38,7 +38,7 @@ static bool is_large(const struct toystore_write *write)
     return !write->remove && (write->staged != NULL || write->value.size > VALUE_FILE_MIN);
 }
 
-/* After a commit: counts what it made obsolete, and updates the cache. */
+/* Updates the garbage estimate and the record cache with the writes of a successful commit. */
 static void note_writes(struct rocksdb_store *self, const struct toystore_write *writes,
                         size_t count)
 {
@@ -184,7 +184,8 @@ static void append_inline(struct buf *out, const struct toystore_write *write)
     buf_append(out, write->value.data, write->value.size);
 }
 
-/* Appends the value, with its tag, that `write` will replace; nothing if it is not inline. */
+/* Appends to `out` the value, with its tag, that `write` will replace: that of an earlier write in
+ * the batch, or else the stored one. Appends nothing if that value is not inline. */
 static void find_base(struct rocksdb_store *self, const struct batch_state *state,
                       const struct toystore_write *write, struct buf *out)
 {
@@ -204,7 +205,8 @@ static void find_base(struct rocksdb_store *self, const struct batch_state *stat
     rocksdb_look_end(self, pin);
 }
 
-/* Returns false if the value is better written whole. */
+/* Adds the write to the batch as a delta against the key's previous value. Returns false, and adds
+ * nothing, if the value is better written whole. */
 static bool put_delta(struct rocksdb_store *self, struct batch_state *state,
                       const struct toystore_write *write)
 {
