@@ -16,7 +16,8 @@ static void take_field(struct fields *fields, struct slice name, struct slice va
     buf_append(is_key ? &fields->key : &fields->value, value.data, value.size);
 }
 
-/* Takes the text before `mark`, and skips the mark. Returns false if there is no such mark. */
+/* Splits *text at the first `mark`: sets *ret to the part before it, and advances *text past the
+ * mark. Returns false if there is no such mark. */
 static bool take_before(struct slice *text, struct slice mark, struct slice *ret)
 {
     const uint8_t *at =
@@ -64,7 +65,8 @@ static bool names_field(struct slice line, struct slice *ret)
            header_parameter(line, "name", ret);
 }
 
-/* Parses one part: header lines, an empty line, and the value. A part without a name is ignored. */
+/* Parses one part of a multipart body (header lines, an empty line, and the value) into `fields`. A
+ * part without a name is ignored. */
 static bool take_part(struct fields *fields, struct slice part)
 {
     struct slice line, name;
@@ -79,8 +81,8 @@ static bool take_part(struct fields *fields, struct slice part)
     return true;
 }
 
-/* Parses a multipart body. A boundary line precedes each part, and one with two more hyphens
- * follows the last. Returns false if the body is malformed. */
+/* Parses a multipart body into `fields`. A boundary line precedes each part, and one with two more
+ * hyphens follows the last. Returns false if the body is malformed. */
 static bool take_parts(struct fields *fields, struct slice boundary, struct slice body)
 {
     uint8_t bytes[4 + BOUNDARY_MAX] = "\r\n--";

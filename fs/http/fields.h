@@ -11,7 +11,8 @@ struct fields {
     bool malformed; /* also set if either field is given twice */
 };
 
-/* `type` is the header Content-Type. Other fields are ignored. */
+/* Parses a URL-encoded or multipart form `body` into its fields `key` and `value`; other fields are
+ * ignored. `type` is the Content-Type header. The caller frees *ret with fields_free(). */
 void fields_read(struct slice type, struct slice body, struct fields *ret);
 void fields_free(struct fields *fields);
 

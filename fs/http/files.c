@@ -5,7 +5,8 @@
 
 /* ---- paths ---- */
 
-/* Returns 0, or a negative errno for an invalid path or one reserved for the store. */
+/* Validates the path of a request. Returns 0, -EPERM below .toystore, -ENAMETOOLONG, or -EINVAL for
+ * a component that is empty, "." or "..". */
 static int check_path(const char *path)
 {
     static const char reserved[] = ".toystore";

@@ -32,7 +32,8 @@ static struct slice trim(struct slice text)
     return text;
 }
 
-/* Takes the trimmed text before the separator, and skips the separator. Without one, takes all. */
+/* Returns the trimmed text before the first `separator`, and advances *text past the separator.
+ * Without a separator, consumes and returns all of the text. */
 static struct slice take_until(struct slice *text, char separator)
 {
     const uint8_t *end = text->size > 0 ? memchr(text->data, separator, text->size) : NULL;
@@ -41,7 +42,7 @@ static struct slice take_until(struct slice *text, char separator)
     return trim(taken);
 }
 
-/* Ignores case. */
+/* Returns true if `text` begins with `word`, ignoring case. */
 static bool begins_with(struct slice text, const char *word)
 {
     size_t size = strlen(word);
@@ -53,7 +54,8 @@ static bool is_word(struct slice text, const char *word)
     return text.size == strlen(word) && begins_with(text, word);
 }
 
-/* Takes a decimal number, saturating at UINT64_MAX. */
+/* Parses the decimal number at the start of *text, saturating at UINT64_MAX, and advances *text
+ * past it. Returns false if there is no digit. */
 static bool take_number(struct slice *text, uint64_t *ret)
 {
     uint64_t number = 0;
@@ -78,7 +80,8 @@ bool number_read(struct slice text, uint64_t *ret)
 
 /* ---- Range ---- */
 
-/* Parses one range: A-B, A- or -N. */
+/* Parses one byte range (A-B, A- or -N) into an offset and a count within a file of `size` bytes.
+ * Returns RANGE_WHOLE if it is malformed, and RANGE_NOTHING if it selects no byte. */
 static enum range_wants read_part(struct slice text, uint64_t size, struct range *ret)
 {
     uint64_t first, last = UINT64_MAX;
@@ -132,7 +135,8 @@ void tag_write(const struct toystore_op *version, char ret[TAG_SIZE])
     sprintf(to, "-%llx\"", (unsigned long long)version->sequence);
 }
 
-/* Takes the next tag off the list, with its quotes. False: the list ends, or is malformed. */
+/* Removes the next entity tag from the list and sets *ret to it, with its quotes; *ret_weak tells
+ * whether it had the prefix W/. Returns false if the list has ended or is malformed. */
 static bool take_tag(struct slice *list, struct slice *ret, bool *ret_weak)
 {
     while (take_char(list, ',') || take_char(list, ' ') || take_char(list, '\t'))
@@ -164,7 +168,8 @@ static int hex_of(uint8_t c)
     return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* Parses the output of tag_write(), without its quotes. */
+/* Parses an entity tag from tag_write(), without its quotes, back into a version. Returns false if
+ * the text has another form. */
 static bool read_version(struct slice text, struct toystore_op *ret)
 {
     struct toystore_op version = {.sequence = 0};
@@ -185,7 +190,8 @@ static bool read_version(struct slice text, struct toystore_op *ret)
     return true;
 }
 
-/* Also accepts a version without quotes, because scripts strip them. */
+/* Extracts the single version that the header's entity tags name. Also accepts a version without
+ * quotes, because scripts strip them. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret)
 {
     struct toystore_op version = {.sequence = 0};
@@ -313,7 +319,8 @@ static bool decode_base64(struct slice text, struct buf *out)
     return true;
 }
 
-/* NAME:PASSWORD in base64. */
+/* Decodes a Basic Authorization header, which has NAME:PASSWORD in base64, and appends the two
+ * parts to the buffers. Returns false if the header has another form. */
 bool password_read(struct slice header, struct buf *ret_name, struct buf *ret_password)
 {
     struct buf pair = {0};
@@ -336,7 +343,8 @@ bool header_is(struct slice header, const char *type)
     return is_word(take_until(&header, ';'), type);
 }
 
-/* Takes the text before the closing quote, and skips that quote. Returns false if there is none. */
+/* Sets *ret to the text before the next unescaped quote, and advances *text past that quote.
+ * Returns false if there is none. */
 static bool take_quoted(struct slice *text, struct slice *ret)
 {
     size_t size = 0;

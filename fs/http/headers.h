@@ -44,12 +44,14 @@ bool tags_well_formed(struct slice header);
 
 enum { DATE_SIZE = 40 };
 void date_write(int64_t seconds, char ret[DATE_SIZE]);
-/* Accepts the three formats of RFC 9110, section 5.6.7. */
+/* Parses an HTTP date into Unix time. Accepts the three formats of RFC 9110, section 5.6.7, and
+ * returns false for any other text. */
 bool date_read(struct slice header, int64_t *ret_seconds);
 
 /* ---- the request target ---- */
 
-/* If the target is in absolute form (http://HOST/PATH), advances it to its path. */
+/* If the request target is in absolute form (http://HOST/PATH), sets *ret_authority to HOST,
+ * advances *target to the path and returns true. Otherwise returns false. */
 bool target_read(const char **target, struct slice *ret_authority);
 
 /* ---- Host, Origin, Authorization ---- */
@@ -61,14 +63,15 @@ bool host_read(struct slice header, char ret[HOST_SIZE]);
 /* Returns true if the Origin header, SCHEME://HOST[:PORT], names the same server as the Host header
  * `host`. */
 bool origin_is(struct slice header, struct slice host);
-/* Appends the user name and password of Basic authentication. Returns false if there are none. */
+/* Decodes an Authorization header of the Basic scheme, and appends its user name and password to
+ * the buffers. Returns false if the header has no such credentials. */
 bool password_read(struct slice header, struct buf *ret_name, struct buf *ret_password);
 
 /* ---- Content-Type, Content-Disposition ---- */
 
-/* The type that the name's extension implies, or application/octet-stream. */
+/* Returns the content type that the file name's extension implies, or application/octet-stream. */
 const char *files_content_type(const char *path);
-/* Compares the header's type with `type`, ignoring case and parameters. */
+/* Returns true if the header's media type is `type`, ignoring case and parameters. */
 bool header_is(struct slice header, const char *type);
 /* Finds a parameter, such as `boundary`, and gives its value without quotes but with escapes
  * unchanged. Returns false if it is missing. */
@@ -76,7 +79,7 @@ bool header_parameter(struct slice header, const char *name, struct slice *ret);
 
 /* ---- the query ---- */
 
-/* Parses a 64-bit decimal number, which must be the whole text. */
+/* Parses the whole text as a decimal number below UINT64_MAX. Returns false if it is not one. */
 bool number_read(struct slice text, uint64_t *ret);
 
 #endif

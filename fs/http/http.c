@@ -164,7 +164,8 @@ static bool supports_coding(const struct exchange *exchange)
     return coding == NULL || strcasecmp(coding, "chunked") == 0;
 }
 
-/* RFC 9112, section 3.2. */
+/* Returns true if the request has exactly one Host header, or is HTTP/1.0 and has none (RFC 9112,
+ * section 3.2). */
 static bool has_one_host(const struct exchange *exchange, const char *version)
 {
     struct buf hosts = {0};
@@ -183,8 +184,9 @@ static enum MHD_Result suspend_if_waiting(struct exchange *exchange)
     return MHD_YES;
 }
 
-/* Queues the response if it is ready. libmicrohttpd accepts a response before or after the body,
- * but closes the connection if it gets one in between. */
+/* Queues the response if it is ready, or suspends the connection if the exchange is waiting.
+ * libmicrohttpd accepts a response before or after the body, but closes the connection if it gets
+ * one in between. */
 static enum MHD_Result queue_response(struct exchange *exchange)
 {
     if (exchange->response == NULL || exchange->answered || exchange->waits)
@@ -198,7 +200,8 @@ static bool begins(const char *path, const char *with)
     return strncmp(path, with, strlen(with)) == 0;
 }
 
-/* Serves HTTP_TREE, the read-only view for programs that copy whole trees. */
+/* Serves a path below HTTP_TREE, the read-only view for programs that copy whole trees: strips the
+ * prefix, serves GET and HEAD as for any file, and refuses other methods. */
 static void serve_tree(struct exchange *exchange, size_t prefix)
 {
     bool reads = exchange->method == HTTP_GET || exchange->method == HTTP_HEAD;
@@ -222,8 +225,9 @@ static void serve(struct exchange *exchange)
         files_serve(exchange);
 }
 
-/* Called for the headers, for each piece of the body, for its end, and whenever the exchange was
- * woken. */
+/* Advances a request: admits it when its headers arrive, buffers or streams each piece of the body,
+ * serves it at the body's end, and queues the response. libmicrohttpd calls this at each of these
+ * steps, and whenever the exchange is woken. */
 static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, const char *url,
                                   const char *method, const char *version, const char *upload,
                                   size_t *upload_size, void **state)

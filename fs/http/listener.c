@@ -47,7 +47,9 @@ static void lingering_on_readable(void *arg, int fd)
     lingering_end(lingering);
 }
 
-/* libmicrohttpd is about to close `fd`; a duplicate keeps the socket open. */
+/* Starts a lingering close: keeps the socket open through a duplicate of `fd`, which libmicrohttpd
+ * is about to close, and discards its input for up to LINGER_MS. Does nothing if LINGERING_MAX
+ * sockets already linger. */
 static void lingering_begin(struct listener *listener, int fd)
 {
     int copy = listener->lingering_count < LINGERING_MAX ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
@@ -89,8 +91,10 @@ static void run(void *arg)
         run_after(listener, (unsigned)min_u64(ms, check_ms));
 }
 
-/* At its limit of connections libmicrohttpd stops listening. It listens again at the beginning of
- * its next run after one was closed; when all are closed at once, nothing else causes that run. */
+/* Creates the client state when a connection opens. When it closes, frees that state, starts a
+ * lingering close if one was requested, and requests another run of libmicrohttpd. At its
+ * connection limit libmicrohttpd stops listening until its next run after a close; when all
+ * connections close at once, nothing else causes that run. */
 static void on_connection(void *cls, struct MHD_Connection *connection, void **client,
                           enum MHD_ConnectionNotificationCode what)
 {
@@ -181,8 +185,9 @@ static size_t unescape(void *cls, struct MHD_Connection *connection, char *text)
     return escape_decode_text(text);
 }
 
-/* A listening socket, or a negative errno. libmicrohttpd could open it, but some of its versions do
- * not report why that failed. SO_REUSEADDR allows a restart right after a stop. */
+/* Opens a non-blocking socket that listens at the address, and returns it or a negative errno.
+ * libmicrohttpd could open it, but some of its versions do not report why that failed. SO_REUSEADDR
+ * allows a restart right after a stop. */
 static int listen_at(const struct sockaddr_storage *at)
 {
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)at;

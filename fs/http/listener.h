@@ -41,21 +41,22 @@ struct listener {
     unsigned lingering_count;
 };
 
-/* Returns 0, or a negative errno with a message that names the option. */
+/* Starts listening at `address` and serving HTTP on the node's loop. Returns 0, or a negative errno
+ * with a message that names the option. */
 int listener_start(struct listener *listener, struct toystore *node,
                    const struct listener_address *address, const struct listener_config *config,
                    char *error, size_t error_size);
-/* Ends all requests. Call it after the node has been freed, when no connection is suspended.
- * Accepts a zeroed listener. */
+/* Stops the server, which ends all requests and closes all connections. Call it after the node has
+ * been freed, when no connection is suspended. Accepts a zeroed listener. */
 void listener_stop(struct listener *listener);
 
 /* Resumes a suspended connection. */
 void listener_resume(struct listener *listener, struct MHD_Connection *connection);
 /* Marks a connection as having a request in progress, or as idle. */
 void listener_set_busy(struct MHD_Connection *connection, bool busy);
-/* For a response that is sent before the request's body was read: goes on discarding input for
- * some seconds. Closing at once would reset the connection, and the client would lose the
- * response. */
+/* Marks the connection to stay open for up to 10 s after its response, discarding input. Use it for
+ * a response that is sent before the request's body was read. Closing at once would reset the
+ * connection, and the client would lose the response. */
 void listener_linger(struct MHD_Connection *connection);
 
 #endif

@@ -196,8 +196,9 @@ static const struct metric disk_metrics[] = {
      "End of the disk's last scrub, as Unix time; 0 if there was none."},
 };
 
-/* A failed disk and its replacement can have the same path. Samples must differ in their labels, so
- * only the last disk of a path gets them. */
+/* Returns true if a later disk in the array has the same path as disk `index`, as the replacement
+ * of a failed disk can. Samples must differ in their labels, so only the last disk of a path gets
+ * samples. */
 static bool is_superseded(const json_t *disks, size_t index)
 {
     const json_t *path = json_object_get(json_array_get(disks, index), "path");
@@ -304,7 +305,8 @@ static void add_report(struct metrics_page *page, struct toystore *node, const c
     free(text);
 }
 
-/* `backup_s` is the time of the latest backup, or 0 if there is none. */
+/* Replies with the page of all metrics, as OpenMetrics if the client accepts that format.
+ * `backup_s` is the time of the latest backup, or 0 if there is none. */
 static void reply_metrics(struct exchange *exchange, uint64_t backup_s)
 {
     const char *accept = exchange_header(exchange, "Accept");
@@ -343,8 +345,8 @@ static void metrics_on_backup_read(void *arg, const struct toystore_result *resu
     exchange_wake(exchange);
 }
 
-/* Reads the time of the latest backup, by any node, from the cluster. All other metrics are local,
- * and are reported even if the cluster does not answer. */
+/* Serves the metrics page, after reading the time of the latest backup, by any node, from the
+ * cluster. All other metrics are local, and are reported even if the cluster does not answer. */
 void metrics_serve(struct exchange *exchange)
 {
     struct toystore_request request = {

@@ -26,7 +26,8 @@ struct durations {
     uint64_t failed; /* answered with 5xx */
 };
 
-/* Counts a request that ends now. */
+/* Adds a request that began at `began_ns` and ends now to the histogram. A `status` of 5xx also
+ * counts as a failure. */
 void durations_note(struct durations *durations, uint64_t began_ns, unsigned status);
 /* Appends the samples of the histogram toystore_NAME for one value of its label. */
 void metrics_add_durations(struct metrics_page *page, const char *name, const char *label,

@@ -12,8 +12,8 @@ enum { CHECK_NS = 1000000000, CHAIN_MAX = 16 };
 
 static struct admission *serving;
 
-/* Derives the passwords of all secrets: during a rotation, clients may have the old or the new
- * one. */
+/* Derives an HTTP password from each cluster secret, and stores them in `admission`: during a
+ * rotation, clients may have the old or the new one. */
 static int derive_passwords(struct admission *admission, const struct secrets *secrets, char *error,
                             size_t error_size)
 {
@@ -130,7 +130,9 @@ static bool client_verifies_ed25519(gnutls_session_t session)
     return false;
 }
 
-/* GnuTLS frees the returned chain and key when the connection ends. */
+/* Supplies GnuTLS with the certificate chain and private key for a new connection, after reloading
+ * changed files. Prefers the member certificate if the client can verify Ed25519. Returns 0, or -1
+ * on failure. GnuTLS frees the returned chain and key when the connection ends. */
 int admission_certificate(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
                           gnutls_pcert_st **ret_chain, unsigned *ret_count,
                           gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count,

@@ -17,13 +17,14 @@ struct vfs_pool {
     size_t idle_count;
 };
 
-/* *node must become NULL when the node is freed. The pool fills in the face and the timeout of
- * `config`, and enforces quotas. */
+/* Initializes an empty pool whose vfs instances use *node. *node must become NULL when the node is
+ * freed. The pool fills in the face and the timeout of `config`, and enforces quotas. */
 void vfs_pool_init(struct vfs_pool *pool, struct toystore **node, struct vfs_config config);
 struct vfs *vfs_pool_take(struct vfs_pool *pool);
-/* No call may be in progress on `vfs`, and no file open. */
+/* Returns `vfs` to the pool for reuse, or frees it if the pool is full or the node has been freed.
+ * No call may be in progress on `vfs`, and no file open. */
 void vfs_pool_give(struct vfs_pool *pool, struct vfs *vfs);
-/* Frees what is idle. Call it after the node has been freed. */
+/* Frees the pool's idle vfs instances. Call it after the node has been freed. */
 void vfs_pool_abandon(struct vfs_pool *pool);
 
 #endif

@@ -100,7 +100,9 @@ static void search_on_listed(void *arg, const struct toystore_result *result)
         search_fail(search, -ENOENT);
 }
 
-/* Lists the directory of the last name to which the forwarding pointers led. */
+/* Requests the next listing page, after the cookie `after`, of the directory to which the
+ * forwarding pointers led, to find the file among its entries. Fails the search with -ENOENT after
+ * PAGES_MAX pages. */
 static void search_directory(struct search *search, uint64_t after)
 {
     struct toystore_request request = {.type = TOYSTORE_LIST,
@@ -113,7 +115,8 @@ static void search_directory(struct search *search, uint64_t after)
         search_fail(search, -ENOENT);
 }
 
-/* Tries the recorded location, unless this version was already tried. The directory may be renamed
+/* Continues the search at the key in the directory's location record. Fails the search if there is
+ * no such key, or if this version of the record was already tried. The directory may be renamed
  * again during the search. */
 static void search_on_location_read(void *arg, int error, struct slice key,
                                     const struct toystore_op *location_op)

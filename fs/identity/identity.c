@@ -21,8 +21,9 @@ struct toystore_op rename_session(const struct seen *seen)
     return session;
 }
 
-/* The new name keeps its forwarding pointers, and records that it came from a rename. An entry that
- * is not a regular file keeps its extended attributes there instead. */
+/* Builds the `extra` for the new name of a renamed entry: the target name's forwarding pointers,
+ * and a mark that the entry came from a rename. An entry that is not a regular file keeps its
+ * extended attributes there instead, if it has any. */
 struct blob *renamed_extra(const struct seen *source, const struct seen *target, bool replaces)
 {
     if (!kind_is_file(source->kind) && xattr_of_extra(blob_slice(source->extra)).size > 0)
@@ -56,9 +57,10 @@ bool came_by_replacing(const struct seen *seen)
     return moves_came(blob_slice(seen->extra), &came) && came.replaces;
 }
 
-/* After a rename that may replace files, the new file counts as created first and then replaced.
- * After any other rename, or a link, no order of events lets the create succeed. Two files that
- * were created concurrently become one. */
+/* Decides the outcome of a create that finds the entry `seen` at its name. After a rename that may
+ * replace files, the new file counts as created first and then replaced. After any other rename, or
+ * a link, no order of events lets the create succeed. Two files that were created concurrently
+ * become one. */
 enum create_outcome create_outcome(const struct seen *seen)
 {
     struct came came;
@@ -69,7 +71,8 @@ enum create_outcome create_outcome(const struct seen *seen)
     return kind_is_file(seen->kind) ? CREATE_MERGES : CREATE_FAILS;
 }
 
-/* A file that has lost its last name never gets another in this mount. */
+/* Returns the state of an open file's name after `event`. A file that has lost its last name never
+ * gets another in this mount. */
 enum name_state name_state_after(enum name_state state, enum name_event event, bool removed)
 {
     if (state == NAME_UNLINKED || state == NAME_LOST)

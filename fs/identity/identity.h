@@ -23,18 +23,22 @@
 /* ---- promotion ---- */
 /* Returns true if this mount created the file in its current session, and is not a guest in it. */
 bool created_by_this_session(struct fs *fs, const struct toystore_op *file);
-/* Returns true if this mount must promote the entry before renaming it. */
+/* Returns true if this mount must promote the entry to a file record before renaming it: the entry
+ * is an inline file that this session did not create. */
 bool rename_needs_promotion(struct fs *fs, const struct seen *seen);
 /* Returns the session to which the puts that rename `seen` are tied: the creating session of an
  * inline file, and otherwise none. */
 struct toystore_op rename_session(const struct seen *seen);
 
 /* ---- entries that a rename has put; the caller owns a returned blob ---- */
-/* Returns the `extra` for the new name of `source`, which takes the place of `target`. */
+/* Builds the `extra` for the new name of `source`, which takes the place of `target`: the target's
+ * forwarding pointers and a rename mark (struct came), or the extended attributes of a non-file. */
 struct blob *renamed_extra(const struct seen *source, const struct seen *target, bool replaces);
-/* Returns the `extra` for the next version of an entry, which is no longer a mere copy. */
+/* Returns the `extra` for the next version of a modified entry: the same as `extra`, but its rename
+ * mark no longer says that it is a copy of the version at the old name. */
 struct blob *changed_extra(struct blob *extra);
-/* Returns the version at the old name of which an entry is still a copy; none if it is no copy. */
+/* Returns the version, at the old name, of which a renamed entry is still an unchanged copy.
+ * Returns a zero op if the entry was not renamed, or has changed since. */
 struct toystore_op copied_from(const struct blob *extra);
 /* Returns true if the entry came from a rename that may replace files. */
 bool came_by_replacing(const struct seen *seen);
@@ -69,21 +73,24 @@ enum name_event {
     NAME_ON_UNTRACEABLE   /* it left its name before its promotion was complete */
 };
 
-/* Returns the state after `event`. `removed`: this mount has removed one of the file's names. */
+/* Returns the state of an open file's name after `event`. `removed`: this mount has removed one of
+ * the file's names. */
 enum name_state name_state_after(enum name_state state, enum name_event event, bool removed);
 
-/* ---- identity/memory_of_names.c: what a name remembers of its files ---- */
+/* ---- identity/memory_of_names.c: forwarding pointers and rename marks in `extra` ---- */
 struct blob *moves_add(const struct blob *moves, const struct toystore_op *file, struct slice to);
-/* The entries of all other files: this one has returned to the name. */
+/* Returns a copy of the forwarding pointers without those of `file`, for when that file has
+ * returned to the name. */
 struct blob *moves_without(struct slice moves, const struct toystore_op *file);
 bool moves_find(struct slice moves, const struct toystore_op *file, struct slice *ret_to);
-/* The way of a file from name to name; all zero at its beginning. */
+/* Cycle detection for following forwarding pointers from name to name. Starts zeroed. */
 struct trail {
     unsigned steps;
-    struct toystore_op passed; /* a version of a name on it */
+    struct toystore_op passed; /* the version of a name that was visited earlier */
 };
-/* As moves_find(), at a name that was `seen`; false too where the names lead in a circle, as they
- * do behind a rename there and back. */
+/* Follows one forwarding pointer: sets *ret_to to the key to which `file` was renamed from the
+ * entry `seen`. Returns false if there is no pointer for it, or if `trail` shows a cycle, as after
+ * a rename there and back. */
 bool moves_follow(struct trail *trail, const struct seen *seen, const struct toystore_op *file,
                   struct slice *ret_to);
 /* Marks an entry that got its name through a rename, exchange or link. */

@@ -1,11 +1,11 @@
-/* memory_of_names: what a name remembers of its files, in the `extra` of its version, its tombstone
- * included:
+/* memory_of_names: encodes the rename history of a name in the `extra` of its version or tombstone.
+ * It has two parts:
  *
- * - where they went, for any mount that has one of them open and misses it here: u8 format
- *   (1), then entries, newest last: 12+8 bytes FILEID, u16 size, the new key;
- * - that the present one has come here by a rename or link, and of which version it is a copy still
- *   (none: it was changed since), 12+8 bytes; u8 1 if it would have replaced what stood here.
- *   Earlier versions pass over that, since it is shorter than an entry. */
+ * - Forwarding pointers, for a mount that has a file open and no longer finds it at this name: u8
+ *   format (1), then entries, newest last: 12+8 bytes FILEID, u16 size, the new key.
+ * - A mark that the present file came here by a rename or link: 12+8 bytes for the version of which
+ *   it is still a copy (none: it has changed since); u8 1 if the rename could replace a file. Older
+ *   releases ignore the mark, because it is shorter than an entry. */
 #include "identity/identity.h"
 
 #include "store/encode.h"
@@ -101,7 +101,7 @@ struct blob *moves_without(struct slice moves, const struct toystore_op *file)
     return buf_take(&out);
 }
 
-/* What stands behind the entries. */
+/* Returns the bytes of `extra` that follow the forwarding pointers: the rename mark, if any. */
 static struct slice behind(struct slice extra)
 {
     struct slice in = entries(extra);

@@ -1,7 +1,9 @@
 /* compat: recognizes shell redirections, SQLite and LMDB (see inodes/compat.h). */
 #include "inodes/compat.h"
 
-/* Deferring keeps the old content visible until the first write, and saves a new file one put. */
+/* Records a FLUSH, and returns true if its publication must be deferred because it precedes the
+ * first write of a shell redirection. Deferring keeps the old content visible until the first
+ * write, and saves a new file one put. */
 bool compat_note_flush(struct handle *handle)
 {
     const struct content *content = handle->content;
@@ -12,7 +14,9 @@ bool compat_note_flush(struct handle *handle)
     return first && (content->replacing || creates);
 }
 
-/* A redirection that writes a whole file is buffered once the file is large. An append never is. */
+/* Returns true if this write is a small one by a shell redirection, and must be published before it
+ * returns. A redirection that writes a whole file is buffered once the file is large. An append
+ * never is. */
 bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_t size)
 {
     const struct content *content = handle->content;

@@ -84,7 +84,8 @@ static void recreate_on_parent_checked(void *arg, int error)
     check_finish(arg);
 }
 
-/* Names the inode, then checks the directory's own parent, which may be gone too. */
+/* Gives the inode the recreated name, then checks the directory's own parent, which may be gone
+ * too. */
 static void recreate_finish(struct revival *revival)
 {
     if (revival->inode)
@@ -98,8 +99,8 @@ static void check_on_undo_put(void *arg, const struct toystore_result *result)
     check_retry(arg);
 }
 
-/* Deletes our entry if the location record now has another name: another mount found this name
- * taken, and recreated the directory elsewhere. */
+/* Finishes the recreation, unless the location record now has another name. Then another mount has
+ * recreated the directory elsewhere, so this deletes our entry and retries the check. */
 static void recreate_on_location_reread(void *arg, int error, struct slice key,
                                         const struct toystore_op *location_op)
 {
@@ -142,8 +143,8 @@ static struct toystore_attributes recreated_attributes(const struct revival *rev
     return attributes;
 }
 
-/* Puts the directory, always with an explicit prefix: the protocol version that allows directory
- * renames may be becoming active just now (ask_put.c). */
+/* Puts the recreated directory's entry at the chosen name, always with an explicit prefix: the
+ * protocol version that allows directory renames may be becoming active just now (ask_put.c). */
 static void recreate_put(struct revival *revival)
 {
     struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, NULL);
@@ -215,8 +216,8 @@ static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
                        recreate_on_location_put, revival);
 }
 
-/* The directory was not found. Checks the name in the latest location record, or else its last
- * known name. */
+/* Chooses the name at which to recreate a missing directory, from its location record or else its
+ * last known name, and reads that name to see whether it is free. */
 static void recreate_on_location_read(void *arg, int error, struct slice key,
                                       const struct toystore_op *location_op)
 {
@@ -249,8 +250,9 @@ static void check_on_read(void *arg, int error, const struct seen *seen)
         check_finish(revival);
 }
 
-/* Starts a check. Once directories can be renamed, the prefix no longer gives the name, so a
- * directory without an inode cannot be checked. */
+/* Starts checking that the directory exists, by reading its entry from the store. Once directories
+ * can be renamed, the prefix no longer gives the name, so a directory without an inode cannot be
+ * checked. */
 static void check_start(struct revival *revival)
 {
     struct fs *fs = revival->fs;

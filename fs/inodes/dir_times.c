@@ -40,8 +40,8 @@ static void update_free(struct times_update *update)
     free(update);
 }
 
-/* Frees an entry without a timer or put. The root's entry keeps its time, because the root may have
- * no record to update. */
+/* Frees the update if it has neither a timer nor a put in flight. The root's update keeps its time,
+ * because the root may have no record to update. */
 static void free_if_idle(struct times_update *update)
 {
     if (update->timer || update->in_flight || (update->key->size == 0 && update->at_ns))
@@ -82,8 +82,9 @@ static void update_on_revalidated(void *arg, int error, const struct seen *seen)
         update_on_put(update, NULL);
 }
 
-/* Ends a put and wakes the waiters. Errors are ignored: a removed directory needs no times, and
- * after a lost quorum the next change updates them. */
+/* Handles the result of a put of the times, and wakes the waiters after the last put. If the
+ * directory may have been renamed, first finds it and puts again. Other errors are ignored: a
+ * removed directory needs no times, and after a lost quorum the next change updates them. */
 static void update_on_put(void *arg, const struct toystore_result *result)
 {
     struct times_update *update = arg;
@@ -124,8 +125,8 @@ static void lower_times_on_read(void *arg, int error, const struct seen *seen)
     fs_submit(update->fs, &request, update_on_put, update);
 }
 
-/* Puts the raised times. Once directories can be renamed the put is exclusive, because a sloppy put
- * could bring an old name back. */
+/* Sends a put that raises the directory's mtime and ctime to `at_ns`. Once directories can be
+ * renamed the put is exclusive, because a sloppy put could bring an old name back. */
 static void put_raised_times(struct times_update *update)
 {
     struct fs *fs = update->fs;

@@ -34,7 +34,8 @@ void handle_free(struct fs *fs, struct handle *handle)
     inode_release(inode);
 }
 
-/* A handle that changed nothing must not publish content that another handle is still replacing. */
+/* Returns true if closing the handle must publish the file's content. A handle that changed nothing
+ * must not publish content that another handle is still replacing. */
 bool handle_close_publishes(const struct handle *handle)
 {
     return handle->written || handle->truncates || handle->made ||

@@ -84,7 +84,8 @@ static struct name *name_of(const struct inode *inode, struct slice key)
     return NULL;
 }
 
-/* The last name stays in the list for revalidation, because it may lead to this inode again. */
+/* Removes `key` from the inode's names; if it was the last one, marks the inode as gone. The last
+ * name stays in the list for revalidation, because it may lead to this inode again. */
 void inode_remove_name(struct inode *inode, struct slice key)
 {
     struct name *name = name_of(inode, key);
@@ -201,8 +202,8 @@ static void index_by_file(struct inode *inode)
         map_put(&inode->fs->inodes->by_file, file_of(inode), inode);
 }
 
-/* Prepares for a new FILEID, as when another mount won the race to create the file. An open file
- * keeps its inode number. */
+/* Removes the inode from the FILEID index before it gets a new FILEID, as when another mount won
+ * the race to create the file. An open file keeps its inode number. */
 static void prepare_file_id_change(struct inode *inode)
 {
     if (inode->number == 0 && inode->content && !op_none(&inode->seen.file))
@@ -255,8 +256,9 @@ void inode_cache_version(struct inode *inode, const struct seen *seen)
         drop_value(container_of(fs->inodes->valued.next, struct inode, valued));
 }
 
-/* Replies can arrive out of order, and a read that started during this mount's put may return the
- * previous version. */
+/* Caches the version from a store reply, unless it may be older than the cached one. Replies can
+ * arrive out of order, and a read that started during this mount's put may return the previous
+ * version. */
 void inode_cache_reply(struct inode *inode, const struct seen *seen)
 {
     if (seen->at_ns < inode->seen.at_ns)
@@ -381,8 +383,8 @@ struct content *inode_content(struct inode *inode)
 
 /* ---- persistent node ids, and deletion ---- */
 
-/* If a directory has two inodes, or two files map to one id, only the first gets the persistent
- * id. */
+/* Replaces the inode's node id with a persistent one, derived from its FILEID. If a directory has
+ * two inodes, or two files map to one id, only the first gets the persistent id. */
 void inode_assign_persistent_id(struct inode *inode)
 {
     const struct toystore_op *file = &inode->seen.file;

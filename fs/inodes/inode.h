@@ -123,19 +123,33 @@ struct inodes {
 };
 
 /* ---- inodes/table.c ---- */
-void inodes_new(struct fs *fs); /* also creates the root inode */
+
+/* Creates the inode table and the root inode. */
+void inodes_new(struct fs *fs);
+
 void inodes_free(struct fs *fs);
 
 /* ---- inodes/inode.c ---- */
-struct inode *inode_get(struct fs *fs, uint64_t id); /* NULL: stale */
+
+/* Returns the inode with this node id; NULL if the id is stale. */
+struct inode *inode_get(struct fs *fs, uint64_t id);
+
 struct inode *inode_at(struct fs *fs, struct slice key);
-struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file); /* NULL: not known */
+
+/* Returns the inode with this FILEID; NULL if none is known. */
+struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file);
+
 /* Returns the inode of the file `seen` if `key` is its name, or if it was opened under `key` and a
  * lookup has since found another file there. NULL: there is no such inode. */
 struct inode *inode_named(struct fs *fs, struct slice key, const struct seen *seen);
-struct inode *inode_new(struct fs *fs); /* returns one reference; it has no name yet */
-void inode_assign_persistent_id(
-    struct inode *inode); /* assigns a persistent id, before the first lookup */
+
+/* Creates an inode without a name, and returns a reference to it. */
+struct inode *inode_new(struct fs *fs);
+
+/* Gives the inode a persistent node id, derived from its FILEID. Call it before the first
+ * lookup. */
+void inode_assign_persistent_id(struct inode *inode);
+
 void inode_hold(struct inode *inode);
 void inode_release(struct inode *inode);
 /* Returns the key of the inode's first name; empty for the root, or if it has no name. */
@@ -144,8 +158,9 @@ struct slice inode_key(const struct inode *inode);
 struct slice inode_prefix(const struct inode *inode);
 /* Returns the directory whose entries have this prefix; NULL if none is known. */
 struct inode *directory_at(struct fs *fs, struct slice prefix);
-/* Call before creating an entry in the directory. If the directory has several inodes,
- * directory_at() then returns this one, which the kernel will not forget during the request. */
+/* Makes this inode the one that directory_at() returns, if its directory has several inodes. Call
+ * it before creating an entry in the directory: the kernel will not forget this inode during the
+ * request. */
 void directory_used(struct inode *inode);
 /* Makes `key` a name of this inode, and of no other. */
 void inode_add_name(struct inode *inode, struct slice key);
@@ -157,13 +172,18 @@ void inode_set_file_id(struct inode *inode, const struct toystore_op *file);
 
 /* Caches a copy of `seen`. An attributes-only read of the cached version just renews its age. */
 void inode_cache_version(struct inode *inode, const struct seen *seen);
-/* Like inode_cache_version(), for a reply from the store. Ignores a reply that may be older than
- * the cache. */
+/* Caches the version in a reply from the store, unless the reply may be older than the cache. */
 void inode_cache_reply(struct inode *inode, const struct seen *seen);
-/* Like inode_cache_version(), for a version that this mount has just put. */
+/* Caches a version that this mount has just put, as already expired. Replies to reads that started
+ * earlier will not replace it. */
 void inode_cache_own_put(struct inode *inode, const struct seen *seen);
-bool inode_fresh(const struct inode *inode); /* is the cached version still valid? */
-void inode_expire(struct inode *inode);      /* marks the cached version as expired */
+
+/* Returns true if the cached version is recent enough to use without revalidation. */
+bool inode_fresh(const struct inode *inode);
+
+/* Marks the cached version as expired. */
+void inode_expire(struct inode *inode);
+
 /* Returns true if the inode is unlinked. A directory without a name may have been renamed by
  * another mount, so it counts only after a search has failed. */
 static inline bool inode_is_unlinked(const struct inode *inode)
@@ -187,7 +207,8 @@ static inline bool inode_is_pinned(const struct inode *inode)
 {
     return inode->pin.count > 0;
 }
-/* If a rename has pinned the inode, which may be NULL, returns true and calls `done` after it. */
+/* If a rename has pinned the inode, returns true and calls `done` after the rename. Otherwise, or
+ * if `inode` is NULL, returns false and never calls `done`. */
 bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
 
 /* ---- inodes/open_state.c ---- */
@@ -199,20 +220,29 @@ bool inode_has_local_state(const struct inode *inode);
  * `done` may run synchronously. An error changes nothing. */
 void inode_switch_version(struct inode *inode, const struct seen *seen,
                           void (*done)(void *arg, int error), void *arg);
-void inode_published(struct inode *inode); /* call after its content was published */
-void inode_names_changed(struct inode *inode,
-                         int64_t ctime_ns); /* call after its names have changed */
+
+/* Updates the inode's cached version after its content was published. */
+void inode_published(struct inode *inode);
+
+/* Sets the ctime of the inode and of its open content, after its names have changed. */
+void inode_names_changed(struct inode *inode, int64_t ctime_ns);
 
 /* ---- inodes/kernel_cache.c ---- */
-uint64_t inode_stored(const struct inode *inode); /* bytes that it occupies in the store */
+
+/* Returns the number of bytes that the file occupies in the store. */
+uint64_t inode_stored(const struct inode *inode);
+
 void inode_stat(const struct inode *inode, struct stat *attr);
-/* Like inode_stat(), for a reply to the kernel, which caches attributes briefly. Records the
- * version for inode_invalidate_attr(). */
+/* Fills `attr` for a reply to the kernel, which caches attributes briefly, and records the version
+ * for inode_invalidate_attr(). */
 void inode_reply_attr(struct inode *inode, struct stat *attr);
-/* Like inode_reply_attr(), for a request that arrived at `asked_ns` and may have raced with an
- * unlink. */
+/* Like inode_reply_attr(), but reports the earlier link count if the request arrived, at
+ * `asked_ns`, before the reply to this mount's last unlink of a hard link. */
 void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr);
-void answer_entry(struct inode *inode, fs_done_fn *done, void *arg); /* counts a lookup */
+
+/* Answers a request with the inode's node id and attributes, and counts that as a lookup. */
+void answer_entry(struct inode *inode, fs_done_fn *done, void *arg);
+
 /* Invalidates the kernel's cached attributes if they are not those of the current version. */
 void inode_invalidate_attr(struct inode *inode);
 /* Invalidates a range of the kernel's page cache (size 0: to the end). Calls `done` (may be NULL)
@@ -227,12 +257,14 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
  * kernel's present pages are then invalidated. */
 bool page_diff_begin(struct inode *inode);
 void page_diff_end(struct inode *inode);
-/* These three record the bytes that the kernel's pages now hold. */
+/* These three update the page copies after a read, a write or the zeroing of a range, so that the
+ * copies match the kernel's pages. */
 void page_diff_note_read(struct inode *inode, uint64_t offset, const struct iovec *iov,
                          size_t count);
 void page_diff_note_write(struct inode *inode, uint64_t offset, struct slice bytes);
 void page_diff_note_zeroed(struct inode *inode, uint64_t first, uint64_t end);
-/* Like content_write(), but skips the bytes that equal the page's copy. */
+/* Applies a writeback from the kernel to the file's content, like content_write(), but skips the
+ * bytes that equal the page's copy. */
 void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes, unsigned how);
 
 /* ---- inodes/revalidate.c ---- */
@@ -251,8 +283,8 @@ bool inode_needs_search(const struct inode *inode);
 /* ---- inodes/path_prefetch.c ---- */
 /* Records a lookup in the directory. `found` is NULL if the name did not exist. */
 void path_prefetch_record(struct inode *directory, const struct inode *found);
-/* Call at each request for the inode. Prefetches the lookups that followed it before, if their
- * leases have expired. */
+/* Prefetches the entries that were last looked up below the inode, if their leases have expired.
+ * Call it at each request for the inode. */
 void path_prefetch_start(struct inode *inode);
 
 /* ---- inodes/dir_dentry.c: directories, by kernel dentry (parent node and key) ---- */
@@ -260,7 +292,10 @@ void path_prefetch_start(struct inode *inode);
 struct inode *dir_dentry_get(struct fs *fs, uint64_t parent, struct slice key);
 /* Records the directory's dentry, at its first lookup or after a rename by the kernel. */
 void dir_dentry_set(struct inode *inode, uint64_t parent, struct slice key);
-void dir_dentry_clear(struct inode *inode); /* the kernel has forgotten the directory */
+
+/* Removes the directory from the dentry index, when the kernel has forgotten it. */
+void dir_dentry_clear(struct inode *inode);
+
 /* Records the result of a lookup of this dentry. `found` is NULL if it was not a directory. */
 void dir_dentry_note_lookup(struct fs *fs, uint64_t parent, struct slice key,
                             const struct inode *found);
@@ -275,15 +310,21 @@ bool dir_dentry_is_stale(struct fs *fs, uint64_t node, const struct seen *seen);
 void inode_count_lookup(struct inode *inode);
 /* Asks the kernel, asynchronously, to drop the dentries of a file. */
 void inode_forget_names(const struct inode *inode);
-void inode_forget_name(const struct inode *inode, struct slice key); /* drops one dentry */
-void inode_note_freed(struct inode *inode);                          /* call before freeing it */
+
+/* Asks the kernel, asynchronously, to drop the file's dentry for `key`. */
+void inode_forget_name(const struct inode *inode, struct slice key);
+
+/* Removes an inode that is about to be freed from the LRU list. After many such inodes, schedules
+ * the return of free memory to the system. */
+void inode_note_freed(struct inode *inode);
+
 /* Returns true if dropping a dentry with this name could unmount a file system at or below it. */
 bool name_mounted(const struct fs *fs, struct slice name);
 
 /* ---- requests/change.c ---- */
-/* Applies the changes, and takes ownership of the data that they refer to. `by_handle`: they come
- * through an open file, whose close reports failures. `thread` is the caller; 0 if unknown. Errors:
- * -EPERM or -EROFS if the inode cannot be changed. */
+/* Applies the changes to the inode's file or directory, and takes ownership of the data that they
+ * refer to. `by_handle`: they come through an open file, whose close reports failures. `thread` is
+ * the caller; 0 if unknown. Errors: -EPERM or -EROFS if the inode cannot be changed. */
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
                   uint32_t thread, void (*done)(void *arg, int error), void *arg);
 
@@ -311,7 +352,8 @@ void dir_times_flush(struct fs *fs); /* puts all pending updates now */
 void dir_times_free(struct fs *fs);
 
 /* ---- inodes/parent.c: effects of an entry on its directory, and the reverse ---- */
-/* Records in the parent directory that the entry `key` changed at `at_ns`. */
+/* Records that the entry `key` changed at `at_ns`: schedules an update of its directory's times,
+ * and remembers the name for an fsync of that directory. */
 void parent_changed(struct fs *fs, struct slice key, int64_t at_ns);
 void parents_free(struct fs *fs);
 /* Returns the initial attributes of a new entry in `parent`. The caller owns the extended
@@ -333,7 +375,8 @@ enum removal_quorum {
     REMOVAL_MAYBE_SLOPPY,
     REMOVAL_STRICT
 }; /* of the listing that found it empty */
-/* Schedules a recheck after rmdir. */
+/* Schedules another listing of a directory after rmdir. If a concurrent create has left an entry in
+ * it, the directory is recreated. */
 void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum);
 void second_looks_free(struct fs *fs);
 
@@ -361,8 +404,13 @@ struct handle {
 };
 
 /* ---- inodes/handle.c ---- */
-struct handle *handle_new(struct inode *inode, int flags);   /* NULL: too many */
-struct handle *handle_get(const struct fs *fs, uint64_t id); /* NULL: closed */
+
+/* Creates a handle for one open of the inode. Returns NULL if too many handles are open. */
+struct handle *handle_new(struct inode *inode, int flags);
+
+/* Returns the handle with this id; NULL if it has been closed. */
+struct handle *handle_get(const struct fs *fs, uint64_t id);
+
 void handle_free(struct fs *fs, struct handle *handle);
 static inline bool handle_writable(const struct handle *handle)
 {
@@ -372,14 +420,17 @@ static inline bool handle_writable(const struct handle *handle)
  * not yet reported to it. A handle that has not written gets such a failure only if `whole` is set,
  * as for fsync, which covers the whole file. `handle` may be NULL. */
 int handle_result(const struct handle *handle, int error, bool whole);
-/* Like handle_result(), but called before an operation; -EIO after a lost lock. If a chunk could
- * not be stored, this discards the unpublished changes. */
+/* Returns the error with which a new operation on the handle must fail, or 0: -EIO after a lost
+ * lock, or else a background failure, as handle_result() does. If a chunk could not be stored, this
+ * discards the unpublished changes. */
 int handle_failure(const struct handle *handle);
 /* If `error` is negative, marks all failures so far as reported to the handle. Returns `error`.
  * Call it for a write or fsync, but not for FLUSH: a child process closes its inherited descriptors
  * at exec and exit without checking the result. */
 int handle_mark_reported(struct handle *handle, int error);
-bool handle_close_publishes(const struct handle *handle); /* does its FLUSH or RELEASE publish? */
+
+/* Returns true if the handle's FLUSH or RELEASE must publish the file's content. */
+bool handle_close_publishes(const struct handle *handle);
 
 /* ---- dir_recreate.c ---- */
 /* Call after creating `key`: checks that its parent exists, and recreates it otherwise. Calls

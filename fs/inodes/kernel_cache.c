@@ -87,9 +87,10 @@ void inode_reply_attr(struct inode *inode, struct stat *attr)
     inode->told = version_of(inode);
 }
 
-/* The kernel decrements its link count when the unlinking thread gets the reply, and refuses link()
- * at zero. So a request from before the reply gets the old count; if its own reply comes after the
- * decrement, the kernel ignores it. */
+/* Fills `attr` for a reply to a request that arrived at `asked_ns`, with the earlier link count if
+ * the request raced with an unlink. The kernel decrements its link count when the unlinking thread
+ * gets the reply, and refuses link() at zero. So a request from before the reply gets the old
+ * count; if its own reply comes after the decrement, the kernel ignores it. */
 void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
 {
     inode_reply_attr(inode, attr);
@@ -97,8 +98,8 @@ void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat 
         attr->st_nlink = inode->links_before;
 }
 
-/* The age of the reply does not matter: the kernel's timeout starts when the calling thread runs
- * again. */
+/* Invalidates the kernel's cached attributes if they are not those of the current version. The age
+ * of the reply does not matter: the kernel's timeout starts when the calling thread runs again. */
 void inode_invalidate_attr(struct inode *inode)
 {
     struct fs *fs = inode->fs;
@@ -123,7 +124,8 @@ static void drop_pages_on_done(void *arg)
     inode_release(ended.inode);
 }
 
-/* Clearing `pages` makes the next open discard the page cache. */
+/* Invalidates a range of the kernel's page cache, then calls `done`. Clearing `pages` makes the
+ * next open discard the page cache. */
 void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
                       void *arg)
 {
@@ -141,7 +143,8 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
     fs->config.drop_pages(fs->config.arg, inode->id, offset, size, drop_pages_on_done, drop);
 }
 
-/* Invalidations run in order, so when one more completes, the earlier ones have too. */
+/* Calls `done` when the page invalidations in progress have completed. They run in order, so it is
+ * enough to queue one more and wait for that. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 {
     if (inode->dropping > 0)

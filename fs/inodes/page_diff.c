@@ -103,7 +103,7 @@ static void evict_if_full(struct inode *inode)
     inode_drop_pages(inode, 0, 0, evict_on_pages_dropped, inode);
 }
 
-/* The part of `bytes` that lies in the page of `offset`. */
+/* Returns the leading part of `bytes`, which start at `offset`, up to the next page boundary. */
 static struct slice in_one_page(uint64_t offset, struct slice bytes)
 {
     return slice_of(bytes.data, min_size(bytes.size, TWIN_SIZE - offset % TWIN_SIZE));
@@ -114,8 +114,8 @@ static struct slice slice_after(struct slice bytes, struct slice part)
     return slice_of(bytes.data + part.size, bytes.size - part.size);
 }
 
-/* Copies `bytes` into the twins. The kernel caches every page that it reads but only whole pages
- * that it writes, so a partial write updates existing twins only. */
+/* Copies `bytes` into the twins (page copies) at `offset`. The kernel caches every page that it
+ * reads but only whole pages that it writes, so a partial write updates existing twins only. */
 static void update_twins(struct page_diff *twins, uint64_t offset, struct slice bytes, bool read)
 {
     while (bytes.size > 0) {
@@ -161,9 +161,9 @@ static size_t count_runs(struct slice part, const uint8_t *before)
     return runs;
 }
 
-/* Writes the runs of `part` that differ from `before`. Each run costs about 100 bytes in the log.
- * So a page with very many runs, such as an array of counters, is assumed to belong to the writer,
- * and short gaps are written too. */
+/* Writes to `content` only the runs of bytes in `part` that differ from `before`. Each run costs
+ * about 100 bytes in the log. So a page with very many runs, such as an array of counters, is
+ * assumed to belong to the writer, and short gaps are written too. */
 static void write_differences(struct content *content, uint64_t offset, struct slice part,
                               const uint8_t *before, unsigned how)
 {

@@ -21,7 +21,8 @@ static void wake_waiters(void *arg)
     inode_release(inode);
 }
 
-/* The waiters run from the event loop, because the caller may pin the file again at once. */
+/* Releases the pin and the reference in *held, if any, and wakes the waiters after the last pin.
+ * The waiters run from the event loop, because the caller may pin the file again at once. */
 void rename_unpin(struct inode **held)
 {
     struct inode *inode = *held;

@@ -10,8 +10,10 @@ struct inode *control_lookup(struct fs *fs, struct inode *parent, const char *na
 /* Returns a reference to the directory below .toystore/conflicts that lists the names below `path`,
  * or the siblings of the file at `path`. */
 struct inode *control_conflicts(struct fs *fs, struct slice path);
-bool control_name(const struct inode *parent,
-                  const char *name); /* is `name` reserved in `parent`? */
+
+/* Returns true if `name` in `parent` is reserved: it is .toystore, or lies below it. */
+bool control_name(const struct inode *parent, const char *name);
+
 /* Builds the key for a new entry. Returns a negative errno if `name` may not be created in
  * `parent`. */
 int new_name_key(struct inode *parent, const char *name, struct slice *ret_key);

@@ -20,12 +20,15 @@ void fs_releasedir(struct fs *fs, uint64_t handle);
 /* If the node is a snapshot's directory in .toystore/at, returns the snapshot's time in
  * microseconds since the epoch; otherwise 0. A separate file system serves the tree below it. */
 uint64_t fs_snapshot_time(struct fs *fs, uint64_t node);
-/* Keeps such a node until fs_snapshot_leave(), and returns its name, which is valid as long. */
+/* Holds the node of a snapshot's directory until fs_snapshot_leave(). Returns the directory's name,
+ * which is valid until then. */
 struct slice fs_snapshot_enter(struct fs *fs, uint64_t node);
 void fs_snapshot_leave(struct fs *fs, uint64_t node);
-/* For a node that was entered: its snapshot is gone, so no lookup returns this node again. */
+/* Marks an entered snapshot's node as removed, because the snapshot is gone. No lookup returns this
+ * node again. */
 void fs_snapshot_expired(struct fs *fs, uint64_t node);
-/* For a node that was entered: asks the kernel to forget it and all that is unused below it. */
+/* Asks the kernel to drop the dentry of an entered snapshot's node, and all unused dentries below
+ * it. */
 void fs_snapshot_evict(struct fs *fs, uint64_t node);
 
 #endif

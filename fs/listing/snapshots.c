@@ -29,7 +29,8 @@ static const char *read_quoted(const char *text, char ret[MOMENT_NAME_SIZE])
     return end + 1;
 }
 
-/* Calls `each` for every time and every name in the list, until it returns false. */
+/* Parses the JSON list of snapshots, and calls `each` for the time and for every name of each
+ * snapshot, until `each` returns false. */
 static void each_name(const char *list, bool (*each)(void *arg, const char *name, uint64_t us),
                       void *arg)
 {
@@ -81,7 +82,8 @@ static void list_on_result(void *arg, const struct toystore_result *result)
     free(list);
 }
 
-/* Takes over request->key. */
+/* Requests the list of snapshots from the cluster, for request->listed(). Copies `request`, and
+ * takes ownership of request->key. */
 static void list_read(const struct moments_call *request)
 {
     struct buf value = {0};
@@ -152,7 +154,8 @@ static bool list_name(void *arg, const char *name, uint64_t us)
     return request->entry(request->arg, name, &entry, request->position + DOTS);
 }
 
-/* The handle keeps the list, so that offsets stay valid while snapshots come and go. */
+/* Answers a readdir with the snapshot names in `list`, from the requested offset. The handle keeps
+ * the list, so that offsets stay valid while snapshots come and go. */
 static void readdir_on_list(struct moments_call *request, const char *list)
 {
     struct handle *handle = handle_get(request->directory->fs, request->handle);

@@ -7,9 +7,11 @@
 
 #include "listing/readdir.h"
 
-/* Answers an entry. -ESTALE: the snapshot is gone, and has been in use here; -ENOENT otherwise. */
+/* Looks up the snapshot with this time or name, and answers with its directory. If there is none,
+ * fails with -ESTALE if the snapshot has been in use on this mount, and otherwise with -ENOENT. */
 void snapshots_lookup(struct inode *directory, const char *name, fs_done_fn *done, void *arg);
-/* Lists the entries after `offset`, which counts "." and "..". `renew` reads the list anew. */
+/* Passes the snapshots' times and names after `offset`, which counts "." and "..", to `entry`. With
+ * `renew`, reads the list from the cluster instead of using the handle's copy. */
 void snapshots_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,
                        fs_done_fn *done, void *arg);
 

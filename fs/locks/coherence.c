@@ -122,7 +122,8 @@ static void publish_dirty_files(void *arg)
     coherence_end(coherence);
 }
 
-/* Has the kernel write back the process's mapped pages, and then publishes. */
+/* Has the kernel write back the process's mapped pages, and then publishes the locked file and the
+ * other files that the process may have changed. */
 static void publish_mapped(struct coherence *coherence)
 {
     const struct fs_config *config = &coherence->inode->fs->config;
@@ -174,8 +175,9 @@ static void revalidate_on_pages_dropped(void *arg)
     revalidation_end(arg, 0);
 }
 
-/* Waits for page invalidation even if the version was already loaded: another request may have just
- * loaded it, while the kernel still has the old pages. */
+/* Ends a file's revalidation once the kernel has dropped its old pages. Waits for that even if the
+ * version was already loaded: another request may have just loaded it, while the kernel still has
+ * the old pages. */
 static void revalidate_on_loaded(void *arg, int error)
 {
     struct revalidation *revalidation = arg;
@@ -185,9 +187,9 @@ static void revalidate_on_loaded(void *arg, int error)
         inode_wait_dropped(revalidation->inode, revalidate_on_pages_dropped, revalidation);
 }
 
-/* Loads the version that was read. A file that was removed elsewhere keeps its content for the
- * processes that have it open. A file other than the locked one that is being read switches only to
- * a version that appends to it. */
+/* Loads the version that was just read into the open file's content. A file that was removed
+ * elsewhere keeps its content for the processes that have it open. A file other than the locked one
+ * that is being read switches only to a version that appends to it. */
 static void revalidate_on_entry_read(void *arg, int error, const struct seen *seen)
 {
     struct revalidation *revalidation = arg;
@@ -202,7 +204,8 @@ static void revalidate_on_entry_read(void *arg, int error, const struct seen *se
                            revalidate_on_loaded, revalidation);
 }
 
-/* Reads the newest version, which now includes the local changes. */
+/* Starts reading the file's newest version from the store, now that the local changes are
+ * published. */
 static void revalidate_on_published(void *arg, int error)
 {
     struct revalidation *revalidation = arg;

@@ -86,7 +86,8 @@ static bool must_yield(struct file_locks *locked, const struct lock_request *req
 
 /* ---- verdicts ---- */
 
-/* Notes for the lock record that this mount is waiting. Only the oldest wanted lock is recorded. */
+/* Notes, for the next write of the lock record, that this mount is waiting for `lock`. Only the
+ * oldest wanted lock is recorded. */
 static void record_wanted(struct file_locks *locked, const struct lock *lock)
 {
     if (!locked->next_wants)
@@ -94,8 +95,9 @@ static void record_wanted(struct file_locks *locked, const struct lock *lock)
     locked->next_wants = true;
 }
 
-/* Asks the mount that holds the delegation to write out its locks. A non-blocking request fails
- * with -EAGAIN if that mount does not respond in time. */
+/* Asks the mount that holds the delegation to write out its locks, by recording the request as
+ * wanted. Returns the request's verdict, normally STILL_WAITS. A non-blocking request fails with
+ * -EAGAIN if that mount does not respond in time. */
 static int recall_delegation(struct file_locks *locked, const struct lock_request *request)
 {
     record_wanted(locked, &request->lock);
@@ -165,8 +167,8 @@ static void close_handle(struct lock_table *table, const struct lock *closed)
     table->count = kept;
 }
 
-/* Starts locked->next from the held locks, and applies the unlocks and closes. They come first so
- * that waiters get the released ranges in the same pass. */
+/* Copies the held locks to locked->next, and applies the queued unlocks and closes to that copy.
+ * They come first so that waiters get the released ranges in the same pass. */
 static void apply_releases(struct file_locks *locked)
 {
     lock_table_copy(&locked->next, &locked->held);

@@ -31,23 +31,26 @@ struct locks {
 void locks_check(struct inode *inode);
 /* Returns true if `owner` holds a lock on the file, or a lock was taken through `handle`. */
 bool locks_held(const struct inode *inode, uint64_t owner, uint64_t handle);
-/* Called before the owner's lock is released or downgraded. Returns true if the process's mapped
- * pages need no writeback now: either it has no exclusive lock, or this mount holds the delegation
- * and will keep it. In that case the writeback is deferred until before another mount gets a
- * lock. */
+/* Decides, before a lock is released or downgraded, whether the process's mapped pages can skip
+ * their writeback now. Returns true if the owner has no exclusive lock, or if this mount holds the
+ * delegation and will keep it. In the second case, records the process, whose writeback is deferred
+ * until before another mount gets a lock. */
 bool locks_defer_writeback(struct inode *inode, const struct fs_lock *lock);
 /* Starts releasing all locks at unmount. That is complete when fs->locks->files is empty. */
 void locks_end(struct fs *fs);
 void locks_free(struct fs *fs);
 
 /* ---- locks/coherence.c: revalidate on lock, publish on unlock ---- */
-uint32_t lock_process_of(const struct fs *fs,
-                         uint32_t thread); /* the thread's process; 0: unknown */
-/* Publishes the file and the process's other changes. That includes mapped pages, unless
- * locks_defer_writeback() defers them. Never fails. */
+
+/* Returns the id of the thread's process; 0 if it is unknown. */
+uint32_t lock_process_of(const struct fs *fs, uint32_t thread);
+
+/* Publishes the locked file and the lock holder's changes to other files, then calls `done`. That
+ * includes mapped pages, unless locks_defer_writeback() defers them. Never fails. */
 void lock_flush(struct inode *inode, const struct fs_lock *lock, void (*done)(void *arg, int error),
                 void *arg);
-/* Like lock_flush(), for the writeback that was deferred for these processes. */
+/* Writes back the mapped pages of these processes and publishes their changes, then calls `done`.
+ * This completes the writeback that locks_defer_writeback() deferred. */
 void lock_flush_deferred(struct inode *inode, const uint32_t *processes, size_t count,
                          void (*done)(void *arg, int error), void *arg);
 /* Loads the newest version of the locked file, unless it is `current`, and of the other files that

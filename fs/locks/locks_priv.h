@@ -138,9 +138,11 @@ static inline bool lock_time_elapsed(const struct file_locks *locked, uint64_t s
 }
 
 /* ---- locks/pass.c ---- */
-/* Starts a pass if there is work, or else waits for work. May free `locked`. */
+/* Starts a pass, which decides and answers the file's queued lock requests, if there is work.
+ * Otherwise arms the timer and the watch of the lock record, or frees `locked` if it is unused. */
 void lock_pass_run(struct file_locks *locked);
-/* Like lock_pass_run(), when the record has just been loaded and need not be read. */
+/* Starts a pass like lock_pass_run(), but without reading the lock record, which has just been
+ * loaded. */
 void lock_pass_run_loaded(struct file_locks *locked);
 void lock_pass_schedule(struct file_locks *locked, uint64_t ms);
 bool lock_pass_active(const struct file_locks *locked);
@@ -159,10 +161,11 @@ void locks_submit(struct inode *inode, struct lock_request *request);
 void locks_interrupt(struct file_locks *locked, struct lock_request *request);
 
 /* ---- locks/decide.c ---- */
-/* Sets the verdict of every queued request, and computes locked->next. */
+/* Decides whether each queued request is granted, fails or waits, and computes the resulting lock
+ * table in locked->next. */
 void lock_decide(struct file_locks *locked);
-/* Like lock_decide(), when the record is unavailable: releases succeed, and all other requests get
- * `error`. */
+/* Decides the queued requests while the lock record is unavailable: unlocks and closes succeed, and
+ * all other requests get `error`. */
 void lock_release(struct file_locks *locked, int error);
 
 /* ---- locks/record.c ---- */

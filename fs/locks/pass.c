@@ -85,8 +85,9 @@ static bool has_shared_memory_locks(const struct file_locks *locked)
     return locked->inode->has_mutexes && locked->next.count > 0;
 }
 
-/* Decides what this mount owns after this pass. If the record lists no other mount, the delegation
- * is kept for the next local request. */
+/* Sets locked->next_ownership: whether this mount will have a delegation, entries or nothing in the
+ * lock record after this pass. If the record lists no other mount, the delegation is kept for the
+ * next local request. */
 static void decide_ownership(struct file_locks *locked)
 {
     bool unclaimed = locked->others.count == 0 && !locked->inode->has_mutexes;
@@ -154,9 +155,10 @@ static bool can_decide_locally(const struct file_locks *locked)
            session_equal(&now, &locked->session);
 }
 
-/* Reads the record, or guesses that it is unchanged. A wrong guess costs more than a read, so this
- * requires that the last read found no change, or that this mount holds the delegation and is
- * therefore notified of changes. */
+/* Moves the pass on to reading the lock record, or straight to deciding on the guess that the
+ * record is unchanged. A wrong guess costs more than a read, so guessing requires that the last
+ * read found no change, or that this mount holds the delegation and is therefore notified of
+ * changes. */
 static void read_or_guess(struct file_locks *locked)
 {
     bool guess = locked->others.count == 0 &&
@@ -206,7 +208,8 @@ static void apply_next_table(struct file_locks *locked)
                                                                  : (struct toystore_op){0});
 }
 
-/* Decides under the delegation. Only pinning or unpinning it needs the record. */
+/* Decides and applies the queued requests locally, because this mount holds the delegation. Goes on
+ * to the lock record only if the delegation must be pinned or unpinned. */
 static void pass_local(struct file_locks *locked)
 {
     lock_record_free(&locked->others);
@@ -277,7 +280,9 @@ static void publish_whole_pages(void *arg)
         publish_deferred(locked, 0);
 }
 
-/* Publishes what other mounts must see before they share the file's locks with this one. */
+/* Publishes the changes that other mounts must see before they share the file's locks: deferred
+ * writeback, and pages dirtied before page copies were kept. Ends the delegation, then moves the
+ * pass on to writing the lock record. */
 static void pass_flush(struct file_locks *locked)
 {
     bool had_no_copies = writes_beside_others(locked) && page_diff_begin(locked->inode);

@@ -46,8 +46,9 @@ static bool is_ours(const struct file_locks *locked, const struct lock_entry *en
            memcmp(entry->session, locked->put_session.session, sizeof entry->session) == 0;
 }
 
-/* Handles a record from which this mount's entries are missing. Another mount dropped them because
- * this one was declared dead, so its locks are lost. */
+/* Drops the file's local locks, logs their loss and marks their handles to fail with EIO. This
+ * mount's entries are missing from the record, because another mount removed them after this one
+ * was declared dead. */
 static void handle_lost_locks(struct file_locks *locked)
 {
     struct fs *fs = locked->fs;

@@ -25,7 +25,10 @@ struct lock_table {
 };
 
 void lock_table_free(struct lock_table *table);
-void lock_table_copy(struct lock_table *to, const struct lock_table *from); /* `to` is replaced */
+
+/* Replaces the locks in `to` with a copy of those in `from`. */
+void lock_table_copy(struct lock_table *to, const struct lock_table *from);
+
 /* Returns true if different owners cannot hold both locks at once. */
 bool locks_conflict(const struct lock *a, const struct lock *b);
 /* Returns the first lock of another owner that conflicts with `wanted`, or NULL. */
@@ -64,6 +67,9 @@ void lock_record_add(struct lock_record *record, const struct lock_entry *entry)
  * waiting mount. Grants nothing to `giver`, the calling mount. */
 void lock_record_grant(struct lock_record *record, const uint8_t giver[12]);
 void lock_record_encode(struct buf *out, const struct lock_record *record);
-int lock_record_decode(struct slice bytes, struct lock_record *ret); /* -EINVAL; caller frees */
+
+/* Decodes a stored lock record into *ret, which the caller frees. Returns 0, or -EINVAL if the
+ * bytes are malformed. */
+int lock_record_decode(struct slice bytes, struct lock_record *ret);
 
 #endif

@@ -37,7 +37,7 @@ bool status_is_killed(const char *status)
     return (pending & ~handled & ~nonfatal_signals()) != 0;
 }
 
-/* The number that follows `name` in /proc/THREAD/status, or 0. */
+/* Returns the number that follows `name` in /proc/THREAD/status, or 0. */
 static uint32_t status_number(uint32_t thread, const char *name)
 {
     char line[256];

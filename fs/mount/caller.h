@@ -13,10 +13,12 @@ enum caller_state {
     CALLER_HIDDEN  /* /proc does not show the thread */
 };
 enum caller_state caller_state(uint32_t thread);
-/* True if the contents of /proc/PID/status show a fatal signal. */
+/* Returns true if the contents of /proc/PID/status show a fatal signal. */
 bool status_is_killed(const char *status);
 
-/* These return 0 if /proc does not show the thread or process, for example because it has ended. */
+/* These three return, from /proc, a thread's process, a process's parent, and its number of
+ * threads. They return 0 if /proc does not show the thread or process, for example because it has
+ * ended. */
 uint32_t process_of(uint32_t thread);
 uint32_t process_parent(uint32_t process);
 uint32_t process_thread_count(uint32_t process);

@@ -24,8 +24,8 @@ static const char *const ignored_words[] = {
     "nolazytime",    "iversion",   "noiversion", "mand",
     "nomand",        "silent",     "loud",       "default_permissions"};
 
-/* The same with a value. mount(8) passes on who mounts, and with which helper; and for a remount
- * what the kernel says of the mount. */
+/* Prefixes of ignored words that have a value. mount(8) passes the mounting user and its helper,
+ * and for a remount also the options that the kernel reports for the mount. */
 static const char *const ignored_beginnings[] = {
     "x-",       "X-",       "comment=",  "user=",     "helper=",
     "uhelper=", "user_id=", "group_id=", "max_read=", "blksize="};
@@ -34,7 +34,7 @@ static const char *const ignored_beginnings[] = {
 static const char *const context_beginnings[] = {
     "context=", "fscontext=", "defcontext=", "rootcontext="};
 
-/* Words that want one of a few values. */
+/* Options that take one of a few values, each with the choices for its error message. */
 static const char *const choices[][2] = {{"cache", "cache=lease or cache=none"},
                                          {"conflicts", "conflicts=show"},
                                          {"locks", "locks=cluster, locks=local or locks=none"},
@@ -67,8 +67,8 @@ static void add_fuse(struct mount_options *options, const char *word)
     snprintf(options->fuse + used, sizeof options->fuse - used, "%s%s", used ? "," : "", word);
 }
 
-/* As mount(8) does it: where there is no SELinux, labels are left out. libfuse takes a comma behind
- * a backslash for one of the value. */
+/* Adds an SELinux context option to the FUSE options, escaping commas and backslashes for libfuse.
+ * Like mount(8), omits it on a system without SELinux. Returns -EINVAL if it is too long. */
 static int take_context(struct mount_options *options, const char *word, char *error,
                         size_t error_size)
 {
@@ -102,7 +102,8 @@ static int take_timeout(struct mount_options *options, const char *value, char *
     return 0;
 }
 
-/* A node option written as name=value, or a flag's name alone. */
+/* Applies a word of -o, written as name=value or as a flag's name, as the node option --name.
+ * Returns -ENOENT for an unknown option, or another negative errno for a bad value. */
 static int take_node_option(struct mount_options *options, char *word, char *value, char *error,
                             size_t error_size)
 {
@@ -224,7 +225,8 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
     return take_node_option(options, word, value, error, error_size);
 }
 
-/* The next word of the list, which ends at a comma that stands in no quoted label. NULL: none. */
+/* Cuts the next option off the comma-separated list *rest and returns it; NULL at the end. A comma
+ * in a quoted SELinux label does not end the option. */
 static char *next_word(char **rest)
 {
     char *word = *rest, *value = word && is_context(word) ? strchr(word, '=') + 1 : NULL;
@@ -249,7 +251,8 @@ static int take_list(struct mount_options *options, char *list, char *error, siz
     return 0;
 }
 
-/* host:port,host: the seeds; or none: a cluster of one. */
+/* Adds each HOST[:PORT] of the mount's comma-separated source as a seed. The sources "none" and
+ * "toystore" add no seed, which gives a cluster of one. */
 static int take_source(struct mount_options *options, char *error, size_t error_size)
 {
     if (strcmp(options->source, "none") == 0 || strcmp(options->source, "toystore") == 0)
@@ -286,7 +289,7 @@ static void usage(void)
     puts("  --help, --version\n\nSee mount.toystore(8).");
 }
 
-/* Options of mount(8) whose argument is the next word. */
+/* Returns true for the options -o, -t, -N and --root, whose argument is the next word. */
 static bool has_argument(const char *word)
 {
     return strcmp(word, "-o") == 0 || strcmp(word, "-t") == 0 || strcmp(word, "-N") == 0 ||
@@ -410,8 +413,8 @@ enum parse_result mount_options_parse(struct mount_options *options, int argc, c
     return PARSE_GO;
 }
 
-/* The source stands in /proc/mounts as it does in fstab, or umount(8) and mount -a take them for
- * two file systems. A comma in it ends no option behind a backslash. */
+/* Builds the option string for libfuse. The source, with its commas escaped, becomes the fsname: it
+ * must appear in /proc/mounts as in fstab, or umount(8) and mount -a see two file systems. */
 char *mount_options_fuse(const struct mount_options *options)
 {
     const char *source = options->source ? options->source : "toystore";

@@ -35,10 +35,11 @@ struct mount_options {
 
 enum parse_result { PARSE_GO, PARSE_DONE, PARSE_WRONG };
 
-/* PARSE_DONE: help or a version was printed. PARSE_WRONG: `error` says what. */
+/* Parses the command line into `options`. Returns PARSE_GO to mount, PARSE_DONE after printing the
+ * help or the version, or PARSE_WRONG with a message in `error`. */
 enum parse_result mount_options_parse(struct mount_options *options, int argc, char **argv,
                                       char *error, size_t error_size);
-/* The options that FUSE takes, with commas between them; the caller frees them. */
+/* Returns the comma-separated option string for libfuse, which the caller frees. */
 char *mount_options_fuse(const struct mount_options *options);
 void mount_options_free(struct mount_options *options);
 

@@ -143,9 +143,9 @@ enum protocol_effect protocol_effect(void *bytes, size_t size)
     }
 }
 
-/* PARALLEL_DIROPS: lookups in one directory do not wait for each other. HANDLE_KILLPRIV_V2:
- * requests say when to clear set-id bits; without it, the kernel reads security.capability at each
- * write. */
+/* Adds our feature flags to the body of the reply to INIT. PARALLEL_DIROPS: lookups in one
+ * directory do not wait for each other. HANDLE_KILLPRIV_V2: requests say when to clear set-id bits;
+ * without it, the kernel reads security.capability at each write. */
 void protocol_init_answer(const struct protocol *protocol, void *bytes, size_t size)
 {
     struct fuse_init_out *out = bytes;

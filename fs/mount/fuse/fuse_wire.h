@@ -18,7 +18,9 @@ struct protocol_extra {
     bool repeatable;    /* it changes nothing, so it may fail with EINTR and be sent again */
 };
 
-/* Parses a request, and patches it in place. Call this before libfuse gets the request. */
+/* Returns the properties of a raw request that libfuse would drop, and rewrites TMPFILE and
+ * extended SETXATTR in place into forms that libfuse knows. Call this before libfuse gets the
+ * request. */
 struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, size_t size);
 /* protocol_refuse() builds the reply that fails a request with `error` (a positive errno). It
  * returns the size, or 0 if the request takes no reply. */

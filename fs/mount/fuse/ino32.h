@@ -15,8 +15,8 @@ struct ino32 {
 /* Returns the 32-bit number for `large`, assigning one if needed. 0 (the start of a directory) and
  * 1 (the root) map to themselves. */
 uint64_t ino32_small(struct ino32 *numbers, uint64_t large);
-/* The inverse of ino32_small(). Returns UINT64_MAX, an offset past all entries, for an unassigned
- * number. */
+/* Returns the original number that ino32_small() mapped to `small`. Returns UINT64_MAX, an offset
+ * past all entries, for an unassigned number. */
 uint64_t ino32_large(const struct ino32 *numbers, uint64_t small);
 void ino32_free(struct ino32 *numbers);
 

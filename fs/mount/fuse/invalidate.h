@@ -16,27 +16,34 @@ struct invalidate_config {
     void *arg;
 };
 
-int invalidate_new(const struct invalidate_config *config,
-                   struct invalidate_queue **ret_pages); /* -EAGAIN: no thread */
-/* Invalidates the pages, then posts `done` (may be NULL). The kernel first writes back dirty pages
- * and waits for readers, so their requests must be served meanwhile, and must not wait for
- * `done`. */
+/* Creates an invalidation queue and starts its worker thread. Returns 0, or -EAGAIN if the thread
+ * cannot be created. */
+int invalidate_new(const struct invalidate_config *config, struct invalidate_queue **ret_pages);
+
+/* Queues the invalidation of a range of the node's cached pages, after which the worker posts
+ * `done` (may be NULL). The kernel first writes back dirty pages and waits for readers, so their
+ * requests must be served meanwhile, and must not wait for `done`. */
 void invalidate_pages(struct invalidate_queue *pages, uint64_t node, uint64_t offset, uint64_t size,
                       void (*done)(void *done_arg), void *done_arg);
 /* Runs `call` on the worker thread, then posts `done`. A call that opens files of the mount needs a
  * `pages` of its own, because an OPEN may wait for invalidate_pages(). */
 void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
                      void (*done)(void *arg), void *arg);
-/* Invalidates a dentry. This needs the directory's kernel lock, which a lookup may hold while it
- * waits for invalidate_pages(). So use a separate `pages` for dentries. */
+/* Queues the invalidation of the dentry `name` in the directory `parent`. This needs the
+ * directory's kernel lock, which a lookup may hold while it waits for invalidate_pages(). So use a
+ * separate `pages` for dentries. */
 void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name);
 /* Posts `ended` when all earlier jobs are done. Later jobs complete without calling the kernel. */
 void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg),
                     void *ended_arg);
-/* Stops posting. Call it before the thread that receives the posts ends. */
+/* Closes the queue: the worker starts no further job and posts no further callback. Call it before
+ * the thread that receives the posts ends. */
 void invalidate_close(struct invalidate_queue *pages);
-bool invalidate_idle(struct invalidate_queue *pages); /* true if closed, with no job in progress */
-void invalidate_free(
-    struct invalidate_queue *pages); /* call after invalidate_close(); waits until idle */
+
+/* Returns true if the queue is closed and no job is in progress. */
+bool invalidate_idle(struct invalidate_queue *pages);
+
+/* Waits for the worker thread to end, and frees the queue. Call it after invalidate_close(). */
+void invalidate_free(struct invalidate_queue *pages);
 
 #endif

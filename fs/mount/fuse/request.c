@@ -162,8 +162,9 @@ static struct fuse_entry_param entry_of(const struct request *request,
                                      .attr_timeout = answer->unsure ? 0 : ATTR_SECONDS};
 }
 
-/* Only a directory's attributes may be cached. A file's GETATTR comes from a program that has it
- * open, and that may be waiting for it to grow. */
+/* Replies with the attributes, and with how long the kernel may cache them. Only a directory's
+ * attributes may be cached. A file's GETATTR comes from a program that has it open, and that may be
+ * waiting for it to grow. */
 static int reply_attr(fuse_req_t req, const struct stat *attr)
 {
     return fuse_reply_attr(req, attr, S_ISDIR(attr->st_mode) ? ATTR_SECONDS : 0);
@@ -205,7 +206,8 @@ static void undo_answer(struct request *request, const struct fs_answer *answer)
     }
 }
 
-/* Without a quota on files, reports one inode per block. */
+/* Replies to STATFS with the total and free space and inodes. Without a quota on files, reports one
+ * inode per block. */
 static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
 {
     struct statvfs st = {.f_bsize = STATFS_BLOCK,
@@ -219,7 +221,8 @@ static int reply_statfs(fuse_req_t req, const struct fs_answer *answer)
     return fuse_reply_statfs(req, &st);
 }
 
-/* A buffer size of 0 asks for the size of the value. */
+/* Replies to an extended attribute request with `bytes`, or with only their size if `buffer_size`
+ * is 0, or with ERANGE if they do not fit. */
 static int reply_xattr(fuse_req_t req, struct slice bytes, size_t buffer_size)
 {
     if (buffer_size == 0)
@@ -229,8 +232,8 @@ static int reply_xattr(fuse_req_t req, struct slice bytes, size_t buffer_size)
     return fuse_reply_buf(req, (const char *)bytes.data, bytes.size);
 }
 
-/* Omits "system." names without -o acl. ACLs are refused then (mount/fuse/ops.c), so a program that
- * copies all listed attributes would fail. */
+/* Replies to LISTXATTR with the attribute names. Omits "system." names without -o acl. ACLs are
+ * refused then (mount/fuse/ops.c), so a program that copies all listed attributes would fail. */
 static int reply_xattr_names(struct request *request, struct slice returns_node)
 {
     struct buf kept = {0};
@@ -246,7 +249,8 @@ static int reply_xattr_names(struct request *request, struct slice returns_node)
     return result;
 }
 
-/* Replies to GETLK. A length of 0 means up to the end of the file. */
+/* Replies to GETLK with the conflicting lock, or with F_UNLCK if there is none. A length of 0 means
+ * up to the end of the file. */
 static int reply_lock(fuse_req_t req, const struct fs_lock *lock)
 {
     struct flock found = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
@@ -340,8 +344,9 @@ static void request_on_held(void *arg, int error)
     send_deferred_reply(arg);
 }
 
-/* With -o export, the kernel can make an NFS handle of any node that it gets, so the reply waits
- * for fs_export_node(). */
+/* Sends the file layer's answer to the kernel, and frees the request. With -o export, the kernel
+ * can make an NFS handle of any node that it gets, so a reply with a node waits for
+ * fs_export_node(). */
 void request_done(void *arg, const struct fs_answer *answer)
 {
     struct request *request = arg;

@@ -47,7 +47,8 @@ struct request {
     struct fs_answer *kept; /* waits for fs_export_node(), or for the snapshot's hold */
 };
 
-/* Starts a request. For an open, `file` is the initial content of the reply; otherwise NULL. */
+/* Creates the state of a FUSE request, adds it to the pending requests and registers its interrupt
+ * handler. For an open, `file` is the initial content of the reply; otherwise NULL. */
 struct request *request_begin(fuse_req_t req, enum reply reply, const struct fuse_file_info *file);
 /* Sends the reply and frees the request, which is `arg`. */
 void request_done(void *arg, const struct fs_answer *answer);
@@ -55,7 +56,10 @@ void request_done(void *arg, const struct fs_answer *answer);
 /* These translate ids for the kernel, so that a file in a snapshot differs from the live file. */
 uint64_t request_node(const struct request *request, uint64_t node);
 uint32_t request_generation(const struct request *request, uint64_t node);
-uint64_t request_ino(const struct request *request, uint64_t ino); /* before -o inode32 */
+
+/* Returns the inode number to report, which differs in a snapshot. Does not apply -o inode32. */
+uint64_t request_ino(const struct request *request, uint64_t ino);
+
 struct stat request_attr(const struct request *request, const struct stat *attr);
 
 struct fs *fs_of(fuse_req_t req);
