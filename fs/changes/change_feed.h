@@ -30,7 +30,8 @@ struct feed_watch {
  * are reported too. */
 void change_feed_set_watches(struct change_feed *feed, const struct feed_watch *watches,
                              size_t count, int64_t since_ns);
-/* Handles a change notification from toystore_on_change(). */
+/* Queues a change notification from toystore_on_change(), to be turned into steps. Ignores it if
+ * its directory is not followed, or if the change has already been reported. */
 void change_feed_on_change(struct change_feed *feed, const struct toystore_changed *changed);
 
 enum feed_step_type {
@@ -69,29 +70,32 @@ struct feed_step {
     struct feed_watched watched, replaced_watched;
 };
 
-/* Takes the next step. Returns false if none is ready. */
+/* Removes the next step to replay from the feed, and stores it in *ret, which the caller frees with
+ * feed_step_free(). Returns false if no step is ready. */
 bool change_feed_take(struct change_feed *feed, struct feed_step *ret);
 void feed_step_free(struct feed_step *step);
 
 /* ---- replies to the kernel while a step is replayed ---- */
 
-/* Answers with the kernel's node for the file that was at `key`, in the directory `parent`. Returns
- * false, without answering, if the kernel has none. */
+/* Answers a lookup, by calling `done`, with the inode that the kernel still holds for `file`, which
+ * was at `key` in the directory `parent`. Returns false, without answering, if the kernel has
+ * none. */
 bool change_feed_answer_old_entry(struct fs *fs, uint64_t parent, struct slice key,
                                   const struct toystore_op *file, fs_done_fn *done, void *arg);
-/* Answers with this node, from local memory. `counted` counts a lookup; otherwise the answer is for
- * attributes only. Returns false, without answering, if the kernel has forgotten the node. */
+/* Calls `done` with the cached attributes of `node`, without reading the store. With `counted`,
+ * also increments the node's kernel lookup count. Returns false, without answering, if the kernel
+ * has forgotten the node. */
 bool change_feed_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done,
                              void *arg);
-/* Answers with the directory that the kernel has at this name, even if it has since been renamed or
- * removed: steps are replayed in order, and an earlier one may need the old path. Returns false if
- * the kernel has none. */
+/* Answers a lookup, by calling `done`, with the directory that the kernel has cached as `name` in
+ * `parent`, even if it has since been renamed or removed: steps are replayed in order, and an
+ * earlier one may need the old path. Returns false if the kernel has none. */
 bool change_feed_answer_directory(struct fs *fs, uint64_t parent, const char *name,
                                   fs_done_fn *done, void *arg);
 /* Records that a replayed rmdir has removed the kernel's dentry. */
 void change_feed_note_rmdir(struct fs *fs, uint64_t parent, struct slice key);
-/* Records that the kernel has replayed a remote rename of a directory, so that the old node leads
- * to the new name. */
+/* Moves the inode of a directory from the name `from` to the name `to`, and expires its cached
+ * state, after the kernel has replayed a remote rename of that directory. */
 void change_feed_note_rename(struct fs *fs, uint64_t from_parent, struct slice from,
                              uint64_t to_parent, struct slice to);
 

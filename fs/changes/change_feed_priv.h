@@ -120,23 +120,28 @@ struct watched_file {
 };
 
 /* ---- subscribe.c ---- */
-/* Returns the entry of `key`'s directory; NULL if that directory is not followed. */
+/* Returns the subscription state of the directory that contains `key`; NULL if that directory is
+ * not followed. */
 const struct followed *followed_of(const struct change_feed *feed, struct slice key);
 /* Returns the combined event mask of the watches on `key`'s directory and on the file itself. */
 uint32_t events_wanted(const struct change_feed *feed, struct slice key,
                        const struct toystore_op *file);
-/* Follows the directory of a name that a watched file has got. */
+/* Subscribes to the changes of the directory that contains `key`, the new name of a watched file,
+ * unless that directory is already followed. */
 void follow_name(struct change_feed *feed, struct slice key);
 void subscribe_free(struct change_feed *feed);
 
 /* ---- watched.c ---- */
 struct watched_file *watched_get(const struct change_feed *feed, const struct toystore_op *file);
-/* Adds `events` to the entry of the inode, creating it if necessary, and marks it `present`. */
+/* Registers the inode as watched for the inotify `events`: finds or creates its entry in
+ * feed->files, marks the entry `present`, and returns it. The entry holds the inode. */
 struct watched_file *watched_add(struct change_feed *feed, struct inode *inode, uint32_t events);
 void watched_sweep(struct change_feed *feed); /* frees the entries that are not `present` */
-/* The file is at `key` now (NULL: nowhere), and is to be checked there. */
+/* Records `key` as the current name of a watched file (NULL: it has none), and queues the file for
+ * watched_check(). */
 void watched_move(struct change_feed *feed, struct watched_file *watched, struct slice key);
-/* Starts the checks that are possible now. */
+/* Starts a check for unreported changes (event_check()) of each queued watched file whose directory
+ * is now followed. Other files stay queued. */
 void watched_check(struct change_feed *feed);
 
 /* ---- classify.c ---- */
@@ -144,7 +149,8 @@ void watched_check(struct change_feed *feed);
  * another mount made it. */
 void event_enqueue(struct change_feed *feed, struct slice key, uint64_t time_us,
                    const struct toystore_op *op, const struct entry_state *was);
-/* Compares what is at `key` with `was`; see event->check. */
+/* Queues an event that reads the entry at `key` and compares it with `was`, to find changes of a
+ * watched file that no replica has notified. */
 void event_check(struct change_feed *feed, struct slice key, const struct entry_state *was);
 void event_free(struct event *event);
 struct reported_name *reported_get(const struct change_feed *feed, struct slice key);

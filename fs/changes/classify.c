@@ -151,8 +151,9 @@ static void check_arrival(struct event *event)
 static void departure_on_location(void *arg, int error, struct slice key,
                                   const struct toystore_op *version);
 
-/* Reads the location record again if the directory is not at its new name. It may be moving on, and
- * a rename that takes over another's intent record is not notified. */
+/* Handles the read of a renamed directory's new name. If the directory is there, continues to
+ * classify the event; otherwise reads its location record again. The directory may have been
+ * renamed again, and a rename that takes over another's intent record is not notified. */
 static void departure_on_entry(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
@@ -179,8 +180,9 @@ static void departure_on_location(void *arg, int error, struct slice key,
 
 /* ---- the watch on a file ends only with its last name ---- */
 
-/* A new file at the old name has erased the forwarding pointer, but the new name still records the
- * rename. */
+/* Handles the read of another name of a watched file that has left its name. If that entry was
+ * created by a rename, takes it as the file's new key; then continues to classify the event. This
+ * finds the rename even if a new file at the old name has erased the forwarding pointer. */
 static void other_name_on_seen(void *arg, int error, const struct seen *seen)
 {
     struct event *event = arg;
@@ -290,8 +292,8 @@ static void event_read(void *arg)
     dentry_stat(event->feed->fs, event->key, 0, event_on_read, event);
 }
 
-/* Inserts the event by its time, because notifications from different replicas arrive out of
- * order. */
+/* Inserts the event into the feed's queue in timestamp order, because notifications from different
+ * replicas arrive out of order. */
 static void insert_by_time(struct change_feed *feed, struct event *event)
 {
     struct list *before = feed->events.prev;

@@ -33,8 +33,8 @@ void change_feed_free(struct change_feed *feed)
 
 /* ---- paths ---- */
 
-/* Appends the path of the directory with this key prefix. Returns false if the path is unknown or
- * outside the mount. */
+/* Appends to `out` the path, relative to the mount point, of the directory with this key prefix.
+ * Returns false if the path is unknown or outside the mount. */
 static bool add_path(const struct change_feed *feed, struct slice prefix, struct buf *out,
                      unsigned depth)
 {
@@ -163,8 +163,9 @@ static void describe(struct feed_step *step, const struct entry_state *state)
     step->mtime_ns = state->attributes.mtime_ns;
 }
 
-/* Updates a watched file that has left the event's name: it moved to `to`, or else lost that name.
- * Returns the step's `watched`. */
+/* Records that `file`, if it has a watch of its own, has left the event's name: it moved to `to`,
+ * or else lost that name. Returns the file's node and whether it still has a name; zeroes for a
+ * directory or an unwatched file. */
 static struct feed_watched note_left(const struct event *event, const struct toystore_op *file,
                                      struct slice to)
 {
@@ -198,7 +199,9 @@ static void step_add_replaced(struct feed_step *step, struct event *to)
     step->events |= events_wanted(to->feed, to->key, &to->was.file);
 }
 
-/* Builds a rename step. Either `from` or `to` may be NULL, if its directory is not followed. */
+/* Fills `step` with a rename, from the events of its old name (`from`) and its new name (`to`).
+ * Either may be NULL, if its directory is not followed. Without `to`, the destination is `new_key`,
+ * if that is known. */
 static void step_move(struct feed_step *step, struct event *from, struct event *to,
                       struct slice new_key)
 {
@@ -221,7 +224,8 @@ static void step_move(struct feed_step *step, struct event *from, struct event *
     }
 }
 
-/* Builds the event's next step. Returns false if it must wait for a rename's other half. */
+/* Fills `step` with the rename or removal of the file that has left the event's name. Returns false
+ * if it must wait for a rename's other half. */
 static bool take_left(struct event *event, struct feed_step *step)
 {
     struct event *to = event->check ? NULL : find_other_half(event, false);
@@ -292,7 +296,8 @@ static void restrict_to_file(struct feed_step *step)
         step->events = 0;
 }
 
-/* Builds the event's next step. Returns false if it must wait for a rename's other half. */
+/* Fills `step` with the event's next pending change: a departure, else an arrival, else a write or
+ * an attribute change. Returns false if it must wait for a rename's other half. */
 static bool take_step(struct event *event, struct feed_step *step)
 {
     bool replaced = event->left && event->arrived && event->had_other_name && !event->linked &&

@@ -245,7 +245,8 @@ void follow_name(struct change_feed *feed, struct slice key)
         subscribe(feed, false);
 }
 
-/* A watch stays with its file when a local program renames that into another directory. */
+/* Subscribes to the new directories of the watched files whose names have changed. A watch stays
+ * with its file when a local program renames the file into another directory. */
 static void follow_renamed(struct change_feed *feed)
 {
     struct buf renamed = {0}; /* watch_names() may add to the map */

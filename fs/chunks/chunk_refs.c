@@ -129,8 +129,8 @@ void chunk_refs_replace(struct chunk_refs *named, const struct extent_map *old,
 
 /* ---- sparse chunks ---- */
 
-/* Subtracts from the chunks' referenced bytes those that the top layer overrides, or adds them
- * again. */
+/* Subtracts from each chunk's `referenced` count the bytes that newer extents in the map's top
+ * layer override. With `undo`, adds them back. */
 static void discount_overridden(struct chunk_refs *named, const struct extent_map *version,
                                 bool undo)
 {

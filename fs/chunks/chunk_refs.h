@@ -31,7 +31,8 @@ struct chunk_refs {
 
 void chunk_refs_free(struct chunk_refs *named);
 bool chunk_refs_has(const struct chunk_refs *named, const struct toystore_op *chunk);
-/* Counts the references of `version`, unless they have been counted already. */
+/* Initializes the per-chunk reference counts from the extents of `version`. Does nothing if they
+ * are already initialized. */
 void chunk_refs_count(struct chunk_refs *named, const struct extent_map *version);
 /* Updates the counts from version `old` to version `now`. Adds the chunks and pages that are no
  * longer used to `unused`, with a reference each. */

@@ -55,7 +55,8 @@ static void pause_compactions(struct fs *fs)
     fs->chunks->compact_again_ns = fs_now_ns(fs) + PAUSE_MS * 1000000ull;
 }
 
-/* Lets the publication go on, which may release the compaction. */
+/* Calls `done` with the compaction's result, so that the waiting publication continues; the
+ * callback may free the compaction. After a failure, also pauses this mount's compactions. */
 static void resume_publication(struct compaction *op)
 {
     op->target = NULL;
@@ -191,7 +192,8 @@ static void copy_items(struct compaction *op, size_t first, size_t end)
     }
 }
 
-/* An unreadable chunk is skipped, or it would stop the file's compaction for good. */
+/* Copies the live extents of a fetched sparse chunk into new chunks, and continues with the next
+ * fetch. An unreadable chunk is skipped, or it would stop the file's compaction for good. */
 static void compaction_on_fetched(void *arg, int error)
 {
     struct transfer *fetch = arg;
@@ -236,7 +238,9 @@ static void pages_continue(struct compaction *op)
         compaction_move(op, op->error < 0 ? COMPACTION_DISCARD : COMPACTION_IDLE);
 }
 
-/* Merges the whole top layer, because a page keeps even the chunks of overridden extents. */
+/* Points the compacted map at the copied data, and uploads its new extent pages durably. Merges the
+ * whole top layer into the pages first, because a page keeps even the chunks of overridden
+ * extents. */
 static void compaction_pages(struct compaction *op)
 {
     struct extent_map *map = &op->map;
@@ -270,7 +274,9 @@ static void compaction_on_uploads_ended(void *arg)
     reclaim_unnamed_wait(op->fs, compaction_on_deleted, op);
 }
 
-/* Runs in the callback of the last upload, which still holds its segment. */
+/* Schedules the deletion of the copies that a failed compaction has stored. The deletion waits for
+ * the next loop iteration, because this runs in the callback of the last upload, which still holds
+ * its segment. */
 static void compaction_discard(struct compaction *op)
 {
     restart_timer(op);

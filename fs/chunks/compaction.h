@@ -22,12 +22,14 @@ struct compaction_input {
     const struct segments *chunks; /* of `target`; includes all that `base` lacks */
 };
 
-/* Replaces the target with a map that has the same bytes in fewer chunks. Creates `*compaction` if
- * it is NULL and needed. Returns false if there is nothing to do. Otherwise calls `done`, possibly
- * before returning: with 0 if the target was replaced, or with an error if it is unchanged. */
+/* Compacts a file version: copies the live bytes of sparse chunks into new chunks, and replaces
+ * input->target with a map that uses the copies. Creates `*compaction` if it is NULL and needed.
+ * Returns false if there is nothing to do. Otherwise calls `done`, possibly before returning: with
+ * 0 if the target was replaced, or with an error if it is unchanged. */
 bool compaction_run(struct compaction **compaction, struct fs *fs,
                     const struct compaction_input *input, waitq_fn *done, void *arg);
-/* Frees the compaction (may be NULL). `error` is the result of its publication. */
+/* Frees the compaction (may be NULL), as soon as its requests have ended. `error` is the result of
+ * its publication; a failure pauses this mount's compactions. */
 void compaction_release(struct compaction *compaction, int error);
 
 #endif

@@ -61,7 +61,8 @@ static void add_item(struct compaction *op, struct extent from)
     op->items[op->count++] = (struct relocation){.from = from};
 }
 
-/* Lists the live extents of a chunk. Returns false if the chunk table does not know all of them. */
+/* Appends the live extents of a sparse chunk to op->items, the list of extents to copy. Adds
+ * nothing and returns false if the chunk table does not know all of them. */
 static bool add_chunk(struct compaction *op, const struct sparse_chunk *sparse)
 {
     const struct chunk_ref_slot *slot = sparse->slot;
@@ -94,7 +95,8 @@ static uint64_t limit_of(const struct extent_map *map)
     return map->bytes / 100 * LIMIT_PERCENT;
 }
 
-/* Chooses the chunks to rewrite, from the counts of op->map. Returns false if there are none. */
+/* Chooses sparse chunks to rewrite, the emptiest first and within `budget` bytes, and adds their
+ * live extents to op->items. `refs` has the counts of op->map. Returns false if it chose none. */
 static bool choose_chunks(struct compaction *op, struct chunk_refs *refs, uint64_t budget)
 {
     if (refs->allocated <= limit_of(&op->map))

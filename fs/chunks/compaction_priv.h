@@ -31,16 +31,19 @@ struct compaction {
     void *arg;
 };
 
-/* Returns the bytes of sparse chunks that the publication may read, or 0 if its version is
- * certainly within the limit. */
+/* Returns how many bytes of sparse chunks a compaction may read for this publication: twice the
+ * newly written bytes, plus one batch. Returns 0 if no compaction is needed. */
 uint64_t compaction_budget(const struct compaction_input *input);
-/* Sets op->map to the target, and appends the extents to copy to op->items. Returns false if the
- * target is to stay as it is. */
+/* Chooses the sparse chunks to rewrite, reading at most about `budget` bytes. Sets op->map to the
+ * target, and appends the extents to copy to op->items. Returns false if the target is to stay as
+ * it is. */
 bool compaction_plan(struct compaction *op, const struct compaction_input *input, uint64_t budget);
-/* Points the map at the copies, wherever it still shows the bytes that were copied. After a
- * conflict, another mount may have overwritten or moved them. */
+/* Changes the extents of `map` to refer to the compaction's durable copies, wherever they still
+ * refer to the bytes that were copied. After a conflict, another mount may have overwritten or
+ * moved those bytes. */
 void compaction_use_copies(const struct compaction *op, struct extent_map *map);
-/* Releases all but the first `kept` items. */
+/* Truncates op->items, the list of extents to copy, to `kept` items, and releases the segments of
+ * the others. */
 void compaction_drop_items(struct compaction *op, size_t kept);
 
 #endif

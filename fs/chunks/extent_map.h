@@ -80,7 +80,7 @@ void extent_map_new_chunks(const struct extent_map *map, const struct extent_map
                            struct segments *ret);
 /* Lists the chunks and stored pages that no fsync has covered, up to about `most`. */
 void extent_map_unsynced(const struct extent_map *map, size_t most, struct segments *ret);
-/* Marks all chunks and pages as durable. */
+/* Marks all chunks and pages of the map as durable. Sends no request. */
 void extent_map_synced(struct extent_map *map);
 
 #endif

@@ -26,7 +26,8 @@ void extent_page_unref(struct extent_page *page)
     free(page);
 }
 
-/* Takes over the extents' references to their segments. */
+/* Allocates an extent page that holds a copy of `extents`. Takes over the extents' references to
+ * their segments. */
 static struct extent_page *page_new(const struct extent *extents, size_t count)
 {
     struct extent_page *page = base_alloc(sizeof *page + count * sizeof *extents);
@@ -38,7 +39,7 @@ static struct extent_page *page_new(const struct extent *extents, size_t count)
     return page;
 }
 
-/* Takes over the reference. */
+/* Appends `page` to the map's pages, taking over the caller's reference. */
 static void push_page(struct extent_map *map, struct extent_page *page)
 {
     if (map->page_count == map->page_capacity) {
@@ -220,7 +221,9 @@ static void keep_top(struct extent_map *map, const struct extent_map *before,
     }
 }
 
-/* Merges the groups that have at least `least` extents in chunks. `full` is a page's capacity. */
+/* Rebuilds the map, merging into the pages each group of top-layer extents that has at least
+ * `least` extents in chunks. The other groups stay in the top layer. `full` is a page's
+ * capacity. */
 static void merge_groups(struct extent_map *map, const struct group *groups, size_t count,
                          size_t least, size_t full)
 {

@@ -30,8 +30,8 @@ struct last_bucket {
 
 /* ---- shared by chunks/links.c, chunks/burial.c and chunks/link_buckets.c ---- */
 
-/* Returns true if `key` belongs in a bucket instead of the file record. `comes`: the name may be
- * new, and may need a new bucket. */
+/* Returns true if the name `key` belongs in a link bucket instead of the file record. With `comes`,
+ * the name may be new, and may need a new bucket. */
 bool link_buckets_own_name(const struct fs *fs, const struct links_version *record,
                            struct slice key, bool comes);
 /* Performs links_add(), links_confirm() or links_mark_in_doubt() for a name in a bucket, given the
@@ -45,14 +45,16 @@ void link_buckets_cache_clear(struct fs *fs);
 
 /* ---- for other modules ---- */
 
-/* Returns true, and the bucket for `key`, if the encoded file record lists that bucket. */
+/* Finds the link bucket that the name `key` hashes to. Returns true, with the bucket's id in
+ * *ret_bucket, if the encoded file record lists that bucket. */
 bool link_buckets_find(struct slice record_value, const struct toystore_op *file, struct slice key,
                        struct toystore_op *ret_bucket);
-/* Like link_buckets_find(), but tests only `row`, one encoded name of the file record. */
+/* Returns true, with the bucket's id in *ret_bucket, if `row`, one encoded name of the file record,
+ * is the link bucket that the name `key` hashes to. */
 bool link_buckets_match(struct slice row, const struct toystore_op *file, struct slice key,
                         struct toystore_op *ret_bucket);
-/* Like links_lists(), but also reads the name's bucket. If that read fails, the name counts as
- * listed. */
+/* Checks whether `key` is listed as a name of the file, in its record or in a link bucket, and
+ * passes the answer to `done`. If the bucket cannot be read, the name counts as listed. */
 void link_buckets_check_name(struct fs *fs, const struct seen *file, struct slice key,
                              void (*done)(void *arg, bool listed), void *arg);
 /* Starts a recount of one bucket whose count may be wrong, if the file has been unchanged for

@@ -104,8 +104,9 @@ void links_put(struct fs *fs, struct links_version *version, toystore_done_fn *d
     fs_submit(fs, &request, done, arg);
 }
 
-/* Garbage of earlier versions waits for the version that this put has replaced. It can wait for the
- * new version instead, which uses the same chunks. */
+/* Reports to chunks/reclaim.c that version `op` has replaced `version` of the record. Garbage that
+ * was waiting for the replaced version can wait for the new one instead, which uses the same
+ * chunks. */
 void links_put_done(struct fs *fs, const struct links_version *version,
                     const struct toystore_op *op)
 {
@@ -251,10 +252,11 @@ void links_add(struct fs *fs, const struct seen *file, struct slice key, struct 
     update_begin(update);
 }
 
-/* Lists the name, and ends the doubt from links_add() only if the record is still the caller's
- * version: in a later one, another mount may already be removing the name. For a bucket, and a name
- * in a bucket, the doubt always ends. A bucket's last names are checked before it is deleted, and
- * its count must not miss a name that was added concurrently with another. */
+/* Edits the list for links_confirm(): adds the name if it is missing, and clears its in-doubt mark
+ * only if the record is still the caller's version. In a later one, another mount may already be
+ * removing the name. For a bucket, and a name in a bucket, the mark is always cleared: a bucket's
+ * last names are checked before it is deleted, and its count must not miss a name that was added
+ * concurrently with another. */
 static int edit_confirm(struct update *update, struct file_names *names)
 {
     const struct file_name *listed = file_names_find(names, update->key);
@@ -290,7 +292,8 @@ static int edit_doubt(struct update *update, struct file_names *names)
     return 0;
 }
 
-/* Rereads the record, which has changed during the wait. */
+/* Resumes a links_mark_in_doubt() that has waited for a cleanup. Rereads the record, which has
+ * changed during the wait. */
 static void doubt_on_resume(void *arg, int error)
 {
     struct update *update = arg;

@@ -45,18 +45,19 @@ typedef void links_count_fn(void *arg, int error, unsigned count);
 /* The functions below use the members `file`, `record_op`, `attributes` and `value` of `file`, as
  * read from the store. If `value` is NULL, they read the record. All arguments are copied. */
 
-/* Lists `key` in the record, before its reference is put. For a rename, `leaves` is the old name;
- * otherwise it is empty. Errors: -EMLINK for too many names; -ENOENT if the file was deleted. */
+/* Adds `key` to the names in the file record, marked as in doubt. Call this before putting the
+ * directory entry that refers to the file. For a rename, `leaves` is the old name; otherwise it is
+ * empty. Errors: -EMLINK for too many names; -ENOENT if the file was deleted. */
 void links_add(struct fs *fs, const struct seen *file, struct slice key, struct slice leaves,
                links_done_fn *done, void *arg);
-/* Confirms that the reference at `key` exists, so that the record keeps the name even if another
- * mount has checked the names earlier. Call this before reporting the name to a caller, and before
- * deleting another name. -ENOENT: the file was deleted meanwhile, and the reference must be
- * deleted. */
+/* Puts the file record again, with `key` listed, to confirm that the reference at `key` now exists.
+ * The record then keeps the name even if another mount has checked the names earlier. Call this
+ * before reporting the name to a caller, and before deleting another name. -ENOENT: the file was
+ * deleted meanwhile, and the reference must be deleted. */
 void links_confirm(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
                    void *arg);
-/* Marks `key` as in doubt, before it is deleted. Puts nothing if the file has no other name. May
- * call `done` before returning. A deleted file is not an error. */
+/* Marks the name `key` as in doubt in the file record, before that name is deleted. Puts nothing if
+ * the file has no other name. May call `done` before returning. A deleted file is not an error. */
 void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
                          links_done_fn *done, void *arg);
 
@@ -76,9 +77,10 @@ void links_count(struct fs *fs, const struct toystore_op *file, struct slice rec
 
 /* Returns true if the record itself lists `key`. For link buckets, see chunks/link_buckets.h. */
 bool links_lists(struct slice record_value, struct slice key);
-/* Handles the reference at `key`, of version `name_op`, whose file record was not found. -ENOENT:
- * the file was deleted, and now the name is too. -EAGAIN: the record exists, or the name has
- * changed. -EIO: there is no evidence of a deletion, and the name remains. */
+/* Deletes the reference at `key`, of version `name_op`, whose file record was not found, if a
+ * strict read shows that the record was deleted. `done` gets -ENOENT: the file was deleted, and now
+ * the name is too; -EAGAIN: the record exists, or the name has changed; or -EIO: there is no
+ * evidence of a deletion, and the name remains. */
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,
                   const struct toystore_op *name_op, void (*done)(void *arg, int error), void *arg);
 
@@ -104,9 +106,11 @@ struct name_reader {
     void (*done)(struct name_reader *reader);
 };
 
-/* Reads the names, and stores each result in its name. May call `done` before returning. */
+/* Reads the directory entry of each name that is in doubt, records in the name whether it still
+ * refers to the file, and then calls reader->done, possibly before returning. */
 void name_reader_run(struct name_reader *reader);
-/* Ends the doubts about the file's names in the background, if its record is quiet. */
+/* Starts a background cleanup that reads the file's in-doubt names, and confirms or drops each. The
+ * cleanup does nothing if the record was put within the last LINKS_QUIET_MS. */
 void links_recheck(struct fs *fs, const struct toystore_op *file);
 
 void links_get(struct fs *fs, const struct toystore_op *file, int strict, toystore_done_fn *done,
@@ -116,11 +120,13 @@ void links_get(struct fs *fs, const struct toystore_op *file, int strict, toysto
 int links_take(struct links_version *version, const struct toystore_result *result);
 /* Puts the record with its current list of names, conditional on `version`. */
 void links_put(struct fs *fs, struct links_version *version, toystore_done_fn *done, void *arg);
-/* Call this after links_put() has succeeded with version `op`. */
+/* Reports to the chunk garbage collector that version `op` has replaced `version` of the record.
+ * Call this after links_put() has succeeded. */
 void links_put_done(struct fs *fs, const struct links_version *version,
                     const struct toystore_op *op);
-/* Returns true if so many of the file's names were just removed that the next removal must wait.
- * `go` is then called once they have been cleaned up. */
+/* Throttles unlinks of one file. If its running cleanup already has many removed names, queues `go`
+ * to be called when that cleanup ends, and returns true. Otherwise returns false, and the removal
+ * may proceed. */
 bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, void *arg);
 void links_version_free(struct links_version *version);
 /* Adds `more` to the file record's count of the bucket's names. With `stands`, also lists the
@@ -128,13 +134,15 @@ void links_version_free(struct links_version *version);
 void links_adjust_bucket_count(struct fs *fs, const struct seen *file,
                                const struct toystore_op *bucket, int more, bool stands,
                                links_done_fn *done, void *arg);
-/* Sets the file record's count for a bucket that has been unchanged for some minutes. */
+/* Stores `count` in the file record as the bucket's exact number of names. The bucket must have
+ * been unchanged for some minutes. */
 void links_set_bucket_count(struct fs *fs, const struct toystore_op *bucket, size_t count,
                             links_done_fn *done, void *arg);
-/* Returns true if the record or bucket was last put long ago. This uses the clock of the mount that
- * put it, so only st_nlink may depend on the result (chunks/links.c). */
+/* Returns true if the record or bucket was last put more than LINKS_QUIET_MS ago. This uses the
+ * clock of the mount that put it, so only st_nlink may depend on the result (chunks/links.c). */
 bool links_quiet(struct fs *fs, const struct toystore_version *version);
-/* Checks the bucket's names, and deletes the bucket if none is left. */
+/* Starts a background cleanup of a link bucket, unless one is running: drops the names that no
+ * longer refer to the file, and deletes the bucket if none is left. */
 void links_check(struct fs *fs, const struct toystore_op *bucket);
 void links_check_key(struct fs *fs, const struct toystore_op *file, struct slice bucket_key);
 /* Returns the FILEID to which a bucket belongs. */

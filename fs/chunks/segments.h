@@ -41,7 +41,8 @@ struct outbox *outbox_new(void);
 struct outbox *outbox_ref(struct outbox *outbox);
 void outbox_unref(struct outbox *outbox);
 void outbox_add(struct fs *fs, struct outbox *outbox, size_t bytes);
-/* Removes `bytes` from the unsent data, because they no longer need memory. */
+/* Subtracts `bytes` from the unsent data of the file and of the mount, because they no longer need
+ * memory, and wakes the writers that wait for memory. */
 void outbox_sent(struct fs *fs, struct outbox *outbox, size_t bytes);
 
 void segment_key(const struct segment *segment, struct file_key *ret); /* it must have a chunk id */
