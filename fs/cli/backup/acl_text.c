@@ -90,7 +90,7 @@ static int find_id(unsigned tag, int number, const char *name, uint32_t *ret)
     return user || group ? 0 : -ENOENT;
 }
 
-/* The kernel requires the entries to be sorted by tag, then by id. */
+/* Compares two ACL entries for qsort(): by tag, then by id, the order that the kernel requires. */
 static int compare(const void *a, const void *b)
 {
     const item *left = a, *right = b;

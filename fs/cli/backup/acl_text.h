@@ -6,14 +6,17 @@
 
 struct archive_entry;
 
-/* `name` is always that of an extended attribute. */
+/* Returns true if `name` is the extended attribute that holds a directory's default ACL. */
 bool acl_is_default(const char *name);
 
-/* Appends "user::rw-,user:12:r--,..." with numeric ids. False: the attribute is not an ACL. */
+/* Converts the ACL in the extended attribute `name` to text with numeric ids, such as
+ * "user::rw-,user:12:r--,...", and appends it to `ret`. Returns false if the attribute is not a
+ * valid ACL. */
 bool acl_to_text(const char *name, struct slice value, struct buf *ret);
 
-/* Appends the entry's ACL, or nothing if it has none. Users and groups without a numeric id are
- * looked up on this machine. -ENOENT: one of them is unknown, and was left out. */
+/* Appends to `ret` the archive entry's access or default ACL, as the binary value of the extended
+ * attribute `name`; nothing if it has none. Users and groups without a numeric id are looked up on
+ * this machine. -ENOENT: one of them is unknown, and was left out. */
 int acl_of_entry(struct archive_entry *entry, const char *name, struct buf *ret);
 
 #endif

@@ -28,9 +28,11 @@ static int open_top(struct store_io *io, const char *directory, struct reply *to
     return cli_exit_of_errno(error);
 }
 
-/* Older nodes cannot hold a snapshot, and answer with other data once it has expired. A listed file
- * that was missing is suspect with any node. A snapshot that is still listed was intact throughout.
- */
+/* Returns true unless the backup was read from a snapshot that has expired meanwhile; otherwise
+ * records the failure in copier->io. Fetches the list of snapshots only if there is doubt: older
+ * nodes cannot hold a snapshot and answer with other data once it has expired, and a listed file
+ * that was missing is suspect with any node. A snapshot that is still listed was intact
+ * throughout. */
 static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
 {
     struct store_io *io = copier->io;
@@ -49,7 +51,9 @@ static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
     return listed;
 }
 
-/* An incomplete archive never replaces one that may be complete. */
+/* Ends the archive, gives it its final name, and returns an exit status. If files could not be
+ * read, the name gets request->incomplete_suffix, so that an incomplete archive never replaces one
+ * that may be complete. */
 static int publish(struct copier *copier, const struct backup_request *request, bool *ret_written)
 {
     struct tar_output *output = copier->output;
@@ -103,7 +107,8 @@ static int require_directory(struct cli *cli, const char *directory)
     return status;
 }
 
-/* Switches the remote to a new snapshot if it should and can. */
+/* Takes a snapshot and switches the remote to it, unless --live was given. If no snapshot can be
+ * taken, the backup reads the current files. */
 static void choose_source(struct cli *cli)
 {
     /* Directory times must include the changes that ended before this command began. */
@@ -115,7 +120,8 @@ static void choose_source(struct cli *cli)
                 why);
 }
 
-/* The arguments are checked first, because taking a snapshot can be slow. */
+/* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
+ * and opens the output first, because taking a snapshot can be slow. */
 int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
 {
     struct tar_output output = {.fd = -1};
@@ -161,7 +167,8 @@ static void on_time_recorded(void *arg, const struct toystore_result *result)
     *(enum toystore_status *)arg = result->status;
 }
 
-/* For the metric toystore_last_backup_timestamp_seconds. The backup is good without it. */
+/* Stores the backup's start time in the cluster, for the metric
+ * toystore_last_backup_timestamp_seconds. A failure only prints a warning. */
 static void record_time(struct remote *remote, time_t began)
 {
     char text[32];

@@ -18,7 +18,8 @@ static struct map entries_by_path(const struct scan *scan)
     return paths;
 }
 
-/* Moves the paths from the index to the list, the entries of a directory before the directory. */
+/* Removes the paths in `deleted` from the index, and appends them to the deletion list `list`, the
+ * entries of a directory before the directory. */
 static void emit(const struct map *deleted, struct index *index, struct buf *list)
 {
     char **paths = paths_sorted(deleted);
@@ -29,7 +30,8 @@ static void emit(const struct map *deleted, struct index *index, struct buf *lis
     paths_free(paths);
 }
 
-/* The closest entry of the scan at or above `path`. The top directory always matches. */
+/* Returns the scan's entry for `path`, or else for its nearest ancestor. The top directory always
+ * matches. */
 static struct scan_entry *closest_entry(const struct map *paths, struct slice path)
 {
     struct scan_entry *entry;

@@ -13,14 +13,16 @@ enum changes_scope {
     CHANGES_IN_THE_WAY /* only paths that the scan has as another kind, and all below them */
 };
 
-/* Selects deletions that precede the copies, and marks their directories as changed. */
+/* Finds the indexed paths within `scope` that a restore must delete before it extracts the copies.
+ * Moves them from the index to `list`, and marks their closest entries in the scan as changed. */
 void changes_select_deleted(struct scan *scan, struct index *index, enum changes_scope scope,
                             struct buf *list);
-/* Marks the entries that differ from the index, and the context that restoring them needs: the
- * other hard links of a file, and the directories above it. */
+/* Marks as SCAN_CHANGED the entries that differ from the index, and those that restoring them
+ * needs: the other hard links of a file, and the directories above it. */
 void changes_mark(struct scan *scan, const struct index *index);
-/* After the copies: selects the old names of files that the index now has under a new name. A path
- * that has merely vanished stays, because it may have moved to where the scan did not see it. */
+/* Moves from the index to the deletion list `list` the old names of files that the index now has
+ * under a new name. Call this after the copies. A path that has merely vanished stays, because it
+ * may have moved to where the scan did not see it. */
 void changes_select_renamed(const struct scan *scan, struct index *index, struct buf *list);
 
 #endif

@@ -201,7 +201,8 @@ static int copy_member(struct pass *pass, const char *path, struct vfs_node *nod
     return error;
 }
 
-/* Copies a file that is not a directory, or refers to its first name. */
+/* Makes one attempt to archive a file that is not a directory. Writes only a hard link member if
+ * this pass has already copied the file under another name. Returns 0 or a negative errno. */
 static int copy_file_once(struct pass *pass, struct scan_entry *entry, const struct reply *found)
 {
     struct slice inode = slice_of(&found->attr.st_ino, sizeof found->attr.st_ino);
@@ -240,7 +241,9 @@ static void copy_failed(struct pass *pass, const char *path, const char *why)
         report_path(path, why);
 }
 
-/* `found` is the lookup of the entry, which has been started. True if the file was copied. */
+/* Copies a file that is not a directory into the archive, with up to ATTEMPTS_MAX attempts if it
+ * changes meanwhile. `found` is the entry's lookup, which the caller has started. Returns true if
+ * the file was copied; otherwise marks it as vanished or reports the failure. */
 static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply *found)
 {
     struct tar_output *output = pass->copier->output;
@@ -281,7 +284,8 @@ static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply 
     }
 }
 
-/* True if the directory's own member was written, or is not needed. */
+/* Writes the archive member of the directory itself, without its entries. Returns true if the
+ * member was written or is not needed; otherwise marks it as vanished or reports the failure. */
 static bool copy_directory(struct pass *pass, struct scan_entry *entry)
 {
     if (entry == pass->scan->entries && !pass->scan->top_is_stored)

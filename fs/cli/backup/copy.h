@@ -20,10 +20,11 @@ struct copier {
     uint64_t vanished; /* entries that were listed, but gone when they were to be read */
 };
 
-/* Copies the entries marked SCAN_CHANGED, and marks those that no longer exist SCAN_VANISHED. Stops
- * early if the store or the output fails. */
+/* Copies the entries marked SCAN_CHANGED into the archive, and marks those that no longer exist
+ * SCAN_VANISHED. Stops early if the store or the output fails. */
 void copy_changed(struct copier *copier, struct scan *scan);
-/* Writes a deletion list (format.h) unless it is empty, and frees it. */
+/* Writes a deletion list (format.h) into the archive as the member `name`, unless it is empty, and
+ * frees the list. */
 void copy_deletion_list(struct copier *copier, const char *name, struct buf *list);
 
 #endif

@@ -36,7 +36,9 @@ static void record_failure(struct extraction *extraction, const char *path, mode
         report_path(path, why);
 }
 
-/* Whatever had this name before is gone. */
+/* Records that the member at `path` was restored: forgets any failure, pending deletion, outward
+ * link or directory times of the file that had this name before. Reports a skipped extended
+ * attribute as a failure. */
 static void record_success(struct extraction *extraction, const char *path,
                            const struct reply *last_call)
 {

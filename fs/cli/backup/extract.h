@@ -35,13 +35,16 @@ struct extraction {
     uint64_t commits_started, commits_ended;
 };
 
-/* `reader` supplies the data, and may be NULL for a member that has none. The member may still be
- * in progress on return. */
+/* Creates one archive member in the store, or notes the paths of a deletion list for later.
+ * `reader` supplies the data, and may be NULL for a member that has none. The member may still be
+ * in progress on return. Failures are printed, and counted in `extraction`. */
 void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member);
 /* Creates a directory from its member only if it is missing. */
 void extract_enclosing_directory(struct extraction *extraction, const struct member *member);
-/* Ends an archive. The deletions are carried out only if it was `complete` and nothing failed. */
+/* Ends the extraction of an archive: waits for pending commits, carries out the deletion lists, and
+ * sets the directory times. The deletions are skipped unless the archive was `complete` and nothing
+ * failed. */
 void extraction_finish(struct extraction *extraction, bool complete);
 
 #endif

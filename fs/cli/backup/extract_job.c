@@ -35,8 +35,10 @@ void job_forget_parent(struct extraction *extraction)
     extraction->parent_path = NULL;
 }
 
-/* Why nothing can be restored at `path`, or NULL. A directory that has failed would otherwise be
- * created with default permissions. GNU tar does not follow an archive's own outward links. */
+/* Returns a message if `path` cannot be restored because an ancestor is a directory that failed, or
+ * a symbolic link from the archive that is absolute or contains ".."; otherwise NULL. The failed
+ * directory would be created with default permissions, and GNU tar does not follow such links
+ * either. */
 static const char *obstacle_above(const struct extraction *extraction, const char *path)
 {
     if (extraction->failed.count + extraction->outward.count == 0)
@@ -135,7 +137,8 @@ void job_free(struct job *job)
 
 /* ---- the kinds of members ---- */
 
-/* The deletion list of an incremental backup empties a directory that has become a file. */
+/* Empties the directory at the member's path if a deletion list names that path, so that a file can
+ * replace the directory. Returns 0 or a negative errno. */
 static int make_way(struct job *job)
 {
     struct extraction *extraction = job->extraction;
@@ -208,8 +211,9 @@ static bool member_has_xattr(const struct member *member, const char *name)
     return false;
 }
 
-/* Another writer may have left out extended attributes, so an existing directory keeps those that
- * the archive does not mention. Its ACLs go, because they would contradict the restored mode. */
+/* Applies the member's attributes to the existing directory job->call.node. Another tar program may
+ * have left out extended attributes, so the directory keeps those that such an archive does not
+ * mention. Its old ACLs are removed, because they would contradict the restored mode. */
 static int update_directory(struct job *job)
 {
     struct reply old = {0};

@@ -17,22 +17,26 @@ struct job {
     const char *why;          /* the cause of a failure, if it is not that of `call` */
 };
 
-/* Finds the member's place. The caller frees the job whatever the result. */
+/* Initializes the job that restores `member`: prepares its attributes and resolves its parent
+ * directory. Returns -ECANCELED, with job->why set, if the member must not be restored there. The
+ * caller frees the job whatever the result. */
 int job_begin(struct job *job, struct extraction *extraction, const struct member *member);
 void job_free(struct job *job);
 
-/* Writes the data and starts the commit, whose result arrives in `commit`. */
+/* Creates the member's regular file, writes its data from `reader`, and starts the commit, whose
+ * result arrives in `commit`. */
 int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit);
 int job_make_hard_link(struct job *job);
-/* A symbolic link, a FIFO or a device. */
+/* Creates the member's symbolic link, FIFO or device in the store. */
 int job_make_special(struct job *job);
-/* Creates the member's directory. On success job->call.node is that directory. */
+/* Creates the member's directory; with VFS_REPLACE, updates the attributes of one that exists. On
+ * success job->call.node is that directory. */
 int job_make_directory(struct job *job, enum vfs_existing existing);
 
 /* Releases the directory that job_begin() keeps from one member to the next. */
 void job_forget_parent(struct extraction *extraction);
 
-/* The VFS_SET_ bits of the times that a member has. */
+/* Returns the VFS_SET_ bits of the times that a member has: mtime, and atime if it was archived. */
 static inline unsigned member_times(const struct member *member)
 {
     return VFS_SET_MTIME | (member->has_atime ? (unsigned)VFS_SET_ATIME : 0);

@@ -86,7 +86,8 @@ struct field {
     size_t capacity;
 };
 
-/* 1: a complete string was read; 0: the file ends here; -1: it ends inside a string. */
+/* Reads one NUL-terminated string into `field`. Returns 1 on success, 0 at the end of the file, and
+ * -1 if the file ends inside the string. */
 static int read_field(FILE *in, struct field *field)
 {
     ssize_t size = getdelim(&field->text, &field->capacity, '\0', in);

@@ -24,22 +24,26 @@ struct index {
 
 struct stamp stamp_of(const struct stat *attr);
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
-/* True if restoring `now` does not require deleting `before` first. */
+/* Returns true if both stamps are of directories, or neither is, so that restoring `now` does not
+ * require deleting `before` first. Returns false if the kind of `before` is unknown. */
 bool stamp_same_kind(const struct stamp *before, const struct stamp *now);
 
 const struct stamp *index_get(const struct index *index, const char *path); /* or NULL */
 void index_put(struct index *index, const char *path, struct stamp stamp);
 void index_remove(struct index *index, const char *path);
 void index_free(struct index *index);
-/* Makes `index` valid whichever of the two the chain really restores: a path on which they differ
- * gets a stamp that matches nothing, so the next backup copies or deletes it. */
+/* Merges `other` into `index`, so that the result is valid whichever of the two describes the chain
+ * of archives. A path on which they differ gets a stamp that matches nothing, so the next backup
+ * copies or deletes it. */
 void index_merge(struct index *index, const struct index *other);
 
 enum index_verdict { INDEX_VALID, INDEX_NOT_AN_INDEX, INDEX_CORRUPT };
-/* `ret_directory` is the directory that was backed up, or NULL. The caller frees both results,
+/* Reads an index from `in` into *ret, and returns whether it is valid, corrupt or not an index.
+ * *ret_directory is the directory that was backed up, or NULL. The caller frees both results,
  * whatever the verdict, and checks ferror(). */
 enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *ret);
-/* The caller checks ferror(). */
+/* Writes the index, and the name of the directory that was backed up, to `out`. The caller checks
+ * ferror(). */
 void index_encode(FILE *out, const char *directory, const struct index *index);
 
 #endif

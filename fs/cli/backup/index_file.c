@@ -23,8 +23,9 @@ static bool fail(const struct index_file *file, const char *action, int error)
     return false;
 }
 
-/* A lock counts only while the file still has its name: the previous holder renames or removes it
- * before unlocking. Opening it now also shows early that the index can be written. */
+/* Opens INDEX.new and locks it against other backups, which also shows early that the index can be
+ * written. Prints the cause and returns false on failure. A lock counts only while the file still
+ * has its name: the previous holder renames or removes the file before unlocking. */
 static bool lock_draft(struct index_file *file)
 {
     struct stat opened, named;
@@ -59,7 +60,9 @@ static bool publish_draft(struct index_file *file, const struct index *index, co
     return error == 0 || fail(file, "write", -error);
 }
 
-/* 1: the index was read; 0: there is none; -1: it is unusable, and the reason was printed. */
+/* Reads the index file `name` into *ret, and checks that it is for the directory being backed up.
+ * Returns 1 on success, 0 if the file does not exist, and -1, after printing the reason, if it is
+ * unusable. */
 static int read_index(const struct index_file *file, const char *name, struct index *ret)
 {
     FILE *in = fopen(name, "re");

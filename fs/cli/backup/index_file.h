@@ -27,7 +27,8 @@ bool index_file_open(struct index_file *file, const char *name, const char *dire
 bool index_file_is_named(const struct index_file *file, const char *name);
 bool index_file_prepare(struct index_file *file, const struct index *index);
 bool index_file_commit(struct index_file *file);
-/* Accepts a zeroed struct. */
+/* Unlocks and removes INDEX.new if it is still open, and frees the struct's contents. Accepts a
+ * zeroed struct. */
 void index_file_close(struct index_file *file);
 
 #endif

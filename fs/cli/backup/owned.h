@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "transfer/vfs.h"
 
-/* For copies of the structs of vfs.h, whose pointers are const. */
+/* Like free(), for a const pointer, such as those in copies of the structs of vfs.h. */
 void free_const(const void *pointer);
 void xattrs_free(struct vfs_xattr *xattrs, size_t count); /* accepts NULL */
 void map_free_with_values(struct map *map);               /* leaves it empty and usable */

@@ -99,7 +99,8 @@ static void catch_up_pass(struct passes *passes, struct index *index)
     finish_pass(passes, &scan);
 }
 
-/* A file that is known to exist, and that no pass could read, makes the backup incomplete. */
+/* Reports, and counts as a failure, each file that was seen under several names but that no pass
+ * could copy. Such a file is known to exist, so the backup is incomplete. */
 static void report_never_copied(struct passes *passes, const struct index *index)
 {
     MAP_EACH(known, &index->stamps)

@@ -12,9 +12,9 @@
  * while the cluster is healthy. */
 extern const unsigned directory_time_lag_ms;
 
-/* Writes what differs from copier->index, and updates the index; a NULL index stands for an empty
- * one. `only` is as for scan_tree(). The result is complete if neither the store nor the output
- * has failed and copier->failures is 0. */
+/* Archives the files below `top` that differ from copier->index, and updates the index; a NULL
+ * index stands for an empty one. `only` is as for scan_tree(). The result is complete if neither
+ * the store nor the output has failed and copier->failures is 0. */
 void passes_run(struct copier *copier, struct vfs_node *top, const char *only);
 
 #endif

@@ -5,18 +5,21 @@
 
 #include "base/map.h"
 
-/* Removes empty and "." components. NULL: the name contains "..". The caller frees the result. */
+/* Returns a copy of the path `name` without empty and "." components, or NULL if it has a ".."
+ * component. The caller frees the result. */
 char *path_clean(const char *name);
 /* Prints "toystore: PATH: CAUSE"; the empty path is shown as ".". */
 void report_path(const char *path, const char *cause);
-/* "a/b" from "a" and "b", and "b" from "" and "b". The caller frees it. */
+/* Joins two paths with a slash: "a/b" from "a" and "b", and "b" from "" and "b". The caller frees
+ * the result. */
 char *path_join(const char *directory, const char *name);
-/* "a" from "a/b", and "" from "a". */
+/* Returns the parent directory of `path`, as a slice of it: "a" for "a/b", and "" for "a". */
 struct slice path_parent(const char *path);
 /* True if `path` is `top` or below it. Every path is within "". */
 bool path_is_within(const char *path, const char *top);
 
-/* The keys of a map as strings, each directory before the paths below it. NULL ends the array. */
+/* Returns the keys of a map as a sorted, NULL-terminated array of strings, so each directory
+ * precedes the paths below it. The caller frees it with paths_free(). */
 char **paths_sorted(const struct map *map);
 void paths_free(char **paths);
 

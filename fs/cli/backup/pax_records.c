@@ -27,7 +27,8 @@ static bool take_prefix(struct slice *text, const char *prefix)
     return true;
 }
 
-/* Takes at least one digit. A number that is too large becomes INT64_MAX. */
+/* Parses the digits at the start of `text` into *ret, and advances `text` past them. Returns false
+ * if there is no digit. A number that is too large becomes INT64_MAX. */
 static bool take_number(struct slice *text, unsigned base, int64_t *ret)
 {
     size_t count = 0;
@@ -72,7 +73,8 @@ static bool parse_id(struct slice text, uint32_t *ret)
     return true;
 }
 
-/* An empty value cancels the override. */
+/* Stores the value of a pax record for mtime, atime, uid or gid in `to`, and ignores other keys. An
+ * empty value cancels the override. Returns false if the value is malformed. */
 static bool take_override(struct slice key, struct slice value, struct pax_overrides *to)
 {
     unsigned bit = slice_equal(key, slice_str("mtime"))   ? VFS_SET_MTIME
@@ -91,7 +93,8 @@ static bool take_override(struct slice key, struct slice value, struct pax_overr
     return valid;
 }
 
-/* Takes one record, "LENGTH KEY=VALUE\n", where LENGTH counts the whole record. */
+/* Parses the first record, "LENGTH KEY=VALUE" and a newline, and advances `records` past it. LENGTH
+ * counts the whole record. Returns false if there is no valid record. */
 static bool take_record(struct slice *records, struct slice *ret_key, struct slice *ret_value)
 {
     struct slice rest = *records;
@@ -146,7 +149,9 @@ static void collect_xattrs(struct slice records, size_t count, bool all_escapes,
                                    slice_of(base_copy(value.data, value.size), value.size)};
 }
 
-/* `to` is NULL for a global header. */
+/* Parses the records of one pax extended header: times and ids into `overrides`, and extended
+ * attributes into `to`, which is NULL for a global header. Returns false if a record is
+ * malformed. */
 static bool read_header(struct slice records, struct pax_overrides *overrides,
                         struct pax_records *to)
 {

@@ -23,9 +23,10 @@ struct pax_records {
     mode_t mode; /* the permission bits of the ustar header */
 };
 
-/* `headers` holds all blocks of one member that precede its data. `global` carries the global
- * headers from one member to the next. False: a record is malformed. The caller owns ret->xattrs
- * in either case. */
+/* Parses the times, ids, mode and extended attributes of one member into *ret. `headers` holds all
+ * blocks of the member that precede its data. `global` carries the global headers from one member
+ * to the next. Returns false if a record is malformed. The caller owns ret->xattrs in either
+ * case. */
 bool pax_records_read(struct slice headers, struct pax_overrides *global, struct pax_records *ret);
 
 #endif

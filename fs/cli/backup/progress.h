@@ -13,7 +13,7 @@ struct progress {
 
 bool progress_is_shown(void);
 void progress_update(struct progress *progress);
-/* Draws the final state and ends the line. */
+/* Draws the progress bar a last time and ends its line, if the bar has been drawn before. */
 void progress_end(struct progress *progress);
 
 #endif

@@ -52,9 +52,10 @@ static bool find_archives(const struct restore_request *request, struct chain *r
     return true;
 }
 
-/* The member "./" applies to the target, as in tar. There are two exceptions. --only changes no
- * directory that encloses its path. And a store that is in use must not take the owner and mode of,
- * say, a home directory that is restored into its root. */
+/* Decides whether the existing target directory keeps its attributes (extraction->keeps_top), or
+ * takes those of the member "./", as in tar. It keeps them with --only, which changes no directory
+ * that encloses its path. So does the root of a store that is not empty: it must not take the owner
+ * and mode of, say, a restored home directory. Returns 0 or a negative errno. */
 static int decide_on_top(struct extraction *extraction, const struct restore_request *request,
                          struct reply *reply)
 {
@@ -105,7 +106,9 @@ static int open_target(struct extraction *extraction, const struct restore_reque
     return cli_exit_of_errno(error);
 }
 
-/* The target is created only after the first file has turned out to be an archive. */
+/* Extracts the archives of the chain in order, stops after the first that is not restored
+ * completely, and returns an exit status. The target is created only after the first file has
+ * turned out to be an archive. */
 static int restore_all(struct extraction *extraction, const struct restore_request *request,
                        const struct chain *chain)
 {

@@ -13,8 +13,9 @@ struct restore_request {
     enum vfs_existing existing;
 };
 
-/* Returns an exit status. EXIT_INDETERMINATE: the cluster stopped answering after a part had been
- * restored. */
+/* Restores the archive, or directory of archives, request->source into request->directory in the
+ * store. Returns an exit status. EXIT_INDETERMINATE: the cluster stopped answering after a part had
+ * been restored. */
 int restore_archives(struct remote *remote, const struct restore_request *request);
 
 #endif

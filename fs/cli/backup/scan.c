@@ -19,7 +19,8 @@ static void walk_failed(struct walk *walk, const char *path, const char *why)
         report_path(path, why);
 }
 
-/* Takes over `path`. */
+/* Appends an entry to the scan, and returns its position. Takes over `path`, and takes a reference
+ * to `node` if it is a directory. */
 static size_t append(struct scan *scan, char *path, size_t parent, const struct stat *attr,
                      struct vfs_node *node)
 {
@@ -71,7 +72,8 @@ static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry 
     reply_clear(&reply);
 }
 
-/* Above `only`, a directory has a single entry of interest. */
+/* Visits, in a directory above walk->only, just the one entry that leads to that path, instead of
+ * listing the directory. */
 static void walk_towards_only(struct walk *walk, size_t position)
 {
     const char *rest = walk->only + strlen(walk->scan->entries[position].path);

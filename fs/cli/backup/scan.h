@@ -35,8 +35,9 @@ struct scan {
     unsigned errors;    /* each was printed; unless 0, a missing path proves nothing */
 };
 
-/* Scans `top`. If `only` is not "", the scan is limited to that path, the directories above it and
- * the files below it. Sockets are left out, and named if `report_sockets` is set. */
+/* Walks the tree below `top` depth first, and records its entries in `scan`. If `only` is not "",
+ * the scan is limited to that path, the directories above it and the files below it. Sockets are
+ * left out, with a message for each if `report_sockets` is set. */
 void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
                enum vfs_list_detail detail, bool report_sockets);
 const char *scan_entry_name(const struct scan_entry *entry);

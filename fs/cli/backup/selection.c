@@ -58,7 +58,8 @@ static void note_deletion(void *arg, const char *path)
         map_put(&reading->deleted, slice_str(path), reading);
 }
 
-/* A list that deletes the path itself is not applied: its last state is what the user wants. */
+/* Reads a deletion list, and drops its paths from the selection. A list that deletes the selected
+ * path itself is only noted, not applied: the user wants that path's last state. */
 static void read_deletions(struct reading *reading, struct tar_reader *reader)
 {
     struct selection *selection = reading->selection;
@@ -90,7 +91,8 @@ static struct choice choice_of(struct reading *reading, const struct member *mem
     return choice;
 }
 
-/* Takes over the member. */
+/* Adds the member to the selection if it is at or below the selected path, replacing any earlier
+ * member of that name, or keeps it if it is a directory above that path. Takes over the member. */
 static void read_member(struct reading *reading, struct member *member)
 {
     struct selection *selection = reading->selection;
@@ -160,7 +162,8 @@ static int compare_wanted(const void *left, const void *right)
     return strcmp(a->path, b->path);
 }
 
-/* Extracts the names from *next on that this archive has, and advances *next past them. */
+/* Extracts the wanted files, from *next on, that are in the same archive as *next, and advances
+ * *next past them. Returns false if that archive is broken or has changed. */
 static bool extract_from(const struct selection *selection, struct extraction *extraction,
                          const struct wanted **next, const struct wanted *end)
 {
@@ -189,7 +192,8 @@ static bool extract_from(const struct selection *selection, struct extraction *e
     return tar_reader_close(reader) && found_all;
 }
 
-/* Directories come first, so that no file is ever below one with default permissions. */
+/* Restores the selected members. Directories come first, so that no file is ever below one with
+ * default permissions. */
 bool selection_extract(const struct selection *selection, struct extraction *extraction)
 {
     char **above = paths_sorted(&selection->enclosing), **paths = paths_sorted(&selection->chosen);

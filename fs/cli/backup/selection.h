@@ -22,7 +22,8 @@ struct selection {
  * whatever the result. */
 bool selection_read(struct selection *selection, char *const *files, size_t file_count,
                     const char *path);
-/* False: an archive is broken. Other failures are counted in `extraction`. */
+/* Restores the selected members into the store, and any missing directories above them. Returns
+ * false if an archive is broken. Other failures are counted in `extraction`. */
 bool selection_extract(const struct selection *selection, struct extraction *extraction);
 void selection_free(struct selection *selection);
 

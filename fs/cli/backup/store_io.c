@@ -97,8 +97,9 @@ void reply_clear(struct reply *reply)
     *reply = (struct reply){0};
 }
 
-/* A corrupt file fails at once. Replicas that do not answer cost seconds for each file, and a few
- * such failures are enough to recognize an outage. */
+/* Blocks until `reply` is complete, and returns its error. Marks the store as failed after
+ * TIMEOUTS_MAX slow failures without progress. A corrupt file fails at once, but replicas that do
+ * not answer cost seconds for each file, so a few slow failures indicate an outage. */
 int store_io_wait(struct store_io *io, struct reply *reply)
 {
     uint64_t began_ms = store_io_now_ms(io);

@@ -43,22 +43,27 @@ struct reply {
     size_t count;
 };
 
-/* Reads the snapshot that the remote shows now, or else the current files. */
+/* Initializes `io` for blocking calls over `remote`. The calls use the snapshot that the remote is
+ * set to now, or else the current files. */
 void store_io_open(struct store_io *io, struct remote *remote);
-/* Waits for background work. No call may be in progress. False: the connection is lost. */
+/* Closes `io`: waits for its background work, and frees its vfs. No call may be in progress.
+ * Returns false if the connection is lost. */
 bool store_io_close(struct store_io *io);
 
 vfs_done_fn reply_store;
-/* Returns the call's error; -EPIPE if the connection is lost. */
+/* Blocks until the call that fills `reply` has completed. Returns 0, the call's error, or -EPIPE if
+ * the connection is lost. */
 int store_io_wait(struct store_io *io, struct reply *reply);
 /* Frees the reply and zeroes it for the next call. */
 void reply_clear(struct reply *reply);
 
-/* A whole file has been handled, so earlier timeouts were not an outage. */
+/* Resets the count of timeouts. Call this when a whole file has been handled, which shows that
+ * earlier timeouts were not an outage. */
 void store_io_note_progress(struct store_io *io);
-/* Stops the command for lack of a quorum. */
+/* Marks the store as failed for lack of a quorum, unless it has already failed, so that the command
+ * stops. */
 void store_io_give_up(struct store_io *io);
-/* Waits while the connection and the timers keep running. */
+/* Sleeps for `ms` milliseconds, while still serving the connection and the timers. */
 void store_io_sleep(struct store_io *io, unsigned ms);
 uint64_t store_io_now_ms(const struct store_io *io);
 

@@ -31,7 +31,8 @@ static void handle_signals(void)
 
 /* ---- opening ---- */
 
-/* Such a name stands for a file that is already open, and that must not be replaced. */
+/* Returns true if the path, such as /dev/stdout or /dev/fd/3, stands for a file that is already
+ * open. Such a file must not be replaced. */
 static bool names_descriptor(const char *file)
 {
     return strncmp(file, "/dev/fd/", 8) == 0 || strncmp(file, "/dev/std", 8) == 0 ||
@@ -123,7 +124,8 @@ void tar_output_truncate(struct tar_output *output, uint64_t position)
 
 /* ---- ending ---- */
 
-/* The new archive gets the owner and mode of the one that it replaces. */
+/* Gives the new archive the owner and mode of the file that it replaces, or the umask's default
+ * mode if there is none. */
 static void inherit_permissions(const struct tar_output *output)
 {
     struct stat st;
@@ -136,7 +138,8 @@ static void inherit_permissions(const struct tar_output *output)
         fprintf(stderr, "toystore: %s: cannot set its mode: %s\n", output->target, strerror(errno));
 }
 
-/* Pipes, most devices and the directories of some file systems have nothing to sync. */
+/* Calls fsync(), and returns 0 or a negative errno. A file that does not support it counts as
+ * success: pipes, most devices and the directories of some file systems. */
 static int sync_if_possible(int fd)
 {
     return fsync(fd) == 0 || errno == EINVAL || errno == EOPNOTSUPP ? 0 : -errno;

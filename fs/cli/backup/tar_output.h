@@ -20,18 +20,19 @@ struct tar_output {
     uint8_t block[TAR_OUTPUT_BLOCK];
 };
 
-/* "-" is standard output. The caller calls tar_output_close() whatever the result. */
+/* Opens `file` for writing an archive: a regular file under a temporary name, anything else
+ * directly. "-" is standard output. The caller calls tar_output_close() whatever the result. */
 int tar_output_open(struct tar_output *output, const char *file);
 int tar_output_write(struct tar_output *output, struct slice bytes);
 uint64_t tar_output_position(const struct tar_output *output);
 bool tar_output_can_truncate(const struct tar_output *output);
-/* Takes back everything that was written after `position`. */
+/* Discards everything that was written after `position`. Requires tar_output_can_truncate(). */
 void tar_output_truncate(struct tar_output *output, uint64_t position);
-/* Ends the archive and syncs it. */
+/* Writes the end-of-archive marker, pads the last block, and syncs the file. */
 int tar_output_end(struct tar_output *output);
 /* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */
 int tar_output_publish(struct tar_output *output, const char *suffix);
-/* Removes the file unless it has been published. */
+/* Closes the output, and removes the temporary file unless it has been published. */
 void tar_output_close(struct tar_output *output);
 
 /* Makes the directory entry of a local file durable. */

@@ -106,7 +106,9 @@ static void add_xattr(struct member *member, const char *name, struct slice valu
         base_string(slice_str(name)), slice_of(base_copy(value.data, value.size), value.size)};
 }
 
-/* An ACL can be archived as text, as an extended attribute, or as both. */
+/* Adds the entry's text ACL to the member as the extended attribute `name`, unless the member
+ * already has that attribute. An ACL can be archived as text, as an extended attribute, or as
+ * both. */
 static void add_acl(struct tar_reader *reader, struct archive_entry *entry, const char *name,
                     struct member *member)
 {
@@ -175,7 +177,8 @@ static struct member *member_new(struct archive_entry *entry, const struct pax_r
     return member;
 }
 
-/* NULL: the member is unusable, and has been reported. */
+/* Builds a member from libarchive's entry and its raw header blocks. Returns NULL, after reporting
+ * it, if the member has no name, or ".." in its name or hard link target. */
 static struct member *read_member(struct tar_reader *reader, struct archive_entry *entry,
                                   struct slice headers, bool warned)
 {
@@ -212,7 +215,9 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     return member;
 }
 
-/* libarchive also reports the end of the archive when the file stops between two members. */
+/* Marks the reader as ended, and reports a missing end marker or a corrupt rest of the compressed
+ * stream. libarchive also reports the end of the archive when the file stops between two
+ * members. */
 static void reach_end(struct tar_reader *reader, struct slice end_marker)
 {
     reader->state = READER_ENDED;

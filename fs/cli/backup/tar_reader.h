@@ -27,19 +27,21 @@ struct member {
 
 struct tar_reader;
 
-/* "-" is standard input. `progress` may be NULL. NULL: this is no readable archive. */
+/* Opens the archive `file` for reading; "-" is standard input. `progress` may be NULL. Prints the
+ * cause and returns NULL if the file is not a readable archive. */
 struct tar_reader *tar_reader_open(const char *file, struct progress *progress);
-/* The next member, which the caller frees; NULL at the end, or if the archive is broken. A member
- * that is unusable, such as one with ".." in its name, is reported and skipped. */
+/* Reads and returns the next member, which the caller frees; NULL at the end, or if the archive is
+ * broken. A member that is unusable, such as one with ".." in its name, is reported and skipped. */
 struct member *tar_reader_next(struct tar_reader *reader);
-/* The next range of the member's data, borrowed until the next call. False after the last range,
- * or if the archive is broken. */
+/* Reads the next range of the current member's data, which is borrowed until the next call. Returns
+ * false after the last range, or if the archive is broken. */
 bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct slice *ret_data);
 /* Reads the current member as a deletion list: calls `each` with every clean path. */
 void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
                           void *arg);
 bool tar_reader_is_broken(const struct tar_reader *reader);
-/* True if all that was read was in order. */
+/* Closes the archive and frees the reader. Returns true if no problem was reported while
+ * reading. */
 bool tar_reader_close(struct tar_reader *reader);
 
 void member_free(struct member *member); /* accepts NULL */

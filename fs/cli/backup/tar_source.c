@@ -42,7 +42,8 @@ static la_ssize_t append_plain(struct tar_source *source, struct archive *tar)
     return size;
 }
 
-/* Outside a header, the tar reader asks for more only when it has used all earlier bytes. */
+/* Drops from the window the bytes that the tar reader has consumed, except those of the current
+ * header. Outside a header, the reader asks for more only when it has used all earlier bytes. */
 static void drop_used(struct tar_source *source)
 {
     struct buf *window = &source->window;
@@ -67,7 +68,9 @@ static la_ssize_t on_read(struct archive *tar, void *arg, const void **ret)
     return size;
 }
 
-/* Never skips beyond the end of the file, so that the tar reader notices a truncated archive. */
+/* libarchive's skip callback: skips up to `wanted` bytes of an uncompressed regular file, and
+ * returns how many it skipped. Never skips beyond the end of the file, so that the tar reader
+ * notices a truncated archive. */
 static la_int64_t on_skip(struct archive *tar, void *arg, la_int64_t wanted)
 {
     struct tar_source *source = arg;

@@ -17,15 +17,17 @@ struct tar_source {
     uint64_t header_start;
 };
 
-/* Opens `tar` on `fd`, which stays the caller's. False: archive_error_string(tar) says why. The
- * caller frees the source whatever the result. */
+/* Sets up libarchive's reader `tar` to read from `fd`, decompressing if needed. The caller still
+ * owns `fd`. On failure returns false, and archive_error_string(tar) has the cause. The caller
+ * frees the source whatever the result. */
 bool tar_source_open(struct tar_source *source, int fd, struct archive *tar);
-/* Call these two around archive_read_next_header(). The result is valid until the next read. */
+/* Starts capturing a member's raw header blocks; call it before archive_read_next_header().
+ * Afterwards, tar_source_end_header() returns the blocks, which are valid until the next read. */
 void tar_source_begin_header(struct tar_source *source, struct archive *tar);
 struct slice tar_source_end_header(struct tar_source *source, struct archive *tar);
 /* Reads a compressed stream to its end. False: it is corrupt, see archive_error_string(tar). */
 bool tar_source_finish(struct tar_source *source, struct archive *tar);
-/* How many bytes of the file have been read. */
+/* Returns how many bytes of the file have been read, before decompression. */
 uint64_t tar_source_progress(const struct tar_source *source);
 void tar_source_free(struct tar_source *source);
 

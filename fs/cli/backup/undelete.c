@@ -15,7 +15,8 @@
 /* A snapshot this many minutes older than another one may show the start of the same deletion. */
 enum { DELETION_MINUTES = 5 };
 
-/* Only a quorum's "no such file" lets the command go on. */
+/* Checks that `path` does not exist now. Returns EXIT_DONE only if a quorum confirms that;
+ * otherwise prints why undelete cannot continue, and returns the exit status. */
 static int require_absent(struct cli *cli, const char *path)
 {
     struct store_io io;
@@ -74,8 +75,10 @@ static bool is_proper_subset(const struct index *part, const struct index *whole
     return part->stamps.count < whole->stamps.count;
 }
 
-/* A large tree is not deleted at once, so the newest snapshot may have only a part of it. That is
- * assumed if, since the snapshot shortly before, names have disappeared and none has appeared. */
+/* Finds the newest snapshot in `report` that has all of `path`, and sets *ret to it, or to NULL if
+ * none has the path. Returns an exit status. A large tree is not deleted at once, so the newest
+ * snapshot may have only a part of it. That is assumed if, since the snapshot shortly before, names
+ * have disappeared and none has appeared. */
 static int find_last_complete(struct cli *cli, const json_t *report, const char *path,
                               const json_t **ret)
 {

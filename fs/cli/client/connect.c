@@ -43,8 +43,9 @@ static struct remote *connect_once(struct cli *cli, char *error, size_t error_si
     return remote;
 }
 
-/* Retries until the deadline of --wait, because the node may be starting. A refusal is final when
- * it is repeated: a node that is shutting down looks the same, but only once. */
+/* Connects to the node, and returns the connection, or NULL with the cause in `error`. Retries
+ * until the deadline of --wait, because the node may be starting. A refusal is final when it is
+ * repeated: a node that is shutting down looks the same, but only once. */
 struct remote *cli_connect(struct cli *cli, char *error, size_t error_size)
 {
     struct remote *remote = connect_once(cli, error, error_size);

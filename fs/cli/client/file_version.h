@@ -22,8 +22,9 @@ struct file_version {
     bool piece_is_page;
 };
 
-/* `time_us` 0 means the present. Each returns false if the answer is unknown, after printing the
- * cause and setting cli->exit_status. The remote shows the present afterwards. */
+/* These read the version of a path, or of a file's record, in the snapshot at `time_us` (0: the
+ * present) into *ret. Each returns false if the answer is unknown, after printing the cause and
+ * setting cli->exit_status. The remote shows the present afterwards. */
 bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct file_version *ret);
 bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret);
@@ -31,7 +32,8 @@ bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
 /* Sets *ret_exists to whether the store still has version->piece in the present. */
 bool file_piece_exists(struct cli *cli, const struct file_version *version, bool *ret_exists);
 
-/* `history --forget PATH`; returns the exit status. */
+/* Runs `toystore history --forget PATH`, which deletes old versions of the path from the snapshots.
+ * Returns the exit status. */
 int run_forget(struct cli *cli);
 
 #endif
