@@ -245,7 +245,8 @@ void follow_name(struct change_feed *feed, struct slice key)
         subscribe(feed, false);
 }
 
-/* A watch stays with its file when a local program renames that into another directory. */
+/* Subscribes to the new directories of the watched files whose names have changed. A watch stays
+ * with its file when a local program renames the file into another directory. */
 static void follow_renamed(struct change_feed *feed)
 {
     struct buf renamed = {0}; /* watch_names() may add to the map */
@@ -321,8 +322,7 @@ void change_feed_set_watches(struct change_feed *feed, const struct feed_watch *
 
 void subscribe_free(struct change_feed *feed)
 {
-    if (feed->renew_timer != 0)
-        feed->fs->face.cancel(feed->fs->face.arg, feed->renew_timer);
+    fs_cancel_timer(feed->fs, &feed->renew_timer);
     unmark_files(feed);
     watched_sweep(feed);
     MAP_EACH(entry, &feed->followed)

@@ -1,13 +1,10 @@
-/* firm: names, file records, pages and chunks become durable at their owners, some thousand with
- * each request: all keys of a large file would outgrow a frame.
+/* firm: makes names, file records, pages and chunks durable on their replicas. Each SYNC request
+ * has at most FIRM_KEYS_MAX keys, because all keys of a large file would not fit in a frame.
  *
- * A chunk is marked, and the version of a name or record noted, once a SYNC that named it was
- * answered, so that what is stored meanwhile is not taken for covered. Of a record it is noted,
- * too, that all it names is durable: a file that was opened again is synced like one that was never
- * closed, however large it is.
- *
- * Enters from requests/fsync.c, content/publish_record.c, rename/file.c; leaves to
- * store/submit.c. */
+ * A chunk, or a version of a name or record, counts as durable only once a SYNC that listed it has
+ * succeeded, so data that is stored meanwhile does not. For a record, the cache also notes whether
+ * all its chunks and pages are durable. A reopened file is therefore synced as cheaply as one that
+ * was never closed, however large it is. */
 #include "chunks/firm.h"
 #include "chunks/record_load.h"
 #include "chunks/segments.h"
@@ -16,15 +13,15 @@
 
 enum { FIRM_KEYS_MAX = 4096, FIRM_PAUSE_MS = 10000, FIRM_KNOWN_MAX = 4096 };
 
-/* What fs->chunks->durable knows of a key. */
+/* An entry of fs->chunks->durable: the version of a key that is known to be durable. */
 struct durable {
     struct toystore_op version;
-    bool whole; /* and all that it names */
+    bool whole; /* a record whose chunks and pages are durable too */
 };
 
 struct firm_key {
     struct slice text;       /* owned */
-    struct durable becomes;  /* no version: there is one only, or what a quorum shows */
+    struct durable becomes;  /* no version: an immutable key, or the quorum's version */
     struct segment *segment; /* a reference; NULL: a name or a record */
 };
 
@@ -33,7 +30,7 @@ struct firm {
     struct firm_key *keys;
     size_t count, capacity;
     size_t synced, asked;
-    bool pauses; /* all that try, when this one fails */
+    bool pauses; /* a failure calls firm_pause() */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -119,7 +116,8 @@ bool firm_is_whole(const struct fs *fs, const struct toystore_op *file,
     return durable && durable->whole;
 }
 
-/* The record comes last: when that is durable, all the others are. */
+/* Adds the file's unsynced chunks and pages to the batch, and then its record. The record comes
+ * last, so that all the others are durable once it is. */
 void firm_whole(struct firm *firm, const struct toystore_op *file, struct toystore_op version,
                 const struct extent_map *map)
 {
@@ -139,35 +137,28 @@ void firm_whole(struct firm *firm, const struct toystore_op *file, struct toysto
         firm_add(firm, file_key_slice(&key))->becomes = (struct durable){version, true};
 }
 
-static uint64_t firm_now(const struct fs *fs)
-{
-    return fs->face.now_ns(fs->face.arg);
-}
-
 bool firm_pauses(const struct fs *fs)
 {
-    return firm_now(fs) < fs->chunks->firm_again_ns;
+    return fs_clock_ns(fs) < fs->chunks->firm_again_ns;
 }
 
 void firm_pause(struct fs *fs)
 {
-    fs->chunks->firm_again_ns = firm_now(fs) + FIRM_PAUSE_MS * 1000000ull;
+    fs->chunks->firm_again_ns = fs_clock_ns(fs) + FIRM_PAUSE_MS * 1000000ull;
 }
 
 static void firm_end(struct firm *firm, int error)
 {
     if (error < 0 && firm->pauses)
         firm_pause(firm->fs);
-    void (*done)(void *arg, int error) = firm->done;
-    void *arg = firm->arg;
     for (size_t i = 0; i < firm->count; i++) {
         slice_free(firm->keys[i].text);
         if (firm->keys[i].segment)
             segment_unref(firm->keys[i].segment);
     }
     free(firm->keys);
+    firm->done(firm->arg, error);
     free(firm);
-    done(arg, error);
 }
 
 static void firm_next(struct firm *firm);
@@ -264,7 +255,8 @@ bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int erro
     return false;
 }
 
-/* Those that wait for another rename, too, take their places again. */
+/* Ends the hold, and wakes its waiters and all held syncs. A sync that another hold also blocks
+ * waits again. */
 void firm_let(struct fs *fs, struct firm_hold *hold)
 {
     list_remove(&hold->link);
@@ -306,13 +298,11 @@ struct firm_file {
 static void file_end(void *arg, int error)
 {
     struct firm_file *file = arg;
-    void (*done)(void *arg, int error) = file->done;
-    void *done_arg = file->arg;
     extent_map_free(&file->map);
     file_record_free(&file->record);
     blob_unref(&file->value);
+    file->done(file->arg, error);
     free(file);
-    done(done_arg, error);
 }
 
 static void file_loaded(void *arg, int error)
@@ -338,7 +328,6 @@ void firm_file(struct fs *fs, const struct seen *seen, void (*done)(void *arg, i
                                .done = done,
                                .arg = arg};
     if (file_record_decode(blob_slice(file->value), &file->file, &file->record) < 0) {
-        file->record = (struct file_record){0};
         file_end(file, -EIO);
         return;
     }

@@ -43,9 +43,17 @@ void links_get(struct fs *fs, const struct toystore_op *file, int strict, toysto
 {
     struct file_key key;
     file_record_key(&key, file);
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key)), .strict = strict};
-    fs_submit(fs, &request, done, arg);
+    fs_get(fs, file_key_slice(&key), strict, done, arg);
+}
+
+void seen_take_links(struct seen *seen, const struct links_record *record)
+{
+    if (record == NULL)
+        return;
+    seen->record_op = record->op;
+    seen->attributes = record->attributes;
+    blob_unref(&seen->value);
+    seen->value = blob_ref(record->value);
 }
 
 void links_version_free(struct links_version *version)
@@ -96,8 +104,9 @@ void links_put(struct fs *fs, struct links_version *version, toystore_done_fn *d
     fs_submit(fs, &request, done, arg);
 }
 
-/* Garbage of earlier versions waits for the version that this put has replaced. It can wait for the
- * new version instead, which uses the same chunks. */
+/* Reports to chunks/reclaim.c that version `op` has replaced `version` of the record. Garbage that
+ * was waiting for the replaced version can wait for the new one instead, which uses the same
+ * chunks. */
 void links_put_done(struct fs *fs, const struct links_version *version,
                     const struct toystore_op *op)
 {
@@ -243,10 +252,11 @@ void links_add(struct fs *fs, const struct seen *file, struct slice key, struct 
     update_begin(update);
 }
 
-/* Lists the name, and ends the doubt from links_add() only if the record is still the caller's
- * version: in a later one, another mount may already be removing the name. For a bucket, and a name
- * in a bucket, the doubt always ends. A bucket's last names are checked before it is deleted, and
- * its count must not miss a name that was added concurrently with another. */
+/* Edits the list for links_confirm(): adds the name if it is missing, and clears its in-doubt mark
+ * only if the record is still the caller's version. In a later one, another mount may already be
+ * removing the name. For a bucket, and a name in a bucket, the mark is always cleared: a bucket's
+ * last names are checked before it is deleted, and its count must not miss a name that was added
+ * concurrently with another. */
 static int edit_confirm(struct update *update, struct file_names *names)
 {
     const struct file_name *listed = file_names_find(names, update->key);
@@ -282,7 +292,8 @@ static int edit_doubt(struct update *update, struct file_names *names)
     return 0;
 }
 
-/* Rereads the record, which has changed during the wait. */
+/* Resumes a links_mark_in_doubt() that has waited for a cleanup. Rereads the record, which has
+ * changed during the wait. */
 static void doubt_on_resume(void *arg, int error)
 {
     struct update *update = arg;
@@ -374,19 +385,14 @@ bool links_lists(struct slice record_value, struct slice key)
 
 /* ---- a record that cannot be read ---- */
 
-static void lost_record_on_deleted(void *arg, const struct toystore_result *result)
-{
-    (void)arg;
-    (void)result; /* on failure the record remains, and `toystore status` reports it */
-}
-
 void links_delete_lost_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
     file_record_key(&key, file);
     struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, NULL);
     request.condition = TOYSTORE_ALWAYS;
-    fs_submit(fs, &request, lost_record_on_deleted, fs);
+    /* On failure the record remains, and `toystore status` reports it. */
+    fs_submit(fs, &request, NULL, NULL);
 }
 
 /* ---- a reference without a record ---- */
@@ -424,10 +430,7 @@ static void orphan_on_record_read(void *arg, const struct toystore_result *resul
         orphan_end(orphan, result->status == TOYSTORE_OK ? -EAGAIN : -EIO);
         return;
     }
-    struct match match;
-    match_of(&match, &orphan->name_op, NULL);
-    struct toystore_request request = put_over(orphan->key, TOYSTORE_TOMBSTONE, &match);
-    fs_submit(orphan->fs, &request, orphan_on_deleted, orphan);
+    fs_delete(orphan->fs, orphan->key, &orphan->name_op, orphan_on_deleted, orphan);
 }
 
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,

@@ -1,18 +1,15 @@
-/* reclaim: chunks and pages that no version of a file names any more are deleted.
+/* reclaim: deletes the chunks and pages that no version of a file uses any more.
  *
- * A file record is replaced and deleted by conditional, exclusive puts alone: there are no siblings
- * of it, a version that was replaced never comes back, and whoever still works on it is told
- * CONFLICT. So once such a put was answered OK, what the old version named and the new one does not
- * is garbage. It is deleted a few seconds later, for readers of other mounts that are in the middle
- * of it, and not before this mount's own open files have let go of it.
+ * A file record is replaced and deleted only by conditional, exclusive puts. It has no siblings, a
+ * replaced version never returns, and a writer that still uses that version gets CONFLICT. So once
+ * such a put has succeeded, the chunks and pages that only the old version used are garbage. They
+ * are deleted a few seconds later, to let readers on other mounts finish, and not while this
+ * mount's own open files use them.
  *
- * A power loss may bring a version back that was replaced by one that was not durable yet. So what
- * has replaced it is made durable first, with its pieces, and then looked at: had it been lost
- * before, the old one would be shown. Where one of both fails nothing is deleted. A crash in
- * between leaves chunks that nothing names.
- *
- * Enters from content/publish_record.c (a record was replaced) and chunks/burial.c (it was
- * deleted); leaves to store/submit.c. */
+ * A power loss can bring back a version whose replacement was not durable yet. So the replacement
+ * is first made durable, with its chunks and pages, and then the record is read again: if the
+ * replacement had been lost before, that read would return the old version. If either step fails,
+ * nothing is deleted. A crash in between leaves orphaned chunks. */
 #include "chunks/reclaim.h"
 #include "chunks/extent_map.h"
 #include "chunks/file_record.h"
@@ -23,11 +20,11 @@
 
 enum {
     RECLAIM_DELAY_MS = 5000,
-    RECLAIM_JOIN_MS = 1000, /* what versions of a file leave in this time goes together */
+    RECLAIM_JOIN_MS = 1000, /* a file's garbage within this time is batched */
     RECLAIM_STEP_MS = 1000,
     RECLAIM_OPEN_MAX = 16,   /* requests under way */
     RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
-    RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
+    RECLAIM_TRIES = 12,      /* attempts per version; they take about ten minutes */
     RECLAIM_PAUSE_MAX_MS = 60000
 };
 
@@ -39,7 +36,7 @@ struct piece {
     bool page;
 };
 
-/* What a version of a file record leaves behind, or some that followed each other. */
+/* The garbage left by one replaced version of a file record, or by several consecutive ones. */
 struct remains {
     struct list link; /* in fs->chunks->garbage */
     struct fs *fs;
@@ -54,19 +51,14 @@ struct remains {
     struct toystore_op record;         /* the newest of those that this mount has put over it */
     bool own;                          /* which is known not to name any of the garbage */
     struct segments asked;             /* of `needed`: in the SYNC under way */
-    struct toystore_op asked_record;   /* `record` when a look began */
+    struct toystore_op asked_record;   /* `record` when the last read began */
     unsigned open;                     /* requests under way */
     unsigned tries;
-    bool unnamed; /* of no version at all: nobody else knows of it */
+    bool unnamed;  /* no version ever used this garbage */
     bool anchored; /* this mount has durably put a version that uses none of the garbage */
-    bool synced;  /* what is in its place */
-    bool durable; /* and it was still there afterwards: the garbage may go */
+    bool synced;   /* the replacement has been synced */
+    bool durable;  /* and was read back: the garbage may be deleted */
 };
-
-static uint64_t reclaim_now_of(struct fs *fs)
-{
-    return fs->face.now_ns(fs->face.arg);
-}
 
 static void reclaim_add(struct remains *remains, const struct segment *segment)
 {
@@ -75,22 +67,21 @@ static void reclaim_add(struct remains *remains, const struct segment *segment)
     list_push_back(&remains->garbage, &piece->link);
 }
 
-/* Of a list that is not empty. */
-static struct piece *take_first(struct list *pieces)
-{
-    struct piece *piece = container_of(pieces->next, struct piece, link);
-    list_remove(&piece->link);
-    return piece;
-}
-
 static void remains_free(struct remains *remains)
 {
-    while (!list_empty(&remains->garbage))
-        free(take_first(&remains->garbage));
+    LIST_EACH(link, &remains->garbage)
+    free(container_of(link, struct piece, link));
     extent_map_free(&remains->needed);
     segments_free(&remains->asked);
     list_remove(&remains->link);
     free(remains);
+}
+
+/* Adds `more`, 1 or -1, to the requests in flight for these remains and for the mount. */
+static void count_requests(struct remains *remains, int more)
+{
+    remains->open += (unsigned)more;
+    remains->fs->chunks->reclaiming += (unsigned)more;
 }
 
 static void piece_key(struct file_key *ret, const struct piece *piece)
@@ -101,13 +92,14 @@ static void piece_key(struct file_key *ret, const struct piece *piece)
         chunk_key(ret, &piece->remains->file, &piece->op);
 }
 
-/* ---- one version's remains: what replaced them becomes durable, then they are deleted ---- */
+/* ---- one version's garbage: sync the replacement, read it back, delete ---- */
 
-/* Without a quorum there is no hurry, and at the end of a mount nobody to wait for. */
+/* Counts a failed attempt, and delays the next one with exponential backoff. During an unmount,
+ * abandons all pending garbage instead, so that the unmount does not wait for a quorum. */
 static void failed(struct remains *remains)
 {
     struct fs *fs = remains->fs;
-    uint64_t now_ns = reclaim_now_of(fs);
+    uint64_t now_ns = fs_clock_ns(fs);
     if (fs->chunks->finished) {
         LIST_EACH(link, &fs->chunks->garbage)
         {
@@ -122,9 +114,8 @@ static void failed(struct remains *remains)
 static void reclaim_synced(void *arg, const struct toystore_result *result)
 {
     struct remains *remains = arg;
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
-    if (result->status == TOYSTORE_INDETERMINATE) { /* it is lost: what is in its place now? */
+    count_requests(remains, -1);
+    if (result->status == TOYSTORE_INDETERMINATE) { /* the replacement was lost */
         extent_map_free(&remains->needed);
         remains->durable_record = (struct toystore_op){0};
         remains->own = remains->anchored = false;
@@ -140,7 +131,8 @@ static void reclaim_synced(void *arg, const struct toystore_result *result)
     reclaim_run(remains->fs);
 }
 
-/* The record, and as many of its pieces as one request takes. */
+/* Sends a SYNC for the file record that replaced the garbage's version, and for as many of its
+ * unsynced chunks and pages as fit in one request. */
 static void sync(struct remains *remains)
 {
     struct segments *asked = &remains->asked;
@@ -155,8 +147,7 @@ static void sync(struct remains *remains)
         segment_key(asked->items[i - 1], &texts[i]);
     for (size_t i = 0; i < count; i++)
         keys[i] = bytes_of(file_key_slice(&texts[i]));
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     struct toystore_request request = {
         .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
     fs_submit(remains->fs, &request, reclaim_synced, remains);
@@ -165,7 +156,8 @@ static void sync(struct remains *remains)
     free(texts);
 }
 
-/* So are, for what earlier versions have left, those that this one was built over. */
+/* Marks the garbage as safe to delete, because its replacement is durable. Also marks the garbage
+ * of the file's earlier versions that waits for the same record, if this mount put that record. */
 static void now_durable(struct remains *remains)
 {
     LIST_EACH(link, &remains->fs->chunks->garbage)
@@ -216,8 +208,7 @@ static void check_on_loaded(void *arg, int error)
 {
     struct version_check *check = arg;
     struct remains *remains = check->remains;
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     if (error < 0)
         failed(remains);
     else if (uses_garbage(remains, &check->map))
@@ -235,10 +226,8 @@ static void check_version(struct remains *remains, const struct toystore_version
 {
     struct version_check *check = base_alloc(sizeof *check);
     *check = (struct version_check){remains, .value = blob_copy(slice_from(version->value))};
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     if (file_record_decode(blob_slice(check->value), &remains->file, &check->record) < 0) {
-        check->record = (struct file_record){0};
         check_on_loaded(check, -EIO);
         return;
     }
@@ -252,8 +241,7 @@ static void reclaim_looked(void *arg, const struct toystore_result *result)
     const struct toystore_version *shown = result->status == TOYSTORE_OK ? result->versions : NULL;
     bool answered = result->status == TOYSTORE_NOT_FOUND || (shown && result->version_count == 1);
     struct toystore_op op = shown ? shown->op : (struct toystore_op){0};
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
     if (!answered || result->sloppy) {
         failed(remains);
@@ -277,19 +265,15 @@ static void reclaim_look_again(struct remains *remains)
     remains->asked_record = remains->record;
     struct file_key key;
     file_record_key(&key, &remains->file);
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key)), .strict = 1};
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
-    fs_submit(remains->fs, &request, reclaim_looked, remains);
+    count_requests(remains, 1);
+    fs_get(remains->fs, file_key_slice(&key), 1, reclaim_looked, remains);
 }
 
 static void deleted(void *arg, const struct toystore_result *result)
 {
     struct piece *piece = arg;
     struct remains *remains = piece->remains;
-    remains->open--;
-    remains->fs->chunks->reclaiming--;
+    count_requests(remains, -1);
     if (result->status == TOYSTORE_OK) {
         free(piece);
     } else {
@@ -301,7 +285,8 @@ static void deleted(void *arg, const struct toystore_result *result)
 
 static void delete_one(struct remains *remains)
 {
-    struct piece *piece = take_first(&remains->garbage);
+    struct piece *piece = container_of(remains->garbage.next, struct piece, link);
+    list_remove(&piece->link);
     struct file_key key;
     piece_key(&key, piece);
     struct toystore_request request = {.type = TOYSTORE_STORE,
@@ -309,8 +294,7 @@ static void delete_one(struct remains *remains)
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true,
                                        .kind = TOYSTORE_INTERNAL};
-    remains->open++;
-    remains->fs->chunks->reclaiming++;
+    count_requests(remains, 1);
     fs_submit(remains->fs, &request, deleted, piece);
 }
 
@@ -327,7 +311,7 @@ static void go_on(struct remains *remains)
 {
     struct fs *fs = remains->fs;
     bool at_once = fs->chunks->finished != NULL;
-    if (!at_once && (reclaim_now_of(fs) < remains->due_ns ||
+    if (!at_once && (fs_clock_ns(fs) < remains->due_ns ||
                      (!remains->unnamed && fs->shows(fs, &remains->file, remains->since_ns))))
         return;
     if (!remains->synced && remains->open == 0)
@@ -339,8 +323,9 @@ static void go_on(struct remains *remains)
         delete_one(remains);
 }
 
-/* What was stored, and is let go of without ever having been named by a file record that was put: a
- * write that failed, or was overwritten before it was published. */
+/* Returns the batch that collects the file's chunks that were stored but never used by a file
+ * record, creating one unless it is last in the queue. Such chunks come from a write that failed,
+ * or was overwritten before it was published, and can be deleted at once. */
 static struct remains *unnamed_of(struct fs *fs, const struct toystore_op *file)
 {
     struct remains *last = container_of(fs->chunks->garbage.prev, struct remains, link);
@@ -413,9 +398,7 @@ void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg)
 
 void reclaim_free(struct fs *fs)
 {
-    if (fs->chunks->timer)
-        fs->face.cancel(fs->face.arg, fs->chunks->timer);
-    fs->chunks->timer = 0;
+    fs_cancel_timer(fs, &fs->chunks->timer);
     take_unnamed(fs);
     while (!list_empty(&fs->chunks->garbage))
         remains_free(container_of(fs->chunks->garbage.next, struct remains, link));
@@ -423,8 +406,9 @@ void reclaim_free(struct fs *fs)
 
 /* ---- a version was replaced ---- */
 
-/* This mount goes on from the version that is in the place of others. The newest of these, if it
- * was replaced just now: what comes to its remains is known to be garbage by the same proof. */
+/* Makes the file's pending garbage that was waiting for version replaced->old wait for
+ * replaced->now instead. Returns the newest such batch if it is recent and not yet started, so that
+ * new garbage can join it and share its sync; otherwise NULL. */
 static struct remains *follow(struct fs *fs, const struct toystore_op *file,
                               const struct replaced_record *replaced)
 {
@@ -441,15 +425,14 @@ static struct remains *follow(struct fs *fs, const struct toystore_op *file,
     }
     bool joins = last && !last->synced && last->open == 0 && last->tries == 0 &&
                  last->anchored == replaced->durable &&
-                 reclaim_now_of(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
+                 fs_clock_ns(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
     return joins ? last : NULL;
 }
 
 static struct remains *remains_new(struct fs *fs, const struct toystore_op *file)
 {
     struct remains *remains = base_alloc(sizeof *remains);
-    *remains =
-        (struct remains){.fs = fs, .file = *file, .own = true, .begun_ns = reclaim_now_of(fs)};
+    *remains = (struct remains){.fs = fs, .file = *file, .own = true, .begun_ns = fs_clock_ns(fs)};
     list_init(&remains->garbage);
     list_push_back(&fs->chunks->garbage, &remains->link);
     return remains;
@@ -463,7 +446,7 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
         return;
     if (remains == NULL)
         remains = remains_new(fs, file);
-    remains->since_ns = reclaim_now_of(fs);
+    remains->since_ns = fs_clock_ns(fs);
     remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
     remains->record = remains->durable_record = replaced->now;
     remains->anchored = replaced->durable;

@@ -1,6 +1,5 @@
-/* record_load: all that a file record shows, its pages among it.
- *
- * Enters from content/content.c, chunks/burial.c and chunks/firm.c; leaves to chunks/segments.c. */
+/* record_load: loads the extent map of a file record, and fetches the extent pages that another
+ * version of the file does not already have. */
 #include "chunks/record_load.h"
 #include "chunks/segments.h"
 
@@ -18,7 +17,6 @@ struct part {
 };
 
 struct record_load {
-    struct fs *fs;
     struct toystore_op file;
     const struct file_record *record;
     struct extent_map *map;
@@ -29,7 +27,8 @@ struct record_load {
     void *arg;
 };
 
-/* Pieces of one chunk share a segment, wherever they are, so that it is fetched once. */
+/* Makes the extents in `row` that refer to the same chunk share one segment, so that the chunk is
+ * fetched once. `chunks` maps each chunk id seen so far to its segment. */
 static void share_segments(struct map *chunks, struct extents *row)
 {
     for (size_t i = 0; i < row->count; i++) {
@@ -91,11 +90,9 @@ static void got_page(void *arg, int error)
         if (load->parts[i].fetched)
             segment_unref(load->parts[i].fetched);
     }
-    void (*done)(void *arg, int error) = load->done;
-    void *done_arg = load->arg;
     free(load->parts);
+    load->done(load->arg, error);
     free(load);
-    done(done_arg, error);
 }
 
 static struct extent_page *find_known(const struct extent_map *known, const struct page_name *name,
@@ -120,13 +117,8 @@ void record_load(struct fs *fs, const struct toystore_op *file, const struct fil
 {
     struct record_load *load = base_alloc(sizeof *load);
     size_t at = 0;
-    *load = (struct record_load){.fs = fs,
-                                 .file = *file,
-                                 .record = record,
-                                 .map = map,
-                                 .pending = 1,
-                                 .done = done,
-                                 .arg = arg};
+    *load = (struct record_load){
+        .file = *file, .record = record, .map = map, .pending = 1, .done = done, .arg = arg};
     load->parts = base_alloc((record->page_count + 1) * sizeof *load->parts);
     for (size_t i = 0; i < record->page_count; i++) {
         const struct page_name *name = &record->pages[i];

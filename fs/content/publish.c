@@ -1,9 +1,8 @@
-/* publish: a file's log of changes becomes its next version, for everybody.
+/* publish: turns a file's log of changes into its next version, which other mounts can read.
  *
- * The put is if-match on the version that the log was made over. On a conflict the newest version
- * is read and the log done again over it, so that nobody's append is lost.
- *
- * Enters from writes, flushes and timers; its steps stand in the files beside it. */
+ * The put is conditional on the version to which the log applies. After a conflict, the newest
+ * version is loaded and the log is replayed on it, so that no append is lost. content/publish.h
+ * lists the steps. */
 #include "content/publish.h"
 #include "chunks/reclaim.h"
 #include "content/file_id.h"
@@ -77,13 +76,6 @@ struct publish_options publish_options_of(const struct content *content)
     return all;
 }
 
-static void stop_timer(struct content *content)
-{
-    if (content->timer)
-        content->fs->face.cancel(content->fs->face.arg, content->timer);
-    content->timer = 0;
-}
-
 static void publish_due(void *arg)
 {
     struct content *content = arg;
@@ -97,7 +89,7 @@ void content_hold(struct content *content, struct toystore_op only_over)
 {
     content->held = true;
     content->only_over = only_over;
-    stop_timer(content);
+    fs_cancel_timer(content->fs, &content->timer);
 }
 
 void content_require_xattr(struct content *content, const char *name)
@@ -111,7 +103,7 @@ void content_publish_later(struct content *content, unsigned ms)
     uint64_t due_ns = fs_now_ns(content->fs) + (uint64_t)ms * 1000000;
     if (content->held || (content->timer && content->timer_ns <= due_ns))
         return;
-    stop_timer(content);
+    fs_cancel_timer(content->fs, &content->timer);
     content->timer_ns = due_ns;
     content->timer = face->after(face->arg, ms, publish_due, content);
 }
@@ -162,7 +154,7 @@ static const char *cause_of(int error)
     }
 }
 
-/* A full disk refuses thousands of files: one line every few seconds tells of them. */
+/* Logs a failed publication, at most once in 10 s, because a full disk fails thousands of files. */
 static void log_loss(struct content *content, const char *why)
 {
     struct fs *fs = content->fs;
@@ -182,8 +174,8 @@ static void log_loss(struct content *content, const char *why)
     fs->contents->losses_untold = 0;
 }
 
-/* Nothing of it is lost but what somebody is told of now, and may do again: a full disk gets room,
- * and a majority comes back. */
+/* Keeps the log for a later publication after a transient error, such as a full disk or a lost
+ * quorum. Only the awaited changes, whose callers get the error now, are undone. */
 static void keep(struct content *content, int error)
 {
     size_t bytes;
@@ -199,8 +191,8 @@ static void keep(struct content *content, int error)
     outbox_sent(content->fs, content->outbox, bytes);
 }
 
-/* Nobody knows whether a new file was made. If it was, another mount may have moved it since: what
- * is written next is another file, or the same one if that is found at the name. */
+/* Gives a new file another FILEID after a put with an unknown outcome. If that put was applied,
+ * another mount may have renamed the file since, so later writes go to a separate file. */
 static void is_another(struct content *content)
 {
     content->file = file_id_successor(content->fs, &content->file);
@@ -208,7 +200,7 @@ static void is_another(struct content *content)
     content_notify(content, CONTENT_MOVED);
 }
 
-/* What could not be published is lost, and its writers are told. */
+/* Drops the changes that could not be published, and records the error for their writers. */
 static void give_up(struct publication *publication, int error)
 {
     struct content *content = publication->content;
@@ -233,12 +225,13 @@ static bool is_passing(int error)
     return error == -ENOSPC || error == -EIO || error == -ETIMEDOUT;
 }
 
-/* False: what it was to publish is kept, and published later. */
+/* Handles a failed publication. Returns true if its changes are dropped, and false if they are kept
+ * for a later one. */
 static bool end_failed(struct publication *publication, int error)
 {
     struct content *content = publication->content;
     struct published *base = &content->base;
-    if (base->name_pending) { /* who looks at the name finds something else */
+    if (base->name_pending) { /* the entry does not refer to the record */
         base->reference = base->name_pending = false;
         base->name_op = base->record_op = (struct toystore_op){0};
     }
@@ -256,7 +249,7 @@ static bool end_failed(struct publication *publication, int error)
     return !keeps;
 }
 
-/* It has lost its last name meanwhile: the view is what its handles keep. */
+/* Drops the log of a file that has lost its last name. Its open handles keep the view. */
 static void keep_view(struct content *content)
 {
     content_drop_log(content, content->log.count);
@@ -310,7 +303,7 @@ static void publication_done(struct publication *publication)
     } else if (content->frozen > 0 || content->published < upto) {
         take_over(publication);
     }
-    content->publication = NULL; /* who was woken by then has waited for the next one */
+    content->publication = NULL; /* earlier waiters waited for the next one */
     if (error == 0 && !content_is_unlinked(content))
         content_notify(content, publication->was_born ? CONTENT_PUBLISHED : CONTENT_MADE);
     if (over)
@@ -340,7 +333,7 @@ static void freeze_log(struct publication *publication)
     publication->until_ns = publication->from_ns + (uint64_t)fs->config.timeout_ms * 1000000;
     content->frozen = content->log.count;
     pack_frozen(content);
-    stop_timer(content);
+    fs_cancel_timer(content->fs, &content->timer);
     publication->mtime_ns = content->base.image.attributes.mtime_ns;
     image_copy(&publication->target, &content->view);
     content->outbox->failed = 0;
@@ -369,9 +362,9 @@ static void wait_on_woken(void *arg, int error)
     publish_next(arg, PUBLISH_WAIT);
 }
 
-/* A version that is being loaded would replace the base unnoticed. An inline file that is being
- * renamed has two names, and other mounts may continue from the copy at the new one. A record that
- * is put again and again could not be deleted. */
+/* Freezes the log once no load, local rename or delete is in progress. A load would replace the
+ * base unnoticed. An inline file that is being renamed has two names, and other mounts may continue
+ * from the new one. A record that is put again and again could not be deleted. */
 static void publication_wait(struct publication *publication)
 {
     struct content *content = publication->content;
@@ -397,8 +390,9 @@ static void publication_begin(struct content *content)
 
 /* ---- the state machine ---- */
 
-/* No upload outlives its step, only a failed publication has an error, an inline file fits in its
- * entry, and an entry refers only to a record that has been put. */
+/* Returns true if the publication's state is consistent: no upload outlives its step, only a failed
+ * publication has an error, an inline file fits in its entry, and an entry refers only to a record
+ * that has been put. */
 static bool publication_invariant(const struct publication *publication)
 {
     const struct content *content = publication->content;

@@ -1,12 +1,14 @@
-/* memory_of_names: what a name remembers of its files, in the `extra` of its version, its tombstone
- * included:
+/* memory_of_names: encodes the rename history of a name in the `extra` of its version or tombstone.
+ * It has two parts:
  *
- * - where they went, for any mount that has one of them open and misses it here: u8 format
- *   (1), then entries, newest last: 12+8 bytes FILEID, u16 size, the new key;
- * - that the present one has come here by a rename or link, and of which version it is a copy still
- *   (none: it was changed since), 12+8 bytes; u8 1 if it would have replaced what stood here.
- *   Earlier versions pass over that, since it is shorter than an entry. */
+ * - Forwarding pointers, for a mount that has a file open and no longer finds it at this name: u8
+ *   format (1), then entries, newest last: 12+8 bytes FILEID, u16 size, the new key.
+ * - A mark that the present file came here by a rename or link: 12+8 bytes for the version of which
+ *   it is still a copy (none: it has changed since); u8 1 if the rename could replace a file. Older
+ *   releases ignore the mark, because it is shorter than an entry. */
 #include "identity/identity.h"
+
+#include "store/encode.h"
 
 enum { MOVES_FORMAT = 1, MOVE_HEAD = 22, CAME_SIZE = 21 };
 
@@ -14,13 +16,6 @@ struct move {
     struct toystore_op file;
     struct slice to, whole;
 };
-
-static void put_op(uint8_t *out, const struct toystore_op *op)
-{
-    memcpy(out, op->session, sizeof op->session);
-    for (size_t i = 0; i < 8; i++)
-        out[sizeof op->session + i] = (uint8_t)(op->sequence >> (8 * i));
-}
 
 static struct toystore_op take_op(const uint8_t *in)
 {
@@ -84,16 +79,12 @@ struct blob *moves_add(const struct blob *moves, const struct toystore_op *file,
     while (next_move(&counted, &move))
         count++;
     struct buf out = {0};
-    uint8_t format = MOVES_FORMAT;
-    buf_append(&out, &format, 1);
+    put_number(&out, MOVES_FORMAT, 1);
     for (; next_move(&in, &move); count--)
         if (count < MOVES_MAX)
             buf_append(&out, move.whole.data, move.whole.size);
-    uint8_t head[MOVE_HEAD];
-    put_op(head, file);
-    head[20] = (uint8_t)to.size;
-    head[21] = (uint8_t)(to.size >> 8);
-    buf_append(&out, head, sizeof head);
+    put_op(&out, file);
+    put_number(&out, to.size, 2);
     buf_append(&out, to.data, to.size);
     return buf_take(&out);
 }
@@ -103,15 +94,14 @@ struct blob *moves_without(struct slice moves, const struct toystore_op *file)
     struct slice in = entries(moves);
     struct move move;
     struct buf out = {0};
-    uint8_t format = MOVES_FORMAT;
-    buf_append(&out, &format, 1);
+    put_number(&out, MOVES_FORMAT, 1);
     while (next_move(&in, &move))
         if (!op_equal(&move.file, file))
             buf_append(&out, move.whole.data, move.whole.size);
     return buf_take(&out);
 }
 
-/* What stands behind the entries. */
+/* Returns the bytes of `extra` that follow the forwarding pointers: the rename mark, if any. */
 static struct slice behind(struct slice extra)
 {
     struct slice in = entries(extra);
@@ -134,11 +124,10 @@ struct blob *moves_with_came(struct slice extra, struct came came)
 {
     struct slice kept = entries(extra);
     kept.size -= behind(extra).size;
-    struct blob *blob = blob_new(1 + kept.size + CAME_SIZE);
-    blob->data[0] = MOVES_FORMAT;
-    if (kept.size > 0)
-        memcpy(blob->data + 1, kept.data, kept.size);
-    put_op(blob->data + 1 + kept.size, &came.copy_of);
-    blob->data[kept.size + CAME_SIZE] = came.replaces;
-    return blob;
+    struct buf out = {0};
+    put_number(&out, MOVES_FORMAT, 1);
+    buf_append(&out, kept.data, kept.size);
+    put_op(&out, &came.copy_of);
+    put_number(&out, came.replaces, 1);
+    return buf_take(&out);
 }

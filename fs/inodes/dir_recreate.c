@@ -76,13 +76,6 @@ static void check_retry(struct revival *revival)
         check_finish(revival);
 }
 
-static void set_name(struct revival *revival, struct slice name)
-{
-    struct slice before = revival->name;
-    revival->name = slice_of(base_string(name), name.size);
-    slice_free(before);
-}
-
 /* ---- recreating the directory ---- */
 
 static void recreate_on_parent_checked(void *arg, int error)
@@ -91,7 +84,8 @@ static void recreate_on_parent_checked(void *arg, int error)
     check_finish(arg);
 }
 
-/* Names the inode, then checks the directory's own parent, which may be gone too. */
+/* Gives the inode the recreated name, then checks the directory's own parent, which may be gone
+ * too. */
 static void recreate_finish(struct revival *revival)
 {
     if (revival->inode)
@@ -105,8 +99,8 @@ static void check_on_undo_put(void *arg, const struct toystore_result *result)
     check_retry(arg);
 }
 
-/* Deletes our entry if the location record now has another name: another mount found this name
- * taken, and recreated the directory elsewhere. */
+/* Finishes the recreation, unless the location record now has another name. Then another mount has
+ * recreated the directory elsewhere, so this deletes our entry and retries the check. */
 static void recreate_on_location_reread(void *arg, int error, struct slice key,
                                         const struct toystore_op *location_op)
 {
@@ -116,10 +110,7 @@ static void recreate_on_location_reread(void *arg, int error, struct slice key,
         recreate_finish(revival);
         return;
     }
-    struct match match;
-    match_of(&match, &revival->entry_op, NULL);
-    struct toystore_request request = put_over(revival->name, TOYSTORE_TOMBSTONE, &match);
-    fs_submit(revival->fs, &request, check_on_undo_put, revival);
+    fs_delete(revival->fs, revival->name, &revival->entry_op, check_on_undo_put, revival);
 }
 
 static void recreate_on_put(void *arg, const struct toystore_result *result)
@@ -152,8 +143,8 @@ static struct toystore_attributes recreated_attributes(const struct revival *rev
     return attributes;
 }
 
-/* Puts the directory, always with an explicit prefix: the protocol version that allows directory
- * renames may be becoming active just now (ask_put.c). */
+/* Puts the recreated directory's entry at the chosen name, always with an explicit prefix: the
+ * protocol version that allows directory renames may be becoming active just now (ask_put.c). */
 static void recreate_put(struct revival *revival)
 {
     struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, NULL);
@@ -202,7 +193,7 @@ static void use_restored_name(struct revival *revival)
              (unsigned long long)revival->inode->seen.file.sequence + revival->tries);
     buf_append(&name, revival->name.data, revival->name.size);
     buf_append(&name, suffix, strlen(suffix));
-    set_name(revival, buf_slice(&name));
+    slice_replace(&revival->name, buf_slice(&name));
     buf_free(&name);
 }
 
@@ -225,8 +216,8 @@ static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
                        recreate_on_location_put, revival);
 }
 
-/* The directory was not found. Checks the name in the latest location record, or else its last
- * known name. */
+/* Chooses the name at which to recreate a missing directory, from its location record or else its
+ * last known name, and reads that name to see whether it is free. */
 static void recreate_on_location_read(void *arg, int error, struct slice key,
                                       const struct toystore_op *location_op)
 {
@@ -236,7 +227,7 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
         return;
     }
     revival->location_op = *location_op;
-    set_name(revival, key.size ? key : inode_key(revival->inode));
+    slice_replace(&revival->name, key.size ? key : inode_key(revival->inode));
     dentry_stat(revival->fs, revival->name, 0, recreate_on_name_read, revival);
 }
 
@@ -247,7 +238,7 @@ static void check_on_read(void *arg, int error, const struct seen *seen)
     struct revival *revival = arg;
     bool renames_enabled = dir_renames_supported(revival->fs);
     if (revival->inode)
-        set_name(revival, inode_key(revival->inode));
+        slice_replace(&revival->name, inode_key(revival->inode));
     if (error == 0 && (seen->attributes.flags & FLAG_CLOSING))
         remove_seal(revival, seen);
     else if (renames_enabled && (error == -ENOENT || error == -ESTALE))
@@ -259,8 +250,9 @@ static void check_on_read(void *arg, int error, const struct seen *seen)
         check_finish(revival);
 }
 
-/* Starts a check. Once directories can be renamed, the prefix no longer gives the name, so a
- * directory without an inode cannot be checked. */
+/* Starts checking that the directory exists, by reading its entry from the store. Once directories
+ * can be renamed, the prefix no longer gives the name, so a directory without an inode cannot be
+ * checked. */
 static void check_start(struct revival *revival)
 {
     struct fs *fs = revival->fs;

@@ -40,8 +40,8 @@ static void update_free(struct times_update *update)
     free(update);
 }
 
-/* Frees an entry without a timer or put. The root's entry keeps its time, because the root may have
- * no record to update. */
+/* Frees the update if it has neither a timer nor a put in flight. The root's update keeps its time,
+ * because the root may have no record to update. */
 static void free_if_idle(struct times_update *update)
 {
     if (update->timer || update->in_flight || (update->key->size == 0 && update->at_ns))
@@ -82,8 +82,9 @@ static void update_on_revalidated(void *arg, int error, const struct seen *seen)
         update_on_put(update, NULL);
 }
 
-/* Ends a put and wakes the waiters. Errors are ignored: a removed directory needs no times, and
- * after a lost quorum the next change updates them. */
+/* Handles the result of a put of the times, and wakes the waiters after the last put. If the
+ * directory may have been renamed, first finds it and puts again. Other errors are ignored: a
+ * removed directory needs no times, and after a lost quorum the next change updates them. */
 static void update_on_put(void *arg, const struct toystore_result *result)
 {
     struct times_update *update = arg;
@@ -113,25 +114,19 @@ static void lower_times_on_read(void *arg, int error, const struct seen *seen)
     }
     struct match match;
     match_of(&match, &seen->op, seen->equal);
-    struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = bytes_of(record_key(update)),
-                                       .condition = TOYSTORE_IF_MATCH,
-                                       .exclusive = dir_renames_supported(update->fs),
-                                       .durable = update->durable,
-                                       .match = match.ops,
-                                       .match_count = match.count,
-                                       .change = TOYSTORE_SET,
-                                       .kind = seen->kind,
-                                       .attributes = seen->attributes,
-                                       .extra = bytes_of(blob_slice(seen->extra))};
+    struct toystore_request request = put_over(record_key(update), seen->kind, &match);
+    request.exclusive = dir_renames_supported(update->fs);
+    request.durable = update->durable;
+    request.attributes = seen->attributes;
+    request.extra = bytes_of(blob_slice(seen->extra));
     request.attributes.flags = dir_prefix_strip_flags(seen->attributes.flags);
     request.attributes.mtime_ns = updated_time(update, seen->attributes.mtime_ns);
     request.attributes.ctime_ns = updated_time(update, seen->attributes.ctime_ns);
     fs_submit(update->fs, &request, update_on_put, update);
 }
 
-/* Puts the raised times. Once directories can be renamed the put is exclusive, because a sloppy put
- * could bring an old name back. */
+/* Sends a put that raises the directory's mtime and ctime to `at_ns`. Once directories can be
+ * renamed the put is exclusive, because a sloppy put could bring an old name back. */
 static void put_raised_times(struct times_update *update)
 {
     struct fs *fs = update->fs;
@@ -191,9 +186,7 @@ void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void 
     if (update) {
         update->at_ns = 0;
         update->lowers = false;
-        if (update->timer)
-            fs->face.cancel(fs->face.arg, update->timer);
-        update->timer = 0;
+        fs_cancel_timer(fs, &update->timer);
     }
     wait_for_puts(update, done, arg);
 }
@@ -250,8 +243,7 @@ void dir_times_free(struct fs *fs)
     MAP_EACH(entry, &fs->inodes->touched)
     {
         struct times_update *update = entry->value;
-        if (update->timer)
-            fs->face.cancel(fs->face.arg, update->timer);
+        fs_cancel_timer(fs, &update->timer);
         update_free(update);
     }
     map_free(&fs->inodes->touched);

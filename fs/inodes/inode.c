@@ -63,8 +63,11 @@ struct slice inode_key(const struct inode *inode)
     return name ? name->key : slice_of(NULL, 0);
 }
 
-static void name_free(struct name *name)
+/* Frees a name of the inode, and removes it from the index if it leads to this inode. */
+static void name_free(struct inode *inode, struct name *name)
 {
+    if (inode_at(inode->fs, name->key) == inode)
+        map_remove(&inode->fs->inodes->by_key, name->key);
     list_remove(&name->link);
     slice_free(name->key);
     free(name);
@@ -81,7 +84,8 @@ static struct name *name_of(const struct inode *inode, struct slice key)
     return NULL;
 }
 
-/* The last name stays in the list for revalidation, because it may lead to this inode again. */
+/* Removes `key` from the inode's names; if it was the last one, marks the inode as gone. The last
+ * name stays in the list for revalidation, because it may lead to this inode again. */
 void inode_remove_name(struct inode *inode, struct slice key)
 {
     struct name *name = name_of(inode, key);
@@ -90,7 +94,7 @@ void inode_remove_name(struct inode *inode, struct slice key)
     if (inode_at(inode->fs, key) == inode)
         map_remove(&inode->fs->inodes->by_key, key);
     if (inode->names.next->next != &inode->names) {
-        name_free(name);
+        name_free(inode, name);
         return;
     }
     inode->gone = true;
@@ -115,9 +119,7 @@ void inode_add_name(struct inode *inode, struct slice key)
     name->key = slice_of(base_string(key), key.size);
     struct name *old = first_name(inode);
     if (old && (inode->gone || inode->seen.kind == TOYSTORE_DIRECTORY)) {
-        if (inode_at(inode->fs, old->key) == inode)
-            map_remove(&inode->fs->inodes->by_key, old->key);
-        name_free(old);
+        name_free(inode, old);
         inode->seen.key = 0;
         inode->seen.op = (struct toystore_op){0}; /* a version of the old name */
     }
@@ -200,8 +202,8 @@ static void index_by_file(struct inode *inode)
         map_put(&inode->fs->inodes->by_file, file_of(inode), inode);
 }
 
-/* Prepares for a new FILEID, as when another mount won the race to create the file. An open file
- * keeps its inode number. */
+/* Removes the inode from the FILEID index before it gets a new FILEID, as when another mount won
+ * the race to create the file. An open file keeps its inode number. */
 static void prepare_file_id_change(struct inode *inode)
 {
     if (inode->number == 0 && inode->content && !op_none(&inode->seen.file))
@@ -254,8 +256,9 @@ void inode_cache_version(struct inode *inode, const struct seen *seen)
         drop_value(container_of(fs->inodes->valued.next, struct inode, valued));
 }
 
-/* Replies can arrive out of order, and a read that started during this mount's put may return the
- * previous version. */
+/* Caches the version from a store reply, unless it may be older than the cached one. Replies can
+ * arrive out of order, and a read that started during this mount's put may return the previous
+ * version. */
 void inode_cache_reply(struct inode *inode, const struct seen *seen)
 {
     if (seen->at_ns < inode->seen.at_ns)
@@ -380,8 +383,8 @@ struct content *inode_content(struct inode *inode)
 
 /* ---- persistent node ids, and deletion ---- */
 
-/* If a directory has two inodes, or two files map to one id, only the first gets the persistent
- * id. */
+/* Replaces the inode's node id with a persistent one, derived from its FILEID. If a directory has
+ * two inodes, or two files map to one id, only the first gets the persistent id. */
 void inode_assign_persistent_id(struct inode *inode)
 {
     const struct toystore_op *file = &inode->seen.file;
@@ -406,12 +409,7 @@ static void delete_if_unused(struct inode *inode)
     unindex_file(inode);
     inode_note_freed(inode);
     LIST_EACH(link, &inode->names)
-    {
-        struct name *name = container_of(link, struct name, link);
-        if (inode_at(fs, name->key) == inode)
-            map_remove(&fs->inodes->by_key, name->key);
-        name_free(name);
-    }
+    name_free(inode, container_of(link, struct name, link));
     unindex_prefix(inode);
     dir_dentry_clear(inode);
     drop_value(inode);

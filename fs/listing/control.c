@@ -1,9 +1,11 @@
-/* control: the directory .toystore/ of a mount: what the node knows, for cat and for scripts.
- * Answered from local memory, so that it works when the cluster does not; never listed.
+/* control: the virtual directory .toystore/ of a mount, whose files hold the node's reports, for
+ * cat and for scripts. They are answered from local memory, so they work when the cluster does not.
+ * The root's listing omits the directory.
  *
  *     members  ring  status  metrics  locate/KEY (with %2F for each / of the key)
  *
- * at/ and conflicts/ beside them ask the cluster: listing/snapshots.c, listing/conflicts.c. */
+ * The subdirectories at/ and conflicts/ query the cluster: listing/snapshots.c,
+ * listing/conflicts.c. */
 #include "listing/control.h"
 #include "inodes/inode.h"
 
@@ -21,15 +23,9 @@ struct inode *control_make(struct fs *fs, struct slice key, enum control control
     }
     inode = inode_new(fs);
     inode_add_name(inode, key);
-    int64_t now_ns = fs_wall_ns(fs);
     inode->control = control;
     inode->seen.kind = S_ISDIR(mode) ? TOYSTORE_DIRECTORY : TOYSTORE_FILE;
-    inode->seen.attributes = (struct toystore_attributes){.mode = mode,
-                                                          .uid = fs->config.root_uid,
-                                                          .gid = fs->config.root_gid,
-                                                          .atime_ns = now_ns,
-                                                          .mtime_ns = now_ns,
-                                                          .ctime_ns = now_ns};
+    inode->seen.attributes = fs_root_attributes(fs, mode);
     return inode;
 }
 

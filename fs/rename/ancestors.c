@@ -27,12 +27,11 @@ enum { STEPS_MAX = 10000 };
 
 static void walk_end(struct walk *walk, int error)
 {
-    struct walk ended = *walk;
-    if (ended.inode)
-        inode_release(ended.inode);
-    slice_free(ended.key);
+    if (walk->inode)
+        inode_release(walk->inode);
+    walk->done(walk->arg, error);
+    slice_free(walk->key);
     free(walk);
-    ended.done(ended.arg, error);
 }
 
 static void walk_check_directory(struct walk *walk);
@@ -67,13 +66,13 @@ static void walk_on_parent_read(void *arg, int error, const struct seen *seen)
 
 static void walk_read_parent(struct walk *walk, struct slice key)
 {
-    slice_free(walk->key);
-    walk->key = slice_of(base_string(key), key.size);
+    slice_replace(&walk->key, key);
     dentry_read(walk->fs, walk->key, walk_on_parent_read, walk);
 }
 
-/* Tries the recorded location, unless this version was already tried. Another mount may have
- * renamed the directory since the last attempt. */
+/* Continues the walk at the key in the parent's location record; another mount may have renamed the
+ * parent since the last attempt. Fails with -ENOENT if the record has no key or this version of it
+ * was already tried. */
 static void walk_on_parent_location_read(void *arg, int error, struct slice key,
                                          const struct toystore_op *location_op)
 {

@@ -37,7 +37,8 @@ struct fs_move {
 /* The steps, in order. After a concurrent change, the rename restarts at the second step. */
 static void move_on_protocol_known(void *arg, bool supported); /* all members must support it */
 static void move_read_source(struct fs_move *move);
-static void move_take_lock(struct fs_move *move); /* only for a move to another parent */
+/* Restarts the reads once the rename lock is held. Only a move to another parent takes the lock. */
+static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn);
 static void move_read_target(struct fs_move *move);
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
 static void move_prepare(struct fs_move *move);   /* seals the target, or updates file records */
@@ -50,8 +51,9 @@ static void move_unpin_names(struct fs_move *move)
     rename_unpin(&move->held[1]);
 }
 
-static void move_finish(struct fs_move *move, int error)
+static void move_finish(void *arg, int error)
 {
+    struct fs_move *move = arg;
     move_unpin_names(move);
     struct fs_answer answer = {.error = error, .node = move->moved[0], .exchanged = move->moved[1]};
     if (move->turn)
@@ -137,7 +139,7 @@ static void move_on_source_read(void *arg, int error, const struct seen *seen)
     seen_take(&move->source, seen);
     move->listed = 0;
     if (changes_parent(move) && move->turn == NULL)
-        move_take_lock(move);
+        rename_lock_acquire(move->fs, move_on_lock_taken, move);
     else
         move_read_target(move);
 }
@@ -159,11 +161,6 @@ static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn)
     move_read_source(move);
 }
 
-static void move_take_lock(struct fs_move *move)
-{
-    rename_lock_acquire(move->fs, move_on_lock_taken, move);
-}
-
 static int move_check(const struct fs_move *move)
 {
     const struct seen *source = &move->source, *target = &move->target;
@@ -179,8 +176,9 @@ static int move_check(const struct fs_move *move)
     return is_directory(target) ? 0 : -ENOTDIR;
 }
 
-/* Both names had the same file. If the source is unchanged, they are hard links and there is
- * nothing to do. Otherwise the file may have just moved from one name to the other. */
+/* Handles the second read of the source, after both names were found to have the same file. If the
+ * source is unchanged, they are hard links and the rename succeeds without a change. Otherwise
+ * retries, because the file may have just moved from one name to the other. */
 static void move_on_source_reread(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;
@@ -227,7 +225,8 @@ static void move_on_ancestors_checked(void *arg, int error)
         move_prepare(arg);
 }
 
-/* In an exchange, the target must not be an ancestor of the source either. */
+/* Continues after the new name's ancestors were checked. In an exchange, also checks that the
+ * target is not an ancestor of the source. */
 static void move_on_target_ancestors_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
@@ -251,8 +250,7 @@ static void move_on_link_added(void *arg, int error, const struct links_record *
 {
     struct fs_move *move = arg;
     struct seen *seen = move->listed++ == 0 ? &move->source : &move->target;
-    if (record)
-        seen_take_links(seen, record);
+    seen_take_links(seen, record);
     if (error == -ENOENT)
         move_retry(move);
     else if (error < 0)
@@ -366,16 +364,11 @@ static struct inode *kernel_inode_at(struct fs *fs, uint64_t parent, struct slic
     return inode && inode_is(inode, seen) ? inode : NULL;
 }
 
-static void move_on_source_parent_checked(void *arg, int error)
-{
-    move_finish(arg, error);
-}
-
 static void move_on_target_parent_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (move->exchange)
-        parent_check(move->fs, move->from, move_on_source_parent_checked, move);
+        parent_check(move->fs, move->from, move_finish, move);
     else
         move_finish(move, error);
 }

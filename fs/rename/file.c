@@ -73,8 +73,9 @@ static relink_step_fn relink_read_source, relink_read_target, relink_prepare, re
     relink_list_name, relink_sync_data, relink_mark_target, relink_put, relink_sync_name,
     relink_delete_source, relink_update_local_state, relink_undo, relink_finish;
 
-/* A crash leaves at least one name: the old one is deleted only after the new one was put, and a
- * reference is put only after its record lists it. Another rename's put is never undone. */
+/* Returns true if the rename's state obeys these rules. A crash leaves at least one name: the old
+ * one is deleted only after the new one was put, and a reference is put only after its record lists
+ * it. Another rename's put is never undone. */
 static bool relink_invariant(const struct relink *relink)
 {
     bool needs_new_name = (1u << relink->state) & (TO(DELETE) | TO(UPDATE) | TO(UNDO));
@@ -88,13 +89,12 @@ FS_STATE_MACHINE(relink, RELINK_STATES, relink_invariant, from)
 
 static void relink_finish(struct relink *relink)
 {
-    struct relink ended = *relink;
-    rename_unpin(&ended.held);
-    seen_free(&ended.source);
-    seen_free(&ended.target);
-    blob_unref(&ended.extra);
+    rename_unpin(&relink->held);
+    seen_free(&relink->source);
+    seen_free(&relink->target);
+    blob_unref(&relink->extra);
+    relink->done(relink->arg, relink->error);
     free(relink);
-    ended.done(ended.arg, ended.error);
 }
 
 static void relink_end(void *arg, int error)
@@ -128,8 +128,9 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
 
 /* ---- rereading the old name ---- */
 
-/* Checks that the old name still has this file. A concurrent unlink, rename or replacement may have
- * taken it, and only one of the operations may succeed. */
+/* Checks that the old name still has this file, and continues the rename if so. Otherwise ends it,
+ * first undoing its own put of the new name. A concurrent unlink, rename or replacement may have
+ * taken the old name, and only one of the operations may succeed. */
 static void relink_on_source_read(void *arg, int error, const struct seen *seen)
 {
     struct relink *relink = arg;
@@ -250,7 +251,8 @@ static void relink_promote(struct relink *relink)
     promote_for_rename(relink->fs, relink->from, &relink->source, relink_on_promoted, relink);
 }
 
-/* From here on the file record lists both names, whatever happens next. */
+/* Continues the rename after the new name was added to the file record, or rereads the source if
+ * the record is gone. After a success the record lists both names, whatever happens next. */
 static void relink_on_link_added(void *arg, int error, const struct links_record *record)
 {
     struct relink *relink = arg;
@@ -260,8 +262,7 @@ static void relink_on_link_added(void *arg, int error, const struct links_record
         relink_end(relink, error);
     } else {
         relink->prepared = SOURCE_LISTED;
-        if (record)
-            seen_take_links(&relink->source, record);
+        seen_take_links(&relink->source, record);
         relink_move(relink, RELINK_PREPARE);
     }
 }

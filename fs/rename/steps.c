@@ -21,17 +21,16 @@ void step_end(struct rename_steps *moving, int error)
 {
     if (moving->done == NULL)
         firm_let(moving->fs, &moving->hold);
-    struct rename_steps ended = *moving;
-    standing_free(&ended.moved);
-    standing_free(&ended.over);
-    standing_free(&ended.behind);
-    slice_free(ended.from);
-    slice_free(ended.to);
+    standing_free(&moving->moved);
+    standing_free(&moving->over);
+    standing_free(&moving->behind);
+    slice_free(moving->from);
+    slice_free(moving->to);
+    if (moving->taken)
+        rename_lock_release(moving->taken);
+    if (moving->done)
+        moving->done(moving->arg, error);
     free(moving);
-    if (ended.taken)
-        rename_lock_release(ended.taken);
-    if (ended.done)
-        ended.done(ended.arg, error);
 }
 
 void step_put(struct rename_steps *moving, enum moving_state state, toystore_done_fn *done,
@@ -76,8 +75,9 @@ static void outcome_on_target_read(void *arg, int error, const struct seen *seen
         dentry_read(moving->fs, moving->from, outcome_on_source_read, moving);
 }
 
-/* Determines the outcome by reading both names, which resolves their intent records. The entry is
- * then at one of them, unless it has been renamed again. */
+/* Finds out whether the rename took effect after a put failed with `error`, and ends it
+ * accordingly. Reads both names, which resolves their intent records. The entry is then at one of
+ * them, unless it has been renamed again. */
 static void find_outcome(struct rename_steps *moving, int error)
 {
     moving->error = error;
@@ -92,8 +92,10 @@ static void step_on_undone_elsewhere(void *arg, int error)
     step_end(arg, -EAGAIN);
 }
 
-/* Handles the result of step 3. The location record was read before this step, at which the claim
- * still existed, so the version that was read is not from a later rename. */
+/* Handles the result of the commit (step 3): starts the final steps, ends with -EAGAIN if another
+ * mount has undone the rename, or else finds out the outcome. The location record was read before
+ * this step, at which the claim still existed, so the version that was read is not from a later
+ * rename. */
 static void step_on_commit(void *arg, const struct toystore_result *result)
 {
     struct rename_steps *moving = arg;
@@ -181,14 +183,9 @@ void step_begun(void *arg, const struct toystore_result *result)
 
 struct toystore_attributes rename_whiteout(struct fs *fs)
 {
-    int64_t now_ns = fs_wall_ns(fs);
-    return (struct toystore_attributes){.mode = S_IFCHR,
-                                        .uid = fs->config.root_uid,
-                                        .gid = fs->config.root_gid,
-                                        .atime_ns = now_ns,
-                                        .mtime_ns = now_ns,
-                                        .ctime_ns = now_ns,
-                                        .file = fs->face.op_new(fs->face.arg)};
+    struct toystore_attributes attributes = fs_root_attributes(fs, S_IFCHR);
+    attributes.file = fs->face.op_new(fs->face.arg);
+    return attributes;
 }
 
 /* Records in a file's entry that it came to its name through a rename. */

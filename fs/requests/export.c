@@ -100,8 +100,7 @@ static void record_get(struct record_op *recording)
 {
     struct file_key key;
     handle_key(&key, recording->inode->id);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(recording->inode->fs, &request, record_on_get, recording);
+    fs_get(recording->inode->fs, file_key_slice(&key), 0, record_on_get, recording);
 }
 
 void fs_export_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg)
@@ -131,12 +130,6 @@ void export_record_update(struct inode *inode)
         fs_export_node(inode->fs, inode->id, record_on_done, NULL);
 }
 
-static void delete_on_put(void *arg, const struct toystore_result *result)
-{
-    (void)arg;
-    (void)result;
-}
-
 void export_record_delete(struct inode *inode)
 {
     if (inode->noted == 0)
@@ -148,7 +141,7 @@ void export_record_delete(struct inode *inode)
                                        .key = bytes_of(file_key_slice(&key)),
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true};
-    fs_submit(inode->fs, &request, delete_on_put, NULL);
+    fs_submit(inode->fs, &request, NULL, NULL);
 }
 
 /* ---- resolving a handle record ---- */
@@ -191,16 +184,14 @@ static void resolve_on_record(void *arg, const struct toystore_result *result)
     bool answered = recorded || result->status == TOYSTORE_NOT_FOUND;
     if (recorded && op_none(&resolve->file))
         resolve->file = result->versions[0].attributes.file;
+    bool same_file = recorded && op_equal(&resolve->file, &result->versions[0].attributes.file);
+    struct slice last_key = same_file ? slice_from(result->versions[0].value) : slice_of(NULL, 0);
     if (!answered)
         resolve_end(resolve, error_of(result));
     else if (op_none(&resolve->file))
         resolve_end(resolve, -ESTALE);
-    else if (recorded && op_equal(&resolve->file, &result->versions[0].attributes.file))
-        find_by_id(resolve->fs, &resolve->file, slice_from(result->versions[0].value), FIND_BRIEF,
-                   resolve_on_found, resolve);
     else
-        find_by_id(resolve->fs, &resolve->file, slice_of(NULL, 0), FIND_BRIEF, resolve_on_found,
-                   resolve);
+        find_by_id(resolve->fs, &resolve->file, last_key, FIND_BRIEF, resolve_on_found, resolve);
 }
 
 /* Finds the file of `node` through its handle record. `file` is its FILEID, or NULL if unknown. */
@@ -213,8 +204,7 @@ static void resolve_node(struct fs *fs, uint64_t node, const struct toystore_op 
         resolve->file = *file;
     struct file_key key;
     handle_key(&key, node);
-    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(file_key_slice(&key))};
-    fs_submit(fs, &request, resolve_on_record, resolve);
+    fs_get(fs, file_key_slice(&key), 0, resolve_on_record, resolve);
 }
 
 /* ---- lookups of "." and ".." ---- */
@@ -249,7 +239,8 @@ static void node_lookup_on_parent(void *arg, int error, const struct seen *seen)
         inode_release(inode);
 }
 
-/* The inode has been revalidated. Replies with the inode, or goes on to find its parent. */
+/* Continues a lookup of "." or ".." after the inode was revalidated: replies with the inode, or
+ * goes on to find its parent. */
 static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
 {
     struct node_lookup *lookup = arg;

@@ -43,11 +43,8 @@ static void scan_on_lookup(void *arg, const struct fs_answer *answer)
         return;
     }
     struct file_key key;
-    struct match match;
     handle_key(&key, gc->node);
-    match_of(&match, &gc->record, NULL);
-    struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_TOMBSTONE, &match);
-    fs_submit(gc->fs, &request, scan_on_deleted, gc);
+    fs_delete(gc->fs, file_key_slice(&key), &gc->record, scan_on_deleted, gc);
 }
 
 static void scan_on_listed(void *arg, const struct toystore_result *result)
@@ -96,7 +93,5 @@ void export_gc_stop(struct fs *fs)
     if (gc == NULL)
         return;
     gc->ended = true;
-    if (gc->timer != 0)
-        fs->face.cancel(fs->face.arg, gc->timer);
-    gc->timer = 0;
+    fs_cancel_timer(fs, &gc->timer);
 }

@@ -1,4 +1,4 @@
-/* fs: making, draining and freeing a file system; what its files tell it. */
+/* fs: creates, drains and frees a file system, and handles the events of its open files. */
 #include "requests/requests.h"
 #include "chunks/firm.h"
 #include "chunks/links.h"
@@ -11,7 +11,8 @@
 
 #include <stdlib.h>
 
-/* What moved there may have been replaced since, by a file that is open here. */
+/* Moves the inode to the name at which its content was found, unless a file that is open here has
+ * replaced it there since. */
 static void content_moved(struct inode *inode, const struct content *content)
 {
     const struct inode *other = inode_at(inode->fs, content->key);
@@ -22,13 +23,14 @@ static void content_moved(struct inode *inode, const struct content *content)
     inode_add_name(inode, content->key);
 }
 
-/* What contents tell of themselves (enum content_event). */
+/* Updates the inode's names, cached pages and locks after an event of its content, such as a
+ * publication, a move or the last close. */
 static void fs_told(struct inode *inode, struct content *content, enum content_event event)
 {
     struct fs *fs = inode->fs;
     switch (event) {
     case CONTENT_MADE:
-        inode->named_ns = fs_now_ns(fs); /* who has asked before may not have seen it */
+        inode->named_ns = fs_now_ns(fs); /* earlier reads may have missed the name */
         parent_changed(fs, content->key, content->made_ns);
         inode_published(inode);
         break;
@@ -63,7 +65,8 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     }
 }
 
-/* Now nobody can give it a name any more. */
+/* Marks an open file as unlinked once its record is deleted, because no mount can link it any
+ * more. */
 static void record_deleted(struct fs *fs, const struct toystore_op *file)
 {
     struct inode *inode = inode_of_file(fs, file);
@@ -121,10 +124,9 @@ bool fs_idle(const struct fs *fs)
 
 static void end_drain(struct drain *drain)
 {
-    struct drain drained = *drain;
     drain->fs->chunks->finished = NULL;
+    drain->done(drain->arg);
     free(drain);
-    drained.done(drained.arg);
 }
 
 static bool waits_in_vain(struct fs *fs)
@@ -134,7 +136,9 @@ static bool waits_in_vain(struct fs *fs)
 
 static void wait_tidy(void *arg);
 
-/* Checks from the event loop, because the work that has just ended may start more. */
+/* Schedules an immediate check of whether the drain is complete, now that no store request is in
+ * flight. The check runs from the event loop, because the work that has just ended may start
+ * more. */
 static void drain_on_idle(void *arg, int error)
 {
     struct drain *drain = arg;

@@ -71,13 +71,6 @@ static void link_on_named(void *arg, int error)
     link_on_parent_checked(op, 0); /* the publication has checked the parent */
 }
 
-static void link_first_name(struct link_op *op)
-{
-    struct content *content = op->content = content_ref(op->inode->content);
-    content_name(content, op->key);
-    content_publish_with(content, (struct publish_options){.exclusive = true}, link_on_named, op);
-}
-
 /* ---- an additional name ---- */
 
 static void link_read_source(struct link_op *op);
@@ -105,7 +98,9 @@ static void link_on_confirmed(void *arg, int error, const struct links_record *r
 
 static void link_retry(void *arg, int error);
 
-/* A conflict may be only the intent record that a rename left at the new name. */
+/* Handles the put of the new name: confirms the link in the file record, or fails. The first
+ * conflict is retried, because it may be only the intent record that a rename left at the new
+ * name. */
 static void link_on_put(void *arg, const struct toystore_result *result)
 {
     struct link_op *op = arg;
@@ -131,8 +126,7 @@ static void link_on_name_added(void *arg, int error, const struct links_record *
         link_end(op, error);
         return;
     }
-    if (record)
-        seen_take_links(seen, record);
+    seen_take_links(seen, record);
     struct toystore_request request = put_over(op->key, TOYSTORE_REFERENCE, NULL);
     request.attributes = seen->attributes;
     struct blob *extra = moves_with_came(slice_of(NULL, 0), (struct came){0});
@@ -224,10 +218,14 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
     struct link_op *op = base_alloc(sizeof *op);
     *op = (struct link_op){.fs = fs, .inode = inode, .key = key, .done = done, .arg = arg};
     inode_hold(inode);
-    if (first)
-        link_first_name(op);
-    else if (inode_has_local_state(inode)) /* local changes must be published first */
+    if (first) {
+        op->content = content_ref(inode->content);
+        content_name(op->content, key);
+        content_publish_with(op->content, (struct publish_options){.exclusive = true},
+                             link_on_named, op);
+    } else if (inode_has_local_state(inode)) { /* local changes must be published first */
         content_publish(inode->content, link_retry, op);
-    else
+    } else {
         link_read_source(op);
+    }
 }

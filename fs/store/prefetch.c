@@ -19,15 +19,14 @@ static void prefetch_on_reply(void *arg, const struct toystore_result *result)
 {
     struct prefetch *prefetch = arg;
     (void)result; /* the waiters read it from the node's cache */
-    if (prefetch->timer)
-        prefetch->fs->face.cancel(prefetch->fs->face.arg, prefetch->timer);
+    fs_cancel_timer(prefetch->fs, &prefetch->timer);
     list_remove(&prefetch->link);
     waitq_wake(&prefetch->waiters, 0);
     blob_unref(&prefetch->key);
     free(prefetch);
 }
 
-static void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key)
+void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key)
 {
     bool is_listing = type == TOYSTORE_LIST;
     LIST_EACH(link, &fs->store.ahead)
@@ -47,11 +46,6 @@ static void prefetch_submit(struct fs *fs, enum toystore_request_type type, stru
     list_push_back(&fs->store.ahead, &prefetch->link);
 }
 
-void prefetch_entry(struct fs *fs, struct slice key)
-{
-    prefetch_submit(fs, TOYSTORE_STAT, key);
-}
-
 void prefetch_file_record(struct fs *fs, const struct toystore_op *file)
 {
     struct file_key key;
@@ -65,11 +59,6 @@ void prefetch_dir_location(struct fs *fs, const struct toystore_op *directory)
     dirs_key(&key, directory);
     if (!fs->config.asks_always)
         prefetch_submit(fs, TOYSTORE_GET, file_key_slice(&key));
-}
-
-void prefetch_listing(struct fs *fs, struct slice directory)
-{
-    prefetch_submit(fs, TOYSTORE_LIST, directory);
 }
 
 /* ---- requests that wait for a prefetch ---- */
@@ -93,8 +82,9 @@ static void prefetch_on_timeout(void *arg)
     waitq_wake(&prefetch->waiters, 0);
 }
 
-/* Limits the wait to half the time that the prefetch has taken so far, during which other requests
- * were answered. The prefetch may depend on a member that is distant or unresponsive. */
+/* Starts a timer, unless one is running, that releases the requests waiting for a prefetch after
+ * half the time that the prefetch has taken so far, during which other requests were answered. The
+ * prefetch may depend on a member that is distant or unresponsive. */
 static void prefetch_limit_wait(struct prefetch *prefetch)
 {
     struct store_face *face = &prefetch->fs->face;

@@ -1,7 +1,5 @@
-/* submit: requests to the store. A request that could not be sent is answered all the same, later,
- * like any other, so that no state machine has two ways to go on.
- *
- * Enters from every request of the file layer; leaves to the store_face. */
+/* submit: sends the file layer's requests to the store backend. A request that could not be sent is
+ * still answered through its callback, later, so that callers need only one error path. */
 #include "store/prefetch.h"
 
 #include "base/hash.h"
@@ -26,8 +24,9 @@ struct submission {
     int error;
 };
 
-static void finish(struct submission *submission, const struct toystore_result *result)
+static void finish(void *arg, const struct toystore_result *result)
 {
+    struct submission *submission = arg;
     struct fs *fs = submission->fs;
     assert(fs->store.under_way > 0);
     if (--fs->store.under_way == 0)
@@ -35,14 +34,10 @@ static void finish(struct submission *submission, const struct toystore_result *
     fs->store.heard_ns = fs_now_ns(fs);
     if (submission->mark)
         ++*submission->mark;
-    submission->done(submission->arg, result);
+    if (submission->done)
+        submission->done(submission->arg, result);
     free(submission->copy);
     free(submission);
-}
-
-static void answered(void *arg, const struct toystore_result *result)
-{
-    finish(arg, result);
 }
 
 static enum toystore_status status_of(int error)
@@ -65,7 +60,8 @@ static void refused(void *arg)
     finish(submission, &result);
 }
 
-/* One block of memory: the request, then its bytes. */
+/* Returns a deep copy of `request` in one allocation, which the caller frees: the struct, then the
+ * data that it points to. */
 static struct toystore_request *copy_request(const struct toystore_request *request)
 {
     size_t matches = request->match_count * sizeof *request->match;
@@ -126,20 +122,22 @@ static void try_again(void *arg)
 {
     struct submission *submission = arg;
     struct fs *fs = submission->fs;
-    int error = fs->face.submit(fs->face.arg, submission->copy, answered, submission);
+    int error = fs->face.submit(fs->face.arg, submission->copy, finish, submission);
     if (error < 0)
         try_later(submission, submission->copy, error);
 }
 
-/* What was asked for ahead is there, and with it the answer to this. */
+/* Submits a request that was waiting for a prefetch, now that the prefetch is complete or
+ * overdue. */
 static void ahead_came(void *arg, int error)
 {
     (void)error;
     try_again(arg);
 }
 
-/* Nodes that start again one after the other are worth waiting for: what became of a put that was
- * cut off is known only then. A majority that has been dead for a while is not. */
+/* Returns the deadline for a request: the configured timeout, but at most DEAD_MS once no majority
+ * of nodes has been alive for MAJORITY_HOPE_NS. A rolling restart is worth waiting for, since the
+ * outcome of an interrupted put is known only afterwards; a long outage is not. */
 static unsigned patience_ms(struct fs *fs)
 {
     uint64_t now_ns = fs_now_ns(fs);
@@ -179,12 +177,29 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
         submission->copy = copy_request(request);
         return;
     }
-    int error = fs->face.submit(fs->face.arg, request, answered, submission);
+    int error = fs->face.submit(fs->face.arg, request, finish, submission);
     if (error < 0)
         try_later(submission, request, error);
 }
 
-/* A death is known some seconds late. */
+void fs_get(struct fs *fs, struct slice key, int strict, toystore_done_fn *done, void *arg)
+{
+    struct toystore_request request = {
+        .type = TOYSTORE_GET, .key = bytes_of(key), .strict = strict};
+    fs_submit(fs, &request, done, arg);
+}
+
+void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *version,
+               toystore_done_fn *done, void *arg)
+{
+    struct match match;
+    match_of(&match, version, NULL);
+    struct toystore_request request = put_over(key, TOYSTORE_TOMBSTONE, &match);
+    fs_submit(fs, &request, done, arg);
+}
+
+/* Returns true if pending requests have had no reply for SILENT_MS, or if no majority of nodes is
+ * alive. The first test is needed because a node's failure is detected some seconds late. */
 bool store_is_silent(struct fs *fs)
 {
     uint64_t silent_ns = fs->store.under_way > 0 ? fs_now_ns(fs) - fs->store.heard_ns : 0;
@@ -192,7 +207,8 @@ bool store_is_silent(struct fs *fs)
            (fs->face.majority && !fs->face.majority(fs->face.arg));
 }
 
-/* The one place where the store's words become the kernel's. "Could not ask" is never ENOENT. */
+/* Translates the status of a store result into 0 or a negative errno. A failure to reach the store
+ * is never -ENOENT. */
 int error_of(const struct toystore_result *result)
 {
     switch (result->status) {
@@ -236,10 +252,30 @@ int64_t fs_wall_ns(struct fs *fs)
     return fs->face.wall_ns(fs->face.arg);
 }
 
+uint64_t fs_clock_ns(const struct fs *fs)
+{
+    return fs->face.now_ns(fs->face.arg);
+}
+
 uint64_t fs_now_ns(struct fs *fs)
 {
-    fs->store.now_ns = max_u64(fs->store.now_ns + 1, fs->face.now_ns(fs->face.arg));
+    fs->store.now_ns = max_u64(fs->store.now_ns + 1, fs_clock_ns(fs));
     return fs->store.now_ns;
+}
+
+void fs_cancel_timer(struct fs *fs, uint64_t *timer)
+{
+    if (*timer != 0)
+        fs->face.cancel(fs->face.arg, *timer);
+    *timer = 0;
+}
+
+struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode)
+{
+    struct toystore_attributes attributes = {
+        .mode = mode, .uid = fs->config.root_uid, .gid = fs->config.root_gid};
+    attributes.atime_ns = attributes.mtime_ns = attributes.ctime_ns = fs_wall_ns(fs);
+    return attributes;
 }
 
 uint32_t *directory_mark(struct fs *fs, struct slice directory)
@@ -259,6 +295,13 @@ void slice_free(struct slice owned)
         void *memory;
     } pointer = {.bytes = owned.data};
     free(pointer.memory);
+}
+
+void slice_replace(struct slice *key, struct slice with)
+{
+    struct slice old = *key;
+    *key = slice_of(base_string(with), with.size);
+    slice_free(old);
 }
 
 bool fs_allows(const struct fs *fs, enum protocol_allows what)

@@ -9,7 +9,8 @@
  * or has a ballot or sloppy puts. */
 const struct record *chunk_decode(struct arena *arena, struct slice bytes);
 
-/* Returns the size of the body if `bytes` is a head, and otherwise 0. */
+/* Returns the size of the chunk's body if `bytes` encodes a head (a record without its value), and
+ * otherwise 0. */
 uint64_t chunk_body_size(struct slice bytes);
 
 /* If the record has a value of at least `body_min` bytes, or an intact shard, returns true with the
@@ -37,8 +38,8 @@ bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint
 /* Returns the record with its time of deletion set, encoded in `arena`. */
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us);
 
-/* The hash of any encoded record for Merkle trees. A head has the hash of its plain record, so
- * replicas stay equal whichever of them converts a chunk first. */
+/* Returns the hash of any encoded record for Merkle trees. A head has the hash of its plain record,
+ * so replicas stay equal whichever of them converts a chunk first. */
 struct hash128 chunk_hash(struct slice bytes);
 
 /* Of two records of one immutable key, returns true if all replicas keep `stored` rather than

@@ -42,7 +42,8 @@ static void list_on_read(void *arg, const struct toystore_result *result)
     list->malformed = list->count != stored.quotas.count;
 }
 
-/* Returns false after printing the cause and setting cli->exit_status. */
+/* Reads the list of all quotas into *ret, with a quorum. Returns false after printing the cause and
+ * setting cli->exit_status. */
 static bool list_read(struct cli *cli, struct list *ret)
 {
     struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_QUOTAS), .strict = 1};
@@ -124,7 +125,8 @@ static json_t *item_json(const struct quota_item *item)
                      (json_int_t)item->bytes, "files", (json_int_t)item->files);
 }
 
-/* Prints all quotas, or that of the directory `file` under its current path. */
+/* Prints the limits and current usage of all quotas or, if `file` is set, only of that directory's
+ * quota, under `path`. Returns the exit status. */
 static int show(struct cli *cli, const struct list *list, const struct op_id *file,
                 const char *path)
 {
@@ -184,7 +186,8 @@ json_t *quotas_read(struct cli *cli)
 
 /* ---- setting ---- */
 
-/* Reads SIZE and FILES. Returns false after printing the cause. */
+/* Parses the operands SIZE and FILES into the limits of *ret; "none" leaves them 0. Returns false
+ * after printing the cause. */
 static bool read_limits(const struct cli *cli, struct quota_item *ret)
 {
     bool removes = strcmp(cli->argv[2], "none") == 0;
@@ -205,8 +208,8 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     return why == NULL;
 }
 
-/* The index of the directory's quota, or list->count. A quota can also be removed by the path under
- * which it is listed, because its directory may be gone. */
+/* Returns the index of the directory's quota, or list->count if it has none. A removal also matches
+ * the path under which the quota is listed, because its directory may be gone. */
 static size_t find_item(const struct list *list, const struct directory *directory,
                         const struct quota_item *wanted)
 {
@@ -219,7 +222,8 @@ static size_t find_item(const struct list *list, const struct directory *directo
     return list->count;
 }
 
-/* Applies the change to the list in memory. Returns false after printing a refusal. */
+/* Adds, replaces or (if wanted->bytes is 0) removes the directory's quota in the list in memory.
+ * Returns false after printing a refusal. */
 static bool change(struct cli *cli, struct list *list, const struct directory *directory,
                    const struct quota_item *wanted)
 {
@@ -268,7 +272,8 @@ static int set(struct cli *cli, const struct directory *directory, const struct 
     return cli->exit_status;
 }
 
-/* Older members would ignore quotas. */
+/* Returns true if the cluster's protocol version supports quotas. Otherwise prints that an upgrade
+ * is needed, because older members would ignore them. */
 static bool cluster_has_quotas(struct cli *cli)
 {
     struct store_face face = remote_face(cli->remote);

@@ -55,7 +55,8 @@ static void put_on_quota_checked(void *arg, const struct vfs_result *result)
         put_transfer(put);
 }
 
-/* The installation checks quotas in any case. A large object is refused before it is sent. */
+/* Starts the transfer, for a large object of known size only after a quota check, so that it is
+ * refused before it is sent. The installation checks quotas in any case. */
 static void put_check_quota(struct put *put)
 {
     struct s3_request *request = put->request;
@@ -67,7 +68,8 @@ static void put_check_quota(struct put *put)
         put_transfer(put);
 }
 
-/* Returns NULL after it has ended the request. */
+/* Allocates a put, and takes its metadata from the request's headers. Fails the request and returns
+ * NULL if they are invalid. */
 static struct put *put_new(struct s3_request *request, unsigned copied)
 {
     struct put *put = s3_alloc(request, sizeof *put);

@@ -59,7 +59,8 @@ static struct take *take_of(struct operation *operation)
     return container_of(operation, struct take, op);
 }
 
-/* Only a time that the settings list is fenced. */
+/* Checks the state machine's invariant: a snapshot time is fenced or listed only after it has been
+ * recorded in the settings. */
 static bool take_holds(struct operation *operation)
 {
     const struct take *take = take_of(operation);
@@ -117,7 +118,8 @@ static void take_on_last_update(struct core *core, uint64_t handle, enum toystor
     move(core, TAKE_DONE);
 }
 
-/* Replaces the time that an earlier try has recorded by take->snapshot. */
+/* Edits the settings: adds the running take's snapshot, and removes the time that an earlier try
+ * has recorded. Returns true if the settings changed; a refusal is left in take->refusal. */
 static bool record_edit(struct core *core, uint64_t handle, struct history_settings *settings)
 {
     struct take *take = running(core);
@@ -202,7 +204,8 @@ static void take_on_due(struct core *core, struct timer *timer)
     seal_round(core, SEAL_FENCE_INSTANT, running(core)->snapshot.at_us, take_on_fenced, 0);
 }
 
-/* Fencing earlier would make the clock jump, and each snapshot would move it further ahead. */
+/* Schedules the fence for the snapshot's time. Fencing earlier would make the clock jump, and each
+ * snapshot would move it further ahead. */
 static void take_fence(struct core *core, struct operation *operation)
 {
     struct take *take = take_of(operation);

@@ -88,7 +88,9 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
-/* A corrupt chunk does not hold up the conversion: its repair stores a head and a body. */
+/* Ends the conversion of one chunk, marks the page as failed if the chunk was not converted, and
+ * commits the page after its last chunk. A corrupt chunk does not hold up the conversion: its
+ * repair stores a head and a body. */
 static void chunk_on_done(struct core *core, struct replica_work *work)
 {
     if (work->status != 0 || work->unconverted)
@@ -113,9 +115,9 @@ static void page_on_scanned(struct core *core, const struct core_event *event, s
         convert->open++;
         replica_run_immutable(core, key, &nothing, only_read, chunk_on_done, 0, 0);
     }
-    convert->page = event->status != 0                      ? PAGE_FAILED
+    convert->page = event->status != 0                     ? PAGE_FAILED
                     : event->more || i < event->pair_count ? PAGE_MORE
-                                                            : PAGE_LAST;
+                                                           : PAGE_LAST;
     page_continue(core);
 }
 

@@ -66,7 +66,7 @@ static void drop_work(struct core *core, struct replica_work *work)
 {
     struct hint_parcel *parcel = pool_get(&core->hints->parcels, work->handle);
     work->drop = !work->damaged && work->entry.record.size > 0 && !work->has_body &&
-                 !hint_kept(core, work->key) &&
+                 !work->body_unreachable && !hint_kept(core, work->key) &&
                  slice_equal(work->entry.record, blob_slice(parcel->sends[work->index].record)) &&
                  !replica_from_owner(core, work->key, core->id);
 }
@@ -300,7 +300,8 @@ static void read_work(struct core *core, struct replica_work *work)
     (void)work;
 }
 
-/* Leaves a large value to the pass for large values, which reads it again. Returns true if so. */
+/* Defers a hint whose record is large to the pass for large values, which reads it again. Returns
+ * true if the hint was deferred. */
 static bool defer_if_large(struct hint_lane *lane, const struct replica_work *work)
 {
     if (lane->size == HINT_LARGE || work->entry.record.size <= HINT_SMALL_SIZE)

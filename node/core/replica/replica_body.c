@@ -86,6 +86,7 @@ static void check_on_done(struct core *core, const struct core_event *event, str
     op->body.state = event->status == 0         ? BODY_STORED
                      : event->status == -ENOENT ? BODY_UNKNOWN_TO_STORE
                                                 : BODY_MISSING;
+    op->work.body_unreachable = event->status == -ENXIO;
     stage_if_needed(core, op);
 }
 
@@ -142,7 +143,8 @@ static void want_body(struct replica_op *op)
         op->work.batch.body.origin = blob_copy(origin);
 }
 
-/* The key ends with a head. Returns an error if the body that goes with it cannot be stored. */
+/* Adds to the commit the body change that the key's resulting head needs: attaches the staged body,
+ * or lists the body as missing. Returns an error if the body is at hand but cannot be stored. */
 static int follow_head(struct replica_op *op)
 {
     struct replica_work *work = &op->work;

@@ -15,13 +15,15 @@ struct health_sink {
     void *arg;
 };
 
-/* The text is also a label of a metric, so it should not contain a number that keeps changing. */
+/* Formats a health warning of this kind about `member`, and passes it to the sink's callback. The
+ * text is also a label of a metric, so it should not contain a number that keeps changing. */
 __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink *sink,
                                                        enum health_kind kind,
                                                        const struct member *member,
                                                        const char *format, ...);
 
-/* health_data.c: this node's disks, and its corrupt, missing and unconverted data. */
+/* Reports to `sink` the problems of this node's disks, and its corrupt, missing and unconverted
+ * data (health_data.c). */
 void health_check_data(const struct core *core, const struct health_sink *sink);
 
 #endif

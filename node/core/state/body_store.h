@@ -33,8 +33,10 @@ void body_load(struct core *core, struct slice key, unsigned flags, struct resum
 void body_load_range(struct core *core, struct slice key, uint64_t offset, uint64_t size,
                      struct resume resume);
 
-/* Like body_load(), but reads no body. With BODY_DURABLE, status 0 means that the body has been
- * fsynced; the index entry that locates it is durable after the next durable commit. */
+/* Checks whether the store has the key's body, without reading it. The errors are those of
+ * body_load(), but -ENXIO for a body on an absent disk. With BODY_DURABLE, status 0 means that the
+ * body has been fsynced; the index entry that locates it is durable after the next durable
+ * commit. */
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks

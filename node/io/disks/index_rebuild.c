@@ -72,7 +72,8 @@ static int restore_sharing(void *arg, struct slice token, struct slice value)
     return commit_if_large(update);
 }
 
-/* A body without its head stays in its pack, as a gap, for as long as aside-DATE exists. */
+/* Restores a body's place in the index from a saved row, or removes the row if the record is gone.
+ * A body without its head stays in its pack, as a gap, for as long as aside-DATE exists. */
 static int restore_place(void *arg, struct slice row, struct slice value)
 {
     struct index_update *update = arg;
@@ -88,7 +89,8 @@ static int restore_place(void *arg, struct slice row, struct slice value)
     return commit_if_large(update);
 }
 
-/* Walks the tokens, whose scan reads no value file. */
+/* Lists a chunk's body as missing if its head has no place in the index. It is called for each row
+ * of the tokens, because a scan of those reads no value file. */
 static int want_body(void *arg, struct slice token, struct slice value)
 {
     struct index_update *update = arg;

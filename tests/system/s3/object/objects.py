@@ -51,6 +51,20 @@ def test_ranges_conditions_and_overrides(bucket):
     equal(bucket.get("key", query={"response-content-type": "a/b"}).headers["Content-Type"], "a/b")
 
 
+def test_a_write_removes_the_checksums_of_clients(bucket):
+    names = ["x-amz-meta-" + name for name in ("mtime", "md5chksum", "s3cmd-attrs", "camera")]
+
+    def remaining():
+        headers = bucket.head("key").headers
+        return [name for name in names if headers.get(name)]
+
+    for body in (b"old", data(MIB)):
+        bucket.put("key", body, {name: "1" for name in names}).expect(200)
+        equal(remaining(), names)
+        write(bucket.path + "/key", b"new")
+        equal(remaining(), ["x-amz-meta-camera"])
+
+
 def test_etags_of_files_that_a_mount_wrote(bucket):
     small, large = bucket.path + "/small", bucket.path + "/large"
     write(small, b"text")
@@ -138,6 +152,14 @@ def test_directories(bucket):
     bucket.request("DELETE", "").expect(204)
 
 
+def test_a_deep_key(bucket):
+    key = ("d" * 30 + "/") * 33 + "k"
+    bucket.put(key, b"x").expect(200)
+    equal(bucket.get(key).body, b"x")
+    bucket.delete(key).expect(204)
+    equal(os.listdir(bucket.path), [])
+
+
 def test_delete_objects(bucket):
     keys = [f"d{i % 5}/e{i % 3}/<k&{i}>" for i in range(40)]
     for key in keys:
@@ -193,6 +215,7 @@ def test_copy(bucket):
         bucket.put("from.txt", headers={**source, "x-amz-metadata-directive": "REPLACE"}).expect(200)
         equal((bucket.get("from.txt").body, bucket.head("from.txt").headers["x-amz-meta-k"]), (body, None))
     bucket.put("d/to", headers={**source, "x-amz-copy-source-if-match": '"old"'}).expect(412)
+    bucket.put("d/to", headers={**source, "x-amz-object-annotation-directive": "EXCLUDE"}).expect(200)
     bucket.put("d/to", headers={**source, "if-none-match": "*"}).expect(412)
 
 
@@ -251,9 +274,10 @@ def test_quotas(bucket):
     upload.part(1, data(3 * MIB)).expect(403, "QuotaExceeded")
     wait_for(lambda: upload.part(1, data(MIB + MIB // 2)).status == 200)
     bucket.put("q/fits", data(MIB + MIB // 2)).expect(200)
-    wait_for(lambda: Upload(bucket, "q/probe").part(1, data(MIB)).code == "QuotaExceeded")
-    upload.complete().expect(403, "QuotaExceeded")
-    bucket.put("q/fits", data(MIB, 1)).expect(200)
+    probe = Upload(bucket, "q/probe")
+    wait_for(lambda: probe.part(1, data(MIB), via=1).code == "QuotaExceeded")
+    upload.complete(via=1).expect(403, "QuotaExceeded")
+    bucket.put("q/fits", data(MIB, 1), via=1).expect(200)
     bucket.delete("q/fits").expect(204)
     wait_for(lambda: upload.complete().status == 200)
 
