@@ -102,6 +102,8 @@ static void modified(struct image *image, const struct change *change)
     static const char *const outdated[] = {XATTR_ETAG, "user.s3.meta.mtime",
                                            "user.s3.meta.md5chksum", "user.s3.meta.s3cmd-attrs"};
     image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
+    if (xattr_has(blob_slice(image->xattrs), XATTR_UPLOAD_KEY))
+        return; /* an upload's metadata describes the finished object */
     for (size_t i = 0; i < ARRAY_COUNT(outdated); i++) {
         struct slice old = blob_slice(image->xattrs);
         struct blob *xattrs = NULL;

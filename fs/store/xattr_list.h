@@ -17,6 +17,8 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 
 /* Holds the ETag of a file's contents. Any change of the contents removes it. */
 #define XATTR_ETAG "user.s3.etag"
+/* Marks an unfinished multipart upload, and holds its object's key. */
+#define XATTR_UPLOAD_KEY "user.s3.key"
 
 /* These functions also accept invalid lists, and stop at the first malformed attribute. */
 

@@ -12,10 +12,11 @@
 #define TOYSTORE_FS_S3_OBJECT_UPLOAD_H
 
 #include "s3/object/object_priv.h"
+#include "store/xattr_list.h"
 #include "s3/object/parts.h"
 
 #define S3_UPLOADS_DIRECTORY "uploads"
-#define S3_XATTR_KEY         S3_XATTR_PREFIX "key"
+#define S3_XATTR_KEY         XATTR_UPLOAD_KEY
 #define S3_XATTR_ALGORITHM   S3_XATTR_PREFIX "checksum-algorithm"
 #define S3_XATTR_FULL_OBJECT S3_XATTR_PREFIX "checksum-full-object"
 
