@@ -219,7 +219,7 @@ static void a_failed_fsync_is_not_forgotten(void **state)
     assert_int_equal(stage(2, 0, &ticket), 0);
     damage(0); /* what the failed fsync does to it */
     fault("sync 5 /a/");
-    assert_int_equal(check(0, BODY_DURABLE), -ENODATA);
+    assert_int_equal(check(0, BODY_DURABLE), -ENXIO); /* the disk is now absent */
     settle();
     fault("");
     tick();
