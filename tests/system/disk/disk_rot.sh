@@ -132,11 +132,11 @@ if [ -n "${TOYSTORE_LONG:-}" ]; then
     for how in start middle end half empty gone; do
         for age in young old; do
             for sort in CLUSTER FORMAT START db.synced CURRENT MANIFEST IDENTITY OPTIONS; do
-                row $age $sort $how
+                row "$age" $sort $how
             done
-            row $age log $how 0
+            row "$age" log $how 0
             case $how in half) lost=2 ;; empty | gone) lost=3 ;; *) lost=1 ;; esac
-            row $age pack $how $(($([ $age = young ] && echo 23 || echo 63) - lost))
+            row "$age" pack $how $(($([ "$age" = young ] && echo 23 || echo 63) - lost))
         done
         row old DISK $how
         for n in 1 2 3 4 5 6; do row old table$n $how 20; done
