@@ -96,8 +96,7 @@ static void unlink_finish(struct unlink *op, int error)
     unlink_move(op, UNLINK_END);
 }
 
-/* Restarts the cleanup from the read of the record, after a conflicting write. Ends it with
- * -ETIMEDOUT after UNLINK_TRIES attempts. */
+/* Starts again, because the record was changed meanwhile. */
 static void unlink_retry(struct unlink *op)
 {
     if (++op->tries < UNLINK_TRIES)
@@ -122,7 +121,7 @@ static size_t sure_count(const struct unlink *op)
     return count;
 }
 
-/* Starts a cleanup that drops a deleted link bucket from the names in its file record. */
+/* Cleans up the file record after the deletion of one of its buckets. */
 static void bucket_gone(const struct unlink *op)
 {
     struct toystore_op file = links_file(&op->version.file);
@@ -156,8 +155,8 @@ static void drop_gone(struct unlink *op, size_t count)
         op->gone[i] = op->gone[i + count];
 }
 
-/* Moves each removed name that is listed in a link bucket from this cleanup to a cleanup of that
- * bucket. Returns true if that leaves this cleanup nothing to do. */
+/* Passes the removed names that belong to buckets on to those buckets. Returns true if that leaves
+ * nothing to do. */
 static bool pass_to_buckets(struct unlink *op)
 {
     const struct links_version *version = &op->version;
@@ -206,10 +205,9 @@ static void unlink_read(struct unlink *op)
     links_get(op->fs, &op->version.file, 1, unlink_on_record_read, op);
 }
 
-/* Returns true if the cleanup must wait before deleting the record, because the last of several
- * names was removed recently. Another mount may have removed a name to put another file there; if
- * it finds that file gone, it restores the name. There is no wait during an unmount, nor for a
- * bucket, whose file record waits instead. */
+/* Returns true if the last of several names gets a grace period. Another mount may have removed a
+ * name to put another file there; if it finds that file gone, it restores the name. An unmount does
+ * not wait, and for a bucket the file record does. */
 static bool must_wait(const struct unlink *op)
 {
     const struct file_names *names = &op->version.names;
@@ -219,8 +217,7 @@ static bool must_wait(const struct unlink *op)
            !op->fs->chunks->finished && op->waited_ms < UNLINK_WAIT_MS;
 }
 
-/* Updates the record's list of names from the results of reading them, dropping the names that no
- * longer refer to the file. Returns true if the list has changed. */
+/* Applies what was read to the list of names. Returns true if the list has changed. */
 static bool reconcile_names(struct unlink *op)
 {
     struct file_names *names = &op->version.names;
@@ -283,8 +280,8 @@ static void unlink_on_synced(void *arg, const struct toystore_result *result)
         unlink_finish(op, error_of(result));
 }
 
-/* Syncs the keys of the removed names, so that their removal is durable before the record drops
- * them. A name that returned after a power cut would otherwise refer to nothing. */
+/* Makes the removals durable first. A name that returned after a power cut would refer to
+ * nothing. */
 static void unlink_sync(struct unlink *op)
 {
     const struct file_names *names = &op->version.names;
@@ -332,8 +329,8 @@ static void unlink_on_recounted(void *arg, int error, const struct links_record 
     unlink_finish(arg, 0);
 }
 
-/* Corrects the file record's count of a bucket's names if needed, and then ends the cleanup. A
- * path-based RPC removes a name without changing that count first. */
+/* Corrects the file record's count of a bucket's names. A path-based RPC removes a name without
+ * changing that count first. */
 static void unlink_recount(struct unlink *op)
 {
     const struct toystore_op *list = &op->version.file;

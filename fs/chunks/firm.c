@@ -1,10 +1,13 @@
-/* firm: makes names, file records, pages and chunks durable on their replicas. Each SYNC request
- * has at most FIRM_KEYS_MAX keys, because all keys of a large file would not fit in a frame.
+/* firm: names, file records, pages and chunks become durable at their owners, some thousand with
+ * each request: all keys of a large file would outgrow a frame.
  *
- * A chunk, or a version of a name or record, counts as durable only once a SYNC that listed it has
- * succeeded, so data that is stored meanwhile does not. For a record, the cache also notes whether
- * all its chunks and pages are durable. A reopened file is therefore synced as cheaply as one that
- * was never closed, however large it is. */
+ * A chunk is marked, and the version of a name or record noted, once a SYNC that named it was
+ * answered, so that what is stored meanwhile is not taken for covered. Of a record it is noted,
+ * too, that all it names is durable: a file that was opened again is synced like one that was never
+ * closed, however large it is.
+ *
+ * Enters from requests/fsync.c, content/publish_record.c, rename/file.c; leaves to
+ * store/submit.c. */
 #include "chunks/firm.h"
 #include "chunks/record_load.h"
 #include "chunks/segments.h"
@@ -13,15 +16,15 @@
 
 enum { FIRM_KEYS_MAX = 4096, FIRM_PAUSE_MS = 10000, FIRM_KNOWN_MAX = 4096 };
 
-/* An entry of fs->chunks->durable: the version of a key that is known to be durable. */
+/* What fs->chunks->durable knows of a key. */
 struct durable {
     struct toystore_op version;
-    bool whole; /* a record whose chunks and pages are durable too */
+    bool whole; /* and all that it names */
 };
 
 struct firm_key {
     struct slice text;       /* owned */
-    struct durable becomes;  /* no version: an immutable key, or the quorum's version */
+    struct durable becomes;  /* no version: there is one only, or what a quorum shows */
     struct segment *segment; /* a reference; NULL: a name or a record */
 };
 
@@ -30,7 +33,7 @@ struct firm {
     struct firm_key *keys;
     size_t count, capacity;
     size_t synced, asked;
-    bool pauses; /* a failure calls firm_pause() */
+    bool pauses; /* all that try, when this one fails */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -116,8 +119,7 @@ bool firm_is_whole(const struct fs *fs, const struct toystore_op *file,
     return durable && durable->whole;
 }
 
-/* Adds the file's unsynced chunks and pages to the batch, and then its record. The record comes
- * last, so that all the others are durable once it is. */
+/* The record comes last: when that is durable, all the others are. */
 void firm_whole(struct firm *firm, const struct toystore_op *file, struct toystore_op version,
                 const struct extent_map *map)
 {
@@ -255,8 +257,7 @@ bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int erro
     return false;
 }
 
-/* Ends the hold, and wakes its waiters and all held syncs. A sync that another hold also blocks
- * waits again. */
+/* Those that wait for another rename, too, take their places again. */
 void firm_let(struct fs *fs, struct firm_hold *hold)
 {
     list_remove(&hold->link);

@@ -1,15 +1,18 @@
-/* reclaim: deletes the chunks and pages that no version of a file uses any more.
+/* reclaim: chunks and pages that no version of a file names any more are deleted.
  *
- * A file record is replaced and deleted only by conditional, exclusive puts. It has no siblings, a
- * replaced version never returns, and a writer that still uses that version gets CONFLICT. So once
- * such a put has succeeded, the chunks and pages that only the old version used are garbage. They
- * are deleted a few seconds later, to let readers on other mounts finish, and not while this
- * mount's own open files use them.
+ * A file record is replaced and deleted by conditional, exclusive puts alone: there are no siblings
+ * of it, a version that was replaced never comes back, and whoever still works on it is told
+ * CONFLICT. So once such a put was answered OK, what the old version named and the new one does not
+ * is garbage. It is deleted a few seconds later, for readers of other mounts that are in the middle
+ * of it, and not before this mount's own open files have let go of it.
  *
- * A power loss can bring back a version whose replacement was not durable yet. So the replacement
- * is first made durable, with its chunks and pages, and then the record is read again: if the
- * replacement had been lost before, that read would return the old version. If either step fails,
- * nothing is deleted. A crash in between leaves orphaned chunks. */
+ * A power loss may bring a version back that was replaced by one that was not durable yet. So what
+ * has replaced it is made durable first, with its pieces, and then looked at: had it been lost
+ * before, the old one would be shown. Where one of both fails nothing is deleted. A crash in
+ * between leaves chunks that nothing names.
+ *
+ * Enters from content/publish_record.c (a record was replaced) and chunks/burial.c (it was
+ * deleted); leaves to store/submit.c. */
 #include "chunks/reclaim.h"
 #include "chunks/extent_map.h"
 #include "chunks/file_record.h"
@@ -20,11 +23,11 @@
 
 enum {
     RECLAIM_DELAY_MS = 5000,
-    RECLAIM_JOIN_MS = 1000, /* a file's garbage within this time is batched */
+    RECLAIM_JOIN_MS = 1000, /* what versions of a file leave in this time goes together */
     RECLAIM_STEP_MS = 1000,
     RECLAIM_OPEN_MAX = 16,   /* requests under way */
     RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
-    RECLAIM_TRIES = 12,      /* attempts per version; they take about ten minutes */
+    RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
     RECLAIM_PAUSE_MAX_MS = 60000
 };
 
@@ -36,7 +39,7 @@ struct piece {
     bool page;
 };
 
-/* The garbage left by one replaced version of a file record, or by several consecutive ones. */
+/* What a version of a file record leaves behind, or some that followed each other. */
 struct remains {
     struct list link; /* in fs->chunks->garbage */
     struct fs *fs;
@@ -51,13 +54,13 @@ struct remains {
     struct toystore_op record;         /* the newest of those that this mount has put over it */
     bool own;                          /* which is known not to name any of the garbage */
     struct segments asked;             /* of `needed`: in the SYNC under way */
-    struct toystore_op asked_record;   /* `record` when the last read began */
+    struct toystore_op asked_record;   /* `record` when a look began */
     unsigned open;                     /* requests under way */
     unsigned tries;
-    bool unnamed;  /* no version ever used this garbage */
+    bool unnamed; /* of no version at all: nobody else knows of it */
     bool anchored; /* this mount has durably put a version that uses none of the garbage */
-    bool synced;   /* the replacement has been synced */
-    bool durable;  /* and was read back: the garbage may be deleted */
+    bool synced;  /* what is in its place */
+    bool durable; /* and it was still there afterwards: the garbage may go */
 };
 
 static void reclaim_add(struct remains *remains, const struct segment *segment)
@@ -92,10 +95,9 @@ static void piece_key(struct file_key *ret, const struct piece *piece)
         chunk_key(ret, &piece->remains->file, &piece->op);
 }
 
-/* ---- one version's garbage: sync the replacement, read it back, delete ---- */
+/* ---- one version's remains: what replaced them becomes durable, then they are deleted ---- */
 
-/* Counts a failed attempt, and delays the next one with exponential backoff. During an unmount,
- * abandons all pending garbage instead, so that the unmount does not wait for a quorum. */
+/* Without a quorum there is no hurry, and at the end of a mount nobody to wait for. */
 static void failed(struct remains *remains)
 {
     struct fs *fs = remains->fs;
@@ -115,7 +117,7 @@ static void reclaim_synced(void *arg, const struct toystore_result *result)
 {
     struct remains *remains = arg;
     count_requests(remains, -1);
-    if (result->status == TOYSTORE_INDETERMINATE) { /* the replacement was lost */
+    if (result->status == TOYSTORE_INDETERMINATE) { /* it is lost: what is in its place now? */
         extent_map_free(&remains->needed);
         remains->durable_record = (struct toystore_op){0};
         remains->own = remains->anchored = false;
@@ -131,8 +133,7 @@ static void reclaim_synced(void *arg, const struct toystore_result *result)
     reclaim_run(remains->fs);
 }
 
-/* Sends a SYNC for the file record that replaced the garbage's version, and for as many of its
- * unsynced chunks and pages as fit in one request. */
+/* The record, and as many of its pieces as one request takes. */
 static void sync(struct remains *remains)
 {
     struct segments *asked = &remains->asked;
@@ -156,8 +157,7 @@ static void sync(struct remains *remains)
     free(texts);
 }
 
-/* Marks the garbage as safe to delete, because its replacement is durable. Also marks the garbage
- * of the file's earlier versions that waits for the same record, if this mount put that record. */
+/* So are, for what earlier versions have left, those that this one was built over. */
 static void now_durable(struct remains *remains)
 {
     LIST_EACH(link, &remains->fs->chunks->garbage)
@@ -323,9 +323,8 @@ static void go_on(struct remains *remains)
         delete_one(remains);
 }
 
-/* Returns the batch that collects the file's chunks that were stored but never used by a file
- * record, creating one unless it is last in the queue. Such chunks come from a write that failed,
- * or was overwritten before it was published, and can be deleted at once. */
+/* What was stored, and is let go of without ever having been named by a file record that was put: a
+ * write that failed, or was overwritten before it was published. */
 static struct remains *unnamed_of(struct fs *fs, const struct toystore_op *file)
 {
     struct remains *last = container_of(fs->chunks->garbage.prev, struct remains, link);
@@ -406,9 +405,8 @@ void reclaim_free(struct fs *fs)
 
 /* ---- a version was replaced ---- */
 
-/* Makes the file's pending garbage that was waiting for version replaced->old wait for
- * replaced->now instead. Returns the newest such batch if it is recent and not yet started, so that
- * new garbage can join it and share its sync; otherwise NULL. */
+/* This mount goes on from the version that is in the place of others. The newest of these, if it
+ * was replaced just now: what comes to its remains is known to be garbage by the same proof. */
 static struct remains *follow(struct fs *fs, const struct toystore_op *file,
                               const struct replaced_record *replaced)
 {

@@ -1,37 +1,31 @@
-/* reclaim: frees the disk space of deleted files and replaced versions. */
+/* reclaim: the disk space of what was deleted and replaced comes back. */
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_H
 
 #include "store/fs_priv.h"
 
-/* A replaced version of a file record, and its replacement. */
+/* A version of a file record and what is in its place. */
 struct replaced_record {
     struct toystore_op old, now;  /* now: none: the record was deleted */
     const struct segments *gone;  /* chunks and pages that `old` names and `now` does not */
-    const struct extent_map *map; /* the extents of `now` */
+    const struct extent_map *map; /* what `now` shows */
     bool durable;                 /* `now` was put durably */
 };
 
-/* Schedules the deletion of the chunks and pages that only the replaced version of a file record
- * used. Call this only after the exclusive put that replaced or deleted that version has
- * succeeded. */
+/* It was replaced in an exclusive put that was answered OK. */
 void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
                       const struct replaced_record *replaced);
-/* Starts the background cleanup after a name of the file was removed. If no name is left, the
- * cleanup deletes the file record, and then its chunks. */
+/* A name of the file is gone: if it was the last, so is its record, then its chunks. */
 void reclaim_file(struct fs *fs, const struct toystore_op *file);
-/* Starts deleting the stored chunks and pages that were released before any file record used them.
- * Call this after releasing segments. */
+/* What was stored for nothing goes: to be called where segments may have been let go of. */
 void reclaim_unnamed(struct fs *fs);
 /* Like reclaim_unnamed(), and calls `done` when those chunks are deleted or a delete has failed,
  * possibly before returning. */
 void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
-/* Deletes all pending garbage without the usual delay, for an unmount. Calls `done`, possibly
- * before returning, when the link cleanups and the deletions have ended or failed. */
+/* All that can go now goes, then `done`, which may come from inside. */
 void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
 void reclaim_free(struct fs *fs);
-/* Starts the syncs, reads and deletes that are due for the pending garbage, and sets a timer for
- * the rest. Calls the waiters whose garbage is gone. */
-void reclaim_run(struct fs *fs);
+void reclaim_run(
+    struct fs *fs); /* whatever can go on goes on; between chunks/burial.c and chunks/reclaim.c */
 
 #endif

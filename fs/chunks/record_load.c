@@ -27,8 +27,7 @@ struct record_load {
     void *arg;
 };
 
-/* Makes the extents in `row` that refer to the same chunk share one segment, so that the chunk is
- * fetched once. `chunks` maps each chunk id seen so far to its segment. */
+/* Pieces of one chunk share a segment, wherever they are, so that it is fetched once. */
 static void share_segments(struct map *chunks, struct extents *row)
 {
     for (size_t i = 0; i < row->count; i++) {

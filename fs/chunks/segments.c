@@ -1,4 +1,6 @@
-/* segments: uploads chunks and extent pages to the store, downloads them, and caches chunks. */
+/* segments: chunks and pages on their way out to the store, and back in.
+ *
+ * Enters from writes, publications and reads; leaves to store/submit.c. */
 #include "chunks/segments.h"
 #include "chunks/file_record.h"
 
@@ -105,9 +107,7 @@ void segments_keep(struct fs *fs, uint64_t bytes)
     trim_cache(&fs->chunks->memory->kept);
 }
 
-/* Marks a stored chunk as the most recently used in its cache, and evicts the oldest chunks beyond
- * the cache's limit. Randomly read chunks may have a cache of their own. Extent pages are not
- * cached: their data is kept only while a version is being loaded. */
+/* Pages are kept by who reads a version, until all of them are there, and not after that. */
 static void segment_used(struct fs *fs, struct segment *segment)
 {
     struct fs_memory *memory = fs->chunks->memory;
@@ -184,9 +184,8 @@ static void send_one(struct send *send)
     fs_submit(fs, &request, sent, send);
 }
 
-/* Starts queued uploads until SENDING_MAX are in flight. After an upload has failed, the file's
- * other queued uploads fail without being sent, so that a full disk does not get a thousand
- * requests. */
+/* Behind one that failed the others of its file wait for the next attempt: a full disk is not asked
+ * a thousand times. */
 static void send_more(struct fs *fs)
 {
     while (fs->chunks->sending < SENDING_MAX && !list_empty(&fs->chunks->send_queue)) {

@@ -174,7 +174,7 @@ static void log_loss(struct content *content, const char *why)
 }
 
 /* Keeps the log for a later publication after a transient error, such as a full disk or a lost
- * quorum. Only the awaited changes, whose callers get the error now, are undone. */
+ * quorum. Only the changes whose callers get the error now are taken back. */
 static void keep(struct content *content, int error)
 {
     size_t bytes;
@@ -389,9 +389,8 @@ static void publication_begin(struct content *content)
 
 /* ---- the state machine ---- */
 
-/* Returns true if the publication's state is consistent: no upload outlives its step, only a failed
- * publication has an error, an inline file fits in its entry, and an entry refers only to a record
- * that has been put. */
+/* No upload outlives its step, only a failed publication has an error, an inline file fits in its
+ * entry, and an entry refers only to a record that has been put. */
 static bool publication_invariant(const struct publication *publication)
 {
     const struct content *content = publication->content;

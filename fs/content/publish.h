@@ -92,12 +92,10 @@ struct publication {
     bool compacted;                /* the target uses rewritten chunks */
 };
 
-/* Moves the publication to `step` and runs that step, which may free the publication. The
- * transition is checked and traced. */
+/* Checks and traces the transition, and runs the step, which may free the publication. */
 void publish_next(struct publication *publication, enum publish_step step);
 
-/* Resumes a publication that is waiting for a pending delete of its file; otherwise does
- * nothing. */
+/* Ends the wait for a pending delete, if the publication is in it. */
 void publish_resume(struct publication *publication);
 /* Returns the options of all callers that are waiting for a publication, combined. */
 struct publish_options publish_options_of(const struct content *content);
@@ -122,8 +120,8 @@ static inline bool publish_again(struct publication *publication)
     return false;
 }
 
-/* Makes the put `request` durable if a caller waits for a sync, which saves a separate sync, or if
- * the file was compacted. Like every other request it may take the whole timeout of the mount. */
+/* If a caller waits for a sync, the put itself is made durable, which saves a separate sync. Like
+ * every other request it may take the whole timeout of the mount. */
 static inline void publish_durably(struct publication *publication,
                                    struct toystore_request *request)
 {
@@ -157,9 +155,7 @@ static inline void publish_end_put(struct publication *publication,
 
 /* content/publish_name.c */
 publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
-/* Continues a publication after the load of a conflicting version: with REBASE, or by ending it
- * with the load's error. Ends it with -ESTALE if content_hold() or content_require_xattr() forbids
- * replacing that version. */
+/* The callback of a load: continues with REBASE, or ends with the error. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
 publish_step_fn publish_chunks, publish_compact;

@@ -57,9 +57,8 @@ static bool shows(const struct sharing *sharing, int error, const struct seen *s
     return error == 0 && op_equal(&seen->file, &sharing->publication->content->file);
 }
 
-/* Ends the check for a shared FILEID, given the entry at the file's own name. The FILEID is shared
- * only if that name still has the file; otherwise the file was renamed, and the record is its
- * own. */
+/* Ends the check after reading our own name. The FILEID is shared only if that name still has the
+ * file; otherwise the file was renamed, and the record is its own. */
 static void own_name_seen(void *arg, int error, const struct seen *seen)
 {
     bool known = error == 0 || error == -ENOENT;

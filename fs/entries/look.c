@@ -1,6 +1,8 @@
-/* look: reads a directory entry. A reference and its file record take two reads and are returned as
- * one result; any other entry takes one. If the key has no entry but has the form of a sibling's
- * name (a conflicting version), the result is that sibling. */
+/* look: what stands under a name, a reference and its file record as one. Two reads when it is a
+ * reference, one otherwise. A name with nothing under it that is of a sibling's form shows that
+ * sibling.
+ *
+ * Enters from lookup, open, setattr and publications; leaves to store/submit.c. */
 #include "entries/look.h"
 #include "chunks/link_buckets.h"
 #include "chunks/links.h"
@@ -20,12 +22,12 @@ struct looking {
     struct blob *key;
     struct seen seen;
     unsigned tries;
-    bool sibling;         /* the key names a sibling, and has no entry of its own */
+    bool sibling;         /* the key is that of one: nothing stands at it itself */
     bool recorded;        /* the file record was found */
-    bool glance;          /* the caller needs only the attributes */
-    bool whole;           /* fetch the value too */
-    bool replaces;        /* the caller can do without a corrupt value */
-    unsigned deadline_ms; /* 0: the default */
+    bool glance;          /* who asks wants attributes only */
+    bool whole;           /* the value must be asked for */
+    bool replaces;        /* who asks can do without one that is damaged */
+    unsigned deadline_ms; /* 0: the usual */
 };
 
 void seen_free(struct seen *seen)
@@ -43,9 +45,8 @@ void seen_hold(const struct seen *seen)
     blob_ref(seen->equal);
 }
 
-/* Returns the number of bytes that the file stores, without its holes: the total in its record, or
- * else the sum of its extents. With extent pages and no total, returns `size`, as if it had no
- * holes. */
+/* What the extents show. Those in pages are not here; where the record does not say it either, the
+ * file is taken to have no holes. */
 static uint64_t stored_in(const struct file_pieces *pieces, uint64_t size)
 {
     if (pieces->stored || pieces->page_count > 0)
@@ -92,13 +93,12 @@ static void ask_name(struct looking *looking);
 static void look_links_counted(void *arg, int error, unsigned count)
 {
     struct looking *looking = arg;
-    looking->seen.links =
-        error == 0 ? count : 1; /* the file exists, even if the count has failed */
+    looking->seen.links = error == 0 ? count : 1; /* the file is there, whoever cannot be asked */
     look_end(looking, 0);
 }
 
-/* Ends the read of an entry whose file record is missing: with -ENOENT if the record was deleted
- * with the file's other names before this name was confirmed, and with -EIO if it is lost. */
+/* The name stands, and its file record does not: it was deleted with the file's other names, before
+ * anybody was told of this one; or it is lost. */
 static void orphan_known(void *arg, int error)
 {
     look_end(arg, error == -EAGAIN ? -EIO : error);
@@ -132,7 +132,7 @@ static void look_got_record(void *arg, const struct toystore_result *result)
     struct seen *seen = &looking->seen;
     bool none = result->status == TOYSTORE_NOT_FOUND;
     if (result->status == TOYSTORE_IO && (looking->glance || looking->replaces)) {
-        seen->brief = true; /* with the attributes from when the entry was put */
+        seen->brief = true; /* with what the name knew of the file when it was put */
         look_end(looking, 0);
         return;
     }
@@ -154,19 +154,18 @@ static void look_listed(void *arg, bool listed)
     struct looking *looking = arg;
     const struct seen *seen = &looking->seen;
     bool none = !looking->recorded;
-    /* The name may be being removed, or may have just been put: read it again. */
+    /* A name that is being removed, or was put a moment ago: what it says now decides. */
     if (!listed && ++looking->tries < LOOK_TRIES)
         ask_name(looking);
     else if (none)
         no_record(looking);
-    else if (!listed) /* after a power loss; else it would be lost with the other names */
+    else if (!listed) /* since a power loss: it would be forgotten when the others go */
         links_confirm(looking->fs, seen, blob_slice(looking->key), listed_again, looking);
     else
         listed_again(looking, 0, NULL);
 }
 
-/* Merges the attributes of a directory's concurrent versions into `merged`: the latest atime and
- * mtime, and the mode and owner of the version with the latest ctime. */
+/* A directory is one, whoever has changed it: what is latest of each holds. */
 static void merge_directories(struct toystore_attributes *merged,
                               const struct toystore_result *result)
 {
@@ -206,8 +205,7 @@ static void take_version(struct looking *looking, const struct toystore_version 
     links_get(looking->fs, &seen->file, 0, look_got_record, looking);
 }
 
-/* Picks the sibling that the key names from the versions of its base entry, and continues the read
- * with it. Ends with -ENOENT if there is no such sibling, or if it is a directory. */
+/* What stands at the name of which the key names a sibling. */
 static void got_base(void *arg, const struct toystore_result *result)
 {
     struct looking *looking = arg;
@@ -244,9 +242,7 @@ static void look_settled(void *arg, int error)
         ask_name(arg);
 }
 
-/* Starts another read of a directory's entry and returns true if this result is not enough: a
- * rename is in progress there, which is awaited first, or the prefix of its entries is in its
- * value, which was not fetched. */
+/* A rename is under way there; or its entries stand elsewhere, which only its value says. */
 static bool directory_differs(struct looking *looking, const struct toystore_version *shown)
 {
     if (shown->attributes.flags & TOYSTORE_FLAG_MOVING) {

@@ -1,12 +1,14 @@
-/* second_look: lists a removed directory once more, after the deadline of puts has passed. A create
- * that was in flight when rmdir found the directory empty may have succeeded since. The directory
- * is then recreated (inodes/dir_recreate.c). */
+/* second_look: a directory that was removed is listed once more, after the deadline of puts: who
+ * made a name in it when it was looked at may have been told OK since.
+ *
+ * Enters from rmdir (requests/make_remove.c); leaves to store/submit.c, and to inodes/parent.c,
+ * which revives it. */
 #include "entries/rename_intent.h"
 #include "inodes/inode.h"
 
 #include <stdlib.h>
 
-enum { LATER_MS = 1000 }; /* how long after the deadline of puts the listing starts */
+enum { LATER_MS = 1000 }; /* than the deadline */
 
 struct second_look {
     struct list link; /* in fs->inodes->second_looks, until it begins */
@@ -14,9 +16,9 @@ struct second_look {
     uint64_t timer;
     int64_t removed_ns;
     enum removal_quorum quorum;
-    bool may_be_reused;      /* without directory renames, a new directory reuses the key prefix */
+    bool may_be_reused; /* until directories move, a new one of that name has its entries there */
     struct inode *directory; /* held; NULL: not known here */
-    struct slice key;        /* owned: the key of a dummy child, for parent_check() */
+    struct slice key; /* owned: of a child that never was, so that its parent is the directory */
 };
 
 static void second_free(struct second_look *look_again)
@@ -47,9 +49,7 @@ static bool is_unacknowledged(const struct second_look *look_again,
            attributes->ctime_ns == attributes->atime_ns;
 }
 
-/* Returns true if the removed directory must be recreated, because the listing has an entry whose
- * creation may have been acknowledged. Entries of a later directory with the same name do not
- * count. */
+/* Entries that a later directory of that name has got are no sign of a put that was under way. */
 static bool is_needed(const struct second_look *look_again, const struct toystore_result *result)
 {
     for (size_t i = 0; i < result->entry_count; i++)
@@ -70,8 +70,7 @@ static void second_listed(void *arg, const struct toystore_result *result)
     second_free(look_again);
 }
 
-/* Lists the removed directory again when the timer fires, because a put that was in flight during
- * the removal may have completed since. */
+/* A put that was under way when the directory went may have ended since. */
 static void second_due(void *arg)
 {
     struct second_look *look_again = arg;

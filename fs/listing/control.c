@@ -1,11 +1,9 @@
-/* control: the virtual directory .toystore/ of a mount, whose files hold the node's reports, for
- * cat and for scripts. They are answered from local memory, so they work when the cluster does not.
- * The root's listing omits the directory.
+/* control: the directory .toystore/ of a mount: what the node knows, for cat and for scripts.
+ * Answered from local memory, so that it works when the cluster does not; never listed.
  *
  *     members  ring  status  metrics  locate/KEY (with %2F for each / of the key)
  *
- * The subdirectories at/ and conflicts/ query the cluster: listing/snapshots.c,
- * listing/conflicts.c. */
+ * at/ and conflicts/ beside them ask the cluster: listing/snapshots.c, listing/conflicts.c. */
 #include "listing/control.h"
 #include "inodes/inode.h"
 

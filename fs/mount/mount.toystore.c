@@ -1,9 +1,8 @@
 /* mount.toystore: a node and a FUSE session in one process.
  *
- * The parent forks first and waits for the child to report success or failure. The child starts the
- * node, waits until it is ready, mounts, and serves the kernel on the node's own thread. The main
- * thread then sleeps until a signal, an unmount or a stop of the node ends the mount. The changes
- * of open files are published first. */
+ * The parent forks before anything has begun and waits for one word; the child starts the node,
+ * waits until it serves, mounts, and serves the kernel on the node's own thread. The main thread
+ * then sleeps until a signal, an umount or the node ends it; what is open is published first. */
 #include "http/http.h"
 #include "s3/server.h"
 #include "mount/background.h"
@@ -134,8 +133,7 @@ static void ask_mount(void *arg)
     checking->result = stat(checking->mount->mountpoint, &st) == 0 ? 0 : -errno;
 }
 
-/* Checks, in the parent process, that the new mount answers a stat(2) of the mount point. Returns
- * 0, or prints an error and returns EXIT_FAILED. */
+/* In the parent: the kernel's first question, through the mount. */
 static int check_mounted(void *arg)
 {
     struct checking checking = {.mount = arg};
@@ -151,15 +149,14 @@ static int check_mounted(void *arg)
 
 /* ---- the node ---- */
 
-/* Returns true if the startup has been cancelled: a signal has arrived, or the waiting parent
- * process has exited. */
+/* By a signal, or because who started it has been interrupted and is gone. */
 static bool is_called_off(struct mount *mount, const sigset_t *signals)
 {
     const struct timespec now = {0};
     return sigtimedwait(signals, NULL, &now) > 0 || background_abandoned(&mount->background);
 }
 
-/* Writes to `ret` which member refuses to let this node join, and why; "" if none does. */
+/* Who refuses the node, and why; "": nobody. */
 static void find_refusal(struct mount *mount, char *ret, size_t size)
 {
     char *report = toystore_report(mount->node, "status");
@@ -170,9 +167,7 @@ static void find_refusal(struct mount *mount, char *ret, size_t size)
     free(report);
 }
 
-/* Waits until the node is ready. Errors include -EINTR if the startup is cancelled, -ETIMEDOUT, and
- * -EACCES if the join has been refused for REFUSED_MS. That delay lets another seed accept a node
- * that the first has refused. */
+/* Another seed may take in whom the first has refused: it gets a moment to do so. */
 static int wait_ready(struct mount *mount, const sigset_t *signals, char *refusal, size_t size)
 {
     unsigned refused_ms = 0;
@@ -239,8 +234,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
 
 /* ---- the session ---- */
 
-/* Wakes the main thread, which waits for signals, with SIGUSR1 when the session has ended. Runs on
- * the node's thread. */
+/* On the node's thread. The main thread is in sigwait. */
 static void ended(void *arg)
 {
     (void)arg;
@@ -305,9 +299,7 @@ static void end_session(void *arg)
     session_end(mount->session);
 }
 
-/* Blocks until the session has ended or the node has stopped by itself. A termination signal makes
- * the session publish its changes and end; the wait for that is limited to the request timeout plus
- * END_GRACE_S. */
+/* Until all is published after a signal or an umount, or the node has stopped by itself. */
 static void wait_for_end(struct mount *mount, const sigset_t *signals)
 {
     const struct timespec second = {.tv_sec = 1};
@@ -366,8 +358,7 @@ static void change_mount(void *arg)
                                           checking->error_size);
 }
 
-/* Changes the kernel's flags of an existing mount (-o remount), and returns the exit status. The
- * process that serves the mount keeps the options that it was started with. */
+/* Its process goes on as it is: what it was started with cannot change. */
 static int remount(struct mount *mount)
 {
     char error[1000] = "";

@@ -10,8 +10,8 @@
 
 #include <stdlib.h>
 
-/* Moves the inode to the name at which its content was found, unless a file that is open here has
- * replaced it there since. */
+/* Updates the inode after its content was found at another name, unless a file that is open here
+ * has replaced it there since. */
 static void content_moved(struct inode *inode, const struct content *content)
 {
     const struct inode *other = inode_at(inode->fs, content->key);
@@ -22,8 +22,7 @@ static void content_moved(struct inode *inode, const struct content *content)
     inode_add_name(inode, content->key);
 }
 
-/* Updates the inode's names, cached pages and locks after an event of its content, such as a
- * publication, a move or the last close. */
+/* Updates the inode after an event of its content. */
 static void fs_told(struct inode *inode, struct content *content, enum content_event event)
 {
     struct fs *fs = inode->fs;
@@ -134,9 +133,7 @@ static bool waits_in_vain(struct fs *fs)
 
 static void wait_tidy(void *arg);
 
-/* Schedules an immediate check of whether the drain is complete, now that no store request is in
- * flight. The check runs from the event loop, because the work that has just ended may start
- * more. */
+/* Checks from the event loop, because the work that has just ended may start more. */
 static void drain_on_idle(void *arg, int error)
 {
     struct drain *drain = arg;

@@ -84,8 +84,8 @@ static inline bool seen_lost(const struct seen *seen)
 }
 
 void seen_free(struct seen *seen);
-void seen_hold(const struct seen *seen); /* adds a reference to each blob, for a copy */
-void seen_take(struct seen *to, const struct seen *from); /* replaces `to` by a copy */
+void seen_hold(const struct seen *seen); /* takes references to its blobs, for a copy */
+void seen_take(struct seen *to, const struct seen *from); /* `to` is replaced */
 /* Fills in a reference from a version of its file record, which has the file's attributes. */
 void seen_take_record(struct seen *seen, const struct toystore_version *version);
 
@@ -144,7 +144,8 @@ struct fs {
     struct counted counted;         /* the last one (requests/dir_usage.c) */
 };
 
-/* ---- store/submit.c: requests, each answered exactly once, even if it could not be sent ---- */
+/* ---- store/submit.c: requests that are answered exactly once, also when they could not be sent
+ * ---- */
 /* Sends `request` to the store. `done` may be NULL if the result does not matter. */
 void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn *done, void *arg);
 /* Reads the value of `key`. `strict` is as in struct toystore_request. */
@@ -152,12 +153,12 @@ void fs_get(struct fs *fs, struct slice key, int strict, toystore_done_fn *done,
 /* Deletes `key` with an exclusive put, provided that it still has `version`. */
 void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *version,
                toystore_done_fn *done, void *arg);
-bool store_is_silent(struct fs *fs);                /* true if replies or a majority are missing */
-int error_of(const struct toystore_result *result); /* maps a result to 0 or a negative errno */
+bool store_is_silent(struct fs *fs);                /* no replies, or no live majority */
+int error_of(const struct toystore_result *result); /* OK: 0, else a negative errno */
 /* Returns this mount's current session, as an op id with sequence 0. */
 struct toystore_op fs_session(struct fs *fs);
 int64_t fs_wall_ns(struct fs *fs);
-uint64_t fs_now_ns(struct fs *fs); /* returns the monotonic time, never the same twice */
+uint64_t fs_now_ns(struct fs *fs); /* monotonic, and never the same twice */
 /* Returns the monotonic time. Unlike fs_now_ns(), it may return the same value twice. */
 uint64_t fs_clock_ns(const struct fs *fs);
 /* Cancels `*timer` unless it is 0, and sets it to 0. */
@@ -184,7 +185,7 @@ uint32_t *directory_mark(struct fs *fs, struct slice directory);
  * it is not 0, requests by name are strict, so that a database's journal is as consistent as the
  * database. */
 uint32_t *locked_beside(struct fs *fs, struct slice key);
-void slice_free(struct slice owned); /* frees an allocated slice, such as one from name_join() */
+void slice_free(struct slice owned); /* what name_join made */
 /* Replaces the owned `*key` with a copy of `with`, which may point into it. */
 void slice_replace(struct slice *key, struct slice with);
 /* Returns true if every member of the cluster supports the feature `what`. */

@@ -1,5 +1,7 @@
-/* submit: sends the file layer's requests to the store backend. A request that could not be sent is
- * still answered through its callback, later, so that callers need only one error path. */
+/* submit: requests to the store. A request that could not be sent is answered all the same, later,
+ * like any other, so that no state machine has two ways to go on.
+ *
+ * Enters from every request of the file layer; leaves to the store_face. */
 #include "store/prefetch.h"
 
 #include "base/hash.h"
@@ -60,8 +62,7 @@ static void refused(void *arg)
     finish(submission, &result);
 }
 
-/* Returns a deep copy of `request` in one allocation, which the caller frees: the struct, then the
- * data that it points to. */
+/* One block of memory: the request, then its bytes. */
 static struct toystore_request *copy_request(const struct toystore_request *request)
 {
     size_t matches = request->match_count * sizeof *request->match;
@@ -127,17 +128,15 @@ static void try_again(void *arg)
         try_later(submission, submission->copy, error);
 }
 
-/* Submits a request that was waiting for a prefetch, now that the prefetch is complete or
- * overdue. */
+/* What was asked for ahead is there, and with it the answer to this. */
 static void ahead_came(void *arg, int error)
 {
     (void)error;
     try_again(arg);
 }
 
-/* Returns the deadline for a request: the configured timeout, but at most DEAD_MS once no majority
- * of nodes has been alive for MAJORITY_HOPE_NS. A rolling restart is worth waiting for, since the
- * outcome of an interrupted put is known only afterwards; a long outage is not. */
+/* Nodes that start again one after the other are worth waiting for: what became of a put that was
+ * cut off is known only then. A majority that has been dead for a while is not. */
 static unsigned patience_ms(struct fs *fs)
 {
     uint64_t now_ns = fs_now_ns(fs);
@@ -198,8 +197,7 @@ void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *versio
     fs_submit(fs, &request, done, arg);
 }
 
-/* Returns true if pending requests have had no reply for SILENT_MS, or if no majority of nodes is
- * alive. The first test is needed because a node's failure is detected some seconds late. */
+/* A death is known some seconds late. */
 bool store_is_silent(struct fs *fs)
 {
     uint64_t silent_ns = fs->store.under_way > 0 ? fs_now_ns(fs) - fs->store.heard_ns : 0;
@@ -207,8 +205,7 @@ bool store_is_silent(struct fs *fs)
            (fs->face.majority && !fs->face.majority(fs->face.arg));
 }
 
-/* Translates the status of a store result into 0 or a negative errno. A failure to reach the store
- * is never -ENOENT. */
+/* The one place where the store's words become the kernel's. "Could not ask" is never ENOENT. */
 int error_of(const struct toystore_result *result)
 {
     switch (result->status) {

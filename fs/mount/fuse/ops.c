@@ -1,5 +1,7 @@
-/* ops: the FUSE handlers. Each unpacks a kernel request and starts the matching call of
- * requests/fs.h, whose answer is sent by mount/fuse/request.c. */
+/* ops: from the kernel's requests to requests/fs.h.
+ *
+ * Enters from mount/fuse/session.c (FUSE); leaves to requests/fs.h, which answers through
+ * mount/fuse/request.c. */
 #include "mount/caller.h"
 #include "mount/identity.h"
 #include "mount/fuse/request.h"
@@ -54,8 +56,7 @@ static void op_init(void *userdata, struct fuse_conn_info *conn)
     conn->time_gran = 1;
 }
 
-/* Handles LOOKUP: finds `name` in `parent`. The kernel looks up "." and ".." when it has only an
- * NFS handle and no name; they resolve to the node itself and to its parent. */
+/* "." and ".." the kernel asks for where it has a handle, and no name. */
 static void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
@@ -148,8 +149,7 @@ static void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
     fs_rmdir(fs_of(req), parent, name, request_done, request_begin(req, REPLY_ERROR, NULL));
 }
 
-/* If `other`, the second node of a rename or link, is in a snapshot, replies with EXDEV and returns
- * true. The node in the request's header is always in the live file system. */
+/* The other end of a rename or a link; the one that the kernel names first is of the present. */
 static bool is_past(fuse_req_t req, fuse_ino_t other)
 {
     if (!snapshot_fs_has(fs_of(req), other))
@@ -174,8 +174,7 @@ static void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const cha
     fs_link(fs_of(req), ino, parent, name, request_done, request_begin(req, REPLY_ENTRY, NULL));
 }
 
-/* Returns true if the request comes from our own thread that opens and closes files only to make
- * the kernel write back their pages. The file layer does not see these opens. */
+/* It wants nothing but the kernel's part of a close: the file layer does not know of it. */
 static bool is_writer_back(fuse_req_t req)
 {
     const struct ops *ops = fuse_req_userdata(req);
@@ -251,8 +250,7 @@ static void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
                 request_done, request_begin(req, REPLY_ERROR, NULL));
 }
 
-/* Handles LSEEK: finds the next data or hole from `offset`. The kernel handles the other kinds of
- * seek itself. */
+/* The kernel knows the other ways to seek itself. */
 static void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
                      struct fuse_file_info *file)
 {
@@ -286,8 +284,7 @@ static size_t add_plain(struct request *request, char *at, size_t room, const ch
     return fuse_add_direntry(request->req, at, room, name, &attr, (off_t)next);
 }
 
-/* Encodes one readdirplus entry at `at`, and returns its size, which exceeds `room` if it did not
- * fit. A node of 0 tells the kernel that it must look the name up. */
+/* A node of 0 in readdirplus says that the kernel must look the name up. */
 static size_t add_plus(struct request *request, char *at, size_t room, const char *name,
                        const struct fs_entry *entry, uint64_t next)
 {
@@ -319,7 +316,7 @@ static bool add_entry(void *arg, const char *name, const struct fs_entry *entry,
     return true;
 }
 
-/* The minimum size of a readdirplus entry, in bytes. */
+/* What a readdirplus entry takes at least. */
 enum { ENTRY_PLUS_SIZE_MIN = 152 };
 
 static void read_directory(fuse_req_t req, enum reply reply, size_t size, off_t offset, uint64_t fh)
@@ -365,10 +362,10 @@ static void op_fsyncdir(fuse_req_t req, fuse_ino_t ino, int data_only, struct fu
                 request_begin(req, REPLY_ERROR, NULL));
 }
 
-/* ---- file system statistics ---- */
+/* ---- the whole ---- */
 
-/* Handles STATFS: replies with the cluster's capacity and free space, limited by any quota on
- * `ino`. */
+/* A client has no disk: the cluster's is told as large and half empty, so that nobody refuses to
+ * write before asking. */
 static void op_statfs(fuse_req_t req, fuse_ino_t ino)
 {
     fs_statfs_at(fs_of(req), ino, request_done, request_begin(req, REPLY_STATFS, NULL));
@@ -376,9 +373,8 @@ static void op_statfs(fuse_req_t req, fuse_ino_t ino)
 
 /* ---- extended attributes ---- */
 
-/* Replies with EOPNOTSUPP and returns true if `name` is an unsupported "system." attribute. Only
- * the ACL attributes are supported, and only with -o acl, because nothing enforces them
- * otherwise. */
+/* Without -o acl nobody enforces an access control list: it is refused, and nothing is asked. There
+ * are no other attributes of the system. */
 static bool refuses(fuse_req_t req, const char *name)
 {
     const struct ops *ops = fuse_req_userdata(req);
@@ -440,7 +436,7 @@ static void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 
 /* ---- locks ---- */
 
-/* Converts a struct flock to a struct fs_lock. A length of 0 means up to the end of the file. */
+/* The kernel's numbers end where a file may end. */
 static struct fs_lock lock_from(const struct flock *lock, const struct fuse_file_info *file)
 {
     struct fs_lock from = {.owner = file->lock_owner, .handle = file->fh, .last = UINT64_MAX};

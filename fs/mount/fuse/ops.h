@@ -11,7 +11,7 @@
 
 #include "base/list.h"
 
-/* struct ops is the state that the handlers get from fuse_req_userdata(). */
+/* What the handlers find behind fuse_req_userdata. */
 struct snapshot_fs;
 struct past_view;
 struct notify;
