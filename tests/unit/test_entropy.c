@@ -27,6 +27,11 @@ const struct layout *view_newest(const struct core *core)
     return view_oldest(core);
 }
 
+uint32_t view_partition_slots(const struct core *core)
+{
+    return view_partition_count(core);
+}
+
 bool view_owner(const struct core *core, uint32_t partition, node_id id)
 {
     (void)core;

@@ -1,7 +1,6 @@
 # toystore backup, restore and undelete. The decoders need no cluster, and have fuzz targets.
 backup_decoder_sources = files(
   'index.c',
-  'omissions.c',
   'owned.c',
   'pax_records.c',
 )
@@ -14,6 +13,7 @@ backup_sources = backup_decoder_sources + files(
   'extract.c',
   'extract_job.c',
   'index_file.c',
+  'omissions.c',
   'passes.c',
   'paths.c',
   'progress.c',

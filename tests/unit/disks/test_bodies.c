@@ -70,8 +70,10 @@ static void one_batch_may_change_a_key_twice(void **state)
     (void)state;
     start("");
     struct blob *key = blob_copy(key_of(1));
-    struct body_change changes[] = {
-        {BODY_WANT, key, 0}, {BODY_ATTACH, key, 0}, {BODY_ATTACH, key, 0}, {BODY_WANT, key, 0}};
+    struct body_change changes[] = {{.kind = BODY_WANT, .key = key},
+                                    {.kind = BODY_ATTACH, .key = key},
+                                    {.kind = BODY_ATTACH, .key = key},
+                                    {.kind = BODY_WANT, .key = key}};
     assert_int_equal(stage(1, 0, &changes[1].ticket), 0);
     assert_int_equal(stage(1, 0, &changes[2].ticket), 0);
     assert_int_equal(fixture.bodies->ops->write(fixture.bodies, NULL, 0, changes, 4), 0);
