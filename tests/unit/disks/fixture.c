@@ -265,7 +265,7 @@ int stage(unsigned number, unsigned flags, uint64_t *ret_ticket)
 
 int commit(enum body_change_kind kind, unsigned number, uint64_t ticket)
 {
-    struct body_change change = {kind, blob_copy(key_of(number)), ticket};
+    struct body_change change = {kind, blob_copy(key_of(number)), NULL, ticket};
     int status = fixture.bodies->ops->write(fixture.bodies, NULL, 0, &change, 1);
     blob_unref(&change.key);
     return status;
