@@ -45,6 +45,8 @@ struct core_hooks {
                      void (*done)(struct core *core, uint64_t handle,
                                   const struct toystore_result *result),
                      uint64_t handle);
+    /* Ends this node's own delegation of the directory at `key`. Returns true if it has one. */
+    bool (*end_delegation)(struct core *core, struct slice key);
 };
 
 /* Protocol versions; what is let in and agreed on never goes back (core/members/protocol.h). */
@@ -125,6 +127,7 @@ struct core {
     struct history *history;
     struct sum_serves *sum_serves;
     struct counters *counters;
+    struct delegations *delegations;
 };
 
 struct action *core_act(struct core *core, enum action_type type); /* appended; fill it in */
