@@ -103,7 +103,10 @@ static void a_hint_does_not_carry_the_chunk(void **state)
     unsigned owners[CLUSTER_MAX];
     struct entry entry;
     struct record record;
-    memset(value, 'v', SIZE);
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (size_t i = 0; i < SIZE; i++) /* incompressible, and without a null byte */
+        value[i] = (char)(1 + prng_below(&prng, 255));
     cluster_start(3);
     unsigned client = cluster_join_client();
     cluster_owners(CHUNK, owners);

@@ -306,7 +306,9 @@ static void partitions_cut_the_hash_space(void **state)
             assert_int_equal(partition_of(&token, q), p - 1);
         }
     struct hash128 token;
-    assert_false(partition_first_token(16, 16, &token));
+    assert_true(partition_first_token(16, 16, &token)); /* the first coded partition */
+    assert_int_equal(partition_of(&token, 16), 16);
+    assert_false(partition_first_token(32, 16, &token));
 }
 
 int main(void)

@@ -34,7 +34,7 @@ void view_electorate_key(const struct core *core, struct slice key, unsigned req
     memcpy(text, key.data, key.size);
     *ret = (struct electorate){.layout_count = 1, .member_count = COPIES};
     ret->layouts[0].mask = 7;
-    ret->layouts[0].q = 2;
+    ret->layouts[0].q = ret->layouts[0].bodies = 2;
     for (unsigned i = 0; i < COPIES; i++)
         ret->members[i] = (node_id)atoi(text) * COPIES + i + 1;
 }

@@ -13,12 +13,13 @@ static void follow_random_changes(bool restarts)
     enum { KEYS = 12 };
     static const int expected[] = {
         [PLACE_NONE] = -ENOENT, [PLACE_MISSING] = -ENODATA, [PLACE_GOOD] = 0};
+    static const enum body_change_kind kinds[] = {BODY_ATTACH, BODY_WANT, BODY_RENEW, BODY_REMOVE};
     int model[KEYS] = {PLACE_NONE};
     struct prng prng;
     prng_seed(&prng, 1);
     for (int step = 0; step < 300; step++) {
         unsigned key = (unsigned)prng_below(&prng, KEYS);
-        enum body_change_kind kind = BODY_ATTACH + (unsigned)prng_below(&prng, 4);
+        enum body_change_kind kind = kinds[prng_below(&prng, 4)];
         if (kind == BODY_ATTACH)
             put(key, step % 20 == 0 ? BODY_DURABLE : 0);
         else
