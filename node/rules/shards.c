@@ -32,7 +32,7 @@ static void powers_of(uint8_t point, unsigned k, uint8_t *ret_row)
 /* ISA-L does not write to its sources, but takes them without const. */
 static uint8_t *as_source(const uint8_t *bytes)
 {
-    return (uint8_t *)(uintptr_t)bytes;
+    return (uint8_t *)(uintptr_t)bytes; /* NOLINT(performance-no-int-to-ptr) */
 }
 
 void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point)

@@ -69,16 +69,24 @@ static void test_only_compressible_values_are_compressed_and_copied(void **state
     assert_int_equal(span.count, 1);
 }
 
+/* Replaces `bytes` with a copy that the caller may change through the returned pointer. */
+static uint8_t *make_writable(struct slice *bytes)
+{
+    uint8_t *copy = arena_alloc(&arena, bytes->size);
+    memcpy(copy, bytes->data, bytes->size);
+    bytes->data = copy;
+    return copy;
+}
+
 static void test_a_corrupt_frame_or_table_is_refused(void **state)
 {
     struct slice value = value_of(200000, 3), table, range;
     struct slice stored = frames_encode(&arena, value, true, &table);
     (void)state;
     for (size_t i = 0; i < table.size + 50; i++) {
-        struct slice bad_table = arena_copy(&arena, table), bad = arena_copy(&arena, stored);
-        uint8_t *byte = i < table.size
-                            ? (uint8_t *)(uintptr_t)bad_table.data + i
-                            : (uint8_t *)(uintptr_t)bad.data + prng_below(&prng, bad.size);
+        struct slice bad_table = table, bad = stored;
+        uint8_t *byte = i < table.size ? make_writable(&bad_table) + i
+                                       : make_writable(&bad) + prng_below(&prng, bad.size);
         *byte ^= 0x40;
         assert_false(frames_read(&arena, bad_table, bad, 0, UINT64_MAX, &range));
     }
@@ -89,7 +97,7 @@ static void test_a_frame_that_expands_beyond_its_size_is_refused(void **state)
 {
     struct slice table, range;
     struct slice stored = frames_encode(&arena, value_of(FRAME_SIZE, 99), true, &table);
-    uint8_t *shortened = (uint8_t *)(uintptr_t)table.data;
+    uint8_t *shortened = make_writable(&table);
     (void)state;
     shortened[1] = 0x80;
     shortened[2] = 0;

@@ -257,7 +257,9 @@ int stage(unsigned number, unsigned flags, uint64_t *ret_ticket)
 {
     struct blob *body = content_of(number);
     int status = request(
-        (struct action){.body = body, .body_call = {BODY_STAGE, flags, blob_slice(body), 0}},
+        (struct action){
+            .body = body,
+            .body_call = {.kind = BODY_STAGE, .flags = flags, .bytes = blob_slice(body)}},
         key_of(number));
     *ret_ticket = answer.ticket;
     return status;
