@@ -222,6 +222,7 @@ struct embed {
     size_t post_count, post_capacity;
     bool closed;
     struct pool timers, calls;
+    size_t awaited; /* pending calls, without watches */
     struct list watch_list;
     uint64_t busy_us; /* when a descriptor was last ready, or a call answered */
     bool looking;     /* without sleeping, since then */

@@ -54,6 +54,7 @@ struct call {
     pool_handle handle;
     toystore_done_fn *done;
     void *arg;
+    bool awaited; /* counted in embed->awaited */
 };
 
 int driver_submit(struct driver *driver, const struct toystore_request *request,
@@ -65,7 +66,9 @@ int driver_submit(struct driver *driver, const struct toystore_request *request,
     struct call *call = driver->running ? pool_new(&driver->embed.calls, &handle) : NULL;
     if (call == NULL)
         return -EBUSY;
-    *call = (struct call){handle, done, arg};
+    /* A watch is pending for seconds, and nothing works on it meanwhile. */
+    *call = (struct call){handle, done, arg, .awaited = request->type != TOYSTORE_WATCH};
+    driver->embed.awaited += call->awaited;
     driver_event(driver,
                  &(struct core_event){.type = EVENT_CALL, .call = handle, .request = request});
     return 0;
@@ -78,6 +81,7 @@ static void finish(struct embed *embed, pool_handle handle, const struct toystor
         return;
     struct call call = *found;
     pool_delete(&embed->calls, handle);
+    embed->awaited -= call.awaited;
     if (call.done != NULL)
         call.done(call.arg, result);
 }
@@ -174,9 +178,10 @@ struct watch {
     void *arg;
 };
 
-/* A program that makes one call after the other has its next one ready in less time than it takes
- * to go to sleep and be woken. So after an answer the loop looks out for a moment; where that was
- * in vain too often it sleeps at once, and tries again now and then. */
+/* Busy polling. A program that makes one call after the other has its next one ready in less time
+ * than the loop needs to sleep and wake up. So the loop polls for LOOK_OUT_US after an answer.
+ * After VAIN_MAX polls without a request it sleeps at once, and retries every SKIPPED_MAX requests.
+ * It never polls while a request is at the nodes, which may need this core to answer. */
 enum { LOOK_OUT_US = 150, VAIN_MAX = 8, SKIPPED_MAX = 64 };
 
 static void note_ready(struct embed *embed)
@@ -191,7 +196,7 @@ static void note_ready(struct embed *embed)
 
 bool embed_looks_out(struct embed *embed)
 {
-    if (embed->busy_us == 0)
+    if (embed->busy_us == 0 || embed->awaited > 0)
         return false;
     if (uv_hrtime() / 1000 - embed->busy_us < LOOK_OUT_US && embed->vain < VAIN_MAX) {
         embed->looking = true;
