@@ -29,6 +29,7 @@ void driver_event(struct driver *driver, struct core_event *event)
     event->now_us = now_us();
     event->wall_us = wall_us();
     core_step(driver->core, event, &driver->actions);
+    embed_report_leases(&driver->embed);
 }
 
 void driver_log(struct driver *driver, int level, const char *format, ...)

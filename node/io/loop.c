@@ -4,6 +4,7 @@
  * Enters from node/libtoystore.c and the mount; leaves to the core as EVENT_CALL, and to their
  * callbacks. */
 #include "io/driver_priv.h"
+#include "io/lease_hook.h"
 
 #include <stdlib.h>
 
@@ -102,6 +103,36 @@ static void refuse_calls(struct embed *embed)
         if (call != NULL)
             finish(embed, call->handle, &result);
     }
+}
+
+/* ---- leases ---- */
+
+void lease_hook_set(struct driver *driver, lease_hook_fn *ended, void *arg)
+{
+    driver->embed.lease_ended = ended;
+    driver->embed.lease_arg = arg;
+    lease_report_enable(driver->core);
+}
+
+static bool leases_void(const struct driver *driver)
+{
+    return driver->leaving || driver->stopping;
+}
+
+bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret)
+{
+    return !leases_void(driver) && lease_report_find(driver->core, key, ret);
+}
+
+void embed_report_leases(struct embed *embed)
+{
+    uint64_t hash;
+    if (embed->lease_ended == NULL)
+        return;
+    while (lease_report_take(embed->driver->core, &hash))
+        embed->lease_ended(embed->lease_arg, hash);
+    if (leases_void(embed->driver))
+        embed->lease_ended(embed->lease_arg, LEASE_HOOK_ALL);
 }
 
 /* ---- timers ---- */

@@ -135,6 +135,12 @@ bool dir_cache_has_lease(const struct core *core, struct slice key)
     return leased_directory(core, key) != NULL;
 }
 
+const struct key_cache_request *dir_cache_lease(const struct core *core, struct slice key)
+{
+    const struct directory *directory = leased_directory(core, key);
+    return directory != NULL ? &directory->ask : NULL;
+}
+
 static bool covers(const struct directory *directory, struct slice key)
 {
     uint64_t cookie = key_cookie(key_name(key));

@@ -19,6 +19,9 @@ bool dir_cache_get(const struct core *core, struct slice key, struct listing *re
 
 /* Whether this node has a valid lease on the key's directory. */
 bool dir_cache_has_lease(const struct core *core, struct slice key);
+/* Returns the request that obtained that lease; NULL if there is no valid lease. */
+struct key_cache_request;
+const struct key_cache_request *dir_cache_lease(const struct core *core, struct slice key);
 
 /* Returns the directory's entries after cookie `after`, in listing order. The caller frees the
  * array; the names are borrowed until the next event. Returns NULL if not all of those entries are

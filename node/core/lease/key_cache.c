@@ -6,10 +6,12 @@
 #include "core/lease/key_cache.h"
 #include "core/lease/grant.h"
 #include "core/lease/dir_cache.h"
+#include "core/lease/lease_report.h"
 
 #include "base/hash.h"
 #include "base/json.h"
 #include "base/map.h"
+#include "core/coord/coord_own.h"
 #include "core/members/protocol.h"
 #include "core/state/state.h"
 #include "core/view/view.h"
@@ -53,6 +55,8 @@ struct key_cache {
     uint64_t unsure;     /* no op after this sequence has an unknown outcome */
     struct list watches; /* struct key_cache_watch */
     uint64_t hits, recalls;
+    bool reports;     /* see lease_report_enable() */
+    struct buf ended; /* the hashes for lease_report_take() */
     struct slot slots[SLOTS];
     struct timer expire;
 };
@@ -87,6 +91,7 @@ void key_cache_free(struct key_cache *memory)
     LIST_EACH(link, &memory->by_age)
     evict(memory, container_of(link, struct cached, link));
     map_free(&memory->cached);
+    buf_free(&memory->ended);
     free(memory);
 }
 
@@ -217,6 +222,55 @@ bool key_cache_count_hit(struct core *core, struct slice key)
     return renews;
 }
 
+/* ---- lease_report.h ---- */
+
+bool lease_report_find(const struct core *core, struct slice key, struct entry_lease *ret)
+{
+    const struct cached *cached = find_valid(core, key);
+    const struct key_cache_request *ask = cached ? &cached->ask : dir_cache_lease(core, key);
+    struct dir_lease_key listed;
+    struct listing entry = {.kind = TOYSTORE_TOMBSTONE};
+    struct arena arena = {0};
+    struct record record;
+    if (ask == NULL || own_has(core, key))
+        return false;
+    if (cached == NULL)
+        dir_cache_get(core, key, &entry);
+    else if (cached->record.size > 0 && record_decode(&arena, cached->record, &record) == 0 &&
+             record.has_register)
+        entry = (struct listing){.kind = record.reg.version.kind,
+                                 .op = record.reg.version.op,
+                                 .attributes = record.reg.version.attributes};
+    arena_free(&arena);
+    *ret = (struct entry_lease){
+        .version = op_to_public(entry.op),
+        .until_us = ask->asked_us + CACHE_TERM_MS * 1000,
+        .key_hash = hash64(key),
+        .leased_hash = hash64(cached ? key : dir_lease_key(&listed, key_parent(key)))};
+    return entry.kind == TOYSTORE_DIRECTORY && !(entry.attributes.flags & TOYSTORE_FLAG_MOVING);
+}
+
+void lease_report_enable(struct core *core)
+{
+    core->memory->reports = true;
+}
+
+static void lease_report_add(struct core *core, struct slice key)
+{
+    if (core->memory->reports)
+        buf_append(&core->memory->ended, &(uint64_t){hash64(key)}, sizeof(uint64_t));
+}
+
+bool lease_report_take(struct core *core, uint64_t *ret)
+{
+    struct buf *ended = &core->memory->ended;
+    if (ended->size == 0)
+        return false;
+    ended->size -= sizeof *ret;
+    memcpy(ret, ended->blob->data + ended->size, sizeof *ret);
+    return true;
+}
+
 /* ---- invalidation ---- */
 
 static void invalidate(struct core *core, struct slice key)
@@ -266,6 +320,8 @@ void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct sl
         put->frame = blob_ref(cached->frame);
     }
     invalidate(core, key);
+    if (!put->touches)
+        lease_report_add(core, key);
     slot_of(core, key)->puts++;
     put->ask.changes = slot_of(core, key)->changes;
     put->listing = dir_cache_put_begin(core, key);
@@ -346,6 +402,7 @@ void key_cache_handle_recall(struct core *core, const struct rpc_request *reques
     }
     core->memory->recalls++;
     invalidate(core, recall.key);
+    lease_report_add(core, recall.key);
     if (recall.key.size > 0 && recall.key.data[recall.key.size - 1] == '/')
         dir_cache_invalidate(core, slice_of(recall.key.data, recall.key.size - 1));
     RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});

@@ -1,0 +1,33 @@
+/* lease_report: lets a second cache rely on this node's leases (PROTOCOL 10). The mount uses it for
+ * the kernel's cache of directory entries. Keys are identified by their hash64(), so a collision
+ * can only end a lease early. key_cache.c implements it. */
+#ifndef TOYSTORE_CORE_LEASE_LEASE_REPORT_H
+#define TOYSTORE_CORE_LEASE_LEASE_REPORT_H
+
+#include <toystore/toystore.h>
+
+#include "base/base.h"
+
+struct core;
+
+/* A lease that covers the entry of a directory. It ends early when either hash is reported. */
+struct entry_lease {
+    struct toystore_op version; /* of the entry */
+    uint64_t until_us;          /* its regular end, by the clock of the core's events */
+    uint64_t key_hash;          /* of the entry's key */
+    uint64_t leased_hash;       /* of what the replicas recall: that key, or its parent's listing */
+};
+
+/* Returns true and fills *ret if `key` is a directory that is not being renamed, and this node has
+ * a lease on it or on the listing of its parent. */
+bool lease_report_find(const struct core *core, struct slice key, struct entry_lease *ret);
+
+/* Starts collecting the keys that are recalled, or that this node begins to change in more than
+ * their times. The driver must then take them all after each step, before it carries out that
+ * step's actions, one of which may acknowledge the recall. */
+void lease_report_enable(struct core *core);
+
+/* Removes one collected key and stores its hash in *ret. Returns false if there is none. */
+bool lease_report_take(struct core *core, uint64_t *ret);
+
+#endif

@@ -1,0 +1,21 @@
+/* lease_hook: reports the early end of leases to a cache outside the core. Use it only on the
+ * node's thread. loop.c implements it. */
+#ifndef TOYSTORE_IO_LEASE_HOOK_H
+#define TOYSTORE_IO_LEASE_HOOK_H
+
+#include "core/lease/lease_report.h"
+
+struct driver;
+
+/* Stands for every key: the node is stopping, and the replicas will send no more recalls. */
+#define LEASE_HOOK_ALL UINT64_MAX
+
+/* Gets one of the hashes of struct entry_lease. It runs before the recall is answered, or before
+ * this node's own put is sent, and must not call into the node. */
+typedef void lease_hook_fn(void *arg, uint64_t hash);
+void lease_hook_set(struct driver *driver, lease_hook_fn *ended, void *arg);
+
+/* Like lease_report_find(), but finds nothing once the node is stopping. */
+bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret);
+
+#endif
