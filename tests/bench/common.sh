@@ -8,6 +8,7 @@
 #   never, default    libfuse's passthrough_ll over one, with -o cache=never and as it comes
 #   one               a mount that is a cluster of one node
 #   three             a mount that is a client of a cluster of three
+#   delegate          the same, with -o delegate
 #   secret            the same, of a cluster that has a secret
 #   gluster moosefs redis    other stores with three copies: peers.sh
 #
@@ -64,6 +65,7 @@ mount_subject() {
     default) mount_passthrough default ;;
     one) start_mount one --data "$work/data" "${usual[@]}" ;;
     three) start_mount three --seed "$(host 1)" "${usual[@]}" ;;
+    delegate) start_mount delegate --seed "$(host 1)" "${usual[@]}" -o delegate ;;
     secret) start_mount secret --seed "$(host 1)" "${usual[@]}" --secret-file "$secret_file" ;;
     *) "mount_$1" ;;
     esac
@@ -76,7 +78,7 @@ begin_subject() { # sets rpc_host, where it takes requests
     plain) ;;
     never | default) make_passthrough ;;
     one) rpc_host=127.0.0.1 ;;
-    three)
+    three | delegate)
         rpc_host=$(host 1)
         start_cluster 3 "${usual[@]}"
         ;;

@@ -2,13 +2,15 @@
  * second as one number.
  *
  *     file_load DIR create|stat|read|unlink COUNT THREADS     4 KiB files, one directory a thread
- *     file_load DIR touch COUNT THREADS                       the same, empty
+ *     file_load DIR touch COUNT THREADS                       the same, empty and with O_EXCL
  *     file_load DIR move COUNT 1                              that directory, renamed to and fro
  *     file_load DIR write-seq|read-seq MIB 1                  one file in pieces of 1 MiB; a write
  *                                                             ends with an fsync
  *     file_load DIR write-random|sync-random|read-random SECONDS 1
  *                                                             4 KiB at random places of that file,
  *                                                             with an fsync each, or without
+ *
+ * All data is random, because some stores compress data or do not write zeros.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -37,9 +39,25 @@ static void fail(const char *path)
     exit(1);
 }
 
+/* Fills `words` with pseudorandom numbers (xorshift), which takes about 1 us per 4 KiB. */
+static void fill_random(uint64_t *words, size_t size)
+{
+    static _Thread_local uint64_t state;
+    while (state == 0)
+        if (getentropy(&state, sizeof state) != 0)
+            fail("getentropy");
+    for (size_t i = 0; i < size / sizeof *words; i++) {
+        state ^= state << 13;
+        state ^= state >> 7;
+        state ^= state << 17;
+        words[i] = state;
+    }
+}
+
 static void do_create(const char *path)
 {
-    static const char bytes[FILE_SIZE];
+    uint64_t bytes[FILE_SIZE / sizeof(uint64_t)];
+    fill_random(bytes, sizeof bytes);
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0 || write(fd, bytes, sizeof bytes) != (ssize_t)sizeof bytes || close(fd) != 0)
         fail(path);
@@ -47,7 +65,7 @@ static void do_create(const char *path)
 
 static void do_touch(const char *path)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd < 0 || close(fd) != 0)
         fail(path);
 }
@@ -160,8 +178,8 @@ static double sequential(const char *directory, bool writing, unsigned mib)
 
 static bool write_there(int fd, off_t at)
 {
-    static char bytes[FILE_SIZE];
-    bytes[0]++;
+    uint64_t bytes[FILE_SIZE / sizeof(uint64_t)];
+    fill_random(bytes, sizeof bytes);
     return pwrite(fd, bytes, sizeof bytes, at) == (ssize_t)sizeof bytes;
 }
 

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # shares variables with the script that sources it
 # rows.sh: what tests/bench/run measures, and the table that it prints.
 #
-# A row: what it is | unit | its figures. A figure in s or MiB is better when it is smaller.
+# A row: what it is | unit | its figures. A figure in s, KB or MiB is better when it is smaller.
 all_rows=(
     "files of 4 KiB: create, 1 and 8 threads|/s|create,1 create,8"
     "stat|/s|stat,1 stat,8"
@@ -10,7 +10,8 @@ all_rows=(
     "a large file: write and fsync, read cold|MiB/s|write-seq,1 read-seq,1"
     "that file, written once more|MiB/s|write-again,1"
     "4 KiB of it at random: write and fsync, read|/s|sync-random,1 read-random,1"
-    "Linux' headers: tar -x, git clone|s|tar clone"
+    "bytes sent for that write|KB|sync-bytes"
+    "Linux' headers: tar -x, git clone, rm -rf|s|tar clone tree-remove"
     "a large directory: create, ls -l, rm -r|s|dir-create dir-list dir-remove"
     "that directory, renamed|/s|dir-move"
     "20 git commits|s|commits"
@@ -25,6 +26,14 @@ headline_rows=(
     "write a large file, read it cold|MiB/s|write-seq,1 read-seq,1"
     "git clone of Linux' headers|s|clone"
     "Put, Get of 1 KiB, 16 in flight|/s|rpc-put,16 rpc-get,16"
+)
+changes_rows=(
+    "create many empty files in one directory|s|dir-create"
+    "tar -x of Linux' headers|s|tar"
+    "unlink files of 4 KiB|/s|unlink,1"
+    "rm -rf of those headers|s|tree-remove"
+    "write 4 KiB in a large file, and fsync|/s|sync-random,1"
+    "bytes sent for that write|KB|sync-bytes"
 )
 
 choose_rows() { # [FIGURE...]: leaves the rows that have one of them
@@ -57,7 +66,7 @@ git=("${limit[@]}" env GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null g
     -c user.name=bench -c user.email=bench@localhost -c init.defaultBranch=main)
 
 broken() { # FIGURE
-    say "$subject: $1 failed: $(tail -n 2 "$work/step.err")"
+    say "$column: $1 failed: $(tail -n 2 "$work/step.err")"
     failures=$((failures + 1))
     return 1
 }
@@ -73,17 +82,35 @@ timed() { # FIGURE COMMAND...: its seconds
     shift
     begin=$(now_ms)
     "$@" >/dev/null 2>"$work/step.err" || { broken "$name"; return; }
-    note "$name" "$(awk -v ms=$(($(now_ms) - begin)) 'BEGIN { printf "%.2f", ms / 1000 }')"
+    note "$name" "$(awk -v ms=$(($(now_ms) - begin)) 'BEGIN { printf "%.3f", ms / 1000 }')"
 }
 
-small_files() { # DIR THREADS
+small_files() { # DIR THREADS: writes $DIR/smallTHREADS
     local name
-    mkdir "$1/small"
-    for name in create stat read unlink; do
-        rate "$name,$2" "$1/small" "$name" "$files" "$2" || break
-        [ $name = unlink ] || sleep "$pause"
+    mkdir "$1/small$2"
+    rate "create,$2" "$1/small$2" create "$files" "$2" || return
+    for name in stat read; do
+        wanted "$name,$2" || continue
+        sleep "$pause"
+        rate "$name,$2" "$1/small$2" "$name" "$files" "$2" || return
     done
-    rm -rf "$1/small"
+}
+
+# ---- snapshots: replacing or removing a file costs more if a snapshot retains it ----
+
+is_toystore() { [[ $subject =~ ^(one|three|delegate|secret)$ ]]; }
+ask() { "${limit[@]}" toystore --node "$rpc_host:3001" "$@" >/dev/null 2>"$work/step.err"; }
+
+# Takes a snapshot of DIR, the mount, and checks that it has the file DIR/retained.
+take_snapshot() { # DIR
+    is_toystore && [ "$snapshots" = 1 ] || return 0
+    echo retained >"$1/retained"
+    { ask snapshot bench && grep -q retained "$1/.toystore/at/bench/retained" 2>"$work/step.err"; } || broken snapshot
+}
+
+turn_snapshots_off() {
+    is_toystore && [ "$snapshots" = 0 ] || return 0
+    ask config history off || broken --no-snapshots
 }
 
 # Memory that the machine has not used for a while may have to come from its host, page by page, at a
@@ -100,6 +127,7 @@ large_file() { # DIR: writes $DIR/large
     warm_memory
     rate write-seq,1 "$1" write-seq "$mib" 1 || return
     sync
+    wanted read-seq,1 write-again,1 || return 0
     mount_again "$subject"
     [ ! -w /proc/sys/vm/drop_caches ] || echo 3 >/proc/sys/vm/drop_caches
     rate read-seq,1 "$1" read-seq "$mib" 1
@@ -113,12 +141,23 @@ before() { # OPERATION DIR: for as long, not measured
 # Places of $DIR/large. Whoever reads knows some of them already, the servers all; and what was written
 # without an fsync before is there to be looked through by each fsync.
 random_places() { # DIR
+    local sent
     mount_again "$subject"
-    before read-random "$1" || return
-    rate read-random,1 "$1" read-random "$seconds" 1
+    if wanted read-random,1; then
+        before read-random "$1" || return
+        rate read-random,1 "$1" read-random "$seconds" 1
+    fi
     before write-random "$1" || return
-    rate sync-random,1 "$1" sync-random "$seconds" 1
+    sleep "$pause" # the replication of those writes is not to be counted
+    sent=$(bytes_sent)
+    rate sync-random,1 "$1" sync-random "$seconds" 1 || return
+    sent=$(($(bytes_sent) - sent))
+    [[ $subject =~ ^(plain|never|default|one)$ ]] ||
+        note sync-bytes "$(awk -v sent="$sent" -v rate="$last" -v s="$seconds" 'BEGIN { printf "%.1f", sent / (rate * s) / 1000 }')"
 }
+
+# By the client and all servers, with TCP/IP headers. Nothing else runs in this network namespace.
+bytes_sent() { awk -F'[: ]+' '$2 == "lo" { print $11 }' /proc/net/dev; }
 
 make_tree() { # a tree of sources as a tar file, and as a repository
     [ ! -d "$work/tree" ] || return 0
@@ -128,21 +167,29 @@ make_tree() { # a tree of sources as a tar file, and as a repository
         die "no tree to copy"
 }
 
-source_tree() { # DIR
+source_tree() { # DIR: writes $DIR/tree
     make_tree
-    ! wanted tar || timed tar "${limit[@]}" tar -C "$1" -xf "$work/tree.tar"
+    ! wanted tar tree-remove || timed tar "${limit[@]}" tar -C "$1" -xf "$work/tree.tar"
     ! wanted clone || timed clone "${git[@]}" clone -q --no-hardlinks "$work/tree" "$1/clone"
-    rm -rf "$1/tree" "$1/clone"
 }
 
-large_directory() { # DIR
+large_directory() { # DIR: writes $DIR/many/t0
     mkdir "$1/many"
     timed dir-create "${limit[@]}" "$load" "$1/many" touch "$entries" 1
+    wanted dir-list dir-move || return 0
     sleep "$pause"
     timed dir-list "${limit[@]}" ls -l "$1/many/t0"
     rate dir-move "$1/many" move 100 1
-    timed dir-remove "${limit[@]}" rm -r "$1/many/t0"
-    rm -rf "$1/many"
+}
+
+removals() { # DIR: of what the functions above have written
+    local threads
+    sleep "$pause"
+    for threads in 1 8; do
+        ! wanted unlink,$threads || rate unlink,$threads "$1/small$threads" unlink "$files" $threads
+    done
+    ! wanted tree-remove || timed tree-remove "${limit[@]}" rm -rf "$1/tree"
+    ! wanted dir-remove || timed dir-remove "${limit[@]}" rm -r "$1/many/t0"
 }
 
 twenty_commits() { # REPOSITORY
@@ -194,6 +241,7 @@ mount_memory() { # DIR
 }
 
 measure() { # SUBJECT DIR: what the rows want of it
+    turn_snapshots_off
     [ "$1" = redis ] || measure_directory "$2"
     case $1 in one | three | secret | redis) ! wanted rpc-{put,get},{1,16} || requests ;; esac
     ! wanted memory-files || mount_memory "$2"
@@ -205,21 +253,22 @@ measure_directory() { # DIR
     for threads in 1 8; do
         ! wanted {create,stat,read,unlink},$threads || small_files "$1" $threads
     done
-    if wanted {write,read}-seq,1 write-again,1 {sync,read}-random,1; then
-        large_file "$1"
-        ! wanted {sync,read}-random,1 || random_places "$1"
-        rm -f "$1/large"
-    fi
-    ! wanted tar clone || source_tree "$1"
+    ! wanted tar clone tree-remove || source_tree "$1"
     ! wanted dir-{create,list,move,remove} || large_directory "$1"
+    ! wanted {write,read}-seq,1 write-again,1 {sync,read}-random,1 sync-bytes || large_file "$1"
+    ! wanted unlink,{1,8} {tree,dir}-remove sync-random,1 sync-bytes || take_snapshot "$1"
+    ! wanted unlink,{1,8} {tree,dir}-remove || removals "$1"
+    ! wanted {sync,read}-random,1 sync-bytes || random_places "$1"
     ! wanted commits || commits "$1"
     ! wanted lines || timed lines append_lines "$1/log"
 }
 
 # ---- the table ----
 
-title_of() { # SUBJECT
+title_of() { # COLUMN
     case $1 in
+    *-other) echo "$(title_of "${1%-other}"), other build" ;;
+    delegate) echo "three, -o delegate" ;;
     never) echo "passthrough" ;;
     default) echo "passthrough, caching" ;;
     one) echo "one node" ;;
@@ -234,13 +283,14 @@ title_of() { # SUBJECT
 
 cell() { # UNIT SUBJECT NAME...: its figures; with $base, how much better they are than that subject's
     local unit=$1 subject=$2 name value text=
+    [ "${base:-}" != other ] || local base=$subject-other
     shift 2
     for name; do
         value=${figure[$subject,$name]:-}
         [ -z "${base:-}" ] || value="$value ${figure[$base,$name]:-}"
         text+="${text:+ / }$(awk -v unit="$unit" -v ratio="${base:-}" '
             !$1 || (ratio && !$2) { print "-"; exit }
-            ratio { $1 = unit ~ /^(s|MiB)$/ ? $2 / $1 : $1 / $2 }
+            ratio { $1 = unit ~ /^(s|KB|MiB)$/ ? $2 / $1 : $1 / $2 }
             { printf($1 < 1000 ? "%.3g" : "%.0f", $1) }' <<<"$value")"
     done
     [[ $text == *[0-9]* ]] && echo "$text" || echo -
@@ -277,14 +327,21 @@ print_rows() { # with $base, ratios to that subject
     done
 }
 
+# Prints the ratios of medians to BASE, a column or "other" for each subject's other build.
+print_ratios() { # BASE TITLE
+    local column shown=()
+    for column in "${present[@]}"; do
+        [[ $column = "$1" || $column = *-other || " ${present[*]} " != *" ${1/#other/$column-other} "* ]] || shown+=("$column")
+    done
+    [ ${#shown[@]} -gt 0 ] || return 0
+    printf '\nHow many times better than %s:\n\n' "$2"
+    base=$1 print_rows | align
+}
+
 print_table() {
     local shown=("${present[@]}")
     print_rows | align
-    # shellcheck disable=SC2206
-    shown=(${present[*]/#never/})
-    [ ${#shown[@]} -gt 0 ] && [ ${#shown[@]} -lt ${#present[@]} ] || return 0
-    echo
-    echo "How many times better than passthrough:"
-    echo
-    base=never print_rows | align
+    print_ratios never passthrough
+    print_ratios moosefs MooseFS
+    print_ratios other "the other build"
 }
