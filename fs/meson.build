@@ -111,12 +111,14 @@ toystored = executable('toystored', toystored_sources, include_directories: incl
 
 # What the mount needs to know of the kernel, without libfuse.
 kernel_lib = static_library('toystore_kernel', files('mount/caller.c', 'mount/fuse/fuse_wire.c', 'mount/fuse/ino32.c', 'mount/mappings.c',
+  'mount/fuse/dentry_cache.c',
   'mount/fuse/invalidate.c', 'mount/proc.c', 'mount/meminfo.c', 'mount/notify/watch_list.c', 'mount/notify/watch_scan.c'),
   include_directories: include, link_with: base_lib, dependencies: threads)
 
 mount_sources = files(
   'mount/background.c',
   'mount/command_line.c',
+  'mount/fuse/dentry_hooks.c',
   'mount/fuse/ops.c',
   'mount/fuse/request.c',
   'mount/fuse/session.c',

@@ -74,6 +74,41 @@ bool process_has_ended(uint32_t process)
     return kill((pid_t)process, 0) != 0 && errno == ESRCH;
 }
 
+/* Returns the text of /proc/THREAD/NAME, which the caller frees; NULL if it cannot be read. */
+static char *thread_file_read(uint32_t thread, const char *name)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *file = proc_fopen_of(thread, name);
+    if (file == NULL)
+        return NULL;
+    bool has_text = getdelim(&text, &size, 0, file) > 0;
+    fclose(file);
+    if (has_text)
+        return text;
+    free(text);
+    return NULL;
+}
+
+bool caller_has_resumed(struct caller_progress *caller)
+{
+    enum { PROGRESS_NS = 1000000 }; /* far more than the kernel needs to process a reply */
+    /* Not /proc/THREAD/stat, which waits for an exec that may be waiting for this mount. */
+    char *status = thread_file_read(caller->thread, "status");
+    if (status == NULL)
+        return caller->thread != 0 && process_has_ended(caller->thread);
+    bool runnable = strstr(status, "\nState:\tR") != NULL;
+    free(status);
+    if (!runnable)
+        return true;
+    char *times = thread_file_read(caller->thread, "schedstat");
+    uint64_t ran_ns = times ? strtoull(times, NULL, 10) : 0;
+    free(times);
+    if (caller->ran_ns == 0)
+        caller->ran_ns = ran_ns;
+    return ran_ns > caller->ran_ns + PROGRESS_NS;
+}
+
 enum caller_state caller_state(uint32_t thread)
 {
     char *status = NULL;

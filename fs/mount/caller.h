@@ -25,4 +25,13 @@ uint32_t process_thread_count(uint32_t process);
 
 bool process_has_ended(uint32_t process);
 
+/* A thread whose request has been answered. Set `thread`, and zero the rest. */
+struct caller_progress {
+    uint32_t thread;
+    uint64_t ran_ns; /* its CPU time at the first check; 0: unknown */
+};
+/* Returns true if the thread has certainly run since the reply woke it: it sleeps again, has ended,
+ * or has used CPU time since the first call. */
+bool caller_has_resumed(struct caller_progress *caller);
+
 #endif

@@ -7,6 +7,9 @@
 
 /* Bit 36 of the INIT flags, since Linux 6.6: allows mmap of a file opened with direct_io. */
 enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
+/* Bit 35 of the INIT flags, and the flag of an entry invalidation that it announces. Older headers
+ * lack both. */
+enum { INIT2_HAS_EXPIRE_ONLY = 1 << 3, NOTIFY_EXPIRE_ONLY = 1 };
 
 /* Returns the body that follows the request's header; NULL if it is shorter than `wanted`. */
 static void *body_of(void *bytes, size_t size, size_t wanted)
@@ -41,6 +44,7 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
                    header->opcode == FUSE_RELEASEDIR;
     /* The body, for each type of request that has flags; NULL if the request is too short. */
     const struct fuse_init_in *init = body_of(bytes, size, offsetof(struct fuse_init_in, flags2));
+    const struct fuse_init_in *long_init = body_of(bytes, size, sizeof *long_init);
     const struct fuse_create_in *create = body_of(bytes, size, sizeof *create);
     const struct fuse_open_in *open = body_of(bytes, size, sizeof *open);
     const struct fuse_write_in *write = body_of(bytes, size, sizeof *write);
@@ -48,6 +52,8 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
     switch (header->opcode) {
     case FUSE_INIT:
         protocol->long_setxattr = init && (init->flags & FUSE_SETXATTR_EXT) != 0;
+        protocol->expire_only = long_init && (long_init->flags & FUSE_INIT_EXT) != 0 &&
+                                (long_init->flags2 & INIT2_HAS_EXPIRE_ONLY) != 0;
         break;
     case FUSE_TMPFILE:
         header->opcode = FUSE_CREATE;
@@ -100,6 +106,21 @@ size_t protocol_refuse(const void *bytes, size_t size, int error,
         .len = sizeof answer, .error = -error, .unique = header->unique};
     memcpy(ret_answer, &answer, sizeof answer);
     return sizeof answer;
+}
+
+size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_message)
+{
+    size_t name_size = strlen(name), size = PROTOCOL_EXPIRY_HEAD_SIZE + name_size + 1;
+    /* The last member of the body is called `padding` in older headers. */
+    const struct {
+        struct fuse_out_header header;
+        struct fuse_notify_inval_entry_out body;
+    } head = {{.len = (uint32_t)size, .error = FUSE_NOTIFY_INVAL_ENTRY},
+              {parent, (uint32_t)name_size, NOTIFY_EXPIRE_ONLY}};
+    static_assert(sizeof head == PROTOCOL_EXPIRY_HEAD_SIZE, "a header and a body");
+    memcpy(ret_message, &head, sizeof head);
+    memcpy(ret_message + sizeof head, name, name_size + 1);
+    return size;
 }
 
 uint64_t *protocol_node(void *bytes, size_t size)

@@ -7,6 +7,7 @@
 
 struct protocol {
     bool long_setxattr; /* the kernel sends the extended form of SETXATTR */
+    bool expire_only;   /* the kernel supports protocol_expire_entry() */
 };
 
 /* Properties of a request that libfuse does not pass to the handler. */
@@ -27,6 +28,11 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
 enum { PROTOCOL_REFUSAL_SIZE = 16 };
 size_t protocol_refuse(const void *bytes, size_t size, int error,
                        uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
+/* protocol_expire_entry() builds the notification that makes the kernel look `name` up again at its
+ * next use, without dropping the dentry. `ret_message` needs room for PROTOCOL_EXPIRY_HEAD_SIZE bytes
+ * and the name with its NUL. It returns the size. */
+enum { PROTOCOL_EXPIRY_HEAD_SIZE = 32 };
+size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_message);
 /* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */
 uint64_t *protocol_node(void *bytes, size_t size);
 /* Whether a request reads, changes or locks a file. */

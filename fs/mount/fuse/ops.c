@@ -64,8 +64,9 @@ static void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
                                                       request_begin(req, REPLY_ENTRY, NULL));
         return;
     }
-    fs_lookup(fs_of(req), parent, name, caller_of(req), request_done,
-              request_begin(req, REPLY_ENTRY, NULL));
+    struct request *request = request_begin(req, REPLY_ENTRY, NULL);
+    request->parent = parent;
+    fs_lookup(request->fs, parent, name, caller_of(req), request_done, request);
 }
 
 static void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
@@ -83,10 +84,25 @@ static void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_dat
     fuse_reply_none(req);
 }
 
+/* Starts a GETATTR once the kernel has no outdated entry in that directory, because the reply lets
+ * a path walk use those entries (dentry_cache.c). */
+static void getattr_start(void *arg, int error)
+{
+    struct request *request = arg;
+    struct dentry_cache *dentries = request->ops->dentries;
+    if (error < 0)
+        request_done(request, &(struct fs_answer){.error = error});
+    else if (request->view == NULL && dentry_cache_blocks(dentries, request->node))
+        dentry_cache_wait(dentries, request->node, getattr_start, request);
+    else
+        fs_getattr(request->fs, request->node, request->file.fh, request_done, request);
+}
+
 static void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
 {
-    fs_getattr(fs_of(req), ino, file ? file->fh : 0, request_done,
-               request_begin(req, REPLY_ATTR, NULL));
+    struct request *request = request_begin(req, REPLY_ATTR, file);
+    request->node = ino;
+    getattr_start(request, 0);
 }
 
 static unsigned set_of(int to_set)
@@ -163,8 +179,12 @@ static void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_
 {
     if (is_past(req, new_parent))
         return;
-    fs_rename(fs_of(req), parent, name, new_parent, new_name, flags, request_done,
-              request_begin(req, REPLY_RENAMED, NULL));
+    struct request *request = request_begin(req, REPLY_RENAMED, NULL);
+    const struct request_rename rename = {dentry_name_of(parent, slice_str(name)),
+                                          dentry_name_of(new_parent, slice_str(new_name)),
+                                          .exchange = (flags & FS_RENAME_EXCHANGE) != 0};
+    request->rename = base_copy(&rename, sizeof rename);
+    fs_rename(request->fs, parent, name, new_parent, new_name, flags, request_done, request);
 }
 
 static void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name)

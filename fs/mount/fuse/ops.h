@@ -15,11 +15,13 @@
 struct snapshot_fs;
 struct past_view;
 struct notify;
+struct dentry_cache;
 struct ops {
     struct fs *fs;
     struct past_view *view; /* the snapshot that `fs` shows; NULL: the present */
     struct snapshot_fs *pasts;
     struct notify *notify; /* NULL: with notify=off */
+    struct dentry_cache *dentries;
     struct store_face face;
     struct toystore *node;
     const char *secret_file; /* an absolute path; NULL: none */

@@ -14,7 +14,7 @@ enum { CALLER_CHECK_MS = 200, HIDDEN_GRACE_MS = 1000, SWEEP_GRACE_MS = 5000, STA
 
 /* How long the kernel may cache the attributes that come with a lookup, in seconds. This saves
  * GETATTR requests between open and close. A reader never sees new data cut at an old size, because
- * each path walk looks up its last component again, and `invalidate` covers other changes. */
+ * each path walk looks a file up again, and `invalidate` covers other changes. */
 #define ATTR_SECONDS 0.02
 
 /* ---- lifetime and interruption ---- */
@@ -79,6 +79,10 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
     if (request->view)
         past_view_request_begin(request->view);
     request->repeatable = ops->extra.repeatable;
+    request->thread = (uint32_t)fuse_req_ctx(req)->pid;
+    /* FORGET has no caller, and RELEASE or a writeback may name a thread that did not send it. */
+    if (request->repeatable)
+        dentry_cache_note_request(ops->dentries, request->thread);
     request->begun_ns = ops->face.now_ns(ops->face.arg);
     list_push_back(&ops->requests, &request->link);
     fuse_req_interrupt_func(req, request_on_interrupt, request);
@@ -153,21 +157,39 @@ struct stat request_attr(const struct request *request, const struct stat *attr)
     return ops_attr(request->ops, &shown);
 }
 
+/* Returns how long the kernel may cache the attributes of the directory `node`. They let a path walk
+ * use the directory's cached entries, so they must not outlast a revocation (dentry_cache.c). */
+static double directory_attr_seconds(const struct request *request, uint64_t node)
+{
+    bool blocked = request->view == NULL && dentry_cache_blocks(request->ops->dentries, node);
+    return blocked ? 0 : ATTR_SECONDS;
+}
+
 static struct fuse_entry_param entry_of(const struct request *request,
                                         const struct fs_answer *answer)
 {
-    return (struct fuse_entry_param){.ino = request_node(request, answer->node),
+    struct fuse_entry_param entry = {.ino = request_node(request, answer->node),
                                      .generation = request_generation(request, answer->node),
                                      .attr = request_attr(request, &answer->attr),
                                      .attr_timeout = answer->unsure ? 0 : ATTR_SECONDS};
+    if (!S_ISDIR(answer->attr.st_mode) || answer->unsure || request->view)
+        return entry;
+    entry.attr_timeout = directory_attr_seconds(request, answer->node);
+    if (request->parent != 0 && request->thread != 0)
+        entry.entry_timeout = dentry_cache_grant(request->ops->dentries, request->parent,
+                                                 answer->node, request->thread);
+    return entry;
 }
 
 /* Replies with the attributes, and with how long the kernel may cache them. Only a directory's
  * attributes may be cached. A file's GETATTR comes from a program that has it open, and that may be
- * waiting for it to grow. */
-static int reply_attr(fuse_req_t req, const struct stat *attr)
+ * waiting for it to grow. The kernel applies the reply to a SETATTR even after a later invalidation,
+ * so that reply is not cached either. */
+static int reply_attr(const struct request *request, const struct stat *attr)
 {
-    return fuse_reply_attr(req, attr, S_ISDIR(attr->st_mode) ? ATTR_SECONDS : 0);
+    bool cached = S_ISDIR(attr->st_mode) && request->repeatable;
+    return fuse_reply_attr(request->req, attr,
+                           cached ? directory_attr_seconds(request, request->node) : 0);
 }
 
 static void set_open(struct fuse_file_info *file, const struct fs_answer *answer)
@@ -276,7 +298,7 @@ static int reply(struct request *request, const struct fs_answer *answer)
         return fuse_reply_entry(req, &entry);
     case REPLY_ATTR:
         attr = request_attr(request, &answer->attr);
-        return reply_attr(req, &attr);
+        return reply_attr(request, &attr);
     case REPLY_OPEN:
         set_open(&request->file, answer);
         return fuse_reply_open(req, &request->file);
@@ -303,8 +325,11 @@ static int reply(struct request *request, const struct fs_answer *answer)
     case REPLY_DIR:
     case REPLY_DIR_PLUS:
         return fuse_reply_buf(req, request->entries, request->entries_used);
-    case REPLY_ERROR:
     case REPLY_RENAMED:
+        dentry_cache_note_rename(request->ops->dentries, &request->rename->from,
+                                 &request->rename->to, request->rename->exchange, request->thread);
+        break;
+    case REPLY_ERROR:
         break;
     }
     return fuse_reply_err(req, 0);
@@ -328,6 +353,7 @@ static void request_end(struct request *request, const struct fs_answer *answer)
         past_view_request_end(request->view);
     free(request->entries);
     free(request->nodes);
+    free(request->rename);
     free(request->kept);
     free(request);
 }

@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_FS_MOUNT_FUSE_REQUEST_H
 #define TOYSTORE_FS_MOUNT_FUSE_REQUEST_H
 
+#include "mount/fuse/dentry_cache.h"
 #include "mount/fuse/ops.h"
 
 /* The type of reply that the kernel gets on success. */
@@ -24,6 +25,12 @@ enum reply {
     REPLY_DIR_PLUS
 };
 
+/* The two entries of a RENAME. */
+struct request_rename {
+    struct dentry_name from, to;
+    bool exchange;
+};
+
 struct request {
     struct list link;
     struct ops *ops;
@@ -37,13 +44,16 @@ struct request {
     unsigned interrupted_ms; /* time since the caller received a signal */
     bool waits;              /* waits for a lock, without a timeout, until a signal comes */
     struct fs_lock lock;     /* the requested lock */
-    uint64_t node;           /* the file of that lock */
+    uint64_t node;           /* the file of that lock, or of a GETATTR */
+    uint64_t parent;         /* the directory of a LOOKUP */
+    uint32_t thread;         /* the caller; 0: unknown */
     bool closes;             /* a FLUSH: its caller may have ended */
     size_t room;             /* readdir, extended attributes: size of the caller's buffer */
     char *entries;           /* readdir */
     size_t entries_used;
     uint64_t *nodes; /* readdirplus: the nodes whose lookups were counted */
     size_t node_count;
+    struct request_rename *rename;
     struct fs_answer *kept; /* waits for fs_export_node(), or for the snapshot's hold */
 };
 

@@ -2,6 +2,8 @@
  * answered in any order. At the end, all open files are published before the unmount. */
 #include "mount/fuse/session.h"
 #include "mount/caller.h"
+#include "mount/fuse/dentry_cache.h"
+#include "mount/fuse/dentry_hooks.h"
 #include "mount/fuse/fuse_wire.h"
 #include "mount/watchdog.h"
 #include "mount/mappings.h"
@@ -32,6 +34,7 @@ struct session {
     struct invalidate_queue *names;    /* that the kernel is to forget */
     struct invalidate_queue *mappings; /* that it is to write back */
     struct fuse_session *fuse;
+    struct dentry_hooks dentry_hooks;
     struct fuse_buf buffer;
     bool init_answered, read_ahead_set, ending, unmounted;
     unsigned device; /* the minor number of what is mounted */
@@ -338,6 +341,9 @@ int session_new(const struct session_config *config, struct session **ret_sessio
         session_free(session);
         return result;
     }
+    session->dentry_hooks =
+        (struct dentry_hooks){&session->ops, session->fuse, &session->protocol, session->names};
+    dentry_hooks_install(&session->dentry_hooks);
     *ret_session = session;
     return 0;
 }
@@ -373,6 +379,7 @@ static void begin_to_notify(void *arg)
     struct session *session = arg;
     const struct notify_config config = {.node = session->node,
                                          .fs = session->ops.fs,
+                                         .dentries = session->ops.dentries,
                                          .mountpoint = session->config.mountpoint,
                                          .namespace = session->config.namespace,
                                          .is_part = session->config.is_part,
@@ -387,6 +394,7 @@ static void begin_to_notify(void *arg)
 int session_serve(struct session *session)
 {
     sweep(session);
+    dentry_hooks_start(&session->dentry_hooks);
     if (!session->config.is_part)
         begin_to_notify(session);
     return toystore_watch(session->config.node, fuse_session_fd(session->fuse), device_ready,
@@ -508,6 +516,8 @@ void session_free(struct session *session)
         invalidate_free(session->names);
     if (session->mappings)
         invalidate_free(session->mappings);
+    if (session->ops.dentries)
+        dentry_cache_free(session->ops.dentries);
     if (session->fuse) {
         mount_namespace_run(session->config.namespace, unmount_now, session);
         fuse_session_destroy(session->fuse);

@@ -2,6 +2,7 @@
  * of remote changes (changes/change_feed.h) and the thread that replays them as system calls
  * (mount/notify/replay.c). */
 #include "mount/notify/notify.h"
+#include "mount/fuse/dentry_cache.h"
 #include "mount/notify/replay.h"
 #include "mount/notify/watch_scan.h"
 #include "requests/fs.h"
@@ -18,6 +19,7 @@ struct notify {
     struct change_feed *feed;
     struct replay *replay;
     struct watch_scan *watchers;
+    size_t watch_count;
     bool busy, ending;     /* a step is being replayed; no more will be */
     pthread_mutex_t mutex; /* protects `closed` */
     bool closed;
@@ -53,6 +55,7 @@ static void replay_next_step(void *arg)
     if (notify->config.debug)
         log_step(notify->config.fs, &step);
     notify->busy = true;
+    dentry_cache_revoke_all(notify->config.dentries); /* the step's lookups must reach us */
     replay_start(notify->replay, &step);
 }
 
@@ -89,6 +92,7 @@ static void apply_watches(void *arg)
 {
     struct watch_report *report = arg;
     struct notify *notify = report->notify;
+    notify->watch_count = report->count;
     if (!notify->ending)
         change_feed_set_watches(notify->feed, report->watches, report->count, report->since_ns);
     free(report);
@@ -138,6 +142,12 @@ void notify_note_request(struct notify *notify, uint32_t thread)
            "a program uses this mount, but the mount's /proc does not show it, so its inotify "
            "watches miss changes from other machines; start the mount's container with --pid=host "
            "(Kubernetes: hostPID), or mount on the host");
+}
+
+bool notify_allow_caching(struct notify *notify, unsigned ms)
+{
+    return notify == NULL || (!notify->ending && !notify->busy && notify->watch_count == 0 &&
+                              notify->watchers && watch_scan_hurry(notify->watchers, ms));
 }
 
 struct replay *notify_replay(const struct notify *notify)

@@ -5,12 +5,14 @@
 
 #include "store/fs_types.h"
 
+struct dentry_cache;
 struct notify;
 struct replay;
 
 struct notify_config {
     struct toystore *node;
     struct fs *fs;
+    struct dentry_cache *dentries;
     const char *mountpoint;
     int namespace;   /* the mount point's namespace; see mount/namespace.h */
     bool is_part;    /* the mount shows a subdirectory (--root) */
@@ -23,6 +25,10 @@ struct notify_config {
 int notify_new(const struct notify_config *config, struct notify **ret_notify);
 /* Notes that `thread` has looked up a file, and so may be adding a watch. `notify` may be NULL. */
 void notify_note_request(struct notify *notify, uint32_t thread);
+/* Returns true if the kernel may cache a directory entry for the next `ms`, and then searches for
+ * the watches that programs add through that entry. Returns false while there are watches, because
+ * the replay needs every lookup, or if the search is too expensive. `notify` may be NULL. */
+bool notify_allow_caching(struct notify *notify, unsigned ms);
 struct replay *notify_replay(const struct notify *notify);
 void notify_end(struct notify *notify);   /* on the node's thread: stops delivering events */
 void notify_close(struct notify *notify); /* call before the node is freed */

@@ -1,8 +1,8 @@
 /* replay_ops: see mount/notify/replay_ops.h.
  *
  * A lookup returns the entry as it was before the change; the change itself is then acknowledged
- * without being executed. The kernel caches no name beyond one call, so other processes never see
- * the old state. */
+ * without being executed. The kernel caches no name beyond one call during a step
+ * (notify_allow_caching()), so other processes never see the old state. */
 #include "mount/notify/replay_ops.h"
 #include "mount/fuse/request.h"
 #include "mount/notify/notify.h"

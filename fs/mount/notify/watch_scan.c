@@ -5,7 +5,8 @@
  * 2. A child inherits the watches of its parent. When an inspected process ends or drops watches,
  *    as a daemon's parent does, all processes that are new since the last scan are inspected.
  * 3. The kernel may add a watch from cached attributes, without a request of that process. So all
- *    processes are scanned every few seconds while the mount is in use.
+ *    processes are scanned every few seconds while the mount is in use, and every 40 ms while
+ *    the kernel caches directory entries. A scan skips the processes that have not run.
  *
  * Each result says since when the watch may have existed, so that changes in between are reported
  * too. Each of the three pauses for COST times the CPU time that it last took. */
@@ -21,6 +22,7 @@
 #include <time.h>
 
 enum { PROCESSES_MAX = 8192, THREAD_SLOTS = 256, COST = 200 };
+enum { HURRIED_COST = 20 }; /* frequent scans may take a twentieth of a core */
 
 #define MS                  1000000ull
 #define SOON_NS             (10 * MS)
@@ -30,6 +32,7 @@ enum { PROCESSES_MAX = 8192, THREAD_SLOTS = 256, COST = 200 };
 #define IDLE_WATCHER_NS     (2000 * MS) /* between inspections of an idle process with watches */
 #define FORGET_NS           (60000 * MS)
 #define FULL_SCAN_NS        (2000 * MS)
+#define HURRIED_SCAN_NS     (40 * MS)
 #define THREAD_SLOT_NS      (2000 * MS) /* thread ids are not reused this quickly */
 
 struct process {
@@ -52,13 +55,19 @@ struct thread_slot {
     uint64_t until_ns;
 };
 
+/* A process as the last scan saw it. */
+struct scanned {
+    uint32_t pid;
+    uint64_t cpu_ns; /* its CPU time before its watches were read; 0: unknown */
+};
+
 struct watch_scan {
     struct watch_scan_config config;
     struct thread_slot
         threads[THREAD_SLOTS]; /* a cache of process_of(), for watch_scan_note_request() */
     pthread_t thread;
     /* These belong to `thread`. */
-    uint32_t *scanned; /* the pids of the last scan, ascending */
+    struct scanned *scanned; /* by ascending pid */
     size_t scanned_count;
     bool differs, denied;
     int64_t differs_since_ns;
@@ -68,6 +77,8 @@ struct watch_scan {
     struct map processes; /* pid -> struct process; only `thread` removes entries */
     struct scan children, full;
     uint64_t request_ns;
+    uint64_t hurried_until_ns; /* a full scan that begins before this is soon repeated */
+    uint64_t paid_until_ns;    /* the full scans so far fit into HURRIED_COST by this time */
     bool ending;
 };
 
@@ -164,6 +175,20 @@ bool watch_scan_note_request(struct watch_scan *watchers, uint32_t thread)
     return slot->process != 0;
 }
 
+bool watch_scan_hurry(struct watch_scan *watchers, unsigned ms)
+{
+    uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), soon_ns = now_ns + HURRIED_SCAN_NS;
+    pthread_mutex_lock(&watchers->mutex);
+    bool affordable = watchers->paid_until_ns <= soon_ns;
+    if (affordable) {
+        watchers->hurried_until_ns = now_ns + ms * MS + CACHED_NS;
+        watchers->full.not_before_ns = 0;
+        scan_plan(watchers, &watchers->full, soon_ns, wall_ns());
+    }
+    pthread_mutex_unlock(&watchers->mutex);
+    return affordable;
+}
+
 /* ---- inspecting; the mutex is held, but released while /proc is read ---- */
 
 static void note_difference(struct watch_scan *watchers, int64_t since_ns)
@@ -235,8 +260,18 @@ static void inspect_due(struct watch_scan *watchers)
 
 static int compare_pids(const void *a, const void *b)
 {
-    uint32_t first = *(const uint32_t *)a, second = *(const uint32_t *)b;
+    uint32_t first = ((const struct scanned *)a)->pid, second = ((const struct scanned *)b)->pid;
     return (first > second) - (first < second);
+}
+
+/* Returns the CPU time of a process, or 0 if it is unknown. */
+static uint64_t process_cpu_ns(uint32_t pid)
+{
+    clockid_t clock;
+    struct timespec used;
+    if (clock_getcpuclockid((pid_t)pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
+        return 0;
+    return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
 }
 
 /* Reads the watches of `pid`. If it has any, and they differ from the recorded ones, adds the
@@ -257,29 +292,33 @@ static void scan_process(struct watch_scan *watchers, uint32_t pid, int64_t sinc
     free(list.watches);
 }
 
-/* Looks for watches in all processes in /proc (if `full`), or else in those that are new since the
- * last scan. Call it without the mutex. */
+/* Looks for watches in the processes that are new since the last scan, and with `full` also in those
+ * that have run since. Call it without the mutex. */
 static void scan_processes(struct watch_scan *watchers, bool full, int64_t since_ns)
 {
-    uint32_t *pids = NULL;
+    struct scanned *all = NULL;
     size_t count = 0;
     DIR *processes = proc_matches_pids() ? opendir("/proc") : NULL;
     const struct dirent *entry;
     while (processes && (entry = readdir(processes)) != NULL) {
-        uint32_t pid = (uint32_t)strtoul(entry->d_name, NULL, 10);
-        if (pid == 0)
+        struct scanned now = {.pid = (uint32_t)strtoul(entry->d_name, NULL, 10)};
+        const struct scanned *before = NULL;
+        if (now.pid == 0)
             continue;
+        if (watchers->scanned_count > 0)
+            before =
+                bsearch(&now, watchers->scanned, watchers->scanned_count, sizeof now, compare_pids);
+        now.cpu_ns = before && !full ? before->cpu_ns : process_cpu_ns(now.pid);
         if ((count & (count + 1)) == 0) /* double the array */
-            pids = base_realloc(pids, (2 * count + 2) * sizeof pid);
-        pids[count++] = pid;
-        if (full || watchers->scanned_count == 0 ||
-            !bsearch(&pid, watchers->scanned, watchers->scanned_count, sizeof pid, compare_pids))
-            scan_process(watchers, pid, since_ns);
+            all = base_realloc(all, (2 * count + 2) * sizeof now);
+        all[count++] = now;
+        if (before == NULL || (full && (now.cpu_ns == 0 || now.cpu_ns != before->cpu_ns)))
+            scan_process(watchers, now.pid, since_ns);
     }
     if (processes)
         closedir(processes);
     free(watchers->scanned);
-    watchers->scanned = pids;
+    watchers->scanned = all;
     watchers->scanned_count = count;
 }
 
@@ -316,7 +355,11 @@ static void scan_run(struct watch_scan *watchers, struct scan *scan)
     if (!full)
         return;
     scan->due_ns = 0;
-    if (watchers->request_ns + CACHED_NS > begun_ns)
+    watchers->paid_until_ns = max_u64(watchers->paid_until_ns, begun_ns) + cost_ns * HURRIED_COST;
+    bool hurried = watchers->hurried_until_ns > begun_ns;
+    if (hurried)
+        scan->not_before_ns = now_ns + HURRIED_SCAN_NS;
+    if (hurried || watchers->request_ns + CACHED_NS > begun_ns)
         scan_plan(watchers, scan, now_ns, begun_wall_ns);
 }
 

@@ -6,6 +6,7 @@ mount_tests = [
   'callers',
   'calls',
   'containers',
+  'dentries',
   'ends',
   'ends_with_many',
   'finds',

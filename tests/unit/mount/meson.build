@@ -4,3 +4,5 @@ test('publishing', executable('test_publishing', 'test_publishing.c', include_di
                               link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
 test('waiting', executable('test_waiting', 'test_waiting.c', include_directories: [include, '..'],
                            link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
+test('dentry_cache', executable('test_dentry_cache', 'test_dentry_cache.c', include_directories: include,
+                                link_with: kernel_lib, dependencies: cmocka), suite: 'unit', timeout: 60)

@@ -1,0 +1,24 @@
+/* dentry_hooks: connects dentry_cache.h to the node's leases, the inode table and the FUSE device.
+ */
+#ifndef TOYSTORE_FS_MOUNT_FUSE_DENTRY_HOOKS_H
+#define TOYSTORE_FS_MOUNT_FUSE_DENTRY_HOOKS_H
+
+#include "mount/fuse/invalidate.h"
+#include "mount/fuse/ops.h"
+
+/* The owner fills this in, and keeps it until the node and the cache have been freed. */
+struct dentry_hooks {
+    struct ops *ops;
+    struct fuse_session *fuse;
+    const struct protocol *protocol;
+    struct invalidate_queue *names; /* the queue whose jobs may wait for a directory's lock */
+};
+
+/* Creates hooks->ops->dentries, which the owner frees with dentry_cache_free(). Call it before the
+ * first request. */
+void dentry_hooks_install(struct dentry_hooks *hooks);
+
+/* Starts following the node's leases. Call it on the node's thread, before the first request. */
+void dentry_hooks_start(struct dentry_hooks *hooks);
+
+#endif
