@@ -101,6 +101,14 @@ bool frames_span(struct slice table, uint64_t offset, uint64_t size, struct fram
     return true;
 }
 
+bool frames_span_within(struct slice table, uint64_t stored_size, uint64_t offset, uint64_t size,
+                        struct frame_span *ret_span)
+{
+    return frames_span(table, offset, size, ret_span) && ret_span->stored_size > 0 &&
+           ret_span->stored_size < stored_size &&
+           ret_span->stored_offset + ret_span->stored_size <= stored_size;
+}
+
 static bool decode_frame(ZSTD_DCtx *context, struct slice frame, uint8_t *out, size_t full)
 {
     if (frame.size == full) {

@@ -28,6 +28,11 @@ struct frame_span {
 /* Returns false if the table is malformed, or describes more than TOYSTORE_VALUE_SIZE_MAX bytes. */
 bool frames_span(struct slice table, uint64_t offset, uint64_t size, struct frame_span *ret_span);
 
+/* Like frames_span(), but also returns false unless the span is a proper, non-empty part of a stored
+ * form of `stored_size` bytes, so that reading only the span saves something. */
+bool frames_span_within(struct slice table, uint64_t stored_size, uint64_t offset, uint64_t size,
+                        struct frame_span *ret_span);
+
 /* Decodes the span's frames, which are `stored`, into `arena`, or returns a part of `stored` if all
  * are raw. Returns false if a frame has the wrong size or checksum, or does not decompress to
  * exactly its size. */

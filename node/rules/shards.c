@@ -4,9 +4,12 @@
 #include "rules/chunk.h"
 
 #include <isa-l/erasure_code.h>
-#include <stdlib.h>
 
-enum { SHARD_HEAD = 9, TABLE_BYTES = 32 /* that ISA-L needs for each coefficient */ };
+enum {
+    SHARD_HEAD = 9,
+    ROW_PART = 1024, /* bytes of each full row in a shard */
+    TABLE_BYTES = 32 /* that ISA-L needs for each coefficient */
+};
 
 static size_t part_size(uint64_t value_size, unsigned k)
 {
@@ -35,26 +38,66 @@ static uint8_t *as_source(const uint8_t *bytes)
     return (uint8_t *)(uintptr_t)bytes; /* NOLINT(performance-no-int-to-ptr) */
 }
 
-void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point)
+/* Appends a shard whose data the caller fills in before it calls shard_seal(). */
+static uint8_t *shard_begin(struct buf *out, uint8_t point, size_t data_size)
 {
-    size_t size = part_size(value.size, k), whole = value.size / size;
-    uint8_t row[STRIPE_MAX], tables[STRIPE_MAX * TABLE_BYTES], *parts[STRIPE_MAX];
-    uint8_t *padded = base_alloc((k - whole) * size + 1);
-    assert(k <= STRIPE_MAX);
-    memcpy(padded, value.data + whole * size, value.size - whole * size);
-    for (size_t i = 0; i < k; i++)
-        parts[i] = i < whole ? as_source(value.data + i * size) : padded + (i - whole) * size;
-    buf_reserve(out, SHARD_HEAD + size);
-    uint8_t *shard = out->blob->data + out->size, *data = shard + SHARD_HEAD;
-    out->size += SHARD_HEAD + size;
-    powers_of(point, k, row);
-    ec_init_tables((int)k, 1, row, tables);
-    ec_encode_data((int)size, (int)k, 1, tables, parts, &data);
-    free(padded);
+    buf_reserve(out, SHARD_HEAD + data_size);
+    uint8_t *shard = out->blob->data + out->size;
+    out->size += SHARD_HEAD + data_size;
     shard[0] = point;
-    uint64_t checksum = checksum_of(slice_of(shard, SHARD_HEAD + size));
+    return shard;
+}
+
+static void shard_seal(uint8_t *shard, size_t data_size)
+{
+    uint64_t checksum = checksum_of(slice_of(shard, SHARD_HEAD + data_size));
     for (size_t i = 0; i < sizeof checksum; i++)
         shard[1 + i] = (uint8_t)(checksum >> (8 * i));
+}
+
+void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point)
+{
+    uint8_t powers[STRIPE_MAX];
+    uint8_t tables[STRIPE_MAX * TABLE_BYTES];
+    uint8_t padded[STRIPE_MAX * ROW_PART] = {0};
+    uint8_t *parts[STRIPE_MAX];
+    assert(k <= STRIPE_MAX);
+    size_t size = part_size(value.size, k);
+    uint8_t *shard = shard_begin(out, point, size);
+    powers_of(point, k, powers);
+    ec_init_tables((int)k, 1, powers, tables);
+    for (size_t at = 0; at < size; at += ROW_PART) {
+        size_t part = min_size(ROW_PART, size - at);
+        size_t left = value.size - at * k;
+        uint8_t *row = as_source(value.data + at * k);
+        uint8_t *data = shard + SHARD_HEAD + at;
+        if (left < part * k)
+            row = memcpy(padded, row, left);
+        for (size_t i = 0; i < k; i++)
+            parts[i] = row + i * part;
+        ec_encode_data((int)part, (int)k, 1, tables, parts, &data);
+    }
+    shard_seal(shard, size);
+}
+
+struct shard_rows shard_rows_of(const struct record *head, uint64_t offset, uint64_t size)
+{
+    unsigned k = head->chunk.stripe;
+    uint64_t row_size = (uint64_t)k * ROW_PART;
+    uint64_t first = offset / row_size * row_size;
+    uint64_t end =
+        min_u64((offset + size + row_size - 1) / row_size * row_size, head->chunk.body_size);
+    return (struct shard_rows){.value_offset = first,
+                               .value_size = end - first,
+                               .shard_offset = SHARD_HEAD + first / k,
+                               .shard_size = part_size(end - first, k)};
+}
+
+void shard_wrap(struct buf *out, uint8_t point, struct slice data)
+{
+    uint8_t *shard = shard_begin(out, point, data.size);
+    memcpy(shard + SHARD_HEAD, data.data, data.size);
+    shard_seal(shard, data.size);
 }
 
 bool shard_is_intact(const struct record *head, struct slice shard)
@@ -81,24 +124,37 @@ bool shard_set_add(struct shard_set *set, const struct record *head, struct slic
     return useful && set->count == head->chunk.stripe;
 }
 
-struct blob *shard_set_decode(const struct shard_set *set, const struct record *head)
+struct blob *shard_set_combine(const struct shard_set *set, const struct record *head)
 {
     unsigned k = head->chunk.stripe;
     size_t size = part_size(head->chunk.body_size, k);
-    uint8_t matrix[STRIPE_MAX * STRIPE_MAX], inverse[STRIPE_MAX * STRIPE_MAX];
-    uint8_t tables[STRIPE_MAX * STRIPE_MAX * TABLE_BYTES], *sources[STRIPE_MAX], *parts[STRIPE_MAX];
+    uint8_t matrix[STRIPE_MAX * STRIPE_MAX];
+    uint8_t inverse[STRIPE_MAX * STRIPE_MAX];
+    uint8_t tables[STRIPE_MAX * STRIPE_MAX * TABLE_BYTES];
+    uint8_t *sources[STRIPE_MAX];
+    uint8_t *parts[STRIPE_MAX];
     assert(set->count == k);
     struct blob *value = blob_new(k * size);
-    for (size_t i = 0; i < k; i++) {
+    for (size_t i = 0; i < k; i++)
         powers_of(set->shards[i].data[0], k, matrix + i * k);
-        sources[i] = as_source(set->shards[i].data + SHARD_HEAD);
-        parts[i] = value->data + i * size;
-    }
     int singular = gf_invert_matrix(matrix, inverse, (int)k);
     assert(singular == 0); /* a Vandermonde matrix of different points */
     ec_init_tables((int)k, (int)k, inverse, tables);
-    ec_encode_data((int)size, (int)k, (int)k, tables, sources, parts);
+    for (size_t at = 0; at < size; at += ROW_PART) {
+        size_t part = min_size(ROW_PART, size - at);
+        for (size_t i = 0; i < k; i++) {
+            sources[i] = as_source(set->shards[i].data + SHARD_HEAD + at);
+            parts[i] = value->data + at * k + i * part;
+        }
+        ec_encode_data((int)part, (int)k, (int)k, tables, sources, parts);
+    }
     value->size = head->chunk.body_size;
+    return value;
+}
+
+struct blob *shard_set_decode(const struct shard_set *set, const struct record *head)
+{
+    struct blob *value = shard_set_combine(set, head);
     if (!chunk_body_fits(head, blob_slice(value)))
         blob_unref(&value);
     return value;

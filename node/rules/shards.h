@@ -1,9 +1,10 @@
 /* shards: Reed-Solomon coding of a chunk's value over GF(2^8), with ISA-L (PROTOCOL 8).
  *
- * The value is cut into k parts of equal size, which are the coefficients of a polynomial. A
- * member's shard is the polynomial's value at the member's *point*. Any k shards with different
- * points give the value back. A shard is its point in one byte, a checksum in eight, and the data.
- */
+ * The value is cut into *rows* of k KiB, and each row into k parts of equal size, which are the
+ * coefficients of a polynomial. A member's shard has, for each row, the polynomial's value at the
+ * member's *point*. Any k shards with different points give the value back, and a range of the value
+ * needs only the same rows of each. A shard is its point in one byte, a checksum in eight, and the
+ * data. */
 #ifndef TOYSTORE_RULES_SHARDS_H
 #define TOYSTORE_RULES_SHARDS_H
 
@@ -16,6 +17,18 @@ size_t shard_size(uint64_t value_size, unsigned k);
 void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point);
 /* Returns true if `shard` has the size that `head` implies, and its checksum fits. */
 bool shard_is_intact(const struct record *head, struct slice shard);
+
+/* The whole rows that contain a range of the value. Their part of a shard, passed through
+ * shard_wrap(), is the shard of these rows. */
+struct shard_rows {
+    uint64_t value_offset, value_size;
+    uint64_t shard_offset, shard_size;
+};
+
+/* Returns the rows that contain `size` bytes from `offset` on, which lie within the value. */
+struct shard_rows shard_rows_of(const struct record *head, uint64_t offset, uint64_t size);
+/* Appends a shard with the given point and data. */
+void shard_wrap(struct buf *out, uint8_t point, struct slice data);
 
 /* Shards of one chunk, with different points. Zeroed, it is empty. */
 struct shard_set {
@@ -30,6 +43,8 @@ bool shard_set_add(struct shard_set *set, const struct record *head, struct slic
                    struct blob *in);
 /* Decodes a set of k. Returns NULL unless the result has the head's checksum. */
 struct blob *shard_set_decode(const struct shard_set *set, const struct record *head);
+/* Like shard_set_decode(), but verifies nothing. */
+struct blob *shard_set_combine(const struct shard_set *set, const struct record *head);
 void shard_set_clear(struct shard_set *set);
 
 #endif

@@ -8,6 +8,7 @@
 #include "rules/chunk.h"
 #include "rules/frames.h"
 #include "rules/key.h"
+#include "rules/shards.h"
 #include "wire/pack.h"
 
 /* ---- Get and Part ---- */
@@ -44,7 +45,7 @@ static void reply_unreadable(struct core *core, struct replica_request *request,
 static void reply_with_value(struct core *core, struct replica_request *request,
                              struct arena *arena, struct record record)
 {
-    if (request->method == METHOD_PART) {
+    if (request->method == METHOD_PART && record.chunk.stripe == 0) {
         if (!chunk_cut(arena, &record, request->part.offset, request->part.size)) {
             reply_unreadable(core, request, -EUCLEAN);
             return;
@@ -71,10 +72,9 @@ static void get_on_body(struct core *core, const struct core_event *event, struc
 static bool needs_some_frames(const struct replica_request *request, const struct record *head,
                               struct frame_span *ret_span)
 {
-    return request->method == METHOD_PART && head->chunk.frames.size > 0 &&
-           frames_span(head->chunk.frames, request->part.offset, request->part.size, ret_span) &&
-           ret_span->stored_size > 0 && ret_span->stored_size < head->chunk.body_size &&
-           ret_span->stored_offset + ret_span->stored_size <= head->chunk.body_size;
+    return request->method == METHOD_PART &&
+           frames_span_within(head->chunk.frames, head->chunk.body_size, request->part.offset,
+                              request->part.size, ret_span);
 }
 
 static void part_on_frames(struct core *core, const struct core_event *event, struct resume resume)
@@ -99,6 +99,39 @@ static void part_on_frames(struct core *core, const struct core_event *event, st
     arena_free(&arena);
 }
 
+/* Replies to a Part of a coded chunk with the rows of this node's shard that the frames need. The
+ * rows are not verified, and the point is that of the layout, not of the stored shard. If either is
+ * wrong, the reader finds a corrupt frame and asks for whole shards. */
+static void part_on_rows(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
+    int point = view_point(core, core->id);
+    if (event->status != 0 || point < 0) {
+        reply_unreadable(core, request, event->status);
+        return;
+    }
+    struct arena arena = {0};
+    struct buf shard = {0};
+    shard_wrap(&shard, (uint8_t)point, blob_slice(event->bytes));
+    const struct record *head = chunk_decode(&arena, blob_slice(request->head));
+    reply_with_value(core, request, &arena, chunk_join(head, buf_slice(&shard)));
+    buf_free(&shard);
+    arena_free(&arena);
+}
+
+static void load_frames(struct core *core, struct replica_request *request,
+                        const struct record *head, const struct frame_span *span)
+{
+    if (head->chunk.stripe == 0) {
+        body_load_range(core, request->key, span->stored_offset, span->stored_size,
+                        resume_to(part_on_frames, request->handle, 0));
+        return;
+    }
+    struct shard_rows rows = shard_rows_of(head, span->stored_offset, span->stored_size);
+    body_load_range(core, request->key, rows.shard_offset, rows.shard_size,
+                    resume_to(part_on_rows, request->handle, 0));
+}
+
 void replica_reply_with_body(struct core *core, struct replica_request *request,
                              const struct replica_work *work)
 {
@@ -110,8 +143,7 @@ void replica_reply_with_body(struct core *core, struct replica_request *request,
     if (record->chunk.body_size == 0)
         reply_with_value(core, request, &arena, *record);
     else if (needs_some_frames(request, record, &span))
-        body_load_range(core, work->key, span.stored_offset, span.stored_size,
-                        resume_to(part_on_frames, request->handle, 0));
+        load_frames(core, request, record, &span);
     else
         body_load(core, work->key, 0, resume_to(get_on_body, request->handle, 0));
     arena_free(&arena);

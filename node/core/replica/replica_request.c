@@ -397,7 +397,7 @@ static bool decode(const struct rpc_request *request, struct replica_request *ow
             return false;
         own->view = own->part.view;
         *ret_key = own->part.key;
-        return key_is_immutable(*ret_key) && !key_is_coded(*ret_key);
+        return key_is_immutable(*ret_key);
     case METHOD_LEASE:
     case METHOD_WATCH:
         if (!lease_request_decode(request->params, &own->lease))

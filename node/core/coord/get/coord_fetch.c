@@ -5,7 +5,9 @@
  * read is hedged to one further replica if that one should have answered long ago. If no replica
  * returns a copy, all other storage nodes are asked: they may be former replicas or hold a hint.
  *
- * An erasure-coded chunk is read in the same way from k replicas at once, and decoded here.
+ * An erasure-coded chunk is read in the same way from k replicas at once, and decoded here. For a
+ * part of it, the first attempt asks only for the rows of the shards that contain the part's frames.
+ * If that fails for any reason, the other attempts ask for whole shards, which replicas verify.
  *
  * In the masks of the quorum_call, `good` means that the replica has nothing for the key. */
 #include "core/coord/get/read_load.h"
@@ -14,6 +16,7 @@
 #include "core/members/protocol.h"
 #include "core/replica/replica.h"
 #include "rules/chunk.h"
+#include "rules/frames.h"
 #include "rules/key.h"
 #include "rules/shards.h"
 
@@ -71,7 +74,8 @@ struct coord_fetch {
     uint64_t last_sent_us;
     unsigned findings;
     size_t outsiders_pending;
-    struct shard_set shards; /* of all attempts */
+    struct shard_set shards; /* of all attempts with the same method */
+    unsigned attempts;
 };
 
 static struct coord_fetch *fetch_of(struct operation *operation)
@@ -160,6 +164,11 @@ static int replies_needed(const struct core *core, const struct coord_fetch *fet
     return k > fetch->shards.count ? (int)(k - fetch->shards.count) : 1;
 }
 
+static bool asks_for_rows(const struct coord_fetch *fetch)
+{
+    return fetch->call.method == METHOD_PART && key_is_coded(fetch->call.key);
+}
+
 /* State ASK: sends the read to one more replica if that is due. */
 static void ask_next(struct core *core, struct coord_fetch *fetch)
 {
@@ -168,7 +177,8 @@ static void ask_next(struct core *core, struct coord_fetch *fetch)
     uint32_t reachable = electorate_reachable(core, call->partition, electorate);
     uint32_t queued = quorum_pending(call) & reachable, unasked = reachable & ~call->asked;
     if (unasked == 0 && queued == 0) {
-        operation_move(core, &call->op, fetch->findings & FOUND_BUSY ? FETCH_PAUSE : FETCH_ALL);
+        bool again = (fetch->findings & FOUND_BUSY) || asks_for_rows(fetch);
+        operation_move(core, &call->op, again ? FETCH_PAUSE : FETCH_ALL);
         return;
     }
     int needed = replies_needed(core, fetch);
@@ -183,7 +193,8 @@ static void ask_next(struct core *core, struct coord_fetch *fetch)
     } else if (unasked == 0 && (call->good | call->failed) != 0 &&
                core->now_us - fetch->last_sent_us >= 1000ULL * REPLICA_TIMEOUT_MS &&
                !(fetch->findings & FOUND_BUSY)) {
-        operation_move(core, &call->op, FETCH_ALL); /* the last replica's disk may hang */
+        /* The last replica's disk may hang. */
+        operation_move(core, &call->op, asks_for_rows(fetch) ? FETCH_PAUSE : FETCH_ALL);
         return;
     }
     uint64_t waited_ms = (core->now_us - fetch->last_sent_us) / 1000;
@@ -211,11 +222,35 @@ static bool may_be_kept_elsewhere(const struct core *core, struct slice bytes)
     return deleted;
 }
 
+/* Like decode_value(), for a reply with the rows of a shard that contain the frames of `span`. */
+static bool decode_rows(struct coord_fetch *fetch, struct arena *arena, struct record *record,
+                        const struct frame_span *span, struct blob *frame,
+                        struct blob **ret_decoded)
+{
+    struct shard_rows rows = shard_rows_of(record, span->stored_offset, span->stored_size);
+    struct slice table = record->chunk.frames;
+    record->chunk.body_size = rows.value_size;
+    if (!shard_set_add(&fetch->shards, record, record->reg.version.value, frame))
+        return false;
+    *ret_decoded = shard_set_combine(&fetch->shards, record);
+    shard_set_clear(&fetch->shards);
+    record->chunk = (struct chunk_fields){0};
+    const uint8_t *frames = (*ret_decoded)->data + (span->stored_offset - rows.value_offset);
+    return frames_decode(arena, table, span, slice_of(frames, span->stored_size),
+                         &record->reg.version.value);
+}
+
 /* Turns the record into a plain one with the wanted part of the contents. Returns false if that is
  * not possible, or not yet. `*ret_decoded` may then be a blob that the record borrows from. */
 static bool decode_value(struct coord_fetch *fetch, struct arena *arena, struct record *record,
                          struct blob *frame, struct blob **ret_decoded)
 {
+    struct frame_span span;
+    bool is_cut = fetch->call.method == METHOD_PART && record->chunk.stripe == 0;
+    if (record->chunk.stripe != 0 && asks_for_rows(fetch) &&
+        frames_span_within(record->chunk.frames, record->chunk.body_size, fetch->offset,
+                           fetch->size, &span))
+        return decode_rows(fetch, arena, record, &span, frame, ret_decoded);
     if (record->chunk.stripe != 0) {
         if (!shard_set_add(&fetch->shards, record, record->reg.version.value, frame))
             return false;
@@ -227,7 +262,7 @@ static bool decode_value(struct coord_fetch *fetch, struct arena *arena, struct 
     } else if (record->chunk.body_size != 0) {
         return false;
     }
-    bool whole = fetch->size == 0 || fetch->call.method == METHOD_PART;
+    bool whole = fetch->size == 0 || is_cut;
     return chunk_cut(arena, record, whole ? 0 : fetch->offset, whole ? UINT64_MAX : fetch->size);
 }
 
@@ -334,10 +369,13 @@ static void fetch_ask(struct core *core, struct operation *operation)
 {
     struct coord_fetch *fetch = fetch_of(operation);
     struct quorum_call *call = &fetch->call;
+    bool may_cut = fetch->attempts++ == 0 || !key_is_coded(call->key);
+    if (asks_for_rows(fetch))
+        shard_set_clear(&fetch->shards);
     quorum_begin(core, call);
     fetch->findings = 0;
     fetch->outsiders_pending = 0;
-    if (fetch->size > 0 && protocol_allows(core, PROTOCOL_PARTS) && !key_is_coded(call->key))
+    if (fetch->size > 0 && protocol_allows(core, PROTOCOL_PARTS) && may_cut)
         quorum_begin_request(call, METHOD_PART,
                              RPC_PARAMS(part_request, {.view = call->view,
                                                        .key = call->key,
