@@ -23,7 +23,7 @@ static size_t fullest_zone(const struct layout_member *members, size_t count, si
     return turn;
 }
 
-static bool has_zones(const struct layout_member *members, size_t count)
+bool stripe_has_zones(const struct layout_member *members, size_t count)
 {
     for (size_t i = 1; i < count; i++)
         if (strcmp(members[i].zone, members[0].zone) != 0)
@@ -44,14 +44,14 @@ bool stripe_fits(const struct layout_member *members, size_t count, uint32_t cop
         snprintf(error, error_size, "%u+%u has %u shards, and the most is %d", k, parity, width,
                  REPLICAS_MAX);
     else if (count < width)
-        snprintf(error, error_size,
-                 "%u+%u needs %u storage nodes, one for each shard, and there would be %zu%s", k,
-                 parity, width, count,
+        snprintf(error, error_size, "%u+%u needs %u storage nodes, one for each shard, not %zu%s",
+                 k, parity, width, count,
                  count <= copies ? "; so few nodes gain nothing from erasure coding" : "");
     else if (count > POINTS_MAX)
         snprintf(error, error_size, "erasure coding works with at most %d storage nodes",
                  POINTS_MAX);
-    else if (has_zones(members, count) && fullest_zone(members, count, width, &zone) > parity)
+    else if (stripe_has_zones(members, count) &&
+             fullest_zone(members, count, width, &zone) > parity)
         snprintf(
             error, error_size,
             "zone \"%s\" would hold %zu shards of a stripe, and %u+%u survives the loss of only "
@@ -60,6 +60,22 @@ bool stripe_fits(const struct layout_member *members, size_t count, uint32_t cop
     else
         return true;
     return false;
+}
+
+bool stripe_fits_layout(const struct layout *layout, char *error, size_t error_size)
+{
+    return stripe_fits(layout->members, layout->member_count, layout->n, layout->stripe, error,
+                       error_size);
+}
+
+bool stripe_fits_partition(const struct layout *layout, uint32_t partition)
+{
+    node_id owners[REPLICAS_MAX];
+    struct layout_member members[REPLICAS_MAX];
+    size_t count = layout_owners(layout, partition, owners);
+    for (size_t i = 0; i < count; i++)
+        members[i] = *layout_find(layout, owners[i]);
+    return stripe_fits(members, count, layout->n, layout->stripe, NULL, 0);
 }
 
 void stripe_assign(struct layout *next, const struct layout *previous, uint32_t k)

@@ -7,9 +7,19 @@
 enum { STRIPE_MIN = 2, POINTS_MAX = 256 };
 
 /* Returns true if `members` with `copies` replicas can hold stripes of `k` data shards, and survive
- * as many failures as with replication. Otherwise `error` gives the reason. */
+ * as many failures as with replication. Otherwise `error`, which may be NULL with size 0, gives the
+ * reason. */
 bool stripe_fits(const struct layout_member *members, size_t count, uint32_t copies, uint32_t k,
                  char *error, size_t error_size);
+
+/* Returns true if the members are in more than one zone. */
+bool stripe_has_zones(const struct layout_member *members, size_t count);
+
+/* Like stripe_fits(), for the members of a layout that has a stripe. */
+bool stripe_fits_layout(const struct layout *layout, char *error, size_t error_size);
+
+/* Returns true if the replicas of a coded partition are a whole stripe that fits. */
+bool stripe_fits_partition(const struct layout *layout, uint32_t partition);
 
 /* Gives `next`, the successor of `previous`, the stripe `k`. Members keep their points. A newcomer
  * gets the free point that has been unused the longest, because a former member may still have

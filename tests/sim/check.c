@@ -9,6 +9,7 @@
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "rules/stripe.h"
 #include "sim/client.h"
 #include "sim/sim.h"
 #include "wire/record.h"
@@ -271,6 +272,9 @@ static const char *node_unsettled(struct sim *sim, struct sim_node *node, uint32
         return say(sim, "not ready", node->index, 0);
     if (!node->storing) /* hears of a newer view when it asks */
         return NULL;
+    char reason[200];
+    if (newest->stripe != 0 && !sim->reduced && !stripe_fits_layout(newest, reason, sizeof reason))
+        sim_fail(sim, "layout %u weakens the stripe: %s", newest->number, reason);
     if (oldest->number != newest->number)
         return say(sim, "two layouts are live", node->index, newest->number);
     if (*number == 0)
@@ -281,12 +285,15 @@ static const char *node_unsettled(struct sim *sim, struct sim_node *node, uint32
         (!layout_find(newest, core_id(node->core)) && bodies_must_stay(sim, node)))
         return NULL;
     /* Of members that are asked at the same time the last one stays until another one comes. */
-    if (strcmp(move_place(node->core), "leaving") == 0 && newest->member_count > 1)
+    if (strcmp(move_place(node->core), "leaving") == 0 && newest->member_count > 1 &&
+        !move_is_postponed(node->core, NULL, 0))
         return say(sim, "leaves", node->index, newest->number);
     if (layout_find(newest, core_id(node->core)) == NULL)
         return say(sim, "not in the layout", node->index, newest->number);
     uint32_t copies = sim->healed ? copies_wanted(node) : 0;
-    if (copies != 0 && copies != newest->n)
+    if (copies != 0 && copies != newest->n &&
+        (newest->stripe == 0 ||
+         stripe_fits(newest->members, newest->member_count, copies, newest->stripe, NULL, 0)))
         return say(sim, "other copies are wanted", node->index, copies);
     for (uint32_t p = 0; p < view_partition_count(node->core); p++) {
         const struct partition *partition = view_partition(node->core, p);

@@ -40,6 +40,7 @@ struct coord {
     struct timer own_timer;
     struct list refused; /* requests that could not begin, to be answered from outside */
     struct timer refused_timer;
+    uint64_t uncoded_log_us; /* until then, the log does not repeat that shards cannot be stored */
 };
 
 /* ---- results (coord_result.c) ---- */

@@ -130,19 +130,26 @@ static size_t next_members(const struct core *core, struct layout_member *ret)
     return count;
 }
 
+struct draft move_draft(const struct core *core)
+{
+    size_t most = view_newest(core)->member_count + members_count(core);
+    struct draft draft = {.members = base_alloc(most * sizeof *draft.members)};
+    draft.count = next_members(core, draft.members);
+    draft.copies = move_copies_next(core, draft.count);
+    return draft;
+}
+
 static struct layout *next_layout(const struct core *core)
 {
     const struct layout *now = view_newest(core);
-    struct layout_member *members =
-        base_alloc((now->member_count + members_count(core)) * sizeof *members);
-    size_t count = next_members(core, members);
-    struct copies copies = move_copies_next(core, count);
-    struct layout *next = layout_new(now->number + 1, now->cluster, now->partitions, copies.n,
-                                     copies.w, copies.r, members, count);
-    uint32_t stripe = move_stripe_next(core, members, count, copies.n);
+    struct draft draft = move_draft(core);
+    move_stripe_postpone(core, &draft, NULL, 0);
+    struct layout *next = layout_new(now->number + 1, now->cluster, now->partitions, draft.copies.n,
+                                     draft.copies.w, draft.copies.r, draft.members, draft.count);
+    uint32_t stripe = move_stripe_next(core, draft.members, draft.count, draft.copies.n);
     if (stripe != 0)
         stripe_assign(next, now, stripe);
-    free(members);
+    free(draft.members);
     return next;
 }
 
@@ -173,23 +180,39 @@ static void propose(struct core *core)
     ask(core, &request, NULL, proposed, 0);
 }
 
-/* Does anybody want the layout to be another one? */
-static bool change_wanted(const struct core *core)
+static bool is_newest(const struct core *core, const struct draft *draft)
 {
     const struct layout *now = view_newest(core);
-    struct layout_member *members =
-        base_alloc((now->member_count + members_count(core)) * sizeof *members);
-    size_t count = next_members(core, members);
-    struct copies copies = move_copies_next(core, count);
-    bool equal = count == now->member_count && /* those who stay are in order, newcomers behind */
-                 copies.n == now->n && copies.w == now->w && copies.r == now->r &&
-                 move_stripe_next(core, members, count, copies.n) == now->stripe;
-    for (size_t i = 0; equal && i < count; i++)
-        equal = members[i].id == now->members[i].id &&
-                members[i].weight == now->members[i].weight &&
-                strcmp(members[i].zone, now->members[i].zone) == 0;
-    free(members);
-    return !equal;
+    struct copies copies = draft->copies;
+    bool equal = draft->count == now->member_count && copies.n == now->n && copies.w == now->w &&
+                 copies.r == now->r &&
+                 move_stripe_next(core, draft->members, draft->count, copies.n) == now->stripe;
+    for (size_t i = 0; equal && i < draft->count; i++)
+        equal = draft->members[i].id == now->members[i].id &&
+                draft->members[i].weight == now->members[i].weight &&
+                strcmp(draft->members[i].zone, now->members[i].zone) == 0;
+    return equal;
+}
+
+/* Returns true if a change is requested that the next layout can have. */
+static bool change_wanted(const struct core *core)
+{
+    struct draft draft = move_draft(core);
+    if (!is_newest(core, &draft))
+        move_stripe_postpone(core, &draft, NULL, 0);
+    bool wanted = !is_newest(core, &draft);
+    free(draft.members);
+    return wanted;
+}
+
+bool move_is_postponed(const struct core *core, char *reason, size_t reason_size)
+{
+    if (view_newest(core) == NULL || view_newest(core)->stripe == 0)
+        return false;
+    struct draft draft = move_draft(core);
+    bool postponed = move_stripe_postpone(core, &draft, reason, reason_size);
+    free(draft.members);
+    return postponed;
 }
 
 /* Members in gossip that know a newer layout are asked for it. */

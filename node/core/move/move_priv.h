@@ -114,6 +114,18 @@ const char *expect_reason(const struct core *core); /* why it waits; NULL withou
 bool move_in_cluster(const struct core *core); /* or it is creating one */
 void move_wake(struct core *core); /* looks at what is due, soon */
 /* move_choose.c */
+struct copies {
+    uint32_t n, w, r;
+};
+/* The members and quorums of a layout that may be proposed. Members of the newest layout come
+ * first, in its order, and newcomers after them. */
+struct draft {
+    struct layout_member *members; /* owned */
+    size_t count;
+    struct copies copies;
+};
+/* Returns the layout that has every change that is requested. */
+struct draft move_draft(const struct core *core);
 void move_choose(struct core *core);
 bool move_proposes_first(const struct core *core);
 /* move_stripe.c */
@@ -124,13 +136,14 @@ enum toystore_status move_stripe_request(struct core *core, struct slice word, c
  * `copies` replicas. Either may be 0. */
 bool move_stripe_allows(const struct core *core, node_id leaver, uint32_t copies, char *error,
                         size_t error_size);
+/* Takes the changes out of `draft` with which the cluster's stripe would not fit. Returns true, with
+ * the reason, if there were any. */
+bool move_stripe_postpone(const struct core *core, struct draft *draft, char *reason,
+                          size_t reason_size);
 /* The stripe of the next layout, if it has these members. */
 uint32_t move_stripe_next(const struct core *core, const struct layout_member *members,
                           size_t count, uint32_t copies);
 /* move_copies.c */
-struct copies {
-    uint32_t n, w, r;
-};
 /* Those of the next layout, if it has so many members. */
 struct copies move_copies_next(const struct core *core, size_t member_count);
 /* False if a change to this replication factor would leave keys without a quorum, because members

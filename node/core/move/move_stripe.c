@@ -1,7 +1,12 @@
 /* move_stripe: switches erasure coding on, and refuses the changes that would weaken it
  * (PROTOCOL 8). The stripe is part of the layout, and never changes once it is set. The node that
  * was asked keeps the request in memory and proposes the layout; the caller repeats the request
- * until a layout has it. */
+ * until a layout has it.
+ *
+ * A node can check only the requests that it has heard of, and nobody is asked about a node's
+ * --zone. The proposer therefore checks the whole next layout, and postpones what does not fit.
+ * Only a forced removal can then weaken a stripe. */
+#include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"
 #include "rules/stripe.h"
@@ -65,9 +70,112 @@ bool move_stripe_allows(const struct core *core, node_id leaver, uint32_t copies
 uint32_t move_stripe_next(const struct core *core, const struct layout_member *members,
                           size_t count, uint32_t copies)
 {
-    char error[1];
     uint32_t now = view_newest(core)->stripe, wanted = core->move->stripe;
     if (now != 0 || wanted == 0)
         return now;
-    return stripe_fits(members, count, copies, wanted, error, sizeof error) ? wanted : 0;
+    return stripe_fits(members, count, copies, wanted, NULL, 0) ? wanted : 0;
+}
+
+/* ---- postponing ---- */
+
+static bool draft_fits(const struct core *core, const struct draft *draft, char *error,
+                       size_t error_size)
+{
+    return stripe_fits(draft->members, draft->count, draft->copies.n, view_newest(core)->stripe,
+                       error, error_size);
+}
+
+static const struct layout_member *draft_find(const struct draft *draft, node_id id)
+{
+    for (size_t i = 0; i < draft->count; i++)
+        if (draft->members[i].id == id)
+            return &draft->members[i];
+    return NULL;
+}
+
+/* Returns the changes of `wanted` that need no check: newcomers, weights and forced removals. */
+static struct draft unchecked_part(const struct core *core, const struct draft *wanted)
+{
+    const struct layout *now = view_newest(core);
+    struct draft draft = {
+        .members = base_alloc((now->member_count + wanted->count) * sizeof *draft.members),
+        .copies = {now->n, now->w, now->r}};
+    for (size_t i = 0; i < now->member_count; i++) {
+        const struct layout_member *wish = draft_find(wanted, now->members[i].id);
+        if (wish == NULL && gone_is(core, now->members[i].id))
+            continue;
+        draft.members[draft.count] = now->members[i];
+        draft.members[draft.count++].weight = wish != NULL ? wish->weight : now->members[i].weight;
+    }
+    for (size_t i = 0; i < wanted->count && draft.count < POINTS_MAX; i++) {
+        if (layout_find(now, wanted->members[i].id) != NULL)
+            continue;
+        struct layout_member *newcomer = &draft.members[draft.count++];
+        *newcomer = wanted->members[i];
+        if (!stripe_has_zones(now->members, now->member_count))
+            memcpy(newcomer->zone, now->members[0].zone, sizeof newcomer->zone);
+    }
+    return draft;
+}
+
+/* Applies all requested zones, unless the stripe fits now and would not with them. They go
+ * together, because a cluster gets its zones one node at a time. Returns false if it did not. */
+static bool apply_zones(const struct core *core, struct draft *draft, const struct draft *wanted)
+{
+    struct draft zoned = *draft;
+    zoned.members = base_copy(draft->members, draft->count * sizeof *draft->members);
+    for (size_t i = 0; i < zoned.count; i++) {
+        const struct layout_member *wish = draft_find(wanted, zoned.members[i].id);
+        if (wish != NULL)
+            zoned.members[i] = *wish;
+    }
+    bool applies = draft_fits(core, &zoned, NULL, 0) || !draft_fits(core, draft, NULL, 0);
+    if (applies)
+        memcpy(draft->members, zoned.members, draft->count * sizeof *draft->members);
+    free(zoned.members);
+    return applies;
+}
+
+static bool apply_copies(const struct core *core, struct draft *draft, const struct draft *wanted)
+{
+    struct draft changed = *draft;
+    changed.copies = wanted->copies;
+    bool applies = changed.copies.n == draft->copies.n || draft_fits(core, &changed, NULL, 0);
+    if (applies)
+        *draft = changed;
+    return applies;
+}
+
+/* Takes out as many of the leaving members as the stripe allows. Returns false if some stay. */
+static bool apply_leaves(const struct core *core, struct draft *draft, const struct draft *wanted)
+{
+    bool all = true;
+    for (size_t i = draft->count; i-- > 0;) {
+        struct layout_member leaver = draft->members[i];
+        if (draft_find(wanted, leaver.id) != NULL)
+            continue;
+        size_t behind = (--draft->count - i) * sizeof leaver;
+        memmove(&draft->members[i], &draft->members[i + 1], behind);
+        if (draft_fits(core, draft, NULL, 0))
+            continue;
+        memmove(&draft->members[i + 1], &draft->members[i], behind);
+        draft->members[i] = leaver;
+        draft->count++;
+        all = false;
+    }
+    return all;
+}
+
+bool move_stripe_postpone(const struct core *core, struct draft *draft, char *reason,
+                          size_t reason_size)
+{
+    if (view_newest(core)->stripe == 0 || draft_fits(core, draft, reason, reason_size))
+        return false;
+    struct draft safe = unchecked_part(core, draft);
+    bool all = apply_zones(core, &safe, draft);
+    all = apply_copies(core, &safe, draft) && all;
+    all = apply_leaves(core, &safe, draft) && all;
+    free(draft->members);
+    *draft = safe;
+    return !all;
 }

@@ -10,6 +10,7 @@
 #include "core/report/corrupt_files.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"
+#include "rules/stripe.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -208,6 +209,24 @@ static void find_too_few_members(const struct core *core, const struct health_si
         newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
 }
 
+static void find_stripe_problems(const struct core *core, const struct health_sink *sink)
+{
+    const struct layout *newest = view_newest(core);
+    char reason[200];
+    if (!core->config.storing || newest == NULL || newest->stripe == 0)
+        return;
+    if (!stripe_fits_layout(newest, reason, sizeof reason))
+        health_emit(sink, HEALTH_stripe_weak, &(struct member){.id = 0},
+                    "erasure-coded data survives fewer failures than copies do, and new data is "
+                    "stored as copies, until you add a node: %s",
+                    reason);
+    else if (move_is_postponed(core, reason, sizeof reason))
+        health_emit(sink, HEALTH_change_postponed, &(struct member){.id = 0},
+                    "a decommission, or a change of zones or copies, waits because it would weaken "
+                    "erasure coding: %s",
+                    reason);
+}
+
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct health_sink sink = {callback, arg};
@@ -220,6 +239,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
     find_blocking_members(core, &sink);
     find_outside(core, &sink);
     find_too_few_members(core, &sink);
+    find_stripe_problems(core, &sink);
 }
 
 /* ---- reports ---- */

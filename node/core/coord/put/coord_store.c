@@ -8,8 +8,9 @@
 #include "core/coord/put/store_payload.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
+#include "rules/stripe.h"
 
-enum { BUSY_DOUBLINGS_MAX = 4 };
+enum { BUSY_DOUBLINGS_MAX = 4, UNCODED_LOG_MS = 60000 };
 
 struct coord_store {
     struct quorum_call call;
@@ -68,9 +69,22 @@ static void store_end(struct core *core, struct operation *operation)
     quorum_end(core, operation);
 }
 
+static void log_uncoded(struct core *core)
+{
+    if (core->now_us < core->coord->uncoded_log_us)
+        return;
+    core->coord->uncoded_log_us = core->now_us + UNCODED_LOG_MS * 1000ULL;
+    core_log(core, LOG_WARNING,
+             "too few nodes are available for erasure coding, so new data is stored as copies; "
+             "when toystore status is healthy, convert it with toystore class DIR --rewrite");
+}
+
 static void answer(struct core *core, struct coord_store *store, enum toystore_status status,
                    unsigned next)
 {
+    if (store->payload.kind == PAYLOAD_SHARDS && status != TOYSTORE_OK &&
+        status != TOYSTORE_NO_SPACE)
+        log_uncoded(core);
     struct toystore_result result = {.status = status,
                                      .op = op_to_public(store->payload.name),
                                      .sloppy = store->call.op.state == STORE_SLOPPY};
@@ -209,7 +223,8 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
     check(core, store);
 }
 
-/* Returns true if enough replicas are reachable to store shards with their full redundancy. */
+/* Returns true if shards would get their full redundancy: enough replicas are reachable, and no
+ * forced removal has weakened the stripe. */
 static bool can_store_shards(const struct core *core, const struct quorum_call *call,
                              uint32_t reachable)
 {
@@ -220,7 +235,7 @@ static bool can_store_shards(const struct core *core, const struct quorum_call *
         if (layout->stripe == 0 || count < layout_shard_quorum(layout))
             return false;
     }
-    return true;
+    return stripe_fits_partition(view_newest(core), call->partition);
 }
 
 static void store_ask(struct core *core, struct operation *operation)
