@@ -1,11 +1,15 @@
 /* report_look: LOOK and SIZES, what other members ask to answer "stat" and "plan". How large a key
  * is on the average is told by a sample: a few runs of tokens from places that chance draws, which
- * are keys of any kind, since tokens are hashes. */
+ * are keys of any kind, since tokens are hashes. Coded chunks have a sample of their own.
+ *
+ * The list in a reply to SIZES has the key count of each replicated partition. With a stripe, the
+ * mean size of a shard follows, and then the key count of each coded partition. */
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
+#include "rules/key.h"
 
 #include "core/replica/replica_priv.h"
 
@@ -35,8 +39,15 @@ struct sample {
     unsigned runs_left;
     struct blob *keys[SAMPLE_KEYS]; /* of this run, still to be read */
     size_t first, count;
-    uint64_t bytes, read;
+    struct mean {
+        uint64_t bytes, read;
+    } copies, shards;
 };
+
+static uint64_t mean_of(struct mean mean)
+{
+    return mean.read != 0 ? mean.bytes / mean.read : 0;
+}
 
 const size_t report_sample_size = sizeof(struct sample);
 
@@ -52,12 +63,16 @@ static void run_begin(struct core *core, struct sample *sample, pool_handle hand
 static void sample_end(struct core *core, struct sample *sample, pool_handle handle)
 {
     struct buf keys = {0};
-    uint32_t count = view_ring_size(core);
-    for (uint32_t p = 0; p < count; p++)
+    uint32_t count = view_partition_count(core);
+    for (uint32_t p = 0; p < count; p++) {
+        if (p == view_ring_size(core))
+            wire_put_U64(&keys, mean_of(sample->shards));
         wire_put_U64(&keys, tree_key_count(core, p));
+    }
+    count += count > view_ring_size(core);
     RPC_REPLY(core, &sample->origin, sizes_reply,
               {.status = TOYSTORE_OK,
-               .bytes_per_key = sample->read ? sample->bytes / sample->read : 0,
+               .bytes_per_key = mean_of(sample->copies),
                .keys = {count, buf_slice(&keys)}});
     buf_free(&keys);
     pool_delete(&core->reports->samples, handle);
@@ -66,8 +81,12 @@ static void sample_end(struct core *core, struct sample *sample, pool_handle han
 static void key_work(struct core *core, struct replica_work *work)
 {
     struct sample *sample = pool_get(&core->reports->samples, work->handle);
-    sample->bytes += work->key.size + work->entry.record.size + chunk_body_size(work->entry.record);
-    sample->read++;
+    bool coded = key_is_coded(work->key);
+    struct mean *mean = coded ? &sample->shards : &sample->copies;
+    uint64_t parts = coded ? max_u64(view_newest(core)->stripe, 1) : 1;
+    mean->bytes +=
+        work->key.size + work->entry.record.size + chunk_body_size(work->entry.record) / parts;
+    mean->read++;
 }
 
 static void key_next(struct core *core, struct sample *sample, pool_handle handle);
@@ -109,8 +128,10 @@ static void run_begin(struct core *core, struct sample *sample, pool_handle hand
         sample_end(core, sample, handle);
         return;
     }
-    if (--sample->runs_left != 0)
+    if (--sample->runs_left % SAMPLE_RUNS != 0)
         prng_bytes(&core->prng, from.bytes, sizeof from.bytes);
+    if (sample->runs_left >= SAMPLE_RUNS)
+        memset(from.bytes, 0xff, CODED_TOKEN_PREFIX);
     disk_scan(core, TOYSTORE_TOKENS, slice_of(from.bytes, sizeof from.bytes), slice_of(NULL, 0),
               SAMPLE_KEYS, resume_to(run_scanned, handle, 0));
 }
@@ -130,6 +151,7 @@ void report_sizes_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     sample->origin = request->origin;
-    sample->runs_left = SAMPLE_RUNS;
+    sample->runs_left =
+        view_partition_count(core) > view_ring_size(core) ? 2 * SAMPLE_RUNS : SAMPLE_RUNS;
     run_begin(core, sample, handle);
 }

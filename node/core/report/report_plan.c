@@ -172,7 +172,8 @@ static const char *name_of(const struct core *core, node_id id)
     return id == NEWCOMER_ID ? "(the newcomer)" : member ? member->name : "";
 }
 
-/* What a member would take (from now to then) or be rid of (the other way round). */
+/* Returns the keys and bytes that a member would receive, or with `gives` hand over. They include
+ * shards, but *ret_partitions counts only replicated partitions, as the ring does. */
 static struct plan_size gains(const struct plan *plan, node_id id, bool gives,
                               uint32_t *ret_partitions)
 {
@@ -180,10 +181,10 @@ static struct plan_size gains(const struct plan *plan, node_id id, bool gives,
     const struct layout *to = gives ? plan->now : plan->then;
     struct plan_size sum = {0};
     *ret_partitions = 0;
-    for (uint32_t p = 0; p < to->partitions; p++) {
+    for (uint32_t p = 0; p < layout_partition_count(to); p++) {
         if (!layout_owns(to, p, id) || layout_owns(from, p, id))
             continue;
-        ++*ret_partitions;
+        *ret_partitions += !layout_is_coded(to, p);
         sum.keys += plan->sizes[p].keys;
         sum.bytes += plan->sizes[p].bytes;
     }
@@ -233,15 +234,17 @@ static struct plan_size put_members(const struct core *core, struct json *json,
     return all;
 }
 
-static uint32_t partitions_moving(const struct plan *plan)
+/* Counts the partitions whose replicas would change, among the Q from `first` on. */
+static uint32_t partitions_moving(const struct plan *plan, uint32_t first)
 {
     uint32_t count = 0;
-    for (uint32_t p = 0; p < plan->now->partitions; p++) {
+    for (uint32_t p = first; p < first + plan->now->partitions; p++) {
         node_id owners[REPLICAS_MAX];
+        size_t before = layout_owners(plan->now, p, owners);
         size_t n = layout_owners(plan->then, p, owners), same = 0;
         for (size_t i = 0; i < n; i++)
             same += layout_owns(plan->now, p, owners[i]);
-        count += same != n || n != layout_owner_count(plan->now);
+        count += same != n || n != before;
     }
     return count;
 }
@@ -266,7 +269,9 @@ static void plan_finish(struct core *core, struct plan *plan, pool_handle handle
     json_u64(&json, "will_have_replicas", plan->then->n);
     json_bool(&json, "moving", view_oldest(core) != view_newest(core));
     json_u64(&json, "partitions", plan->now->partitions);
-    json_u64(&json, "partitions_moving", partitions_moving(plan));
+    json_u64(&json, "partitions_moving", partitions_moving(plan, 0));
+    if (plan->now->stripe != 0)
+        json_u64(&json, "coded_partitions_moving", partitions_moving(plan, plan->now->partitions));
     struct plan_size all = put_members(core, &json, plan);
     json_u64(&json, "keys_moving", all.keys);
     json_u64(&json, "bytes_moving", all.bytes);
@@ -283,19 +288,26 @@ static void plan_finish(struct core *core, struct plan *plan, pool_handle handle
 
 /* ---- how much there is ---- */
 
-/* False: it has not said, and counts as silent. */
+/* Adds a member's reply (report_look.c) to plan->sizes. Returns false if there is none. */
 static bool take_sizes(struct plan *plan, const struct rpc_answer *answer)
 {
+    const struct layout *now = plan->now;
     struct sizes_reply reply;
-    uint64_t keys;
+    uint64_t keys = 0;
     if (answer->status != TOYSTORE_OK || !sizes_reply_decode(answer->result, &reply) ||
-        reply.status != TOYSTORE_OK || reply.keys.count != plan->now->partitions)
+        reply.status != TOYSTORE_OK ||
+        reply.keys.count != layout_partition_count(now) + (now->stripe != 0))
         return false;
     struct cursor cursor = cursor_of(reply.keys.items);
-    uint64_t mean = min_u64(reply.bytes_per_key, UINT32_MAX);
-    for (uint32_t p = 0; p < plan->now->partitions && wire_get_U64(&cursor, &keys); p++)
-        if (layout_owns(plan->now, p, answer->from) && keys >= plan->sizes[p].keys)
-            plan->sizes[p] = (struct plan_size){keys, min_u64(keys, UINT32_MAX) * mean};
+    uint64_t mean = reply.bytes_per_key;
+    for (uint32_t p = 0; p < layout_partition_count(now); p++) {
+        if ((p == now->partitions && !wire_get_U64(&cursor, &mean)) ||
+            !wire_get_U64(&cursor, &keys))
+            return false;
+        if (layout_owns(now, p, answer->from) && keys >= plan->sizes[p].keys)
+            plan->sizes[p] =
+                (struct plan_size){keys, min_u64(keys, UINT32_MAX) * min_u64(mean, UINT32_MAX)};
+    }
     return true;
 }
 
@@ -344,7 +356,11 @@ void report_plan(struct core *core, const struct rpc_request *request, struct sl
                                now->members, now->member_count);
         plan->then = layout_new(now->number + 1, now->cluster, now->partitions, planning.copies, 1,
                                 1, planning.members, planning.count); /* quorums move nothing */
-        plan->sizes = base_alloc(now->partitions * sizeof *plan->sizes);
+        if (now->stripe != 0) {
+            layout_set_stripe(plan->now, now->stripe, 0);
+            layout_set_stripe(plan->then, now->stripe, 0);
+        }
+        plan->sizes = base_alloc(layout_partition_count(now) * sizeof *plan->sizes);
         ask_members(core, plan, handle);
     }
     free(planning.members);

@@ -4,6 +4,7 @@
 #include "core/members/members.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
+#include "rules/stripe.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -134,6 +135,10 @@ void report_why(const struct core *core, struct json *json, const struct layout 
                     layout->member_count, layout->n, layout->member_count);
     if (zones.count > 1)
         why_zones(core, json, layout, &zones);
+    char reason[200];
+    if (layout->stripe != 0 && !stripe_fits_layout(layout, reason, sizeof reason))
+        json_format(json, NULL, "only a forced removal may weaken erasure coding like this: %s",
+                    reason);
     json_close(json, ']');
     free(zones.zones);
 }

@@ -110,6 +110,16 @@ cmp "$work/busy" "$m/old/busy" || fail "the mount shows other contents"
 costs old 149 158
 says 0 "converted 0 bytes" class old --rewrite
 
+echo "a plan counts shards"
+plan=$(toystore ring --json --plan join) || fail "plan: status $?"
+(($(json_number coded_partitions_moving <<<"$plan") > 0)) || fail "no coded partition would move: $plan"
+# About a seventh of 90 MiB of shards moves, and of 35 MiB of copies.
+moving=$(json_number bytes_moving <<<"$plan")
+((moving > 8 * MIB && moving < 60 * MIB)) || fail "$moving bytes would move"
+says 0 "4+2 needs 6 storage nodes" ring --plan leave
+says 1 "4+2 needs 6 storage nodes" leave
+says 1 "4+3 needs 7 storage nodes" config copies 4
+
 echo "with one node down writes are coded"
 mkdir "$m/vault/down"
 kill_node 6
