@@ -107,7 +107,9 @@ static bool load_or_check(struct body_model *model, const struct disk *index,
     const struct blob *indexed = disk_get(index, DISK_BODIES, blob_slice(action->key));
     struct model_body *body = body_at(model, indexed);
     if (!seems_readable(model, body)) {
-        event->status = indexed == NULL ? -ENOENT : -ENODATA;
+        bool absent = action->body_call.kind == BODY_CHECK && body != NULL &&
+                      model->disks[body->disk] == DISK_ABSENT;
+        event->status = indexed == NULL ? -ENOENT : absent ? -ENXIO : -ENODATA;
     } else if (action->body_call.kind == BODY_CHECK) {
         body->synced = body->synced || (action->body_call.flags & BODY_DURABLE) != 0;
     } else if (action->body_call.size != 0) {

@@ -6,10 +6,11 @@
 #include "core/repair/filler.h"
 
 #include "core/members/members.h"
-#include "core/replica/replica.h"
+#include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
+#include "rules/key.h"
 #include "rules/shards.h"
 
 #include <stdlib.h>
@@ -32,7 +33,8 @@ struct fill {
     node_id *sources;
     size_t source_count, next_source;
     enum { FILL_QUEUED, FILL_RUNNING } state;
-    bool unanswered; /* a node that may have the body did not say */
+    bool unanswered;     /* a node that may have the body did not say */
+    bool on_absent_disk; /* a node has a shard that it cannot read now */
 };
 
 struct lost_keys {
@@ -129,6 +131,11 @@ static void fill_fail(struct core *core, struct fill *fill)
 {
     struct filler *filler = core->filler;
     struct lost_keys *lost = &filler->pass_lost;
+    /* A writer that failed leaves a few shards, which a snapshot may keep for a long time. They
+     * must not hold up a decommission. */
+    if (!fill->unanswered && !fill->on_absent_disk && key_is_coded(blob_slice(fill->key)) &&
+        is_only_in_snapshots(fill))
+        replica_note_undecodable(core, blob_slice(fill->key));
     if (filler->state == PASS_IDLE)
         filler_wake(core);
     else if (fill->unanswered)
@@ -204,7 +211,9 @@ static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
     if (answer->status != TOYSTORE_OK || !body_reply_decode(answer->result, &reply))
         reply = (struct body_reply){.status = TOYSTORE_UNAVAILABLE};
     if (reply.status != TOYSTORE_OK || !take_body(core, fill, &reply.body, answer->frame)) {
-        fill->unanswered |= reply.status != TOYSTORE_OK && reply.status != TOYSTORE_NOT_FOUND;
+        fill->on_absent_disk |= reply.status == TOYSTORE_IO;
+        fill->unanswered |= reply.status != TOYSTORE_OK && reply.status != TOYSTORE_NOT_FOUND &&
+                            reply.status != TOYSTORE_IO;
         ask_next(core, fill);
         return;
     }
@@ -265,7 +274,8 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     view_electorate_key(core, work->key, 0, 0, &replicas);
     core->filler->pass.unavailable += work->status != 0 || work->damaged;
     bool lacks = work->status == 0 && !work->has_body && chunk_body_size(work->entry.record) > 0;
-    if (!lacks || electorate_index(&replicas, core->id) < 0) {
+    if (!lacks || electorate_index(&replicas, core->id) < 0 ||
+        replica_is_undecodable(core, work->key)) {
         core->filler->pass.skipped += lacks;
         fill_end(core, fill);
         return;

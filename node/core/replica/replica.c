@@ -72,6 +72,7 @@ void replica_free(struct replica *replica)
     LIST_EACH(link, &replica->refused)
     refusal_free(container_of(link, struct refusal, link));
     map_free(&replica->keys);
+    map_free(&replica->undecodable);
     pool_free(&replica->ops);
     pool_free(&replica->requests);
     free(replica);

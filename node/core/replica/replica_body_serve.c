@@ -158,9 +158,21 @@ static void body_reply(struct core *core, struct replica_request *request,
     replica_request_free(core, request);
 }
 
+/* The status is IO for a shard on an absent disk, because the chunk may become decodable again. */
+static void body_on_checked(struct core *core, const struct core_event *event, struct resume resume)
+{
+    bool may_return = event->status == -ENXIO || event->status == 0;
+    body_reply(core, pool_get(&core->replica->requests, resume.handle),
+               may_return ? TOYSTORE_IO : TOYSTORE_NOT_FOUND, slice_of(NULL, 0));
+}
+
 static void body_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
+    if (event->status == -ENODATA && key_is_coded(request->key)) {
+        body_check(core, request->key, 0, resume_to(body_on_checked, resume.handle, 0));
+        return;
+    }
     enum toystore_status status = event->status == 0        ? TOYSTORE_OK
                                   : event->status == -EBUSY ? TOYSTORE_BUSY
                                                             : TOYSTORE_NOT_FOUND;
@@ -203,16 +215,39 @@ void replica_serve_body(struct core *core, const struct rpc_request *request)
         return;
     }
     struct replica_request *own = replica_request_new(core, request);
-    if (own != NULL)
-        replica_read(core, body.key, only_read, body_on_record, own->handle, 0);
+    if (own == NULL)
+        return;
+    own->key = body.key;
+    replica_read(core, body.key, only_read, body_on_record, own->handle, 0);
 }
 
 /* ---- Keeps ---- */
 
+enum { UNDECODABLE_MAX = 1 << 16, UNDECODABLE_MS = 600000 };
+
+void replica_note_undecodable(struct core *core, struct slice key)
+{
+    struct replica *replica = core->replica;
+    if (core->now_us >= replica->undecodable_until_us) {
+        map_free(&replica->undecodable);
+        replica->undecodable = (struct map){0};
+        replica->undecodable_until_us = core->now_us + UNDECODABLE_MS * 1000ULL;
+    }
+    if (replica->undecodable.count < UNDECODABLE_MAX)
+        map_put(&replica->undecodable, key, replica);
+}
+
+bool replica_is_undecodable(const struct core *core, struct slice key)
+{
+    return core->now_us < core->replica->undecodable_until_us &&
+           map_get(&core->replica->undecodable, key) != NULL;
+}
+
 static void keeps_work(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
-    bool lacks_body = chunk_body_size(work->entry.record) > 0 && !work->has_body;
+    bool lacks_body = chunk_body_size(work->entry.record) > 0 && !work->has_body &&
+                      !replica_is_undecodable(core, work->key);
     bool keeps = !work->damaged && work->entry.record.size > 0 && !lacks_body;
     request->results[work->index] = keeps ? TOYSTORE_OK : TOYSTORE_UNKNOWN;
     work->durable = keeps;

@@ -87,6 +87,8 @@ struct replica {
     uint64_t hinted_from_us;  /* hints have come since then, without a pause */
     uint64_t hinted_us;       /* the last of them */
     uint64_t hinted;          /* how many */
+    struct map undecodable;   /* a set of keys; see replica_note_undecodable() */
+    uint64_t undecodable_until_us;
 };
 
 static inline struct replica_op *replica_op_of(struct replica_work *work)
@@ -203,6 +205,10 @@ void replica_transfer(struct core *core, const struct rpc_request *request);
 void replica_sync(struct core *core, const struct rpc_request *request);
 void replica_serve_body(struct core *core, const struct rpc_request *request);
 void replica_serve_keeps(struct core *core, const struct rpc_request *request);
+/* Notes, for up to ten minutes, that a coded chunk has been deleted and that all storage nodes
+ * together have too few shards to decode it. Keeps then confirms the chunk without a shard. */
+void replica_note_undecodable(struct core *core, struct slice key);
+bool replica_is_undecodable(const struct core *core, struct slice key);
 /* Answers a Part, or a Get whose record is a head, and frees the request. */
 void replica_reply_with_body(struct core *core, struct replica_request *request,
                              const struct replica_work *work);

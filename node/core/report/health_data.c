@@ -8,6 +8,7 @@
 #include "core/report/corrupt_files.h"
 #include "core/report/health_priv.h"
 #include "core/view/view.h"
+#include "rules/key.h"
 
 #include <stdio.h>
 
@@ -57,8 +58,11 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
         health_emit(
             sink, HEALTH_copies_damaged, &core->self,
             "no node has a readable copy of a part of %s; reconnect any absent disk, or "
-            "restore from a backup (toystore restore FILE); toystore repair lists the files",
-            names);
+            "restore from a backup (toystore restore FILE); toystore repair lists the files%s",
+            names,
+            key_is_coded(filler_lost_key(core, 0))
+                ? ". If a killed writer left that part, the file is intact and this warning ends"
+                : "");
     else
         health_emit(sink, HEALTH_copies_mending, &core->self,
                     "%s has corrupt copies of %s; it repairs them from the other replicas as soon "
