@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cluster.h"
+#include "core/replica/hint.h"
 #ifdef TOYSTORE_BREAKABLE
 #include "sim/broken.h"
 #endif
@@ -37,6 +38,31 @@ static void two_owners_dead_still_takes_puts(void **state)
     result = cluster_get(side.fallbacks[1], "k");
     assert_true(result->sloppy);
     assert_true(shows(result, "2"));
+    cluster_stop();
+}
+
+/* Otherwise a snapshot is sealed, and changes when the put reaches its replicas. */
+static void snapshots_wait_for_a_sloppy_put_after_a_restart(void **state)
+{
+    (void)state;
+    struct side side = five_nodes();
+    cluster_kill(side.owners[1]);
+    cluster_kill(side.owners[2]);
+    assert_int_equal(cluster_put(side.fallbacks[0], "k", "1"), TOYSTORE_OK);
+    cluster_lose(METHOD_TRANSFER, true);
+    for (unsigned i = 0; i < side.fallback_count; i++) {
+        cluster_kill(side.fallbacks[i]);
+        cluster_restart(side.fallbacks[i]);
+    }
+    cluster_restart(side.owners[1]);
+    cluster_restart(side.owners[2]);
+    cluster_run_ms(3000);
+    assert_true(hints_sloppy_undelivered(cluster_core(side.fallbacks[0])) ||
+                hints_sloppy_undelivered(cluster_core(side.fallbacks[1])));
+    cluster_lose(METHOD_TRANSFER, false);
+    cluster_run_ms(50000);
+    for (unsigned i = 0; i < side.fallback_count; i++)
+        assert_false(hints_sloppy_undelivered(cluster_core(side.fallbacks[i])));
     cluster_stop();
 }
 
@@ -714,6 +740,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_owners_dead_still_takes_puts),
         cmocka_unit_test(a_cut_off_put_is_asked_for_until_a_majority_knows),
+        cmocka_unit_test(snapshots_wait_for_a_sloppy_put_after_a_restart),
         cmocka_unit_test(an_exclusive_put_is_never_sloppy),
         cmocka_unit_test(a_directory_that_cannot_be_made_is_named),
         cmocka_unit_test(a_split_heals_into_siblings),

@@ -231,11 +231,20 @@ size_t hints_of_key(const struct core *core, struct slice key, node_id *ret_owne
 
 static void restore_from(struct core *core, struct slice after);
 
-static void restore_one(struct hint_owner *owner, struct slice key, struct slice value)
+/* Returns true if a hint stands for a sloppy put: a fallback node has no other writes of a key. */
+static bool is_sloppy(const struct core *core, struct slice key)
+{
+    return !key_is_immutable(key) && view_newest(core) != NULL &&
+           !view_owner(core, view_partition_of(core, key), core->id);
+}
+
+static void restore_one(const struct core *core, struct hint_owner *owner, struct slice key,
+                        struct slice value)
 {
     struct cursor cursor = cursor_of(value);
     uint64_t made_us;
     keys_add(owner, key);
+    owner->has_sloppy = owner->has_sloppy || is_sloppy(core, key);
     if (!cursor_u64(&cursor, &made_us) || made_us < NO_TIME_US || made_us > INT64_MAX)
         return;
     if (owner->since_us == 0 || (int64_t)made_us < owner->since_us)
@@ -253,7 +262,7 @@ static void restored(struct core *core, const struct core_event *event, struct r
         node_id id;
         struct slice key;
         if (hint_pair_key(event->pairs[i].key, &id, &key))
-            restore_one(hint_owner_get(core->hints, id), key, event->pairs[i].value);
+            restore_one(core, hint_owner_get(core->hints, id), key, event->pairs[i].value);
     }
     if (event->more && event->pair_count > 0)
         restore_from(core, event->pairs[event->pair_count - 1].key);
