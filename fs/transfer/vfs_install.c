@@ -292,6 +292,8 @@ static void install_decide(struct vfs_call *call)
         return;
     }
     vfs_inherit_snapshots(call);
+    if (vfs_flag_transient_files(call))
+        return;
     int error = check_target(call);
     if (error == 0)
         error = vfs_quota_admits(call, target, vfs_stored(call->file));

@@ -213,6 +213,9 @@ struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind,
                                        struct blob **ret_xattrs);
 /* Makes the staged call->file transient if new files in call->dir are (inodes/transient.h). */
 void vfs_inherit_snapshots(struct vfs_call *call);
+/* Returns false if call->file may be installed in call->dir as it is. Otherwise it first notes in
+ * the directory that it has transient files, and then starts the call again. */
+bool vfs_flag_transient_files(struct vfs_call *call);
 /* Creates call->name in call->dir as a directory with call->mark, and resumes the walk. */
 void vfs_make_marked(struct vfs_call *call);
 /* Checks that `dir` and its ancestors exist and are durable, and stops their removal if it has

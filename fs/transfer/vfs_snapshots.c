@@ -5,6 +5,10 @@
 #include "inodes/transient.h"
 #include "transfer/vfs_priv.h"
 
+#include "rules/retention.h"
+
+#include <sys/xattr.h>
+
 bool vfs_snapshots_are_off(const struct vfs_node *directory)
 {
     return transient_setting(vfs_inode(directory)) == SNAPSHOTS_OFF;
@@ -66,6 +70,29 @@ void vfs_inherit_snapshots(struct vfs_call *call)
 {
     if (call->dir != NULL && transient_applies(vfs_inode(call->dir)))
         content_make_transient(vfs_content(call->file));
+}
+
+static void flag_on_stored(void *arg, int error)
+{
+    if (error == 0 || error == -EEXIST || error == -ENOENT || error == -ESTALE)
+        vfs_race_lost(arg);
+    else
+        vfs_finish(arg, error);
+}
+
+/* An upload may have become transient days ago, under a setting that has changed since. Backups
+ * find out from the directories that a snapshot omits files. An empty file is an upload that
+ * begins. */
+bool vfs_flag_transient_files(struct vfs_call *call)
+{
+    const struct content *content = vfs_content(call->file);
+    if (!file_is_transient(content->file.sequence) || content->view.attributes.size == 0 ||
+        vfs_may_have_transient_files(call->dir))
+        return false;
+    struct change change = transient_change(SNAPSHOTS_ON_AGAIN);
+    change.flags = XATTR_CREATE; /* must not undo a setting that is newer than the cached one */
+    inode_change(vfs_inode(call->dir), &change, 1, false, 0, flag_on_stored, call);
+    return true;
 }
 
 static void follow_on_walked(struct vfs_call *call)
