@@ -320,6 +320,9 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     fprintf(stderr, "toystore: the old versions are erased from all snapshots and disks%s\n",
             forget->stays ? "; if the file still exists under any name, its current contents stay"
                           : "");
+    fputs("toystore: copies of the file, also those that share its data on disk (cp, undelete, S3 "
+          "copies), still have that data; delete and forget each of them too\n",
+          stderr);
     return EXIT_DONE;
 }
 
