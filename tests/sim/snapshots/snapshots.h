@@ -31,6 +31,7 @@ struct snapshot_write {
     bool transient; /* of a file that only complete snapshots show */
     bool refused;   /* certainly not applied */
     bool has_chunk, chunk_deleted;
+    uint64_t chunk_sequence, clone_sequence; /* of the chunk's name, and of its clone's */
     uint64_t began_tick, began_us;
     uint64_t acked_tick; /* NEVER: in doubt, or acknowledged without a quorum */
     uint64_t acked_us;

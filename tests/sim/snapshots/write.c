@@ -1,7 +1,8 @@
 /* write: the writers of the snapshot workload. They put and delete keys unconditionally. Some
  * values refer to a chunk, which is handled as a mount does it: the chunk is stored before the put,
  * and deleted by the writer that replaces the value. Some values are of transient files, and share
- * their keys with ordinary ones. */
+ * their keys with ordinary ones. In a cluster with a stripe, most chunks are erasure coded, and
+ * every other one is a clone of a chunk that is deleted at once. */
 #include "sim/snapshots/snapshots.h"
 
 #include <stdio.h>
@@ -10,7 +11,8 @@
 #include "rules/retention.h"
 #include "wire/messages.h"
 
-enum { TRANSIENT_SHARE = 4 }; /* of the writes */
+enum { TRANSIENT_SHARE = 4, UNCODED_SHARE = 3, CLONE_SHARE = 2 }; /* of the writes */
+enum { CLONE_COUNTER = 1 << 30 };
 
 struct toystore_bytes snapshots_key(unsigned key)
 {
@@ -28,7 +30,8 @@ struct toystore_bytes snapshots_chunk_key(const struct sim *sim, uint64_t write)
 {
     static char text[PART_KEY_SIZE_MAX];
     struct op_id file = {.session.bytes = {2}, .sequence = 1};
-    struct op_id chunk = {.session.bytes = {3}, .sequence = write};
+    struct op_id chunk = {.session.bytes = {3},
+                          .sequence = sim->snapshots->writes[write - 1].chunk_sequence};
     if (sim->snapshots->writes[write - 1].transient)
         file = transient_file(write);
     return key_part(text, KEY_CHUNKS, &file, &chunk);
@@ -117,11 +120,45 @@ static void put(struct sim *sim, struct actor *actor)
     actor_call(sim, actor, &request, on_put);
 }
 
+static void on_original_deleted(struct sim *sim, struct actor *actor,
+                                const struct toystore_result *result)
+{
+    (void)result;
+    actor_continue(sim, actor, 1, put);
+}
+
+/* Deletes the write's chunk, and makes the clone its chunk instead. */
+static void delete_original(struct sim *sim, struct actor *actor)
+{
+    struct snapshot_write *write = write_of(sim, actor);
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .change = TOYSTORE_DELETE,
+                                       .key = snapshots_chunk_key(sim, actor->write)};
+    write->chunk_sequence = write->clone_sequence;
+    actor_call(sim, actor, &request, on_original_deleted);
+}
+
+static void on_cloned(struct sim *sim, struct actor *actor, const struct toystore_result *result)
+{
+    write_of(sim, actor)->clone_sequence = result->op.sequence;
+    actor_continue(sim, actor, 1, result->status == TOYSTORE_OK ? delete_original : put);
+}
+
+static void clone_chunk(struct sim *sim, struct actor *actor)
+{
+    struct op_id name = {.session.bytes = {3}, .sequence = CLONE_COUNTER | actor->write};
+    struct toystore_bytes key = snapshots_chunk_key(sim, actor->write);
+    struct toystore_request link = {
+        .type = TOYSTORE_LINK, .key = key, .op = op_to_public(name), .value = key};
+    actor_call(sim, actor, &link, on_cloned); /* the node puts the new name into the key */
+}
+
 static void on_chunk_stored(struct sim *sim, struct actor *actor,
                             const struct toystore_result *result)
 {
+    bool clones = sim->plan.stripe != 0 && actor->write % CLONE_SHARE == 0;
     if (result->status == TOYSTORE_OK && !result->sloppy)
-        actor_continue(sim, actor, 1, put);
+        actor_continue(sim, actor, 1, clones ? clone_chunk : put);
 }
 
 /* A register keeps an old value of up to 256 bytes itself, and a tombstone one of up to 32 KiB. */
@@ -151,6 +188,8 @@ void snapshots_write(struct sim *sim)
     write->transient = !write->deletes && actor->write % TRANSIENT_SHARE == 0 &&
                        sim->plan.flavour == FLAVOUR_SNAPSHOTS &&
                        core_protocol(actor->node->core) >= PROTOCOL_SEALS;
+    bool coded = sim->plan.stripe != 0 && actor->write % UNCODED_SHARE != 0;
+    write->chunk_sequence = actor->write | (coded ? CHUNK_CODED : 0);
     if (!write->has_chunk) {
         put(sim, actor);
         return;
