@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Coded files and their clones survive the destruction of two of six nodes, which SEED chooses, and
-# then of two more once the first ones are replaced.
+# then of two more, once the first ones are replaced and while a further node joins.
 # shellcheck source=tests/system/classes/common.sh
 . "$(dirname "$0")/common.sh"
 seed=${SEED:-$RANDOM}
@@ -30,9 +30,16 @@ is_well() { # every shard and every name is written
     done
 }
 
-replace_two() { # FIRST_NEW_NODE
+is_joining() { [ "$(toystore status --json | json_number layout_members)" = 7 ]; }
+start_newcomer() { start_node "$1" --seed "$(host "${nodes[0]}")" "${options[@]}"; }
+
+replace_two() { # FIRST_NEW_NODE [during-join]
     local dead=() at i
     wait_for 120 is_well || die "the cluster is not well"
+    if [ $# = 2 ]; then
+        start_newcomer "$1"
+        wait_for 60 is_joining || die "node $1 does not join"
+    fi
     for i in 0 1; do
         at=$((RANDOM % ${#nodes[@]}))
         dead+=("${nodes[at]}")
@@ -44,7 +51,7 @@ replace_two() { # FIRST_NEW_NODE
         rm -rf "$work/d$i"
     done
     for i in 0 1; do
-        start_node $(($1 + i)) --seed "$(host "${nodes[0]}")" "${options[@]}"
+        [ -n "${pid_of[$(($1 + i))]:-}" ] || start_newcomer $(($1 + i))
         nodes+=($(($1 + i)))
     done
     for i in "${dead[@]}"; do
@@ -55,4 +62,4 @@ replace_two() { # FIRST_NEW_NODE
 }
 
 replace_two 7
-replace_two 9
+replace_two 9 during-join

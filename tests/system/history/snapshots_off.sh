@@ -95,21 +95,29 @@ toystore backup --at named "$work/named.tar" 2>>"$work/errors" || fail "backup -
 toystore backup --at "$automatic" "$work/other.tar" other 2>>"$work/errors" || fail "backup of other: status $?"
 ! grep omitted "$work/errors" || fail "a complete backup reports an omission"
 tar -xOf "$work/now.tar" --wildcards '*vms/disk' | cmp - "$work/first" || fail "the backup lacks the file"
-says 0 "vms: files that were created here with snapshots off are omitted" backup --at "$automatic" "$work/at.tar"
+says 1 "vms: files that were created here with snapshots off are omitted" backup --at "$automatic" "$work/at.tar"
+tar -tf "$work/at.tar.incomplete" | grep -q vms/old || fail "the rest of the snapshot is not in the archive"
 says 1 "are omitted" backup --at "$automatic" --index "$work/index" "$work/incremental.tar"
 
 echo "undelete, release, and turning snapshots on again"
 rm -r "$m/vms/cli" "$m/vms/http"
-says 0 "are omitted" undelete --at "$automatic" vms/cli
+says 1 "are omitted" undelete --at "$automatic" vms/cli
 says 0 "" undelete --at named vms/http
 holds medium vms/http
 says 0 "" snapshot --release named
 # A snapshot that had to wait for the full minute is also an automatic one, and stays.
 grep -q "next full minute" "$work/taken" || wait_for 90 bodies_at_most 10 || fail "a released snapshot keeps data"
+upload=$(s3 1 POST "/vms/begun/off?uploads" | sed -n 's/.*<UploadId>\([^<]*\).*/\1/p')
+s3 1 PUT "/vms/begun/off?partNumber=1&uploadId=$upload" "@$work/medium" >/dev/null || fail "UploadPart"
 says 0 "" class vms none
+printf '<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>%s</ETag></Part></CompleteMultipartUpload>' \
+    "$(md5sum <"$work/medium" | head -c 32)" >"$work/parts.xml"
+s3 1 POST "/vms/begun/off?uploadId=$upload" "@$work/parts.xml" >/dev/null || fail "CompleteMultipartUpload"
+holds medium vms/begun/off
 echo later >"$m/vms/new/later"
 crosses rename vms/disk other/disk
 mv "$m/vms/disk" "$m/other/disk" || fail "mv does not copy"
 next_automatic
 toystore get --at "$automatic" other/disk | cmp - "$work/first" || fail "a file that has left is omitted"
 prints later get --at "$automatic" vms/new/later
+says 1 "are omitted" backup --at "$automatic" "$work/begun.tar" vms/begun
