@@ -28,8 +28,8 @@ struct frame_span {
 /* Returns false if the table is malformed, or describes more than TOYSTORE_VALUE_SIZE_MAX bytes. */
 bool frames_span(struct slice table, uint64_t offset, uint64_t size, struct frame_span *ret_span);
 
-/* Like frames_span(), but also returns false unless the span is a proper, non-empty part of a stored
- * form of `stored_size` bytes, so that reading only the span saves something. */
+/* Like frames_span(), but also returns false unless the span is a proper, non-empty part of a
+ * stored form of `stored_size` bytes, so that reading only the span saves something. */
 bool frames_span_within(struct slice table, uint64_t stored_size, uint64_t offset, uint64_t size,
                         struct frame_span *ret_span);
 

@@ -2,9 +2,9 @@
  *
  * The value is cut into *rows* of k KiB, and each row into k parts of equal size, which are the
  * coefficients of a polynomial. A member's shard has, for each row, the polynomial's value at the
- * member's *point*. Any k shards with different points give the value back, and a range of the value
- * needs only the same rows of each. A shard is its point in one byte, a checksum in eight, and the
- * data. */
+ * member's *point*. Any k shards with different points give the value back, and a range of the
+ * value needs only the same rows of each. A shard is its point in one byte, a checksum in eight,
+ * and the data. */
 #ifndef TOYSTORE_RULES_SHARDS_H
 #define TOYSTORE_RULES_SHARDS_H
 
