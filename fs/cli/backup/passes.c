@@ -62,14 +62,14 @@ static void finish_pass(struct passes *passes, struct scan *scan)
     scan_free(scan);
 }
 
-/* An incremental backup would record the omitted files as deleted, so for it they are errors. */
+/* Counts omitted files as errors: the archive must neither replace a complete one, nor record the
+ * files as deleted in an incremental backup. */
 static void report_omissions(const struct copier *copier, struct scan *scan)
 {
     struct remote *remote = copier->io->remote;
     if (!remote_is_past(remote) || store_io_failed(copier->io))
         return;
-    unsigned count = omissions_report(remote, remote_at_us(remote), scan, "");
-    scan->errors += copier->index != NULL ? count : 0;
+    scan->errors += omissions_report(remote, remote_at_us(remote), scan, "");
 }
 
 static void first_pass(struct passes *passes, struct index *index)

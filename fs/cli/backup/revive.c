@@ -150,7 +150,7 @@ int revive_tree(struct remote *remote, uint64_t at_us, const char *path)
     scan_tree(&scan, &revival.past, NULL, path,
               progress_is_shown() ? VFS_LIST_STAT : VFS_LIST_NAMES, true);
     if (!store_io_failed(&revival.past))
-        omissions_report(remote, at_us, &scan, path);
+        scan.errors += omissions_report(remote, at_us, &scan, path);
     if (store_io_failed(&revival.past))
         status = store_io_explain(&revival.past, "undelete");
     else if (scan_has(&scan, path))
