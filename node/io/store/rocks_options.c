@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
-#include "io/store/record_delta.h"
+#include "base/record_delta.h"
 #include "io/store/rocks.h"
 #include "io/recovery/sst_repair.h"
 

@@ -1,7 +1,7 @@
 /* store_rocksdb_write: writes batches to RocksDB, and creates, indexes and replaces their value
  * files. */
 #include "io/store/store_rocksdb.h"
-#include "io/store/record_delta.h"
+#include "base/record_delta.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* Deltas between records: any bytes can be applied safely, and a delta gives its value back. */
 #include "fuzz.h"
 
-#include "io/store/record_delta.h"
+#include "base/record_delta.h"
 
 void fuzz_one(struct slice bytes)
 {

@@ -7,8 +7,8 @@
  * A delta is a row of steps, each beginning with a 32-bit little-endian word: the length times two,
  * plus one for a copy. A copy is followed by a word with its offset in the base, any other step by
  * its bytes. */
-#ifndef TOYSTORE_IO_STORE_RECORD_DELTA_H
-#define TOYSTORE_IO_STORE_RECORD_DELTA_H
+#ifndef TOYSTORE_BASE_RECORD_DELTA_H
+#define TOYSTORE_BASE_RECORD_DELTA_H
 
 #include "base/buf.h"
 

@@ -1,6 +1,6 @@
 /* record_delta: see record_delta.h. Aligned blocks of the base are indexed by their hash, and each
  * match in the new value is extended in both directions. */
-#include "io/store/record_delta.h"
+#include "base/record_delta.h"
 
 #include "base/hash.h"
 
