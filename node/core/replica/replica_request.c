@@ -3,6 +3,7 @@
  * reply, and to who had asked for the put (core/ask). TRANSFER and SYNC are next door
  * (replica_transfer.c). */
 #include "core/lease/grant.h"
+#include "core/members/protocol.h"
 #include "core/replica/hint.h"
 #include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
@@ -299,6 +300,24 @@ static bool leases(const struct replica_request *request)
     return request->method == METHOD_LEASE || request->method == METHOD_WATCH;
 }
 
+/* If this replica had the register when it caught up in a later era, encodes the record into `out`
+ * as vouched. The catch-up saw that register at a majority, so its stamp is final (PROTOCOL 12). A
+ * coordinator without a copy cannot know that while other replicas are silent, and would leave a
+ * gap in the snapshots. */
+static void vouch_for_outlived(struct core *core, uint32_t partition, struct slice stored,
+                               struct buf *out)
+{
+    struct arena arena = {0};
+    struct record record;
+    if (protocol_allows(core, PROTOCOL_SEALS) && record_decode(&arena, stored, &record) == 0 &&
+        record.has_register && record.reg.since_us != 0 && !record.reg.vouched &&
+        era_compare(record.reg.ballot.era, view_partition(core, partition)->held) < 0) {
+        record.reg.vouched = true;
+        record_encode(out, &record);
+    }
+    arena_free(&arena);
+}
+
 /* READ and PROMISE show the record as it was stored; an accept's answer needs none. */
 static void request_reply(struct core *core, const struct replica_request *request,
                           const struct replica_work *work, enum toystore_status status)
@@ -313,13 +332,18 @@ static void request_reply(struct core *core, const struct replica_request *reque
                                 .settled = work->entry.settled,
                                 .record = shows ? work->entry.record : work->listed,
                                 .granted = request->granted};
-    struct buf out = {0};
+    struct buf out = {0}, vouched = {0};
+    if (shows && request->method == METHOD_PREPARE)
+        vouch_for_outlived(core, request->partition, reply.record, &vouched);
+    if (vouched.size > 0)
+        reply.record = buf_slice(&vouched);
     if (leases(request))
         lease_reply_encode(&out, &reply);
     else
         replica_reply_encode(&out, &(struct replica_reply){reply.status, reply.view, reply.promised,
                                                            reply.settled, reply.record});
     rpc_reply(core, &request->origin, &out);
+    buf_free(&vouched);
 }
 
 /* He counts who has accepted. An owner has the leader's accept, which stands before any other, and
