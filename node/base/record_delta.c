@@ -1,10 +1,19 @@
-/* record_delta: see record_delta.h. Aligned blocks of the base are indexed by their hash, and each
- * match in the new value is extended in both directions. */
+/* record_delta: see record_delta.h. Blocks of the base are indexed by their hash, and each match in
+ * the new value is extended in both directions.
+ *
+ * Shortly after a match, every offset of the value is probed. Further on, probes are PROBE_STRIDE
+ * apart, so that unrelated data costs little. The two strides are coprime, and therefore still meet
+ * within any common run of about 300 bytes. */
 #include "base/record_delta.h"
 
-#include "base/hash.h"
-
-enum { BLOCK_SIZE = 32, SLOTS = 4096, WORD_SIZE = 4 };
+enum {
+    BLOCK_SIZE = 32,
+    INDEX_STRIDE = 16,
+    PROBE_STRIDE = 17,
+    DENSE_PROBES = 96,
+    SLOT_BITS = 13,
+    WORD_SIZE = 4
+};
 
 static void put_word(struct buf *out, size_t word)
 {
@@ -44,28 +53,43 @@ static void put_literal(struct buf *out, struct slice value, size_t from, size_t
 
 static size_t slot_of(const uint8_t *block)
 {
-    return hash64(slice_of(block, BLOCK_SIZE)) % SLOTS;
+    uint64_t words[BLOCK_SIZE / sizeof(uint64_t)];
+    memcpy(words, block, sizeof words);
+    return (words[0] * 0x9e3779b97f4a7c15 + words[1] * 0xc2b2ae3d27d4eb4f +
+            words[2] * 0x165667b19e3779f9 + words[3] * 0xd6e8feb86659fd93) >>
+           (64 - SLOT_BITS);
+}
+
+/* Returns the length of the common prefix of `a` and `b`, which have at least `most` bytes. */
+static size_t common_prefix(const uint8_t *a, const uint8_t *b, size_t most)
+{
+    size_t size = 0;
+    while (size + BLOCK_SIZE <= most && memcmp(a + size, b + size, BLOCK_SIZE) == 0)
+        size += BLOCK_SIZE;
+    while (size < most && a[size] == b[size])
+        size++;
+    return size;
 }
 
 void record_delta_make(struct buf *out, struct slice base, struct slice value)
 {
     assert(base.size <= RECORD_DELTA_VALUE_MAX && value.size <= RECORD_DELTA_VALUE_MAX);
-    uint16_t offsets[SLOTS] = {0};
+    uint16_t offsets[1 << SLOT_BITS] = {0};
+    size_t blocks = base.size < BLOCK_SIZE ? 0 : (base.size - BLOCK_SIZE) / INDEX_STRIDE + 1;
     /* Backwards, so that of equal blocks the first is kept: it starts the longest match. */
-    for (size_t block = base.size / BLOCK_SIZE; block-- > 0;)
-        offsets[slot_of(base.data + block * BLOCK_SIZE)] = (uint16_t)(block * BLOCK_SIZE);
+    for (size_t block = blocks; block-- > 0;)
+        offsets[slot_of(base.data + block * INDEX_STRIDE)] = (uint16_t)(block * INDEX_STRIDE);
     size_t done = 0;
-    for (size_t at = 0; base.size >= BLOCK_SIZE && at + BLOCK_SIZE <= value.size;) {
-        size_t from = offsets[slot_of(value.data + at)], size = 0;
+    for (size_t at = 0; blocks > 0 && at + BLOCK_SIZE <= value.size;) {
+        size_t from = offsets[slot_of(value.data + at)];
         if (memcmp(base.data + from, value.data + at, BLOCK_SIZE) != 0) {
-            at++;
+            at += at - done < DENSE_PROBES ? 1 : PROBE_STRIDE;
             continue;
         }
         while (at > done && from > 0 && base.data[from - 1] == value.data[at - 1])
             at--, from--;
-        while (from + size < base.size && at + size < value.size &&
-               base.data[from + size] == value.data[at + size])
-            size++;
+        size_t size = common_prefix(base.data + from, value.data + at,
+                                    min_size(base.size - from, value.size - at));
         put_literal(out, value, done, at);
         put_word(out, 2 * size + 1);
         put_word(out, from);

@@ -1,8 +1,8 @@
 /* record_delta: describes a value as a small change to the previous value of its key.
  *
- * Deleting a small file keeps its content in the record for snapshots, so the whole record would be
- * written again. On a nearly full disk the store writes a delta instead, as a RocksDB merge
- * operand.
+ * A small write to a large file repeats most of the file record, and deleting a small file keeps
+ * its content in the record for snapshots. Members send such records as deltas (PROTOCOL 4), and
+ * the store writes them as RocksDB merge operands.
  *
  * A delta is a row of steps, each beginning with a 32-bit little-endian word: the length times two,
  * plus one for a copy. A copy is followed by a word with its offset in the base, any other step by
@@ -12,14 +12,17 @@
 
 #include "base/buf.h"
 
-enum { RECORD_DELTA_VALUE_MAX = 64 << 10 }; /* of a base and of a result */
+enum {
+    RECORD_DELTA_VALUE_MIN = 2 << 10, /* below this, a delta saves less than it costs */
+    RECORD_DELTA_VALUE_MAX = 64 << 10 /* of a base and of a result */
+};
 
 /* Appends to `out` a delta that turns `base` into `value`. */
 void record_delta_make(struct buf *out, struct slice base, struct slice value);
 
 /* Applies `delta` to `base`, and appends the resulting value to `out`. Returns false if the delta
  * is malformed or does not fit `base`. It cannot detect a wrong base of sufficient size: the
- * record's own checksum does that. */
+ * caller needs a checksum of the result for that. */
 bool record_delta_apply(struct buf *out, struct slice base, struct slice delta);
 
 #endif

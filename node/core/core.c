@@ -343,12 +343,14 @@ static bool needs_store(enum wire_method method)
     case METHOD_PREPARE:
     case METHOD_PUT:
     case METHOD_PUT_TELL:
+    case METHOD_DELTA:
     case METHOD_SETTLED:
     case METHOD_HINT_PUT:
     case METHOD_TRANSFER:
     case METHOD_LEAD:
     case METHOD_TREE:
     case METHOD_COMPARE:
+    case METHOD_ROOTS:
     case METHOD_FETCH:
     case METHOD_RAISE:
     case METHOD_COLLECT:
@@ -393,6 +395,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_PREPARE] = replica_handle,
     [METHOD_PUT] = replica_handle,
     [METHOD_PUT_TELL] = replica_handle,
+    [METHOD_DELTA] = replica_handle_delta,
     [METHOD_TOLD] = ask_handle_told,
     [METHOD_SETTLED] = replica_handle,
     [METHOD_HINT_PUT] = replica_handle,
@@ -405,6 +408,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_LEAD] = lead_handle,
     [METHOD_TREE] = tree_handle,
     [METHOD_COMPARE] = tree_handle,
+    [METHOD_ROOTS] = entropy_handle_roots,
     [METHOD_FETCH] = tree_handle,
     [METHOD_RAISE] = move_handle_raise,
     [METHOD_COLLECT] = collect_handle,
@@ -568,6 +572,12 @@ bool core_majority(const struct core *core)
 unsigned core_protocol(const struct core *core)
 {
     return core->protocol.agreed;
+}
+
+bool core_is_replicated(const struct core *core)
+{
+    return view_oldest(core) != NULL && layout_owner_count(view_oldest(core)) > 1 &&
+           layout_owner_count(view_newest(core)) > 1;
 }
 
 node_id core_id(const struct core *core)

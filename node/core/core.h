@@ -34,6 +34,8 @@ bool core_start_keeps(struct slice key);
 bool core_ready(const struct core *core);
 /* The protocol version that holds for the whole cluster; never goes back. */
 unsigned core_protocol(const struct core *core);
+/* Returns true if every key has more than one replica, so that a corrupt copy can be replaced. */
+bool core_is_replicated(const struct core *core);
 /* Are most storing members alive? */
 bool core_majority(const struct core *core);
 node_id core_id(const struct core *core);

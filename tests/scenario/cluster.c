@@ -68,6 +68,7 @@ static struct cluster {
     struct list asked;
     unsigned sent[METHOD_COUNT];
     size_t bytes;
+    size_t traffic; /* see cluster_traffic_bytes() */
     bool lost[METHOD_COUNT];
     struct {
         enum wire_method method;
@@ -220,8 +221,14 @@ void cluster_far(unsigned node, unsigned us)
 static unsigned delay_of(struct slice bytes, unsigned from, unsigned to)
 {
     struct frame frame;
+    struct delta_request delta;
+    cluster.traffic += bytes.size;
     if (!frame_decode(bytes, &frame) || frame.type == FRAME_ANSWER || frame.method == METHOD_NONE)
         return way_us(from, to);
+    if (frame.method == METHOD_DELTA && delta_request_decode(frame.params, &delta)) {
+        cluster.sent[METHOD_DELTA]++; /* and it is counted, lost or slowed as what it stands for */
+        frame.method = wire_method_find(delta.method);
+    }
     if (frame.method == METHOD_PUT_TELL)
         frame.method = METHOD_PUT; /* for stories it is one */
     cluster.sent[frame.method]++;
@@ -301,6 +308,13 @@ static void file_request_on_result(void *arg, const struct toystore_result *resu
 void cluster_on_changed(cluster_changed_fn *changed)
 {
     cluster.changed = changed;
+}
+
+size_t cluster_traffic_bytes(void)
+{
+    size_t bytes = cluster.traffic;
+    cluster.traffic = 0;
+    return bytes;
 }
 
 size_t cluster_sent_bytes(void)

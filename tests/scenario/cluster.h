@@ -124,6 +124,8 @@ void cluster_report_bodies(unsigned node);
 unsigned cluster_sent(enum wire_method method);
 /* The size of all requests since the last time this was asked. */
 size_t cluster_sent_bytes(void);
+/* Returns the size of all requests and replies since the last call. */
+size_t cluster_traffic_bytes(void);
 /* Lines with these words that the node has logged since this was asked last; counts from then on,
  * and moves of operations are among them (node/README.md, Debugging). */
 unsigned cluster_logged(unsigned node, const char *words);
@@ -132,6 +134,7 @@ void cluster_lose(enum wire_method method, bool lost);
 /* Nobody finds out any more what the others have. */
 static inline void cluster_lose_comparing(bool lost)
 {
+    cluster_lose(METHOD_ROOTS, lost);
     cluster_lose(METHOD_COMPARE, lost);
     cluster_lose(METHOD_TREE, lost);
     cluster_lose(METHOD_FETCH, lost);

@@ -49,3 +49,4 @@ endforeach
 subdir('capacity')
 subdir('platform')
 subdir('snapshots')
+subdir('traffic')

@@ -237,10 +237,37 @@ int mounted_open(struct mounted *mounted, const char *path, int flags, uint64_t 
     return error;
 }
 
+int mounted_pwrite(struct mounted *mounted, uint64_t handle, uint64_t offset, struct slice data)
+{
+    fs_write(mounted->fs, handle, offset, data, 0, user, keep, mounted);
+    return ended(mounted);
+}
+
 int mounted_write(struct mounted *mounted, uint64_t handle, const char *text)
 {
-    fs_write(mounted->fs, handle, 0, slice_str(text), 0, user, keep, mounted);
-    return ended(mounted);
+    return mounted_pwrite(mounted, handle, 0, slice_str(text));
+}
+
+struct reading {
+    struct mounted *mounted;
+    struct buf bytes;
+};
+
+static void keep_read(void *arg, const struct fs_answer *answer)
+{
+    struct reading *reading = arg;
+    for (size_t i = 0; answer->error == 0 && i < answer->iov_count; i++)
+        buf_append(&reading->bytes, answer->iov[i].iov_base, answer->iov[i].iov_len);
+    keep(reading->mounted, answer);
+}
+
+bool mounted_has(struct mounted *mounted, uint64_t handle, uint64_t offset, struct slice data)
+{
+    struct reading reading = {.mounted = mounted};
+    fs_read(mounted->fs, handle, offset, data.size, keep_read, &reading);
+    bool same = ended(mounted) == 0 && slice_equal(buf_slice(&reading.bytes), data);
+    buf_free(&reading.bytes);
+    return same;
 }
 
 int mounted_fsync(struct mounted *mounted, uint64_t handle)

@@ -21,6 +21,9 @@ int mounted_cd(struct mounted *mounted, const char *path);
 int mounted_stat(struct mounted *mounted, const char *path);
 int mounted_open(struct mounted *mounted, const char *path, int flags, uint64_t *ret_handle);
 int mounted_write(struct mounted *mounted, uint64_t handle, const char *text);
+int mounted_pwrite(struct mounted *mounted, uint64_t handle, uint64_t offset, struct slice data);
+/* Returns true if the open file has exactly these bytes at `offset`. */
+bool mounted_has(struct mounted *mounted, uint64_t handle, uint64_t offset, struct slice data);
 int mounted_fsync(struct mounted *mounted, uint64_t handle);
 /* flock(2) of an open file, which waits. */
 int mounted_flock(struct mounted *mounted, uint64_t node, uint64_t handle, bool unlocks);

@@ -58,6 +58,7 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->probe_interval_ms = sim->plan.probe_interval_ms;
     config->collect_min = sim->plan.collect_min;
     config->body_min = sim->plan.body_min;
+    config->all_deltas = sim->seed % 4 >= 2; /* most simulated values are small */
     config->takes_parts = true;
     config->keeps_past = true;
     config->on_disk = storing;

@@ -6,6 +6,7 @@
  * Enters from: ask.c. Leaves to: FORWARD at an owner (coord_put.c), coord_sloppy.c. */
 #include "core/ask/ask_put.h"
 #include "core/coord/coord_own.h"
+#include "core/coord/put/sent_values.h"
 #include "core/lease/dir_cache.h"
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
@@ -196,6 +197,8 @@ void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *
                 !put->repeated && !put->stored;
     if (put->line && (result->status == TOYSTORE_OK || result->status == TOYSTORE_INDETERMINATE))
         last_put_note(core, line_name(put), put->name.id.sequence);
+    if (result->status == TOYSTORE_OK)
+        sent_values_note(core, &put->request, put->name.id);
     result->op = op_to_public(put->name.id);
     result->more = result->more || put->knows;
     result->message = "";
@@ -435,9 +438,13 @@ static void ask_route(struct core *core, struct operation *operation)
     given->tried = true;
     given->due_us = core->now_us + 1000ULL * (ms + REPLY_MS);
     put->repeated = put->repeated || given->again;
-    rpc_call(core, given->id, METHOD_FORWARD, pack_forward(core, put, given->again, ms),
-             until_ms(core, put->deadline_us, 60000) + REPLY_MS, ask_answer, put->op.handle,
-             (uint64_t)(given - put->given));
+    struct blob *params = pack_forward(core, put, given->again, ms);
+    struct blob *delta =
+        given->id != core->id ? sent_values_forward_delta(core, &put->request, params) : NULL;
+    rpc_call_delta(core, given->id, METHOD_FORWARD, params, delta,
+                   until_ms(core, put->deadline_us, 60000) + REPLY_MS, ask_answer, put->op.handle,
+                   (uint64_t)(given - put->given));
+    blob_unref(&delta);
     set_overdue_timer(core, put);
     put->coordinator = given->id;
     put->slow_us = core->now_us + 1000ull * half_ms(put, ms, REPLICA_TIMEOUT_MS);

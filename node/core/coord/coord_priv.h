@@ -38,6 +38,7 @@ struct coord {
     struct list own_order;
     size_t own_bytes;
     struct timer own_timer;
+    struct sent_value *sent_values; /* put/sent_values.c */
     struct list refused; /* requests that could not begin, to be answered from outside */
     struct timer refused_timer;
     uint64_t uncoded_log_us; /* until then, the log does not repeat that shards cannot be stored */
@@ -68,6 +69,7 @@ void settle_refuse(struct core *core, settle_done_fn *done, uint64_t handle, uin
 #define COORD_PARTS(P)                                                                             \
     P(last)                                                                                        \
     P(own)                                                                                         \
+    P(sent_values)                                                                                 \
     P(retry)                                                                                       \
     P(get) P(list) P(store) P(fetch) P(footprint) P(sync) P(members) P(put) P(sloppy) P(sum) P(use)
 #define PART(name)                                                                                 \

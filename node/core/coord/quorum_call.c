@@ -65,6 +65,7 @@ static void release(struct quorum_call *call)
     tally_clear(&call->tally);
     blob_unref(&call->key_bytes);
     blob_unref(&call->params);
+    blob_unref(&call->delta);
 }
 
 void quorum_free(struct core *core, struct quorum_call *call)
@@ -104,11 +105,19 @@ void quorum_begin_request(struct quorum_call *call, enum wire_method method, str
                           rpc_done_fn *answered)
 {
     blob_unref(&call->params);
+    blob_unref(&call->delta);
     call->question++;
     call->method = method;
     call->params = params;
     call->answered = answered;
     call->asked = call->good = call->failed = 0;
+}
+
+void quorum_use_delta(struct quorum_call *call, struct blob *delta, uint32_t members)
+{
+    assert(call->delta == NULL);
+    call->delta = delta;
+    call->delta_members = members;
 }
 
 static unsigned timeout_ms_of(const struct core *core, const struct quorum_call *call)
@@ -123,9 +132,10 @@ void quorum_send_one(struct core *core, struct quorum_call *call, unsigned membe
                      struct blob *params)
 {
     call->asked |= 1u << member;
-    rpc_call(core, call->tally.electorate.members[member], call->method, params,
-             timeout_ms_of(core, call), call->answered, call->op.handle,
-             (uint64_t)call->question << 8 | member);
+    bool as_delta = params == call->params && (call->delta_members & 1u << member) != 0;
+    rpc_call_delta(core, call->tally.electorate.members[member], call->method, params,
+                   as_delta ? call->delta : NULL, timeout_ms_of(core, call), call->answered,
+                   call->op.handle, (uint64_t)call->question << 8 | member);
 }
 
 void quorum_send_outsider(struct core *core, struct quorum_call *call, node_id id)

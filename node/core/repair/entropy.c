@@ -1,7 +1,8 @@
 /* entropy: which partitions are compared with whom, and when. Each tick (the hand-off interval)
  * looks at the roots of the trees in memory: a partition whose root has come to rest and is not
- * known to be equal everywhere is due, with every other owner; so is everything that is shared with
- * a member that has come back. A cluster at rest compares each partition every 300 ticks.
+ * known to be equal everywhere is probed (entropy_roots.c), and is due with each replica that has
+ * another root. So is everything that is shared with a member that has come back. A cluster at rest
+ * probes each partition every 300 ticks.
  * Enters from timers, gossip and the view; leaves to sync, and to entropy_key.c by its differences.
  */
 #include "core/repair/entropy_priv.h"
@@ -20,6 +21,7 @@ struct entropy *entropy_new(void)
     pool_init(&entropy->keys, entropy_key_size, ENTROPY_KEYS_MAX);
     list_init(&entropy->waiting);
     pool_init(&entropy->rechecks, entropy_recheck_size, ENTROPY_RECHECKS_MAX);
+    entropy_probes_init(entropy);
     return entropy;
 }
 
@@ -32,6 +34,7 @@ void entropy_free(struct entropy *entropy)
     for (size_t i = 0; i < entropy->rechecks.capacity; i++)
         entropy_recheck_clear(entropy->rechecks.objects[i]);
     scrub_free(&entropy->scrub);
+    entropy_probes_free(entropy);
     pool_free(&entropy->syncs);
     pool_free(&entropy->keys);
     pool_free(&entropy->rechecks);
@@ -99,7 +102,7 @@ static void partition_tick(struct core *core, uint32_t number)
     uint32_t peers = entropy_peers(core, &electorate);
     if (!full && rests && same_hash(&root, &partition->equal))
         peers &= ~partition->equal_with;
-    partition->due |= peers;
+    entropy_probe(core, number, &electorate, peers);
 }
 
 /* An owner without anything asks nobody: those that have something ask it. */
@@ -131,6 +134,7 @@ static void tick_fire(struct core *core, struct timer *timer)
     if (entropy_sized(core) && !core->stopping) {
         for (uint32_t i = 0; i < entropy->partition_count; i++)
             partition_tick(core, i);
+        entropy_probes_send(core);
         entropy_pump(core);
         scrub_tick(core);
     }
@@ -198,27 +202,24 @@ void entropy_view_changed(struct core *core)
         struct entropy_partition *partition = &entropy->partitions[i];
         partition->asked = same ? partition->asked : 0;
         partition->due = partition->asked;
-        partition->tried = 0;
+        partition->tried = partition->probed = 0;
         partition->compared_us = core->now_us;
         know_nothing(partition);
     }
 }
 
 /* A root that changes between two comparisons is known to be equal to the last peer's alone. */
-static void note_equal(struct core *core, const struct entropy_sync *sync)
+void entropy_note_equal(struct core *core, uint32_t number, uint32_t peer,
+                        const struct hash128 *root)
 {
-    struct entropy_partition *partition = &core->entropy->partitions[sync->partition];
-    struct hash128 root = tree_root(core, sync->partition);
-    if (sync->differed) {
-        partition->equal_with &= ~sync->peer; /* compared again once it rests */
+    struct entropy_partition *partition = &core->entropy->partitions[number];
+    struct hash128 now = tree_root(core, number);
+    if (!same_hash(&now, root))
         return;
-    }
-    if (!same_hash(&root, &sync->root))
-        return;
-    if (!same_hash(&root, &partition->equal))
+    if (!same_hash(root, &partition->equal))
         partition->equal_with = 0;
-    partition->equal = root;
-    partition->equal_with |= sync->peer;
+    partition->equal = *root;
+    partition->equal_with |= peer;
 }
 
 /* ---- comparing ---- */
@@ -235,8 +236,11 @@ static void compared(struct core *core, uint64_t handle, node_id from, enum toys
         partition->caught_up = true;
         partition->due &= ~sync->peer;
         partition->asked &= ~sync->peer;
-        note_equal(core, sync);
-        if (partition->due == 0)
+        if (sync->differed)
+            partition->equal_with &= ~sync->peer; /* compared again once it rests */
+        else
+            entropy_note_equal(core, sync->partition, sync->peer, &sync->root);
+        if ((partition->due | partition->probed) == 0)
             partition->compared_us = core->now_us;
     } else if (status == TOYSTORE_MUTE) {
         view_note_mute(core, sync->partition, from);

@@ -18,6 +18,9 @@ bool entropy_behind(struct core *core, uint32_t partition);
 /* Has the other owner had all that this one has now? */
 bool entropy_equal(struct core *core, uint32_t partition, node_id peer);
 
+/* Serves Roots (entropy_roots.c). */
+void entropy_handle_roots(struct core *core, const struct rpc_request *request);
+
 /* Reads back what TOYSTORE_META keeps under "scrub". */
 void scrub_restore(struct core *core, struct slice value);
 

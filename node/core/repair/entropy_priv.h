@@ -34,6 +34,7 @@ struct entropy_partition {
     struct hash128 equal; /* when it was last found equal to a peer's */
     uint32_t equal_with;  /* the peers that had this very one */
     uint32_t due, tried;  /* peers to compare with; those of them asked since the last tick */
+    uint32_t probed;      /* peers that were sent the root in a Roots, and have not replied */
     uint32_t asked;       /* those of `due` that somebody's round waits for */
     uint64_t compared_us; /* when it was last found equal to all that can be reached */
     uint16_t busy;        /* ticks in which the root changed */
@@ -70,6 +71,8 @@ struct entropy {
     uint32_t layout; /* the only one that is live, when the view changed last; or 0 */
     struct entropy_partition *partitions;
     struct pool syncs, keys, rechecks;
+    struct pool probes;  /* struct entropy_probe */
+    struct map unsent;   /* node id -> the probe that this tick is filling */
     struct pace pace;    /* of keys being stored and sent */
     struct timer pause;  /* until the next of them may be */
     struct list waiting; /* those that are not yet */
@@ -87,6 +90,20 @@ void entropy_pump(struct core *core);
 /* The round that somebody asked for compares the partition, again if it has, and also where this
  * owner has to recover it first. */
 void entropy_ask(struct core *core, uint32_t partition);
+
+/* Records that the `peer` (a bit) had the Merkle root `root`, as this node did at that time. */
+void entropy_note_equal(struct core *core, uint32_t partition, uint32_t peer,
+                        const struct hash128 *root);
+
+/* entropy_roots.c: asks peers whether their Merkle roots are equal, for many partitions at once. */
+void entropy_probes_init(struct entropy *entropy);
+void entropy_probes_free(struct entropy *entropy);
+/* Adds the partition to this tick's Roots for each of `peers`. Those that do not confirm the root,
+ * or cannot be asked, become due. */
+void entropy_probe(struct core *core, uint32_t partition, const struct electorate *electorate,
+                   uint32_t peers);
+/* Sends the Roots of this tick. */
+void entropy_probes_send(struct core *core);
 
 void scrub_tick(struct core *core);
 void scrub_begin(struct core *core); /* a pass from the beginning, without rests */

@@ -9,6 +9,9 @@
 /* GET LEASE PREPARE PUT SETTLED HINT_PUT TRANSFER SYNC BODY KEEPS */
 void replica_handle(struct core *core, const struct rpc_request *request);
 
+/* Rebuilds the request that a Delta stands for, and has it served like any other. */
+void replica_handle_delta(struct core *core, const struct rpc_request *request);
+
 /* Do others deliver now the many keys that this node has missed? Comparing waits for that, a minute at most: it
  * would bring the same keys, by two messages each. */
 bool replica_hinted(const struct core *core);

@@ -179,6 +179,10 @@ struct replica_request {
         struct transfer_request transfer;
         struct keeps_request keeps;
         struct link_request link;
+        struct {
+            struct delta_request delta;
+            struct session session;
+        };
     };
     enum toystore_status status;
     node_id asker; /* of a put: who is told that it was accepted, */

@@ -74,6 +74,7 @@ static void pending_delete(struct core *core, struct pending *pending)
         list_remove(&pending->link);
     timer_cancel(core, &pending->timer);
     blob_unref(&pending->params);
+    blob_unref(&pending->whole);
     pending->peer = NULL;
     pending->state = PENDING_FREE;
     slot_free(rpc, pending->slot);
@@ -157,8 +158,8 @@ static void run_refusal(struct core *core, struct refusal *refusal)
 }
 
 static void call_peer(struct core *core, node_id to, struct peer *peer, enum wire_method method,
-                      struct blob *params, unsigned timeout_ms, rpc_done_fn *done, uint64_t handle,
-                      uint64_t index)
+                      struct blob *params, struct blob *delta, unsigned timeout_ms,
+                      rpc_done_fn *done, uint64_t handle, uint64_t index)
 {
     core->rpc->calls++;
     struct pending *pending = pending_begin(core, method, params, timeout_ms, done, handle);
@@ -172,6 +173,10 @@ static void call_peer(struct core *core, node_id to, struct peer *peer, enum wir
         list_push_back(&core->rpc->local, &pending->link);
         return;
     }
+    if (delta != NULL && peer != NULL && core->now_us >= peer->whole_until_us) {
+        pending->whole = pending->params;
+        pending->params = blob_ref(delta);
+    }
     enum toystore_status status = peer ? peer_send(core, peer, pending) : TOYSTORE_UNAVAILABLE;
     if (status != TOYSTORE_OK) {
         pending_delete(core, pending);
@@ -179,20 +184,28 @@ static void call_peer(struct core *core, node_id to, struct peer *peer, enum wir
     }
 }
 
-void rpc_call(struct core *core, node_id to, enum wire_method method, struct blob *params,
-              unsigned timeout_ms, rpc_done_fn *done, uint64_t handle, uint64_t index)
+void rpc_call_delta(struct core *core, node_id to, enum wire_method method, struct blob *params,
+                    struct blob *delta, unsigned timeout_ms, rpc_done_fn *done, uint64_t handle,
+                    uint64_t index)
 {
     /* Who is gone for good may not know it, and would answer: nobody hears it (PROTOCOL 7 Gone). */
     bool heard = to != core->id && !gone_is(core, to);
     struct peer *peer = heard ? peer_of_id(core, to) : NULL;
-    call_peer(core, to, peer, method, params, timeout_ms, done, handle, index);
+    call_peer(core, to, peer, method, params, delta, timeout_ms, done, handle, index);
+}
+
+void rpc_call(struct core *core, node_id to, enum wire_method method, struct blob *params,
+              unsigned timeout_ms, rpc_done_fn *done, uint64_t handle, uint64_t index)
+{
+    rpc_call_delta(core, to, method, params, NULL, timeout_ms, done, handle, index);
 }
 
 void rpc_call_address(struct core *core, const struct address *to, enum wire_method method,
                       struct blob *params, unsigned timeout_ms, rpc_done_fn *done, uint64_t handle,
                       uint64_t index)
 {
-    call_peer(core, 0, peer_of_address(core, to), method, params, timeout_ms, done, handle, index);
+    call_peer(core, 0, peer_of_address(core, to), method, params, NULL, timeout_ms, done, handle,
+              index);
 }
 
 void rpc_ping(struct core *core, node_id to, unsigned timeout_ms, rpc_done_fn *done,
@@ -229,9 +242,28 @@ static bool is_small(uint8_t method)
            method == METHOD_PREPARE || method == METHOD_PUT || method == METHOD_PUT_TELL;
 }
 
+/* Sends the whole request after the peer has refused its Delta. Deltas that are still under way may
+ * build on this one and fail too, and so would new ones, which would overtake their repetitions.
+ * The peer therefore gets whole requests for one round trip. */
+static void send_whole(struct core *core, struct pending *pending)
+{
+    struct peer *peer = pending->peer;
+    peer->whole_until_us = core->now_us + (core->now_us - pending->sent_us);
+    peer_unlink(core, pending);
+    pending->params = pending->whole;
+    pending->whole = NULL;
+    enum toystore_status status = peer_send(core, peer, pending);
+    if (status != TOYSTORE_OK)
+        pending_finish(core, pending, &(struct rpc_answer){.status = status, .from = peer->heard});
+}
+
 void pending_answered(struct core *core, struct pending *pending, const struct frame *frame,
                       struct blob *bytes)
 {
+    if (pending->whole != NULL && frame->failed && frame->error_status == TOYSTORE_UNKNOWN) {
+        send_whole(core, pending);
+        return;
+    }
     core->rpc->answers++;
     if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);
@@ -398,8 +430,10 @@ void rpc_free(struct rpc *rpc)
     struct list *link;
     while ((link = list_pop_front(&rpc->refusals)) != NULL)
         free(container_of(link, struct refusal, link));
-    for (size_t slot = 0; slot < rpc->chunk_count * PENDING_CHUNK; slot++)
+    for (size_t slot = 0; slot < rpc->chunk_count * PENDING_CHUNK; slot++) {
         blob_unref(&pending_at(rpc, (uint32_t)slot)->params);
+        blob_unref(&pending_at(rpc, (uint32_t)slot)->whole);
+    }
     for (size_t i = 0; i < rpc->chunk_count; i++)
         free(rpc->chunks[i]);
     free(rpc->free_slots);

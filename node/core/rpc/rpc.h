@@ -28,8 +28,13 @@ typedef void rpc_done_fn(struct core *core, uint64_t handle, uint64_t index,
  * blob_ref. done may be NULL. */
 void rpc_call(struct core *core, node_id to, enum wire_method method, struct blob *params,
               unsigned timeout_ms, rpc_done_fn *done, uint64_t handle, uint64_t index);
-/* The same to `count` members, at least one. `done` is called once, when each has answered, or has
- * not in time: `answers` are in their order, with `from` filled in, and borrowed until it returns.
+/* Like rpc_call(), but sends `delta` (rpc/rpc_delta.h) in place of `params`. If the member lacks the
+ * base, the same call goes on with `params`. `delta` is borrowed, and may be NULL. */
+void rpc_call_delta(struct core *core, node_id to, enum wire_method method, struct blob *params,
+                    struct blob *delta, unsigned timeout_ms, rpc_done_fn *done, uint64_t handle,
+                    uint64_t index);
+/* Like rpc_call(), to `count` members, at least one. `done` is called once, when each has answered
+ * or timed out. `answers` are in their order, with `from` filled in, and borrowed until it returns.
  */
 typedef void members_done_fn(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                              size_t count);

@@ -129,7 +129,8 @@ static void on_silence(struct core *core, struct timer *timer);
 static void put_on_wire(struct core *core, struct peer *peer, struct pending *pending)
 {
     struct buf head = {0};
-    frame_request_head(&head, pending->id, (enum wire_method)pending->method);
+    frame_request_head(&head, pending->id,
+                       pending->whole != NULL ? METHOD_DELTA : (enum wire_method)pending->method);
     struct action *action = core_act(core, ACTION_SEND);
     action->conn = peer->conn;
     action->head = buf_take(&head);
@@ -168,7 +169,7 @@ enum toystore_status peer_send(struct core *core, struct peer *peer, struct pend
     if (peer->queued_count >= RPC_PEER_QUEUE_MAX || peer->bytes > bytes_max)
         return TOYSTORE_BUSY;
     pending->peer = peer;
-    pending->size = pending->params->size;
+    pending->size = (pending->whole != NULL ? pending->whole : pending->params)->size;
     peer->bytes += pending->size;
     peer->used_us = core->now_us;
     if (peer->state == PEER_READY) {

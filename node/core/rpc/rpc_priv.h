@@ -47,6 +47,7 @@ struct pending {
     uint64_t sent_us;
     struct peer *peer; /* NULL: a local call */
     struct blob *params;
+    struct blob *whole; /* if the call is sent as a Delta: the parameters that it stands for */
     size_t size; /* of the params, as they count for its peer */
     uint32_t id;
     uint16_t generation, slot;
@@ -79,6 +80,7 @@ struct peer {
     uint64_t waiting_since_us; /* the later of: a request became open; the last word from it */
     uint64_t used_us;          /* the last call */
     uint64_t p95_us;           /* see rpc_p95_ms */
+    uint64_t whole_until_us;   /* it has lacked a base, and gets no Delta before this time */
     bool pinged, silent;
     unsigned unshown; /* connections in a row that it closed instead of showing a secret */
     bool told;        /* a refusal was logged; once per row of failures */

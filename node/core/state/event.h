@@ -236,6 +236,7 @@ struct core_config {
     int log_level;
     bool takes_parts;  /* the driver: values of batches may come in two parts */
     uint32_t body_min; /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
+    bool all_deltas;   /* sends a delta wherever one is possible, even if it saves nothing */
     unsigned protocol; /* the highest protocol version to speak; 0: all that this build does */
 };
 

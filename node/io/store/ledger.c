@@ -8,6 +8,7 @@
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
 #include "io/store/value_files.h"
+#include "wire/messages.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -261,8 +262,18 @@ void ledger_complain(struct ledger *ledger, const char *what, int status)
                    : "");
 }
 
-/* Once the cluster has agreed on this version, older programs refuse the data directory. */
-enum { DELTAS_PROTOCOL = 5 };
+/* Decides when records are stored as deltas. Older programs cannot read those, but they refuse the
+ * data directory once the protocol version is active. Corruption of a base also destroys the later
+ * versions in its chain, so an only copy takes that risk just to get out of a full disk. */
+static enum rocksdb_deltas deltas_wanted(const struct ledger *ledger)
+{
+    const struct core *core = ledger->driver->core;
+    if (core_protocol(core) < PROTOCOL_DELTAS)
+        return DELTAS_NEVER;
+    if (space_is_short(ledger))
+        return DELTAS_ALWAYS;
+    return core_is_replicated(core) ? DELTAS_ON_DURABLE : DELTAS_NEVER;
+}
 
 static int group_write(struct ledger *ledger, struct ledger_group *group)
 {
@@ -270,8 +281,7 @@ static int group_write(struct ledger *ledger, struct ledger_group *group)
         return 0;
     int status = ledger_stage_take(group);
     if (ledger->store->ops == &store_rocksdb)
-        rocksdb_use_deltas(ledger->store, space_is_short(ledger) &&
-                                              core_protocol(ledger->driver->core) >= DELTAS_PROTOCOL);
+        rocksdb_use_deltas(ledger->store, deltas_wanted(ledger));
     struct bodies *bodies = ledger->bodies.store;
     for (size_t i = 0; i < group->change_count && status < 0; i++)
         ledger_body_refused(ledger, &group->changes[i]);

@@ -255,12 +255,21 @@ uint64_t rocksdb_table_bytes(struct toystore_store *store)
     return rocks_table_bytes(&rocksdb_of(store)->rocks);
 }
 
-void rocksdb_use_deltas(struct toystore_store *store, bool use)
+void rocksdb_use_deltas(struct toystore_store *store, enum rocksdb_deltas when)
 {
-    rocksdb_of(store)->use_deltas = use;
+    rocksdb_of(store)->deltas = when;
 }
 
 /* ---- syncing ---- */
+
+static int sync_database(struct rocksdb_store *self)
+{
+    uint64_t mark = delta_bases_sync_begin(&self->delta_bases);
+    int status = rocks_sync(&self->rocks);
+    if (status == 0)
+        delta_bases_synced(&self->delta_bases, mark);
+    return status;
+}
 
 int rocksdb_store_sync(struct toystore_store *store)
 {
@@ -268,7 +277,7 @@ int rocksdb_store_sync(struct toystore_store *store)
     struct value_sync sync;
     int status = value_files_sync_begin(&self->files, &sync);
     if (status == 0)
-        status = rocks_sync(&self->rocks);
+        status = sync_database(self);
     if (status == 0)
         status = value_files_sync_urgent(&self->files);
     value_files_sync_end(&self->files, &sync, status);
@@ -281,7 +290,7 @@ int rocksdb_store_sync_log(struct toystore_store *store)
     struct value_sync sync;
     int status = value_files_sync_log_begin(&self->files, &sync);
     if (status == 0)
-        status = rocks_sync(&self->rocks);
+        status = sync_database(self);
     if (status == 0)
         status = value_files_sync_urgent(&self->files);
     value_files_sync_end(&self->files, &sync, status);

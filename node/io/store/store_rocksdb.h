@@ -3,6 +3,7 @@
 #define TOYSTORE_IO_STORE_ROCKSDB_H
 
 #include "base/buf.h"
+#include "io/store/delta_bases.h"
 #include "io/store/garbage.h"
 #include "io/store/record_cache.h"
 #include "io/store/rocks.h"
@@ -23,7 +24,8 @@ struct rocksdb_store {
     struct record_cache cache;       /* of TOYSTORE_RECORDS; the thread's that reads and writes */
     unsigned cache_openings;         /* rocks.openings when it was empty */
     struct garbage garbage;          /* of TOYSTORE_RECORDS; the same thread's */
-    bool use_deltas;                 /* see rocksdb_use_deltas() */
+    enum rocksdb_deltas deltas;
+    struct delta_bases delta_bases;
 };
 
 static inline struct rocksdb_store *rocksdb_of(struct toystore_store *store)

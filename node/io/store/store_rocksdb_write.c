@@ -19,11 +19,14 @@ struct batch_state {
     size_t added_count;
     struct numbers replaced;
     const struct toystore_write *writes; /* all writes of the batch */
-    bool use_deltas, has_deltas;
+    enum rocksdb_deltas deltas;
+    bool has_deltas;
 };
 
-/* A delta is tried from this size of value on, and used if it takes at most this share of it. */
-enum { DELTA_VALUE_MIN = 1024, DELTA_SHARE = 2 };
+enum {
+    DELTA_SHARE = 2,           /* a delta is used if it takes at most this share of its value */
+    FULL_DISK_DELTA_MIN = 1024 /* replaces RECORD_DELTA_VALUE_MIN when space matters more than time */
+};
 
 void rocksdb_file_key(struct buf *out, const struct toystore_write *write)
 {
@@ -177,32 +180,52 @@ static void put_inline(struct rocksdb_store *self, struct batch_state *state,
                                &write->key.size, 2, value, sizes);
 }
 
-static void append_inline(struct buf *out, const struct toystore_write *write)
+static void append_inline(struct buf *out, struct slice value)
 {
     const char tag = TAG_INLINE;
+    buf_reserve(out, 1 + value.size);
     buf_append(out, &tag, 1);
-    buf_append(out, write->value.data, write->value.size);
+    buf_append(out, value.data, value.size);
 }
 
-/* Appends to `out` the value, with its tag, that `write` will replace: that of an earlier write in
- * the batch, or else the stored one. Appends nothing if that value is not inline. */
-static void find_base(struct rocksdb_store *self, const struct batch_state *state,
-                      const struct toystore_write *write, struct buf *out)
+/* Appends to `out` the stored value of a record, with its tag, or nothing if it is not inline. */
+static void find_stored(struct rocksdb_store *self, struct slice key, struct buf *out)
 {
     rocksdb_pinnableslice_t *pin;
     struct slice found;
-    for (const struct toystore_write *earlier = write; earlier > state->writes;) {
-        if (!same_key(--earlier, write))
-            continue;
-        if (!earlier->remove && !is_large(earlier))
-            append_inline(out, earlier);
+    if (record_cache_get(rocksdb_cache(self), key, &found)) {
+        if (found.data != NULL)
+            append_inline(out, found);
         return;
     }
-    if (rocksdb_look_up(self, write->space, slice_from(write->key), &pin, &found) < 0)
+    if (rocksdb_look_up(self, TOYSTORE_RECORDS, key, &pin, &found) < 0)
         return;
     if (found.size > 0 && found.size <= RECORD_DELTA_VALUE_MAX && found.data[0] == TAG_INLINE)
         buf_append(out, found.data, found.size);
     rocksdb_look_end(self, pin);
+}
+
+/* Appends to `out` the value, with its tag, that `write` will replace, if that value may be the
+ * base of a delta. Only DELTAS_ALWAYS builds on an earlier write of the same batch. */
+static void find_base(struct rocksdb_store *self, const struct batch_state *state,
+                      const struct toystore_write *write, struct buf *out)
+{
+    if (state->deltas == DELTAS_ON_DURABLE) {
+        if (write->value.size >= RECORD_DELTA_VALUE_MIN &&
+            delta_bases_allow(&self->delta_bases, slice_from(write->key)))
+            find_stored(self, slice_from(write->key), out);
+        return;
+    }
+    if (state->deltas == DELTAS_NEVER || write->value.size < FULL_DISK_DELTA_MIN)
+        return;
+    for (const struct toystore_write *earlier = write; earlier > state->writes;) {
+        if (!same_key(--earlier, write))
+            continue;
+        if (!earlier->remove && !is_large(earlier))
+            append_inline(out, slice_from(earlier->value));
+        return;
+    }
+    find_stored(self, slice_from(write->key), out);
 }
 
 /* Adds the write to the batch as a delta against the key's previous value. Returns false, and adds
@@ -211,12 +234,11 @@ static bool put_delta(struct rocksdb_store *self, struct batch_state *state,
                       const struct toystore_write *write)
 {
     struct buf base = {0}, value = {0}, delta = {0};
-    if (!state->use_deltas || write->space != TOYSTORE_RECORDS ||
-        write->value.size < DELTA_VALUE_MIN)
+    if (write->space != TOYSTORE_RECORDS)
         return false;
     find_base(self, state, write, &base);
-    if (base.size > 0) {
-        append_inline(&value, write);
+    if (base.size >= write->value.size / DELTA_SHARE && base.size > 0) {
+        append_inline(&value, slice_from(write->value));
         record_delta_make(&delta, buf_slice(&base), buf_slice(&value));
     }
     bool worth = delta.size > 0 && delta.size <= value.size / DELTA_SHARE;
@@ -241,12 +263,15 @@ static int add_write(struct rocksdb_store *self, struct batch_state *state,
     }
     if (status < 0)
         return status;
+    bool is_delta = !write->remove && !is_large(write) && put_delta(self, state, write);
+    if (write->space == TOYSTORE_RECORDS)
+        delta_bases_note_write(&self->delta_bases, slice_from(write->key), is_delta);
     if (is_large(write))
         return put_file(self, state, write, buf_slice(name));
     if (write->remove)
         rocksdb_writebatch_delete_cf(state->batch, self->rocks.families[write->space],
                                      write->key.data, write->key.size);
-    else if (!put_delta(self, state, write))
+    else if (!is_delta)
         put_inline(self, state, write);
     return 0;
 }
@@ -273,12 +298,12 @@ static void batch_give_back(struct rocksdb_store *self, rocksdb_writebatch_t *ba
 }
 
 static int write_batch(struct rocksdb_store *self, const struct toystore_write *writes,
-                       size_t count, bool use_deltas)
+                       size_t count, enum rocksdb_deltas deltas, bool *ret_had_deltas)
 {
     struct batch_state state = {.batch = batch_take(self),
                                 .added = base_alloc(count * sizeof *state.added),
                                 .writes = writes,
-                                .use_deltas = use_deltas};
+                                .deltas = deltas};
     unsigned openings = atomic_load(&self->rocks.openings);
     struct buf name = {0};
     /* A batch stores only the numbers of its column families. The handles, which another thread may
@@ -294,6 +319,8 @@ static int write_batch(struct rocksdb_store *self, const struct toystore_write *
     if (status == 0)
         status = state.has_deltas ? rocks_commit_once(&self->rocks, state.batch, openings)
                                   : rocks_commit(&self->rocks, state.batch);
+    delta_bases_end_batch(&self->delta_bases);
+    *ret_had_deltas = state.has_deltas;
     if (status == 0)
         note_writes(self, writes, count);
     else
@@ -314,8 +341,10 @@ int rocksdb_store_write(struct toystore_store *store, const struct toystore_writ
                         size_t count)
 {
     struct rocksdb_store *self = rocksdb_of(store);
+    bool had_deltas;
+    int status = write_batch(self, writes, count, self->deltas, &had_deltas);
     /* Whole values override whatever a failed attempt with deltas has left. */
-    if (self->use_deltas && write_batch(self, writes, count, true) == 0)
-        return 0;
-    return write_batch(self, writes, count, false);
+    if (status < 0 && had_deltas)
+        status = write_batch(self, writes, count, DELTAS_NEVER, &had_deltas);
+    return status;
 }

@@ -31,9 +31,14 @@ const char *rocksdb_find_value_file(struct toystore_store *store, struct slice k
                                     struct value_reference *ret_reference);
 struct garbage *rocksdb_garbage(struct toystore_store *store);
 uint64_t rocksdb_table_bytes(struct toystore_store *store);
-/* Whether a record that mostly repeats its previous value is written as a delta (record_delta.h).
+/* When a record that mostly repeats its previous value is written as a delta (base/record_delta.h).
  * Programs that speak only protocol version 4 cannot read such a record. */
-void rocksdb_use_deltas(struct toystore_store *store, bool use);
+enum rocksdb_deltas {
+    DELTAS_NEVER,
+    DELTAS_ON_DURABLE, /* as io/store/delta_bases.h allows */
+    DELTAS_ALWAYS      /* for a nearly full disk, where a whole record may not fit */
+};
+void rocksdb_use_deltas(struct toystore_store *store, enum rocksdb_deltas when);
 
 const struct toystore_store_ops *store_by_name(const char *name); /* NULL: no such */
 

@@ -24,7 +24,7 @@ static uint8_t names[KEYS];
 static void open_store(void)
 {
     assert_int_equal(store_rocksdb.open(directory, error, sizeof error, &store), 0);
-    rocksdb_use_deltas(store, true);
+    rocksdb_use_deltas(store, DELTAS_ALWAYS);
 }
 
 static void append_random(struct buf *out, size_t size)
@@ -86,16 +86,54 @@ static glob_t files_named(const char *pattern)
     return found;
 }
 
-static void a_delta_takes_little_space(void **state)
+static off_t log_size(void)
 {
-    (void)state;
     struct stat st;
-    change_all();
     glob_t logs = files_named("db/*.log");
     assert_int_equal(logs.gl_pathc, 1);
     assert_int_equal(stat(logs.gl_pathv[0], &st), 0);
-    assert_in_range(st.st_size, KEYS, KEYS * 3 * HEAD_MAX);
     globfree(&logs);
+    return st.st_size;
+}
+
+static void a_delta_takes_little_space(void **state)
+{
+    (void)state;
+    change_all();
+    assert_in_range(log_size(), KEYS, KEYS * 3 * HEAD_MAX);
+    check_all();
+}
+
+/* Changes the first key, and returns true if that was written as a delta. */
+static bool change_is_delta(void)
+{
+    off_t before = log_size();
+    struct toystore_write write = change(0);
+    assert_int_equal(store_rocksdb.write(store, &write, 1), 0);
+    return log_size() - before < PAYLOAD;
+}
+
+/* A power cut could otherwise keep the delta and lose its base. */
+static void a_base_must_be_durable(void **state)
+{
+    (void)state;
+    rocksdb_use_deltas(store, DELTAS_ON_DURABLE);
+    assert_true(change_is_delta());
+    assert_false(change_is_delta());
+    assert_false(change_is_delta());
+    assert_int_equal(store_rocksdb.sync_log(store), 0);
+    assert_true(change_is_delta());
+    check_all();
+}
+
+static void a_chain_of_deltas_is_bounded(void **state)
+{
+    (void)state;
+    rocksdb_use_deltas(store, DELTAS_ON_DURABLE);
+    for (int i = 1; i <= DELTA_CHAIN_MAX + 2; i++) {
+        assert_int_equal(change_is_delta(), i != DELTA_CHAIN_MAX + 1);
+        assert_int_equal(store_rocksdb.sync(store), 0);
+    }
     check_all();
 }
 
@@ -104,6 +142,10 @@ static void deltas_agree_with_a_model(void **state)
 {
     (void)state;
     for (int step = 0; step < STEPS; step++) {
+        if (step % 20 == 0)
+            assert_int_equal(store_rocksdb.sync_log(store), 0);
+        if (step % 60 == 0)
+            rocksdb_use_deltas(store, step % 120 ? DELTAS_ON_DURABLE : DELTAS_ALWAYS);
         struct toystore_write writes[BATCH_MAX];
         struct blob *values[BATCH_MAX];
         size_t count = 1 + prng_below(&prng, BATCH_MAX);
@@ -186,10 +228,9 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_delta_takes_little_space),
-        TEST(deltas_agree_with_a_model),
-        TEST(a_repair_applies_deltas),
-        TEST(a_delta_without_its_base_is_damaged),
+        TEST(a_delta_takes_little_space),   TEST(a_base_must_be_durable),
+        TEST(a_chain_of_deltas_is_bounded), TEST(deltas_agree_with_a_model),
+        TEST(a_repair_applies_deltas),      TEST(a_delta_without_its_base_is_damaged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

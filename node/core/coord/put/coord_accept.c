@@ -5,6 +5,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/replica/hint.h"
+#include "core/rpc/rpc_delta.h"
 #include "rules/late_put.h"
 
 enum { TELL_FROM_US = 300 };
@@ -90,6 +91,22 @@ static void pack_accept(struct core *core, struct coord_put *put, const struct r
     }
 }
 
+static enum wire_method accept_method(const struct coord_put *put)
+{
+    return put->tells ? METHOD_PUT_TELL : METHOD_PUT;
+}
+
+/* Packs the accept as a Delta against the `replaced` record. Only a leader does, because a round
+ * means that the replicas may differ. */
+static void pack_accept_delta(struct core *core, struct coord_put *put, struct slice replaced)
+{
+    blob_unref(&put->accept_delta);
+    if (put->leading && put->others != 0)
+        put->accept_delta =
+            rpc_delta_pack(core, accept_method(put), put->accept,
+                           &(struct delta_base){.key = put->call.key, .bytes = replaced});
+}
+
 bool put_own_accept(struct core *core, struct coord_put *put, struct replica_work *work,
                     const struct record *record)
 {
@@ -115,6 +132,7 @@ bool put_own_accept(struct core *core, struct coord_put *put, struct replica_wor
     uint32_t asked = put_targets(core, put, QUORUM_ACCEPT);
     const struct electorate *electorate = &put->call.tally.electorate;
     put->others = asked & ~put_self(core, put);
+    pack_accept_delta(core, put, work->entry.record);
     uint32_t hinted = electorate_all(electorate) & ~asked;
     for (unsigned i = 0; i < electorate->member_count; i++)
         if (hinted & 1u << i)
@@ -246,8 +264,9 @@ static void accept_answer(struct core *core, uint64_t handle, uint64_t index,
 void put_accept(struct core *core, struct operation *operation)
 {
     struct coord_put *put = put_of(operation);
-    quorum_begin_request(&put->call, put->tells ? METHOD_PUT_TELL : METHOD_PUT, put->accept, accept_answer);
-    put->accept = NULL;
+    quorum_begin_request(&put->call, accept_method(put), put->accept, accept_answer);
+    quorum_use_delta(&put->call, put->accept_delta, put->others);
+    put->accept = put->accept_delta = NULL;
     if (put->durable && !key_is_durable(put->call.key)) /* this node has its copy, not synced yet */
         put->others |= put_self(core, put);
     else

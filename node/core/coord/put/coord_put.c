@@ -63,6 +63,7 @@ static void put_release(struct coord_put *put)
     blob_unref(&put->frame);
     blob_unref(&put->record);
     blob_unref(&put->accept);
+    blob_unref(&put->accept_delta);
 }
 
 static void put_done(struct core *core, struct operation *operation)

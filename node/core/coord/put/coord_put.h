@@ -69,6 +69,7 @@ struct coord_put {
     struct blob *record;         /* encoded: what is accepted, or was judged on */
     struct blob *accept;         /* packed put_request for the others, */
     bool tells;                  /* or a put_tell_request: */
+    struct blob *accept_delta;   /* `accept` as a Delta against the replaced record, or NULL */
     uint32_t others;             /* those that are asked to accept */
     bool chosen;                 /* q accepted */
     bool unknown;                /* the own copy is damaged */

@@ -5,6 +5,7 @@
  * whose queue is full is sent the chunk again after a growing pause, while it is needed for the
  * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done. */
 #include "core/coord/get/coord_get.h"
+#include "core/coord/put/sent_values.h"
 #include "core/coord/put/store_payload.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
@@ -253,6 +254,8 @@ static void store_ask(struct core *core, struct operation *operation)
         return;
     }
     payload_begin(&store->payload, call, on_stored);
+    if (store->payload.kind == PAYLOAD_VALUE)
+        sent_values_use_for_chunk(core, call);
     bool few = !electorate_has(electorate, reachable, QUORUM_ACCEPT);
     payload_send(core, &store->payload, call, few ? electorate_all(electorate) : reachable);
     timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, store_on_timer);
