@@ -79,6 +79,21 @@ void entropy_ask(struct core *core, uint32_t number)
     partition->tried &= ~partition->asked;
 }
 
+void entropy_ask_all(struct core *core)
+{
+    for (uint32_t i = 0; i < core->entropy->partition_count; i++) {
+        struct entropy_partition *partition = &core->entropy->partitions[i];
+        struct electorate electorate;
+        uint32_t under_way = partition->due | partition->probed; /* an earlier probe is too old */
+        entropy_ask(core, i);
+        if (!entropy_compares(core, i, &electorate))
+            continue;
+        partition->due &= under_way;
+        entropy_probe(core, i, &electorate, partition->asked);
+    }
+    entropy_probes_send(core);
+}
+
 static bool same_hash(const struct hash128 *a, const struct hash128 *b)
 {
     return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;

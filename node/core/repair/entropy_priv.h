@@ -90,6 +90,9 @@ void entropy_pump(struct core *core);
 /* The round that somebody asked for compares the partition, again if it has, and also where this
  * owner has to recover it first. */
 void entropy_ask(struct core *core, uint32_t partition);
+/* Like entropy_ask() for every partition, but a peer that confirms the root in a new probe needs no
+ * comparison. */
+void entropy_ask_all(struct core *core);
 
 /* Records that the `peer` (a bit) had the Merkle root `root`, as this node did at that time. */
 void entropy_note_equal(struct core *core, uint32_t partition, uint32_t peer,

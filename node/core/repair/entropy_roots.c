@@ -71,6 +71,7 @@ static void take_result(struct core *core, const struct entropy_probe *probe,
         return;
     }
     partition->caught_up = true;
+    partition->asked &= ~peer | partition->due; /* a due peer is compared all the same */
     entropy_note_equal(core, item->partition, peer, &item->root);
     if ((partition->due | partition->probed) == 0)
         partition->compared_us = core->now_us;

@@ -13,8 +13,7 @@
 
 static void begin(struct core *core)
 {
-    for (uint32_t i = 0; i < core->entropy->partition_count; i++)
-        entropy_ask(core, i);
+    entropy_ask_all(core);
     core_log(core, LOG_INFO, "starting a round of repair, as requested");
     entropy_pump(core);
     scrub_begin(core);

@@ -3,7 +3,7 @@
  * fail its story. */
 #include "../cluster.h"
 
-#include "core/repair/entropy.h"
+#include "core/repair/entropy_priv.h"
 #include "core/replica/tree.h"
 
 #include <stdio.h>
@@ -57,6 +57,33 @@ static void a_thousand_puts_cost_a_few_requests(void **state)
     for (uint32_t partition = 0; partition < PARTITIONS; partition++)
         for (unsigned node = 0; node < 3 && tree_key_count(cluster_core(0), partition) > 0; node++)
             assert_true(entropy_equal(cluster_core(node), partition, cluster_id((node + 1) % 3)));
+    cluster_stop();
+}
+
+static void begin_repair(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    struct entropy_progress progress;
+    entropy_ask_all(core);
+    entropy_progress(core, &progress);
+    assert_int_equal(progress.left, 16);
+}
+
+static void a_repair_of_equal_replicas_needs_no_comparison(void **state)
+{
+    (void)state;
+    struct entropy_progress progress;
+    start(16);
+    assert_int_equal(cluster_put(0, "key", "value"), TOYSTORE_OK);
+    cluster_run_ms(3 * TICK_MS);
+    requests_sent();
+    static struct timer timer;
+    timer_set(cluster_core(0), &timer, cluster_now_us(), begin_repair);
+    cluster_run_ms(TICK_MS);
+    entropy_progress(cluster_core(0), &progress);
+    assert_int_equal(progress.left, 0);
+    assert_int_equal(cluster_sent(METHOD_COMPARE), 0);
+    assert_in_range(cluster_sent(METHOD_ROOTS), 2, 8);
     cluster_stop();
 }
 
@@ -119,6 +146,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_thousand_puts_cost_a_few_requests),
+        cmocka_unit_test(a_repair_of_equal_replicas_needs_no_comparison),
         cmocka_unit_test(an_older_member_is_asked_partition_by_partition),
         cmocka_unit_test(a_difference_is_found_within_two_ticks),
         cmocka_unit_test(a_failed_probe_leads_to_a_comparison),
