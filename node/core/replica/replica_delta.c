@@ -40,7 +40,7 @@ static void dispatch_in_turn(struct core *core, struct replica_work *read,
     struct list *waiting = &op->queue->waiting, *last = waiting->prev;
     core->hooks->request(core, whole);
     struct list *added = waiting->prev;
-    if (added == last)
+    if (added == last || op->aside) /* a read that has waited for a sync has left the queue */
         return;
     list_remove(added);
     list_push_back(op->link.next, added); /* before the read's successor */
