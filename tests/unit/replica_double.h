@@ -91,6 +91,20 @@ bool view_holds(const struct core *core, uint32_t partition)
     return true;
 }
 
+bool view_owner(const struct core *core, uint32_t partition, node_id id)
+{
+    (void)core;
+    (void)partition;
+    return id <= world.owners;
+}
+
+int view_point(const struct core *core, node_id id)
+{
+    (void)core;
+    (void)id;
+    return -1; /* there is no stripe */
+}
+
 uint32_t view_partition_count(const struct core *core)
 {
     (void)core;

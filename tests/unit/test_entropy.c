@@ -32,13 +32,6 @@ uint32_t view_partition_slots(const struct core *core)
     return view_partition_count(core);
 }
 
-bool view_owner(const struct core *core, uint32_t partition, node_id id)
-{
-    (void)core;
-    (void)partition;
-    return id <= world.owners;
-}
-
 void view_electorate(const struct core *core, uint32_t partition, unsigned w, unsigned r,
                      struct electorate *ret)
 {
