@@ -105,13 +105,16 @@ void ask(struct core *core, const struct toystore_request *request, const struct
     case TOYSTORE_GET:
     case TOYSTORE_STAT:
     case TOYSTORE_WATCH:
-        coord_get(core, request, done, handle);
+        if (key_is_internal(slice_public(request->key)))
+            coord_get(core, request, done, handle);
+        else
+            ask_gate(core, request, done, handle);
         return;
     case TOYSTORE_PUT:
         ask_put(core, request, session, done, handle);
         return;
     case TOYSTORE_LIST:
-        coord_list(core, request, done, handle);
+        ask_gate(core, request, done, handle);
         return;
     case TOYSTORE_STORE:
     case TOYSTORE_LINK:

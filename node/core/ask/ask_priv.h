@@ -14,7 +14,7 @@ struct ask_times {
 };
 
 struct asks {
-    struct pool puts, raws, clients, timed, pasts, past_looks;
+    struct pool puts, raws, clients, timed, pasts, past_looks, gates, visits;
     struct ask_times times[ASK_KINDS];
     struct map lines; /* session and key -> struct ask_line */
 };
@@ -24,6 +24,10 @@ bool ask_check(struct core *core, const struct toystore_request *request, ask_do
                uint64_t handle);
 void ask_put(struct core *core, const struct toystore_request *request,
              const struct session *session, ask_done_fn *done, uint64_t handle);
+
+/* Runs a get or a listing, and ends the delegations of the directories in its result first. */
+void ask_gate(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+              uint64_t handle);
 
 /* A simple one: more than one get or put (raw.c). */
 void raw_ask(struct core *core, const struct toystore_request *request,
@@ -37,6 +41,8 @@ void ask_snapshot(struct core *core, const struct toystore_request *request, boo
 /* Each file's pool, and what is under way when the core ends. */
 void ask_puts_init(struct asks *asks);
 void ask_puts_free(struct asks *asks);
+void ask_gates_init(struct asks *asks);
+void ask_gates_free(struct asks *asks);
 void raw_init(struct asks *asks);
 void raw_free(struct asks *asks);
 void ask_snapshot_init(struct asks *asks);

@@ -256,6 +256,7 @@ struct asks *asks_new(void)
 {
     struct asks *asks = base_alloc(sizeof *asks);
     ask_puts_init(asks);
+    ask_gates_init(asks);
     raw_init(asks);
     ask_snapshot_init(asks);
     times_init(asks);
@@ -268,6 +269,7 @@ void asks_free(struct asks *asks)
     if (!asks)
         return;
     ask_puts_free(asks);
+    ask_gates_free(asks);
     raw_free(asks);
     ask_snapshot_free(asks);
     times_free(asks);

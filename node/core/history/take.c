@@ -1,10 +1,12 @@
 /* take: takes a named or held snapshot (PROTOCOL 12). The snapshots of one node are taken in order.
  *
- * Normal path: every storage node confirms a time shortly ahead, so all of them keep versions for
- * it. The time is recorded in the settings, all nodes fence it once it has come, and it is listed.
+ * Normal path: delegating mounts publish their backlogs. Every storage node confirms a time shortly
+ * ahead, so all of them keep versions for it. The time is recorded in the settings, all nodes fence
+ * it once it has come, and it is listed.
  * If a node does not confirm or fence, or a clock is far ahead, the next full minute is recorded
  * instead: every node keeps that one unasked, and the keeper seals it. */
 #include "core/history/history_priv.h"
+#include "core/delegate/delegate.h"
 #include "core/state/operation.h"
 #include "core/view/view.h"
 
@@ -29,12 +31,14 @@ struct take {
     enum history_refusal refusal;
     enum toystore_status status;
     char delayed[200];
+    char unpublished[200]; /* why a delegating mount may still have a backlog */
 };
 
 #define STATE(name) TAKE_##name
 #define TO(name)    (1u << TAKE_##name)
 
 static void take_check(struct core *core, struct operation *operation);
+static void take_flush(struct core *core, struct operation *operation);
 static void take_confirm(struct core *core, struct operation *operation);
 static void take_record(struct core *core, struct operation *operation);
 static void take_fence(struct core *core, struct operation *operation);
@@ -44,7 +48,8 @@ static void take_done(struct core *core, struct operation *operation);
 
 #define TAKE_STATES(S)                                                                             \
     S(QUEUED, NULL, TO(CHECK))                                                                     \
-    S(CHECK, take_check, TO(CONFIRM) | TO(DONE))                                                   \
+    S(CHECK, take_check, TO(FLUSH) | TO(DONE))                                                     \
+    S(FLUSH, take_flush, TO(CONFIRM) | TO(DONE))                                                   \
     S(CONFIRM, take_confirm, TO(CONFIRM) | TO(RECORD) | TO(AWAIT))                                 \
     S(RECORD, take_record, TO(CONFIRM) | TO(FENCE) | TO(AWAIT) | TO(DONE))                         \
     S(FENCE, take_fence, TO(CONFIRM) | TO(LIST) | TO(AWAIT))                                       \
@@ -99,8 +104,11 @@ static void take_done(struct core *core, struct operation *operation)
                           &(struct snapshot_reply){take->snapshot.at_us, slice_str(take->delayed)});
     if (taken)
         history_call_value(core, call, buf_slice(&value));
+    else if (take->unpublished[0] != '\0')
+        history_call_fail(core, call, take->status, take->unpublished);
     else if (take->status != TOYSTORE_OK)
-        history_call_fail(core, call, take->status,
+        history_call_fail(core, call,
+                          take->status == STATUS_UNPUBLISHED ? TOYSTORE_UNAVAILABLE : take->status,
                           "the snapshot cannot be recorded: too few replicas answered");
     else
         history_call_fail(core, call, TOYSTORE_CONFLICT, history_refusal_text(take->refusal));
@@ -265,6 +273,22 @@ static void take_confirm(struct core *core, struct operation *operation)
     seal_round(core, SEAL_CONFIRM, take->snapshot.at_us, take_on_confirmed, 0);
 }
 
+static void take_on_flushed(struct core *core, uint64_t handle,
+                            const struct toystore_result *result)
+{
+    struct take *take = running(core);
+    (void)handle;
+    take->status = result->status;
+    snprintf(take->unpublished, sizeof take->unpublished, "%s", result->message);
+    move(core, result->status == TOYSTORE_OK ? TAKE_CONFIRM : TAKE_DONE);
+}
+
+static void take_flush(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    delegate_flush_all(core, take_on_flushed, 0);
+}
+
 static void take_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct take *take = running(core);
@@ -273,7 +297,7 @@ static void take_on_settings(struct core *core, uint64_t handle, enum toystore_s
     take->status = status;
     if (status == TOYSTORE_OK)
         take->refusal = history_check_add(settings_current(core), &owner);
-    move(core, status == TOYSTORE_OK && take->refusal == HISTORY_DONE ? TAKE_CONFIRM : TAKE_DONE);
+    move(core, status == TOYSTORE_OK && take->refusal == HISTORY_DONE ? TAKE_FLUSH : TAKE_DONE);
 }
 
 static void take_check(struct core *core, struct operation *operation)

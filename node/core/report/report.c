@@ -15,6 +15,7 @@
 #include "core/replica/tree.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/paths.h"
+#include "core/delegate/delegate.h"
 #include "core/report/health.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
@@ -213,6 +214,7 @@ static void report_status(struct core *core, struct json *json)
     report_disk_fields(core, json);
     collect_report(core, json);
     retire_report(core, json);
+    delegate_report(core, json);
     health_report(core, json);
     json_close(json, '}');
 }

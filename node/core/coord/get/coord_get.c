@@ -66,16 +66,23 @@ static void look_around(struct core *core, struct slice key, bool known)
         coord_list(core, &request, looked_around, 0);
 }
 
-/* A quorum showed this very record, and says so before it changes: it need not be asked again. */
+/* Returns true if a quorum has shown the same record, without siblings, and granted a lease. */
+static bool has_lease(const struct coord_get *get)
+{
+    const struct tally *tally = &get->call.tally;
+    unsigned state = get->call.op.state;
+    return get->leasing && (state == GET_ASK || state == GET_REST) &&
+           tally->base.sloppy_count == 0 &&
+           electorate_has(&tally->electorate, get->granted & tally_same(tally), QUORUM_READ);
+}
+
+/* Caches the record if the get has a lease on it. */
 static void remember(struct core *core, const struct coord_get *get)
 {
     const struct tally *tally = &get->call.tally;
-    uint32_t same = get->granted & tally_same(tally);
-    unsigned state = get->call.op.state;
-    if (!get->leasing || (state != GET_ASK && state != GET_REST) || tally->base.sloppy_count > 0 ||
-        !electorate_has(&tally->electorate, same, QUORUM_READ))
+    if (!has_lease(get))
         return;
-    unsigned first = (unsigned)__builtin_ctz(same);
+    unsigned first = (unsigned)__builtin_ctz(get->granted & tally_same(tally));
     key_cache_insert(core, get->call.key, &get->lease, tally->votes[first].bytes,
                 tally->votes[first].frame);
 }
@@ -97,6 +104,7 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     result.status = result.version_count > 0 ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
     if (result.version_count == 0)
         result_tombstone(&tally->arena, &tally->base, &result);
+    result.more = get->reports_lease && has_lease(get);
     quorum_answer(core, &get->call, &result);
     if (!sloppy) {
         remember(core, get);
@@ -467,6 +475,18 @@ void coord_get(struct core *core, const struct toystore_request *request, ask_do
         get_move(core, get, key_cache_valid_until(core, get->call.key) ? GET_WATCH : GET_ASK);
     else
         get_move(core, get, certain(core, get) ? GET_KNOWN : GET_ASK);
+}
+
+void coord_get_lease(struct core *core, struct slice key, unsigned deadline_ms, ask_done_fn *done,
+                     uint64_t handle)
+{
+    struct toystore_request request = {.key = slice_to_public(key), .deadline_ms = deadline_ms};
+    struct coord_get *get =
+        quorum_new_for_request(core, &core->coord->gets, &get_kind, &request, done, handle);
+    if (!get)
+        return;
+    get->strict = get->reports_lease = true;
+    get_move(core, get, GET_ASK);
 }
 
 void coord_get_repair(struct core *core, struct slice key)

@@ -16,6 +16,7 @@ struct coord_get {
     bool settled; /* the base's register is known to be chosen */
     bool leasing; /* it asks for leases, and these owners have granted them */
     uint32_t granted;
+    bool reports_lease; /* see coord_get_lease() */
     struct key_cache_request lease;
     bool watches;              /* TOYSTORE_WATCH, where everybody knows what that is */
     struct key_cache_watch watch;
@@ -37,6 +38,11 @@ static inline struct coord_get *get_of(struct operation *operation)
 {
     return container_of(operation, struct coord_get, call.op);
 }
+
+/* Reads the key strictly, never from the cache. The result has `more` if the replicas have granted
+ * a lease. A Recall may have overtaken it, which the caller must check. */
+void coord_get_lease(struct core *core, struct slice key, unsigned deadline_ms, ask_done_fn *done,
+                     uint64_t handle);
 
 void get_move(struct core *core, struct coord_get *get, unsigned state);
 /* Begins the question for the key's record. */

@@ -1,0 +1,35 @@
+/* delegate: the holder's side of delegations (PROTOCOL 17). A mount with -o delegate works below a
+ * directory that it has just made without waiting for the replicas. Its node answers from a table
+ * and publishes the changes in batches. The visitor's side is in ask/ask_gate.c. */
+#ifndef TOYSTORE_CORE_DELEGATE_H
+#define TOYSTORE_CORE_DELEGATE_H
+
+#include "core/coord/coord.h"
+#include "rules/delegation.h"
+
+struct delegations;
+struct delegations *delegations_new(void);
+void delegations_free(struct delegations *all);
+
+/* Like ask_any(), for a request with REQUEST_OF_HOLDER. It may call `done` before it returns. */
+void delegate_ask(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+                  uint64_t handle);
+/* Serves a Recall. The reply for a delegated directory waits until its backlog is published. */
+void delegate_handle_recall(struct core *core, const struct rpc_request *request);
+/* Ends this node's delegation of the directory at `key`. Returns true if it has one. */
+bool delegate_end(struct core *core, struct slice key);
+
+/* Makes every mount of the cluster publish its backlog, and then calls `done`, never before it
+ * returns. The status is STATUS_UNPUBLISHED, with a message that names the mount, if one does not
+ * publish within a lease term. Only one flush may run at a time. */
+void delegate_flush_all(struct core *core, ask_done_fn *done, uint64_t handle);
+
+/* Adds the number of delegations and of unpublished changes to the status report. */
+struct json;
+void delegate_report(const struct core *core, struct json *json);
+/* Writes a health warning to `text` and returns true if this mount's conflict files still exist. */
+bool delegate_describe_conflicts(const struct core *core, char *text, size_t size);
+/* Writes a health warning to `text` and returns true if this mount cannot publish its backlog. */
+bool delegate_describe_stall(const struct core *core, char *text, size_t size);
+
+#endif

@@ -1,0 +1,318 @@
+/* publication: puts one name's version at the replicas, conditional on the version that this mount
+ * has published there before (PROTOCOL 17). It is repeated until it has succeeded or met a full
+ * disk, because the mount has already reported the change as done.
+ *
+ * The condition fails only if the holder was late and a visitor has changed the name. The visitor's
+ * version then stays, and the holder's becomes a conflict file. A late delete is dropped. */
+#include "core/delegate/delegate_priv.h"
+#include "rules/retention.h"
+#include "wire/file_names.h"
+
+enum { SAME_OP_TRIES = 3 }; /* then the replicas cannot tell what has become of the op */
+
+#define STATE(name) PUBLICATION_##name
+#define TO(name)    (1u << PUBLICATION_##name)
+
+static void publication_put(struct core *core, struct operation *operation);
+static void publication_read(struct core *core, struct operation *operation);
+static void publication_read_record(struct core *core, struct operation *operation);
+
+/* READ finds out why a put has failed. LIST adds a conflict file's name to its file record. */
+#define PUBLICATION_STATES(S)                                                                      \
+    S(NEW, NULL, TO(PUT))                                                                          \
+    S(PUT, publication_put, TO(READ) | TO(LIST))                                                   \
+    S(READ, publication_read, TO(READ) | TO(PUT) | TO(LIST))                                       \
+    S(LIST, publication_read_record, TO(LIST))
+
+enum { PUBLICATION_STATES(OPERATION_ENUM) };
+
+static struct publication *publication_of(struct operation *operation)
+{
+    return container_of(operation, struct publication, op);
+}
+
+/* Checks the invariant: a name has one publication at a time, and only a conflict file needs its
+ * record changed. */
+static bool publication_holds(struct operation *operation)
+{
+    const struct publication *publication = publication_of(operation);
+    return publication->name->publication == publication &&
+           (operation->state != PUBLICATION_LIST || publication->name->conflict_key != NULL);
+}
+
+OPERATION_TABLE_THAT(publication_table, "publication", PUBLICATION_STATES, publication_holds)
+
+static struct publication *publication_find(struct core *core, uint64_t handle)
+{
+    return pool_get(&core->delegations->backlog.publications, handle);
+}
+
+static void pause_on_timer(struct core *core, struct timer *timer)
+{
+    struct publication *publication = container_of(timer, struct publication, pause);
+    bool lists = publication->op.state == PUBLICATION_LIST;
+    operation_move(core, &publication->op, lists ? PUBLICATION_LIST : PUBLICATION_READ);
+}
+
+/* Reads the name, or the file record, again after a pause. */
+static void read_later(struct core *core, struct publication *publication)
+{
+    timer_set_after_ms(core, &publication->pause, RETRY_PAUSE_MS, pause_on_timer);
+}
+
+static void strict_get(struct core *core, struct slice key, ask_done_fn *done, uint64_t handle)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = slice_to_public(key), .strict = 1};
+    coord_get(core, &get, done, handle);
+}
+
+/* ---- the file record of a conflict file ---- */
+
+static struct slice record_key(const struct publication *publication, char text[PART_KEY_SIZE_MAX])
+{
+    struct op_id file = op_from_public(publication->version.shown.attributes.file);
+    return slice_public(key_part(text, KEY_FILES, &file, NULL));
+}
+
+static void record_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct publication *publication = publication_find(core, handle);
+    if (result->status == TOYSTORE_OK)
+        backlog_on_published(core, publication, false);
+    else
+        read_later(core, publication);
+}
+
+/* Lists the conflict file's name in its record, which would otherwise be deleted once its listed
+ * names have gone. A record that is missing or cannot take the name is left alone. */
+static void record_on_read(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct publication *publication = publication_find(core, handle);
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        read_later(core, publication);
+        return;
+    }
+    struct arena arena = {0};
+    struct file_names names;
+    if (result->status == TOYSTORE_OK &&
+        file_names_open(&arena, slice_public(result->versions[0].value), &names) == 0 &&
+        file_names_add(&names, table_stored_key(publication->name)) == 0) {
+        char text[PART_KEY_SIZE_MAX];
+        struct buf value = {0};
+        struct toystore_request put =
+            put_of_version(record_key(publication, text), result->versions, &result->versions->op);
+        file_names_encode(&value, slice_public(result->versions[0].value), &names);
+        put.value = slice_to_public(buf_slice(&value));
+        put.durable = true;
+        ask_put(core, &put, NULL, record_on_put, handle);
+        buf_free(&value);
+    } else {
+        backlog_on_published(core, publication, false);
+    }
+    arena_free(&arena);
+}
+
+static void publication_read_record(struct core *core, struct operation *operation)
+{
+    char text[PART_KEY_SIZE_MAX];
+    strict_get(core, record_key(publication_of(operation), text), record_on_read,
+               operation->handle);
+}
+
+/* ---- the put ---- */
+
+/* Notes that the replicas have the publication's version, as `op`. */
+static void publication_succeed(struct core *core, struct publication *publication,
+                                struct toystore_op op)
+{
+    struct held_name *name = publication->name;
+    const struct toystore_version *version = &publication->version.shown;
+    name->stored_op = op;
+    name->stored_file = version->attributes.file;
+    if (name->conflict_key != NULL && version->kind == TOYSTORE_REFERENCE)
+        operation_move(core, &publication->op, PUBLICATION_LIST);
+    else
+        backlog_on_published(core, publication, false);
+}
+
+static void take_new_op(struct core *core, struct publication *publication)
+{
+    publication->version.shown.op = op_to_public(core_op_new(core));
+    publication->tries = 0;
+}
+
+static void publication_on_put(struct core *core, uint64_t handle,
+                               const struct toystore_result *result)
+{
+    struct publication *publication = publication_find(core, handle);
+    if (result->status == TOYSTORE_OK) {
+        publication_succeed(core, publication, result->op);
+    } else if (result->status == TOYSTORE_NO_SPACE && !publication->in_doubt) {
+        backlog_on_published(core, publication, true);
+    } else if (result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_RETIRED) {
+        take_new_op(core, publication);
+        publication->in_doubt = false;
+        operation_move(core, &publication->op, PUBLICATION_READ);
+    } else {
+        publication->in_doubt = publication->in_doubt || result->status == TOYSTORE_INDETERMINATE;
+        publication->tries++;
+        read_later(core, publication);
+    }
+}
+
+/* Returns the version as it is stored: a conflict file may have a FILEID of its own. */
+static struct toystore_version stored_version(const struct publication *publication)
+{
+    const struct held_name *name = publication->name;
+    struct toystore_version version = publication->version.shown;
+    if (name->conflict_key != NULL && version.kind != TOYSTORE_TOMBSTONE &&
+        version.kind != TOYSTORE_REFERENCE && same_op(version.attributes.file, name->renamed_file))
+        version.attributes.file = name->new_file;
+    return version;
+}
+
+static void publication_put(struct core *core, struct operation *operation)
+{
+    struct publication *publication = publication_of(operation);
+    const struct held_name *name = publication->name;
+    struct toystore_version version = stored_version(publication);
+    bool exists = name->stored_file.sequence != 0;
+    struct toystore_request put =
+        put_of_version(table_stored_key(name), &version, exists ? &name->stored_op : NULL);
+    put.op = version.op; /* the mount knows the version by this op */
+    put.durable = name->conflict_key != NULL;
+    ask_put(core, &put, NULL, publication_on_put, operation->handle);
+}
+
+void publication_start(struct core *core, struct publication *publication)
+{
+    if (memcmp(publication->version.shown.op.session, core->session.bytes, SESSION_SIZE) != 0)
+        take_new_op(core, publication);
+    publication->op.table = &publication_table;
+    operation_move(core, &publication->op, PUBLICATION_PUT);
+}
+
+/* ---- a visitor has changed the name ---- */
+
+static void drop_change(struct core *core, struct publication *publication, const char *change)
+{
+    char path[PATH_TEXT_SIZE];
+    table_path(publication->name->dir, table_stored_key(publication->name), path);
+    if (!publication->only_touched)
+        core_log(core, LOG_WARNING,
+                 "%s: %s was not applied: another client changed it while this mount was stalled",
+                 path, change);
+    backlog_on_published(core, publication, false);
+}
+
+/* Repeats the change of a directory's attributes on the visitor's version of that directory. */
+static void merge_directory(struct core *core, struct publication *publication,
+                            const struct toystore_version *found)
+{
+    const struct toystore_attributes ours = publication->version.shown.attributes;
+    if (publication->only_touched)
+        held_version_set(&publication->version, found);
+    struct toystore_attributes *merged = &publication->version.shown.attributes;
+    if (merged->mtime_ns < ours.mtime_ns)
+        merged->mtime_ns = ours.mtime_ns;
+    if (merged->ctime_ns < ours.ctime_ns)
+        merged->ctime_ns = ours.ctime_ns;
+    publication->name->stored_op = found->op;
+    take_new_op(core, publication);
+    operation_move(core, &publication->op, PUBLICATION_PUT);
+}
+
+/* Publishes this and all later versions of the name as a conflict file. An inline file that was
+ * published before gets a new FILEID, because the visitor may still have it under the old one. */
+static void keep_as_conflict(struct core *core, struct publication *publication)
+{
+    struct held_name *name = publication->name;
+    const struct toystore_version *version = &publication->version.shown;
+    struct toystore_op file = version->attributes.file;
+    bool keeps_file_id = version->kind == TOYSTORE_REFERENCE || !same_op(name->stored_file, file);
+    if (!keeps_file_id) {
+        name->renamed_file = file;
+        name->new_file = op_to_public(core_op_new(core));
+        name->new_file.sequence |= file_is_transient(file.sequence) ? FILE_TRANSIENT : 0;
+    }
+    blob_unref(&name->conflict_key);
+    name->conflict_key = conflict_key_new(core, blob_slice(name->key));
+    name->stored_op = name->stored_file = (struct toystore_op){0};
+    conflicts_add(core, &(struct conflict_file){.dir = name->dir,
+                                                .lost_key = blob_slice(name->key),
+                                                .key = blob_slice(name->conflict_key),
+                                                .file = file,
+                                                .keeps_file_id = keeps_file_id});
+    take_new_op(core, publication);
+    operation_move(core, &publication->op, PUBLICATION_PUT);
+}
+
+static void lose_race(struct core *core, struct publication *publication,
+                      const struct toystore_version *found)
+{
+    const struct held_name *name = publication->name;
+    const struct toystore_version *ours = &publication->version.shown;
+    bool changes_directory =
+        ours->kind == TOYSTORE_DIRECTORY && same_op(name->stored_file, ours->attributes.file);
+    publication->in_doubt = false;
+    name->dir->tree->safe_until_us = 0;
+    tree_end(core, name->dir->tree);
+    if (ours->kind == TOYSTORE_TOMBSTONE)
+        drop_change(core, publication, "the deletion");
+    else if (changes_directory && same_op(found->attributes.file, ours->attributes.file))
+        merge_directory(core, publication, found);
+    else if (changes_directory)
+        drop_change(core, publication, "a change of the directory's attributes");
+    else
+        keep_as_conflict(core, publication);
+}
+
+/* ---- after a failed put ---- */
+
+/* Returns true if the replicas' version makes the publication unnecessary. */
+static bool is_published(const struct toystore_version *found, const struct toystore_version *ours)
+{
+    const struct toystore_attributes *a = &found->attributes, *b = &ours->attributes;
+    if (found->kind != ours->kind || !same_op(a->file, b->file))
+        return false;
+    if (ours->kind == TOYSTORE_TOMBSTONE || ours->kind == TOYSTORE_REFERENCE)
+        return true; /* a reference's attributes are in its file record */
+    return a->mode == b->mode && a->uid == b->uid && a->gid == b->gid && a->flags == b->flags &&
+           a->mtime_ns == b->mtime_ns && a->ctime_ns == b->ctime_ns &&
+           slice_equal(slice_public(found->value), slice_public(ours->value)) &&
+           slice_equal(slice_public(found->extra), slice_public(ours->extra));
+}
+
+static void publication_on_read(struct core *core, uint64_t handle,
+                                const struct toystore_result *result)
+{
+    static const struct toystore_version absent;
+    struct publication *publication = publication_find(core, handle);
+    const struct held_name *name = publication->name;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        read_later(core, publication);
+        return;
+    }
+    const struct toystore_version *found =
+        result->status == TOYSTORE_OK ? result->versions : &absent;
+    struct toystore_version ours = stored_version(publication);
+    bool is_unchanged =
+        name->stored_file.sequence != 0 ? same_op(found->op, name->stored_op) : found == &absent;
+    /* The replicas remember an op that they have applied, even if a visitor has replaced it. */
+    bool may_ask_again = publication->tries < SAME_OP_TRIES;
+    if (!is_unchanged && is_published(found, &ours)) {
+        publication_succeed(core, publication, found->op);
+    } else if (is_unchanged || (publication->in_doubt && may_ask_again)) {
+        if (!may_ask_again)
+            take_new_op(core, publication);
+        operation_move(core, &publication->op, PUBLICATION_PUT);
+    } else {
+        lose_race(core, publication, found);
+    }
+}
+
+static void publication_read(struct core *core, struct operation *operation)
+{
+    strict_get(core, table_stored_key(publication_of(operation)->name), publication_on_read,
+               operation->handle);
+}
