@@ -3,6 +3,7 @@
 #include "chunks/links.h"
 #include "content/publish.h"
 #include "entries/look.h"
+#include "store/delegation.h"
 #include "store/xattr_list.h"
 
 #include <stdlib.h>
@@ -285,6 +286,22 @@ static bool follow_forwarding(struct publication *publication, const struct seen
     return true;
 }
 
+/* Continues at the conflict file that the file has become, if it was in a delegated backlog and has
+ * lost the race for its name. */
+static void conflict_on_delegation_read(void *arg, const struct toystore_result *result)
+{
+    struct publication *publication = arg;
+    struct content *content = publication->content;
+    if (result->status != TOYSTORE_OK ||
+        slice_equal(slice_from(result->versions[0].value), content->key)) {
+        handle_missing_file(publication);
+        return;
+    }
+    content_rename(content, slice_from(result->versions[0].value));
+    content_notify(content, CONTENT_MOVED);
+    publish_next(publication, PUBLISH_CONFLICT);
+}
+
 static void same_file(struct publication *publication, const struct seen *seen)
 {
     struct content *content = publication->content;
@@ -312,6 +329,9 @@ static void conflict_on_entry_read(void *arg, int error, const struct seen *seen
         return;
     else if (content->base.born && error == 0 && seen->conflict)
         publish_end(publication, -ESTALE); /* it has become a sibling, which is read-only */
+    else if (content->base.born && fs_delegates(publication->fs))
+        delegation_get(publication->fs, KEY_DELEGATION_MOVED, &content->base.file,
+                       conflict_on_delegation_read, publication);
     else if (content->base.born)
         handle_missing_file(publication);
     else if (error == 0)

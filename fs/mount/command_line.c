@@ -192,6 +192,10 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
         options->exports = word[0] == 'e';
         return 0;
     }
+    if (strcmp(word, "delegate") == 0 || strcmp(word, "nodelegate") == 0) {
+        options->delegates = word[0] == 'd';
+        return 0;
+    }
     if (strcmp(word, "inode32") == 0 || strcmp(word, "inode64") == 0) {
         options->small_numbers = word[5] == '3';
         return 0;
@@ -281,7 +285,7 @@ static void usage(void)
          "  -N NAMESPACE                mount in the mount namespace of this process id or file\n"
          "  -o OPTS                     set options, separated by commas: ro, nosuid, nodev,\n"
          "                              noexec, noatime, allow_other, noallow_other, acl, export,\n"
-         "                              inode32, timeout=SECONDS (30), cache=lease|none,\n"
+         "                              delegate, inode32, timeout=SECONDS (30), cache=lease|none,\n"
          "                              notify=on|off, locks=cluster|local|none, conflicts=show,\n"
          "                              and the options below as name=value\n"
          "  --root DIR                  mount only this directory of the store (needs root)\n");

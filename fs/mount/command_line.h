@@ -26,6 +26,7 @@ struct mount_options {
     bool show_conflicts, acl;
     bool small_numbers; /* inode32 */
     bool exports;
+    bool delegates;
     bool deaf;        /* notify=off */
     bool no_symlinks; /* nosymfollow */
     bool read_only;

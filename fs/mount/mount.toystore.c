@@ -250,6 +250,16 @@ static void serve(void *arg)
             "cannot poll the FUSE device, so no request will be answered; unmount and mount again");
 }
 
+/* Returns true if the mount may hold delegations, and warns if another option prevents that. */
+static bool may_delegate(struct mount *mount)
+{
+    const struct mount_options *options = &mount->options;
+    bool excluded = options->exports || options->ask_always;
+    if (options->delegates && excluded)
+        log_line(mount, 1, "-o delegate has no effect together with -o export or -o cache=none");
+    return options->delegates && !excluded;
+}
+
 static int begin_session(struct mount *mount, char *error, size_t error_size)
 {
     struct session_config config = {.node = mount->node,
@@ -267,6 +277,7 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
                                     .acl = mount->options.acl,
                                     .small_numbers = mount->options.small_numbers,
                                     .exports = mount->options.exports,
+                                    .delegates = may_delegate(mount),
                                     .deaf = mount->options.deaf,
                                     .is_part = mount->options.root != NULL,
                                     .log = log_line,

@@ -15,6 +15,7 @@
 #include "quotas/quotas.h"
 #include "requests/promote.h"
 #include "requests/requests.h"
+#include "store/delegation.h"
 
 #include <stdlib.h>
 
@@ -60,7 +61,7 @@ struct relink {
     S(LIST, relink_list_name, TO(PREPARE) | TO(READ_SOURCE) | TO(END))                             \
     S(SYNC_DATA, relink_sync_data, TO(PREPARE))                                                    \
     S(MARK, relink_mark_target, TO(PREPARE) | TO(END))                                             \
-    S(PUT, relink_put, TO(SYNC_NAME) | TO(READ_SOURCE) | TO(READ_TARGET) | TO(END))                \
+    S(PUT, relink_put, TO(SYNC_NAME) | TO(DELETE) | TO(READ_SOURCE) | TO(READ_TARGET) | TO(END))   \
     S(SYNC_NAME, relink_sync_name, TO(DELETE) | TO(END))                                           \
     S(DELETE, relink_delete_source, TO(UPDATE) | TO(READ_SOURCE) | TO(END))                        \
     S(UPDATE, relink_update_local_state, TO(END))                                                  \
@@ -337,6 +338,10 @@ static void relink_on_target_put(void *arg, const struct toystore_result *result
         relink_retry(relink, RELINK_READ_SOURCE);
     } else if (result->status != TOYSTORE_OK) {
         relink_end(relink, error_of(result));
+    } else if (result->more && fs_delegates(relink->fs)) {
+        /* No version of the file has left this mount, so a power cut cannot lose one. */
+        relink->linked = result->op;
+        relink_move(relink, RELINK_DELETE);
     } else {
         relink->linked = result->op;
         if (relink->durable)
@@ -370,6 +375,12 @@ static void relink_put(struct relink *relink)
     /* A reference is synced later, together with its file record. */
     relink->durable = source->kind != TOYSTORE_REFERENCE && !firm_pauses(fs);
     request.durable = relink->durable;
+    struct toystore_bytes old_name = bytes_of(relink->from);
+    if (fs_delegates(fs)) {
+        request.attributes.flags |= PUT_RENAMES;
+        request.keys = &old_name;
+        request.key_count = 1;
+    }
     fs_submit(fs, &request, relink_on_target_put, relink);
 }
 

@@ -8,6 +8,7 @@
 #include "listing/readdir.h"
 #include "locks/locks.h"
 #include "quotas/quotas.h"
+#include "store/delegation.h"
 
 #include <stdlib.h>
 
@@ -165,13 +166,12 @@ static void wait_tidy(void *arg)
         drain_wait(drain);
 }
 
-static void drained_one(void *arg, int error)
+/* Does the background work that is left once all data is published. */
+static void drain_on_published(void *arg, const struct toystore_result *result)
 {
     struct drain *drain = arg;
     struct fs *fs = drain->fs;
-    (void)error; /* it was logged where it happened */
-    if (--drain->pending > 0)
-        return;
+    (void)result; /* the node has logged a backlog that it could not publish */
     if (waits_in_vain(fs)) {
         end_drain(drain);
         return;
@@ -180,6 +180,18 @@ static void drained_one(void *arg, int error)
     locks_end(fs);
     drain_wait(drain);
     reclaim_finish(fs, wait_tidy, drain);
+}
+
+static void drained_one(void *arg, int error)
+{
+    struct drain *drain = arg;
+    (void)error; /* it was logged where it happened */
+    if (--drain->pending > 0)
+        return;
+    if (fs_delegates(drain->fs))
+        delegation_get(drain->fs, KEY_DELEGATION_END, NULL, drain_on_published, drain);
+    else
+        drain_on_published(drain, NULL);
 }
 
 void fs_set_free_memory(struct fs *fs, uint64_t bytes)

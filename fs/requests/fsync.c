@@ -6,6 +6,7 @@
 #include "chunks/firm.h"
 #include "inodes/inode.h"
 #include "requests/fs.h"
+#include "store/delegation.h"
 
 #include <stdlib.h>
 
@@ -119,23 +120,40 @@ struct fsync {
     struct blob *directory; /* of one */
     uint64_t asked_ns;
     unsigned under_way; /* for a directory: the sync of its names, the put of its times */
+    struct toystore_op file;
     int error;
     fs_done_fn *done;
     void *arg;
 };
 
+/* Replies to the fsync. `lost` is OK if a delegated change has become a conflict file. */
+static void fsync_reply(void *arg, const struct toystore_result *lost)
+{
+    struct fsync *fsync = arg;
+    bool has_lost = lost != NULL && lost->status != TOYSTORE_NOT_FOUND;
+    fsync->done(fsync->arg, &(struct fs_answer){.error = has_lost ? -EIO : fsync->error});
+    blob_unref(&fsync->directory);
+    free(fsync);
+}
+
+static void fsync_end(struct fsync *fsync)
+{
+    if (fsync->error == 0 && fs_delegates(fsync->fs))
+        delegation_get(fsync->fs, KEY_DELEGATION_LOST, &fsync->file, fsync_reply, fsync);
+    else
+        fsync_reply(fsync, NULL);
+}
+
 static void file_synced(void *arg, int error)
 {
     struct fsync *fsync = arg;
     struct handle *handle = handle_get(fsync->fs, fsync->handle);
-    struct fs_answer answer = {
-        .error = handle_mark_reported(handle, handle_result(handle, error, true))};
-    if (handle && answer.error == 0)
-        answer.error = handle->owed;
+    fsync->error = handle_mark_reported(handle, handle_result(handle, error, true));
+    if (handle && fsync->error == 0)
+        fsync->error = handle->owed;
     if (handle)
         handle->owed = 0;
-    fsync->done(fsync->arg, &answer);
-    free(fsync);
+    fsync_end(fsync);
 }
 
 static struct fsync *fsync_new(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg)
@@ -143,6 +161,7 @@ static struct fsync *fsync_new(struct fs *fs, uint64_t handle, fs_done_fn *done,
     struct fsync *fsync = base_alloc(sizeof *fsync);
     *fsync = (struct fsync){
         .fs = fs, .handle = handle, .asked_ns = fs_now_ns(fs), .done = done, .arg = arg};
+    fsync->file = handle_get(fs, handle)->inode->seen.file;
     return fsync;
 }
 
@@ -173,10 +192,7 @@ static void directory_synced(void *arg, int error)
         return;
     if (fsync->error == 0)
         unsynced_synced(fsync->fs, blob_slice(fsync->directory), fsync->asked_ns);
-    struct fs_answer answer = {.error = fsync->error};
-    fsync->done(fsync->arg, &answer);
-    blob_unref(&fsync->directory);
-    free(fsync);
+    fsync_end(fsync);
 }
 
 void fs_fsyncdir(struct fs *fs, uint64_t id, bool with_times, fs_done_fn *done, void *arg)

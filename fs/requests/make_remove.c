@@ -11,6 +11,7 @@
 #include "listing/control.h"
 #include "quotas/quotas.h"
 #include "requests/requests.h"
+#include "store/delegation.h"
 #include "store/xattr_list.h"
 
 #include <stdlib.h>
@@ -119,17 +120,43 @@ static void ask_for_names(struct making *making)
     fs_submit(making->fs, &request, NULL, NULL);
 }
 
+enum { ANCESTORS_MAX = 64 };
+
+/* Submits a mkdir that may start a delegation, with the new directory's ancestors. The node needs
+ * them to recreate a directory that another mount removes while this one is stalled. */
+static void submit_with_ancestors(struct making *making, struct toystore_request request)
+{
+    struct toystore_bytes keys[ANCESTORS_MAX];
+    struct toystore_op files[ANCESTORS_MAX];
+    struct slice key = making->key;
+    while (request.key_count < ANCESTORS_MAX && key_parent_of(key).size > 0) {
+        const struct inode *parent = directory_at(making->fs, key_parent_of(key));
+        if (parent == NULL)
+            break;
+        key = inode_key(parent);
+        keys[request.key_count] = bytes_of(key);
+        files[request.key_count++] = parent->seen.file;
+    }
+    request.keys = keys;
+    request.key_ops = files;
+    fs_submit(making->fs, &request, make_done, making);
+}
+
 static void put_made(struct making *making)
 {
     const struct seen *seen = &making->seen;
     making->apart = seen->kind == TOYSTORE_DIRECTORY && dir_renames_supported(making->fs);
-    if (making->apart && !making->settled)
+    bool delegates = making->apart && fs_delegates(making->fs);
+    if (making->apart && !making->settled && !delegates)
         ask_for_names(making);
     struct toystore_request request = put_over(making->key, seen->kind, NULL);
     request.attributes = seen->attributes;
     request.value = bytes_of(blob_slice(seen->value));
     request.extra = bytes_of(blob_slice(seen->extra));
-    fs_submit(making->fs, &request, make_done, making);
+    if (delegates)
+        submit_with_ancestors(making, request);
+    else
+        fs_submit(making->fs, &request, make_done, making);
 }
 
 /* Repeats the put after a conflict, which may have been only the intent record of a rename. */

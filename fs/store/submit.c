@@ -2,6 +2,7 @@
  * like any other, so that no state machine has two ways to go on.
  *
  * Enters from every request of the file layer; leaves to the store_face. */
+#include "store/delegation.h"
 #include "store/prefetch.h"
 
 #include "base/hash.h"
@@ -103,6 +104,17 @@ static struct toystore_request *copy_request(const struct toystore_request *requ
     return copy;
 }
 
+/* Hands a request to the store. Returns 0 or a negative errno. */
+static int send_to_store(struct submission *submission, const struct toystore_request *request)
+{
+    struct fs *fs = submission->fs;
+    if (!fs_delegates(fs))
+        return fs->face.submit(fs->face.arg, request, finish, submission);
+    struct toystore_request marked = *request;
+    marked.attributes.flags |= REQUEST_OF_HOLDER;
+    return fs->face.submit(fs->face.arg, &marked, finish, submission);
+}
+
 static void try_again(void *arg);
 
 static void try_later(struct submission *submission, const struct toystore_request *request,
@@ -122,8 +134,7 @@ static void try_later(struct submission *submission, const struct toystore_reque
 static void try_again(void *arg)
 {
     struct submission *submission = arg;
-    struct fs *fs = submission->fs;
-    int error = fs->face.submit(fs->face.arg, submission->copy, finish, submission);
+    int error = send_to_store(submission, submission->copy);
     if (error < 0)
         try_later(submission, submission->copy, error);
 }
@@ -176,7 +187,7 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
         submission->copy = copy_request(request);
         return;
     }
-    int error = fs->face.submit(fs->face.arg, request, finish, submission);
+    int error = send_to_store(submission, request);
     if (error < 0)
         try_later(submission, request, error);
 }

@@ -207,6 +207,7 @@ static void make_fs(struct session *session)
                                .asks_always = session->config.asks_always,
                                .show_conflicts = session->config.show_conflicts,
                                .exports = session->config.exports,
+                               .delegates = session->config.delegates,
                                .report = report,
                                .invalidate = invalidate,
                                .drop_pages = drop_pages,

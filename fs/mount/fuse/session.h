@@ -22,6 +22,7 @@ struct session_config {
     bool acl;               /* -o acl */
     bool small_numbers;     /* -o inode32 */
     bool exports;           /* -o export */
+    bool delegates;         /* -o delegate */
     bool deaf;              /* -o notify=off */
     bool is_part;           /* one directory of the store will be shown: session_moved */
     void (*log)(void *arg, int level, const char *line);
