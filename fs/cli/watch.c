@@ -1,12 +1,14 @@
 #include "watch.h"
 
+#include "rules/delegation.h"
+
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { BAR_WIDTH = 40, TEXT_MAX = 4096, LINES_PAUSE_S = 2 };
+enum { BAR_WIDTH = 40, TEXT_MAX = 4096, LINES_PAUSE_S = 2, MOUNT_PATIENCE_MS = 1000 };
 
 static long long number(const json_t *report, const char *name)
 {
@@ -240,22 +242,60 @@ static json_t *report_of(struct remote *remote, const char *what, bool *ret_aliv
 
 /* ---- the others ---- */
 
-static void ask_member(struct health *health, const json_t *member)
+/* Returns the member's status report, or NULL if it does not answer. `patience_ms` may be 0. */
+static json_t *status_of_member(const json_t *member, unsigned patience_ms)
 {
     char address[300], error[300];
     const char *host = text(member, "host");
     bool alive = false;
     snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
              number(member, "rpc_port"));
-    struct remote *remote = remote_open(address, error, sizeof error);
-    json_t *report = remote ? report_of(remote, "status", &alive, NULL) : NULL;
+    struct remote *remote = remote_open_within(address, patience_ms, error, sizeof error);
+    if (remote == NULL)
+        return NULL;
+    json_t *report = report_of(remote, "status", &alive, NULL);
+    remote_close(remote);
+    return report;
+}
+
+static void ask_member(struct health *health, const json_t *member)
+{
+    json_t *report = status_of_member(member, 0);
     if (report)
         judge(health, report);
     else
         not_well(health, "%s does not answer", text(member, "name"));
     json_decref(report);
-    if (remote)
-        remote_close(remote);
+}
+
+static void delegators_on_listed(void *arg, const struct toystore_result *result)
+{
+    for (size_t i = 0; i < result->entry_count; i++)
+        json_array_append_new(
+            arg, json_stringn(result->entries[i].name.data, result->entries[i].name.size));
+}
+
+/* Adds the warnings of the mounts that are registered as having a backlog or conflict files. */
+static void ask_delegating_mounts(struct remote *remote, struct health *health, json_t *members)
+{
+    struct toystore_request list = {.type = TOYSTORE_LIST,
+                                    .key = {KEY_DELEGATORS, sizeof KEY_DELEGATORS - 1},
+                                    .deadline_ms = MOUNT_PATIENCE_MS};
+    json_t *ids = NULL, *member;
+    size_t index;
+    json_array_foreach(members, index, member)
+    {
+        if (!is_up(member) || json_is_true(json_object_get(member, "storing")) || !health->alive)
+            continue;
+        if (ids == NULL && (ids = json_array()) != NULL)
+            health->alive = remote_call(remote, &list, delegators_on_listed, ids);
+        json_t *report =
+            named(ids, text(member, "id")) ? status_of_member(member, MOUNT_PATIENCE_MS) : NULL;
+        if (report)
+            take_troubles(health, report);
+        json_decref(report);
+    }
+    json_decref(ids);
 }
 
 void health_ask(struct remote *remote, struct health *ret)
@@ -278,6 +318,7 @@ void health_ask(struct remote *remote, struct health *ret)
             strcmp(text(member, "id"), ret->id) != 0 && (ret->why[0] == 0 || !ret->moves))
             ask_member(ret, member);
     }
+    ask_delegating_mounts(remote, ret, members);
     json_t *ring = report_of(remote, "ring", &ret->alive, NULL);
     if (members == NULL || ring == NULL)
         not_well(ret, "%s", "the node returned no report of its members or its ring");

@@ -397,14 +397,15 @@ bool remote_call(struct remote *remote, const struct toystore_request *request,
 
 /* ---- beginning and end ---- */
 
-static struct remote *open_with(const char *node, const struct guard *with, char *error,
-                                size_t error_size)
+static struct remote *open_with(const char *node, const struct guard *with, unsigned patience_ms,
+                                char *error, size_t error_size)
 {
     int fd = dial_node(node, error, error_size);
     if (fd < 0)
         return NULL;
     struct remote *remote = base_alloc(sizeof *remote);
     remote->fd = fd;
+    remote_be_patient(remote, patience_ms);
     list_init(&remote->pending);
     list_init(&remote->timers_set);
     remote->tls = with ? tls_new(with, false) : NULL;
@@ -426,13 +427,19 @@ bool remote_refused(void)
 }
 
 /* While a cluster gets its first secret some nodes have none yet. */
-struct remote *remote_open(const char *node, char *error, size_t error_size)
+struct remote *remote_open_within(const char *node, unsigned patience_ms, char *error,
+                                  size_t error_size)
 {
     refused = false;
-    struct remote *remote = open_with(node, guard, error, error_size);
+    struct remote *remote = open_with(node, guard, patience_ms, error, error_size);
     if (remote == NULL && guard && guard_is_open(guard))
-        remote = open_with(node, NULL, error, error_size);
+        remote = open_with(node, NULL, patience_ms, error, error_size);
     return remote;
+}
+
+struct remote *remote_open(const char *node, char *error, size_t error_size)
+{
+    return remote_open_within(node, 0, error, error_size);
 }
 
 void remote_close(struct remote *remote)

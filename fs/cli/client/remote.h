@@ -18,6 +18,9 @@ unsigned remote_left_ms(void); /* 0: over, or none was said */
 
 /* `node` is HOST:RPCPORT. NULL: `error` says why. */
 struct remote *remote_open(const char *node, char *error, size_t error_size);
+/* Like remote_open(), but waits only `patience_ms` for each reply; 0 is the usual time. */
+struct remote *remote_open_within(const char *node, unsigned patience_ms, char *error,
+                                  size_t error_size);
 /* The last node that could not be opened was there, and would not have this caller: another secret,
  * another version, or no node at all. */
 bool remote_refused(void);

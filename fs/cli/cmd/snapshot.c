@@ -6,6 +6,8 @@
 #include "cli/client/snapshot_settings.h"
 #include "store/snapshot.h"
 
+#include "rules/delegation.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -112,7 +114,10 @@ bool snapshot_take_and_switch(struct cli *cli, char *why, size_t why_size)
         snprintf(why, why_size, "%s", taken.why);
     else if (on)
         remote_be_at(cli->remote, time_us);
-    cli->exit_status = EXIT_DONE; /* the caller decides whether it can do without */
+    /* The caller decides whether it can do without a snapshot, but not without a mount's files. */
+    cli->exit_status = taken.status == STATUS_UNPUBLISHED ? EXIT_NO : EXIT_DONE;
+    if (cli->exit_status != EXIT_DONE)
+        fprintf(stderr, "toystore: cannot take a snapshot: %s\n", why);
     return remote_is_past(cli->remote);
 }
 
@@ -203,7 +208,7 @@ static int request_snapshot(struct cli *cli, struct taken *taken)
         return cli_finish_put(cli, false);
     if (taken->status != TOYSTORE_OK)
         cli_complain(cli->argv[1], taken->why);
-    return cli_exit_of(taken->status);
+    return taken->status == STATUS_UNPUBLISHED ? EXIT_NO : cli_exit_of(taken->status);
 }
 
 int run_snapshot(struct cli *cli)
