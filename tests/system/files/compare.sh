@@ -3,23 +3,25 @@
 # and in a plain directory beside it, which must behave alike. It says which calls show a difference.
 # Two run at a time, in directories of their own. COMPARE_SECOND=1: the calls go to two mounts of the
 # directory, and should be some more (--steps 90), since all files are synced at the end.
+# COMPARE_OPTIONS has mount options for all mounts, such as delegate.
 args=("$@")
 . "$(dirname "$0")/../lib.sh"
 nodes=${args[0]:-1} seconds=${args[1]:-25} seed=${args[2]:-1}
 jobs=${COMPARE_JOBS:-2}
+options=(${COMPARE_OPTIONS:+-o "$COMPARE_OPTIONS"})
 if [ -n "${TOYSTORE_LONG:-}" ]; then
     seconds=1800 seed=${args[2]:-$((RANDOM * 32768 + RANDOM))000000}
 fi
 echo "seed $seed, $nodes nodes, $seconds s"
 if [ "$nodes" = 1 ]; then
-    start_mount mount --data "$work/data" --host "$(host 1)"
+    start_mount mount --data "$work/data" --host "$(host 1)" "${options[@]}"
 else
     start_cluster "$nodes"
-    start_mount mount --seed "$(host 1)"
+    start_mount mount --seed "$(host 1)" "${options[@]}"
 fi
 second=()
 if [ -n "${COMPARE_SECOND:-}" ]; then
-    start_mount second --seed "$(host 1)"
+    start_mount second --seed "$(host 1)" "${options[@]}"
     second=("$work/second")
 fi
 # The plain directory is one of ext4, which knows all of the calls: tmpfs does not, and has other times

@@ -21,6 +21,16 @@ def write_file(path, content, sync=True):
             os.fsync(file.fileno())
 
 
+def make_directory(path):
+    """Makes the directory durably: a killed mount with -o delegate would lose a new one."""
+    os.makedirs(path, exist_ok=True)
+    directory = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(directory)
+    finally:
+        os.close(directory)
+
+
 def remove_file(path):
     with contextlib.suppress(FileNotFoundError):
         os.unlink(path)
@@ -164,7 +174,7 @@ def build_trees(worker):
     for number in itertools.count():
         new, final, old = f"new{number}", f"out{number}", f"out{number - 1}"
         files = {f"d{i % 2}/o{i}": worker.random.randbytes(worker.random.choice([50, 2000, 50000])) for i in range(6)}
-        worker.perform(lambda: [os.makedirs(worker.path(f"{new}/d{i}"), exist_ok=True) for i in range(2)], {})
+        worker.perform(lambda: [make_directory(worker.path(f"{new}/d{i}")) for i in range(2)], {})
         for name, content in files.items():
             worker.write(f"{new}/{name}", content)
         worker.perform(lambda: exists(worker.path(final)) or os.rename(worker.path(new), worker.path(final)),
