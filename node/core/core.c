@@ -5,6 +5,7 @@
 #include "core/ask/ask.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
+#include "core/delegate/delegate.h"
 #include "core/history/history.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
@@ -67,6 +68,7 @@ struct core *core_new(const struct core_config *config)
     core->syncs = syncs_new();
     core->coord = coord_new(core);
     core->asks = asks_new();
+    core->delegations = delegations_new();
     core->hints = hints_new(core);
     core->entropy = entropy_new();
     core->sum_serves = sum_serves_new();
@@ -110,6 +112,7 @@ void core_free(struct core *core)
     entropy_free(core->entropy);
     hints_end(core->hints);
     hints_free(core->hints);
+    delegations_free(core->delegations);
     asks_free(core->asks);
     coord_free(core->coord);
     syncs_free(core->syncs);
@@ -173,7 +176,10 @@ static void on_call(struct core *core, const struct core_event *event)
         reply_failed(core, event->call, TOYSTORE_BUSY, "too many requests under way");
     else {
         core->calls_open++;
-        ask_any(core, event->request, &(struct session){{0}}, call_done, event->call);
+        if (event->request->attributes.flags & REQUEST_OF_HOLDER)
+            delegate_ask(core, event->request, call_done, event->call);
+        else
+            ask_any(core, event->request, &(struct session){{0}}, call_done, event->call);
     }
 }
 
@@ -389,7 +395,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_PART] = replica_handle,
     [METHOD_LEASE] = replica_handle,
     [METHOD_WATCH] = replica_handle,
-    [METHOD_RECALL] = key_cache_handle_recall,
+    [METHOD_RECALL] = delegate_handle_recall,
     [METHOD_FOLLOW] = subscriptions_handle_follow,
     [METHOD_CHANGED] = subscriptions_handle_changed,
     [METHOD_PREPARE] = replica_handle,
@@ -546,6 +552,7 @@ static const struct core_hooks hooks = {
     .body_wanted = on_body_wanted,
     .outdated = on_outdated,
     .snapshot = history_ask,
+    .end_delegation = delegate_end,
 };
 
 /* ---- small answers ---- */

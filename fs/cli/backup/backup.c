@@ -108,16 +108,19 @@ static int require_directory(struct cli *cli, const char *directory)
 }
 
 /* Takes a snapshot and switches the remote to it, unless --live was given. If no snapshot can be
- * taken, the backup reads the current files. */
-static void choose_source(struct cli *cli)
+ * taken, the backup reads the current files. Returns an exit status. */
+static int choose_source(struct cli *cli)
 {
     /* Directory times must include the changes that ended before this command began. */
     struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
     char why[400];
     nanosleep(&lag, NULL);
-    if (!cli->live && !snapshot_take_and_switch(cli, why, sizeof why) && why[0] != '\0')
+    if (cli->live || snapshot_take_and_switch(cli, why, sizeof why))
+        return EXIT_DONE;
+    if (cli->exit_status == EXIT_DONE && why[0] != '\0')
         fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
                 why);
+    return cli->exit_status;
 }
 
 /* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
@@ -130,7 +133,7 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
     if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
         status = cli_complain_of_file(request->file, output.error);
     if (status == EXIT_DONE && !remote_is_past(cli->remote))
-        choose_source(cli);
+        status = choose_source(cli);
     if (status == EXIT_DONE)
         status = write_archive(cli, request, &output, ret_written);
     tar_output_close(&output);

@@ -3,6 +3,7 @@
 #include "core/report/health_priv.h"
 
 #include "base/json.h"
+#include "core/delegate/delegate.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
@@ -103,6 +104,15 @@ static void find_expired_snapshots(const struct core *core, const struct health_
     char text[400];
     if (history_describe_expiry(core, text, sizeof text))
         health_emit(sink, HEALTH_snapshots_expired, &(struct member){.id = 0}, "%s", text);
+}
+
+static void find_delegation_problems(const struct core *core, const struct health_sink *sink)
+{
+    char text[500];
+    if (delegate_describe_conflicts(core, text, sizeof text))
+        health_emit(sink, HEALTH_delegation_conflict, &core->self, "%s", text);
+    if (delegate_describe_stall(core, text, sizeof text))
+        health_emit(sink, HEALTH_delegation_stalled, &core->self, "%s", text);
 }
 
 static void find_damaged_store(const struct core *core, const struct health_sink *sink)
@@ -233,6 +243,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
     find_full_disks(core, &sink);
     find_expired_snapshots(core, &sink);
     health_check_data(core, &sink);
+    find_delegation_problems(core, &sink);
     find_damaged_store(core, &sink);
     find_slow_machine(core, &sink);
     find_quarantine(core, &sink);
