@@ -2,7 +2,11 @@
  * holds one range in cookie order, which is the order in which a tree walk visits the entries.
  *
  * Replicas do not recall a lease for this node's own puts. Each such put updates the cache when it
- * ends. */
+ * ends.
+ *
+ * The lease on a large, busy directory is renewed without reading its entries again, by a request
+ * for the empty page at its end. That succeeds only if the replicas that listed the entries confirm
+ * that their leases have lasted without a break. */
 #include "core/lease/dir_cache.h"
 #include "core/lease/grant.h"
 #include "core/lease/key_cache.h"
@@ -23,6 +27,8 @@ enum {
     COUNTERS = 1024,             /* lookup statistics; directories share them by hash */
     RECALL_BACKOFF_MS = 1000,    /* no caching after another session's change */
     REFUSAL_BACKOFF_MS = 100,
+    RENEW_ENTRIES_MIN = 256, /* a smaller directory is cheap to list again */
+    RENEWALS_MAX = 50,       /* then it is listed again, which drops collected tombstones */
     EXPIRE_INTERVAL_MS = 1000
 };
 
@@ -48,6 +54,8 @@ struct directory {
     bool reading;        /* a request for the next page is pending */
     bool granted;        /* all required replicas granted a lease with the first page */
     struct map entries;  /* name -> struct entry */
+    uint64_t grants;     /* the leases of all pages (dir_cache_page_end()); 0: not renewable */
+    unsigned renewals;
 };
 
 /* Statistics of a directory for one lease term. */
@@ -179,7 +187,7 @@ struct listing *dir_cache_list(const struct core *core, struct slice directory, 
     const struct directory *known = map_get(&core->names->directories, directory);
     size_t count = 0;
     if (known == NULL || !known->granted || !key_cache_lease_valid(core, &known->ask) ||
-        known->from > after + 1 || known->upto < UINT64_MAX)
+        known->from > after + 1 || known->upto < UINT64_MAX || after == DIR_CACHE_RENEWAL)
         return NULL;
     struct listing *entries =
         base_alloc((min_size(max, known->entries.count) + 1) * sizeof *entries);
@@ -235,6 +243,17 @@ static size_t prefetch_budget(const struct counter *counter)
     return entries >= read + max_size(ENTRIES_MIN, read / 2) ? entries - read : 0;
 }
 
+/* Whether the directory's lease should be renewed now. It is not after an own put with an unknown
+ * outcome, because that put could still arrive, and would cause no recall. */
+static bool renewal_is_due(const struct core *core, const struct directory *directory)
+{
+    return directory->grants != 0 && !directory->reading &&
+           directory->entries.count >= RENEW_ENTRIES_MIN && directory->renewals < RENEWALS_MAX &&
+           key_cache_lease_valid(core, &directory->ask) &&
+           key_cache_renewal_due(core, &directory->ask) &&
+           !key_cache_unsure_after(core, directory->asker.sequence);
+}
+
 size_t dir_cache_prefetch_size(const struct core *core, struct slice key, uint64_t *ret_after)
 {
     const struct counter *counter = counter_of(core, key_parent(key));
@@ -245,6 +264,10 @@ size_t dir_cache_prefetch_size(const struct core *core, struct slice key, uint64
      */
     if (core->config.read_quorum_given)
         return 0;
+    if (known != NULL && renewal_is_due(core, known) && core->now_us >= counter->backoff_until_us) {
+        *ret_after = DIR_CACHE_RENEWAL;
+        return ENTRIES_MIN;
+    }
     if (known != NULL && key_cache_lease_valid(core, &known->ask)) {
         if (known->reading || covers(known, key))
             return 0;
@@ -305,6 +328,12 @@ uint64_t dir_cache_page_begin(struct core *core, struct slice directory, uint64_
         return 0;
     struct directory *known = map_get(&core->names->directories, directory);
     bool holds = known != NULL && key_cache_lease_valid(core, &known->ask);
+    if (after == DIR_CACHE_RENEWAL) {
+        if (known == NULL || !renewal_is_due(core, known))
+            return 0;
+        known->reading = true;
+        return known->listing;
+    }
     if (after == 0 || !holds || after + 1 < known->from || after + 1 > known->upto)
         return listing_begin(core, directory, after);
     if (known->reading)
@@ -355,11 +384,29 @@ void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice direc
                              .attributes = entry->attributes};
 }
 
-void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto)
+void dir_cache_renewal_end(struct core *core, uint64_t listing, struct slice directory,
+                           uint64_t asked_us, uint64_t grants)
 {
     struct directory *known = listing_find(core, listing, directory);
     if (known == NULL)
         return;
+    known->reading = false;
+    known->grants = known->grants == grants ? grants : 0;
+    if (known->grants == 0 || !key_cache_lease_valid(core, &known->ask))
+        return;
+    known->ask.asked_us = max_u64(known->ask.asked_us, asked_us);
+    known->renewals++;
+    list_remove(&known->link);
+    list_push_back(&core->names->order, &known->link);
+}
+
+void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto,
+                        uint64_t grants)
+{
+    struct directory *known = listing_find(core, listing, directory);
+    if (known == NULL)
+        return;
+    known->grants = !known->granted || known->grants == grants ? grants : 0;
     known->granted = true;
     known->upto = max_u64(known->upto, upto);
     known->reading = false;

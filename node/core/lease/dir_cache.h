@@ -32,7 +32,9 @@ struct listing *dir_cache_list(const struct core *core, struct slice directory, 
 /* Counts a lookup of the key. `known` is true for a cache hit. */
 void dir_cache_count_lookup(struct core *core, struct slice key, bool known);
 /* Returns how many entries to prefetch from the key's directory, starting after cookie *ret_after,
- * or 0 if the directory has too few lookups to justify a listing. */
+ * or 0 if the directory has too few lookups to justify a listing. The cookie DIR_CACHE_RENEWAL
+ * selects the empty page at the directory's end, which only renews the lease. */
+#define DIR_CACHE_RENEWAL (UINT64_MAX - 2)
 size_t dir_cache_prefetch_size(const struct core *core, struct slice key, uint64_t *ret_after);
 
 /* Registers a request for the listing page after cookie `after`. Returns the listing id for the
@@ -47,8 +49,14 @@ void dir_cache_lease_refused(struct core *core, uint64_t listing, struct slice d
  * did. */
 void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice directory,
                          const struct listing *entry, bool certain);
-/* Records that all entries from the start of the page to cookie `upto` have been cached. */
-void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto);
+/* Records that all entries from the start of the page to cookie `upto` have been cached. `grants`
+ * identifies the leases that came with the page; 0 if they cannot be identified. */
+void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto,
+                        uint64_t grants);
+/* Ends a renewal that was requested at `asked_us`. Starts a new term from that time if `grants` shows
+ * that the leases of all pages have lasted. */
+void dir_cache_renewal_end(struct core *core, uint64_t listing, struct slice directory,
+                           uint64_t asked_us, uint64_t grants);
 
 /* Marks the key's entry as uncertain when a put from this node begins, because the replicas send no
  * recall for it. Returns the listing id for dir_cache_put_end(). */

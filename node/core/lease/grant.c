@@ -27,6 +27,7 @@ struct grant {
     struct session session;
     uint64_t asker; /* the session's newest op at its last request; NO_WRITER: several sessions */
     uint64_t until_us;
+    uint64_t serial; /* see grant_serial(); a time, so that a restart does not repeat it */
     bool watches; /* a watcher caches nothing, so no change waits for its reply */
 };
 #define NO_WRITER UINT64_MAX
@@ -254,6 +255,8 @@ static bool grant(struct core *core, struct slice key, node_id from, const struc
     } else {
         return false;
     }
+    if (grant->until_us <= core->now_us)
+        grant->serial = core->now_us + 1;
     grant->until_us = core->now_us + LEASE_TERM_MS * 1000;
     if (!grant->watches)
         grants->until_us = grant->until_us;
@@ -268,6 +271,13 @@ bool grant_lease(struct core *core, struct slice key, node_id from, const struct
         return false;
     }
     return grant(core, key, from, asker, false);
+}
+
+uint64_t grant_serial(const struct core *core, struct slice key, node_id from)
+{
+    const struct leased *leased = map_get(&core->grants->leased, key);
+    const struct grant *grant = leased != NULL ? grant_find(leased, from) : NULL;
+    return grant != NULL ? grant->serial : 0;
 }
 
 bool grant_watch(struct core *core, struct slice key, node_id from, const struct op_id *asker)

@@ -29,6 +29,10 @@ void grants_start(struct core *core);
  * is the newest op of the member's session at the time of the request. */
 bool grant_lease(struct core *core, struct slice key, node_id from, const struct op_id *asker);
 
+/* Returns the serial of the lease that grant_lease() has just granted to `from`. It is not 0, and
+ * stays the same as long as the lease is granted again before it expires or is recalled. */
+uint64_t grant_serial(const struct core *core, struct slice key, node_id from);
+
 /* Like grant_lease(), but the member only wants a notification, and no change waits for it. */
 bool grant_watch(struct core *core, struct slice key, node_id from, const struct op_id *asker);
 

@@ -209,14 +209,18 @@ bool key_cache_get(const struct core *core, struct slice key, struct slice *ret_
     return cached != NULL;
 }
 
+bool key_cache_renewal_due(const struct core *core, const struct key_cache_request *ask)
+{
+    return core->now_us - ask->asked_us >= RENEW_AFTER_MS * 1000;
+}
+
 bool key_cache_count_hit(struct core *core, struct slice key)
 {
     struct cached *cached = map_get(&core->memory->cached, key);
     core->memory->hits++;
     if (cached == NULL || cached->hits == UINT_MAX)
         return false;
-    bool renews = ++cached->hits >= RENEW_HITS_MIN &&
-                  core->now_us - cached->ask.asked_us >= RENEW_AFTER_MS * 1000;
+    bool renews = ++cached->hits >= RENEW_HITS_MIN && key_cache_renewal_due(core, &cached->ask);
     if (renews)
         cached->hits = UINT_MAX;
     return renews;
@@ -391,6 +395,11 @@ uint64_t key_cache_resolved_after(const struct core *core)
     LIST_EACH(link, &core->memory->puts)
     after = min_u64(after, container_of(link, struct key_cache_put, link)->after);
     return max_u64(after, core->memory->unsure);
+}
+
+bool key_cache_unsure_after(const struct core *core, uint64_t sequence)
+{
+    return core->memory->unsure > sequence;
 }
 
 void key_cache_handle_recall(struct core *core, const struct rpc_request *request)

@@ -83,6 +83,10 @@ void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure,
 struct list *key_cache_puts(const struct core *core);
 /* Returns a sequence such that each later op of this session is pending or has a known outcome. */
 uint64_t key_cache_resolved_after(const struct core *core);
+/* Whether an op of this session after `sequence` may have ended with an unknown outcome. */
+bool key_cache_unsure_after(const struct core *core, uint64_t sequence);
+/* Whether the lease requested by `ask` is so old that a busy key should renew it. */
+bool key_cache_renewal_due(const struct core *core, const struct key_cache_request *ask);
 
 struct json;
 void key_cache_report(const struct core *core, struct json *json); /* for "metrics" */

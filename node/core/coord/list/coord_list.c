@@ -256,6 +256,23 @@ static void take_view(struct core *core, struct coord_list *list, const struct l
                0);
 }
 
+/* Notes the lease in a member's reply to LeaseList. Without one, nothing is cached. */
+static void take_lease(struct core *core, const struct coord_list *list, struct list_member *member,
+                       struct slice reply)
+{
+    struct lease_serial_reply newer;
+    struct lease_list_reply older;
+    bool granted;
+    if (lease_serial_reply_decode(reply, &newer)) {
+        granted = newer.granted;
+        member->serial = newer.serial;
+    } else {
+        granted = lease_list_reply_decode(reply, &older) && older.granted;
+    }
+    if (!granted)
+        dir_cache_lease_refused(core, list->names, list->directory);
+}
+
 static void on_listed(struct core *core, uint64_t handle, uint64_t index,
                       const struct rpc_answer *answer)
 {
@@ -273,10 +290,8 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
         member->failed = member->reply.status != TOYSTORE_OK;
         if (!member->failed)
             member->frame = blob_ref(answer->frame);
-        struct lease_list_reply lease;
-        if (list->names != 0 &&
-            (!lease_list_reply_decode(answer->result, &lease) || !lease.granted))
-            dir_cache_lease_refused(core, list->names, list->directory);
+        if (list->names != 0)
+            take_lease(core, list, member, answer->result);
     }
     if (member->failed || leaves_out(list, member))
         list_move(core, list, LIST_COVER);
@@ -396,6 +411,7 @@ void coord_list(struct core *core, const struct toystore_request *request, ask_d
     list->limit = limit_of(request);
     if (list->r == 0 && list->limit >= LIST_NAMES_MIN && !all)
         list->names = dir_cache_page_begin(core, list->directory, request->after);
+    list->renewal_us = request->after == DIR_CACHE_RENEWAL ? max_u64(core->now_us, 1) : 0;
     /* One more tells whether the page may end there. */
     list->page_limit = (unsigned)min_size(list->limit + 1, LIST_ENTRIES_MAX);
     list->after = request->after ? request->after + 1 : 0;

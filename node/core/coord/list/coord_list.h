@@ -11,6 +11,7 @@ struct list_member {
     bool asked, failed;
     struct blob *frame; /* its answer; NULL: none yet */
     struct list_reply reply;
+    uint64_t serial; /* of the lease that it granted; 0: none, or it is of an older version */
 };
 
 struct coord_list {
@@ -23,6 +24,7 @@ struct coord_list {
     bool all;       /* also the names of what is gone */
     bool sloppy;    /* a name was told without a quorum */
     uint64_t names; /* what lease/dir_cache.h knows it by; 0: it does not */
+    uint64_t renewal_us; /* when it began, if it only renews a directory lease; else 0 */
 
     unsigned page_limit; /* entries that a member is asked for */
     uint64_t after;      /* this page begins after (after, after_name) */

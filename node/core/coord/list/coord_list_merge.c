@@ -4,6 +4,7 @@
  *
  * Enters from: coord_list.c. Leaves to: coord_get.c for names with siblings. */
 #include "core/coord/list/coord_list.h"
+#include "base/hash.h"
 #include "core/lease/dir_cache.h"
 #include "core/view/view.h"
 #include "wire/client.h"
@@ -246,11 +247,34 @@ static void read_page(struct core *core, struct coord_list *list)
     list->after_name = arena_copy(&list->arena, horizon.name);
 }
 
+/* Returns the `grants` of dir_cache_page_end(): a hash of the layouts, and of the members that have
+ * answered, with their partitions and the serials of their leases. */
+static uint64_t grants_hash(const struct coord_list *list)
+{
+    uint64_t hash = hash64(slice_of(list->numbers, sizeof list->numbers));
+    for (size_t i = 0; i < list->member_count; i++) {
+        const struct list_member *member = &list->members[i];
+        if (!member->frame)
+            continue;
+        if (member->serial == 0)
+            return 0;
+        const uint64_t parts[] = {hash, member->id, member->serial,
+                                  hash64(member->reply.partitions)};
+        hash = hash64(slice_of(parts, sizeof parts));
+    }
+    return hash;
+}
+
 void list_merge(struct core *core, struct operation *operation)
 {
     struct coord_list *list = list_of(operation);
     read_page(core, list);
-    dir_cache_page_end(core, list->names, list->directory, list->more ? list->after : UINT64_MAX);
+    uint64_t grants = grants_hash(list);
+    if (list->renewal_us != 0)
+        dir_cache_renewal_end(core, list->names, list->directory, list->renewal_us, grants);
+    else
+        dir_cache_page_end(core, list->names, list->directory,
+                           list->more ? list->after : UINT64_MAX, grants);
     list_forget_answers(list);
     list_move(core, list, LIST_RESOLVE);
 }

@@ -12,7 +12,7 @@
 
 struct list_serve {
     struct rpc_origin origin;
-    bool granted; /* a lease of all names */
+    uint64_t serial; /* of the lease on the directory; 0: none was granted */
 };
 
 void coord_list_serve_init(struct coord *coord)
@@ -37,15 +37,15 @@ static struct blob *own_partitions(struct core *core)
 }
 
 static void reply(struct core *core, const struct rpc_origin *origin, enum toystore_status status,
-                  const struct lease_list_reply *found)
+                  const struct lease_serial_reply *found)
 {
-    struct lease_list_reply message = found ? *found : (struct lease_list_reply){0};
+    struct lease_serial_reply message = found ? *found : (struct lease_serial_reply){0};
     struct view view = view_of(core, 0);
     message.status = status;
     message.layout_oldest = view.oldest;
     message.layout_newest = view.newest;
     struct buf out = {0};
-    lease_list_reply_encode(&out, &message); /* who asked for a List leaves out the end */
+    lease_serial_reply_encode(&out, &message); /* who asked for a List leaves out the end */
     rpc_reply(core, origin, &out);
 }
 
@@ -53,7 +53,8 @@ static void scanned(struct core *core, const struct core_event *event, struct re
 {
     struct list_serve *serve = pool_get(&core->coord->list_serves, resume.handle);
     struct buf items = {0};
-    struct lease_list_reply found = {.more = event->more, .granted = serve->granted};
+    struct lease_serial_reply found = {
+        .more = event->more, .granted = serve->serial != 0, .serial = serve->serial};
     size_t gone = 0;
     for (size_t i = 0; event->status == 0 && i < event->pair_count; i++) {
         struct listing listing;
@@ -80,16 +81,18 @@ static void scanned(struct core *core, const struct core_event *event, struct re
     pool_delete(&core->coord->list_serves, resume.handle);
 }
 
-/* Before the scan, which sees all that was committed before: what comes later is told. */
-static bool grant_names(struct core *core, const struct rpc_request *request,
-                        struct slice directory)
+/* Grants the lease that a LeaseList asks for, and returns its serial; 0 if none is granted. Call it
+ * before the scan, which sees every earlier commit; a later change recalls the lease. */
+static uint64_t grant_names(struct core *core, const struct rpc_request *request,
+                            struct slice directory)
 {
     struct lease_list_request lease;
     struct dir_lease_key all;
     node_id from = request->origin.conn == 0 ? core->id : request->from;
-    return request->method == METHOD_LEASE_LIST &&
-           lease_list_request_decode(request->params, &lease) &&
-           grant_lease(core, dir_lease_key(&all, directory), from, &lease.asker);
+    bool granted = request->method == METHOD_LEASE_LIST &&
+                   lease_list_request_decode(request->params, &lease) &&
+                   grant_lease(core, dir_lease_key(&all, directory), from, &lease.asker);
+    return granted ? grant_serial(core, dir_lease_key(&all, directory), from) : 0;
 }
 
 void list_handle(struct core *core, const struct rpc_request *request)
@@ -113,7 +116,7 @@ void list_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     serve->origin = request->origin;
-    serve->granted = grant_names(core, request, list.directory);
+    serve->serial = grant_names(core, request, list.directory);
     struct buf from = {0}, to = {0};
     key_listing(&from, list.directory, list.after, list.after_name);
     if (list.after_name.size > 0)
