@@ -29,8 +29,8 @@ enum { PROTOCOL_REFUSAL_SIZE = 16 };
 size_t protocol_refuse(const void *bytes, size_t size, int error,
                        uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
 /* protocol_expire_entry() builds the notification that makes the kernel look `name` up again at its
- * next use, without dropping the dentry. `ret_message` needs room for PROTOCOL_EXPIRY_HEAD_SIZE bytes
- * and the name with its NUL. It returns the size. */
+ * next use, without dropping the dentry. `ret_message` needs room for PROTOCOL_EXPIRY_HEAD_SIZE
+ * bytes and the name with its NUL. It returns the size. */
 enum { PROTOCOL_EXPIRY_HEAD_SIZE = 32 };
 size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_message);
 /* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */

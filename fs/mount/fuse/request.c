@@ -157,8 +157,8 @@ struct stat request_attr(const struct request *request, const struct stat *attr)
     return ops_attr(request->ops, &shown);
 }
 
-/* Returns how long the kernel may cache the attributes of the directory `node`. They let a path walk
- * use the directory's cached entries, so they must not outlast a revocation (dentry_cache.c). */
+/* Returns how long the kernel may cache the attributes of the directory `node`. They let a path
+ * walk use the directory's cached entries, so they must not outlast a revocation. */
 static double directory_attr_seconds(const struct request *request, uint64_t node)
 {
     bool blocked = request->view == NULL && dentry_cache_blocks(request->ops->dentries, node);
@@ -183,8 +183,8 @@ static struct fuse_entry_param entry_of(const struct request *request,
 
 /* Replies with the attributes, and with how long the kernel may cache them. Only a directory's
  * attributes may be cached. A file's GETATTR comes from a program that has it open, and that may be
- * waiting for it to grow. The kernel applies the reply to a SETATTR even after a later invalidation,
- * so that reply is not cached either. */
+ * waiting for it to grow. The kernel applies the reply to a SETATTR even after a later
+ * invalidation, so that reply is not cached either. */
 static int reply_attr(const struct request *request, const struct stat *attr)
 {
     bool cached = S_ISDIR(attr->st_mode) && request->repeatable;

@@ -292,8 +292,8 @@ static void scan_process(struct watch_scan *watchers, uint32_t pid, int64_t sinc
     free(list.watches);
 }
 
-/* Looks for watches in the processes that are new since the last scan, and with `full` also in those
- * that have run since. Call it without the mutex. */
+/* Looks for watches in the processes that are new since the last scan, and with `full` also in
+ * those that have run since. Call it without the mutex. */
 static void scan_processes(struct watch_scan *watchers, bool full, int64_t since_ns)
 {
     struct scanned *all = NULL;

@@ -25,8 +25,9 @@ void watch_scan_free(struct watch_scan *watchers); /* no callback runs after thi
  * before answering the request. Returns false if /proc does not show the caller. */
 bool watch_scan_note_request(struct watch_scan *watchers, uint32_t thread);
 
-/* Scans all processes frequently for the next `ms`, during which any of them may add a watch without
- * a request. Returns false, and does nothing, if such scans have lately taken too much CPU time. */
+/* Scans all processes frequently for the next `ms`, during which any of them may add a watch
+ * without a request. Returns false, and does nothing, if such scans have lately taken too much CPU
+ * time. */
 bool watch_scan_hurry(struct watch_scan *watchers, unsigned ms);
 
 #endif

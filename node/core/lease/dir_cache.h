@@ -53,8 +53,8 @@ void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice direc
  * identifies the leases that came with the page; 0 if they cannot be identified. */
 void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto,
                         uint64_t grants);
-/* Ends a renewal that was requested at `asked_us`. Starts a new term from that time if `grants` shows
- * that the leases of all pages have lasted. */
+/* Ends a renewal that was requested at `asked_us`. Starts a new term from that time if `grants`
+ * shows that the leases of all pages have lasted. */
 void dir_cache_renewal_end(struct core *core, uint64_t listing, struct slice directory,
                            uint64_t asked_us, uint64_t grants);
 

@@ -28,7 +28,7 @@ struct grant {
     uint64_t asker; /* the session's newest op at its last request; NO_WRITER: several sessions */
     uint64_t until_us;
     uint64_t serial; /* see grant_serial(); a time, so that a restart does not repeat it */
-    bool watches; /* a watcher caches nothing, so no change waits for its reply */
+    bool watches;    /* a watcher caches nothing, so no change waits for its reply */
 };
 #define NO_WRITER UINT64_MAX
 

@@ -246,11 +246,11 @@ bool lease_report_find(const struct core *core, struct slice key, struct entry_l
                                  .op = record.reg.version.op,
                                  .attributes = record.reg.version.attributes};
     arena_free(&arena);
-    *ret = (struct entry_lease){
-        .version = op_to_public(entry.op),
-        .until_us = ask->asked_us + CACHE_TERM_MS * 1000,
-        .key_hash = hash64(key),
-        .leased_hash = hash64(cached ? key : dir_lease_key(&listed, key_parent(key)))};
+    *ret = (struct entry_lease){.version = op_to_public(entry.op),
+                                .until_us = ask->asked_us + CACHE_TERM_MS * 1000,
+                                .key_hash = hash64(key),
+                                .leased_hash =
+                                    hash64(cached ? key : dir_lease_key(&listed, key_parent(key)))};
     return entry.kind == TOYSTORE_DIRECTORY && !(entry.attributes.flags & TOYSTORE_FLAG_MOVING);
 }
 
