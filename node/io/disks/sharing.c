@@ -8,8 +8,10 @@
 #include "io/disks/sharing.h"
 
 #include "io/disks/index_page.h"
+#include "wire/record.h"
 
 enum { PREFIX_SIZE = 16, ROW_ALIAS = 'a', ROW_HOLDER = 'h', ROW_ORIGIN = 'o' };
+enum { HOLDERS_TRIED = 256 }; /* in the search for a live one */
 
 static struct buf row_key(uint8_t kind, struct slice key)
 {
@@ -94,12 +96,34 @@ struct blob *sharing_resolve(const struct sharing *sharing, struct slice key)
     return is_removed_origin(sharing, key) ? NULL : blob_copy(key);
 }
 
+/* Returns true if the key has a head, and the chunk is not only kept for snapshots. */
+static bool is_live(const struct sharing *sharing, struct slice key)
+{
+    struct blob *stored = NULL;
+    struct arena arena = {0};
+    struct entry entry;
+    struct record head = {0};
+    bool live = index_read(sharing->store, TOYSTORE_RECORDS, key, &stored) == 0 &&
+                entry_decode(blob_slice(stored), &entry) == 0 &&
+                record_decode(&arena, entry.record, &head) == 0 && head.chunk.body_size != 0 &&
+                head.chunk.deleted_us == 0;
+    arena_free(&arena);
+    blob_unref(&stored);
+    return live;
+}
+
 struct blob *sharing_holder(const struct sharing *sharing, struct slice stored)
 {
-    struct index_page page = {.limit = 1};
-    bool found = is_removed_origin(sharing, stored) && read_holders(sharing, stored, &page) == 0 &&
-                 page.count > 0;
-    struct blob *holder = blob_copy(found ? page.pairs[0].value : stored);
+    struct index_page page = {.limit = HOLDERS_TRIED};
+    if (!sharing_is_origin(sharing, stored) || is_live(sharing, stored))
+        return blob_copy(stored);
+    size_t count = read_holders(sharing, stored, &page) == 0 ? page.count : 0;
+    size_t live = 0;
+    while (live < count && !is_live(sharing, page.pairs[live].value))
+        live++;
+    bool needs_clone = live < count || (count > 0 && is_removed_origin(sharing, stored));
+    struct blob *holder =
+        blob_copy(needs_clone ? page.pairs[live < count ? live : 0].value : stored);
     index_page_free(&page);
     return holder;
 }

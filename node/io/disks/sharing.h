@@ -21,7 +21,8 @@ void sharing_open(struct sharing *sharing, struct toystore_store *store, enum to
  * origin that has been removed, while others still share its body. */
 struct blob *sharing_resolve(const struct sharing *sharing, struct slice key);
 
-/* Returns a key whose head has the body that the store knows as `stored`. */
+/* Returns a key whose head has the body that the store knows as `stored`. Prefers a chunk that has
+ * not been deleted, because the loss of a chunk that only snapshots keep is not reported. */
 struct blob *sharing_holder(const struct sharing *sharing, struct slice stored);
 
 /* Returns true if the change concerns a shared body. */

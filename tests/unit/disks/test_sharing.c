@@ -23,11 +23,13 @@ static bool is_used(unsigned origin)
     return used;
 }
 
-/* Adds the writes that store the key's head, or remove it, for a repair to find. */
-static void write_head(struct batch *batch, unsigned key, bool removes)
+enum head_state { HEAD_LIVE, HEAD_DELETED, HEAD_REMOVED };
+
+/* Adds the writes that store the key's head, or remove it. */
+static void write_head(struct batch *batch, unsigned key, enum head_state head_state)
 {
     struct hash128 id = key_token(key_of(key));
-    if (removes) {
+    if (head_state == HEAD_REMOVED) {
         batch_remove(batch, TOYSTORE_RECORDS, key_of(key));
         batch_remove(batch, TOYSTORE_TOKENS, slice_of(&id, sizeof id));
         return;
@@ -38,6 +40,7 @@ static void write_head(struct batch *batch, unsigned key, bool removes)
     struct buf token = {0};
     head.reg.version.kind = TOYSTORE_FILE;
     head.reg.version.op.sequence = 1;
+    head.chunk.deleted_us = head_state == HEAD_DELETED;
     if (key >= ORIGINS)
         head.chunk.origin = key_of(key % ORIGINS);
     record_encode(&record, &head);
@@ -71,7 +74,7 @@ static void change(enum body_change_kind kind, unsigned key)
     uint64_t ticket = 0;
     if (kind == BODY_ATTACH)
         assert_int_equal(stage(origin, 0, &ticket), 0);
-    write_head(&batch, key, kind == BODY_REMOVE);
+    write_head(&batch, key, kind == BODY_REMOVE ? HEAD_REMOVED : HEAD_LIVE);
     batch.body =
         (struct body_change){.kind = kind, .key = blob_copy(key_of(key)), .ticket = ticket};
     if (kind == BODY_SHARE)
@@ -155,6 +158,39 @@ static void the_plain_store_frees_a_body_with_its_last_key(void **state)
     remove_all(TOYSTORE_LISTING);
 }
 
+static void keep_for_snapshots(unsigned key)
+{
+    struct batch batch = {0};
+    write_head(&batch, key, HEAD_DELETED);
+    write_batch(&batch);
+}
+
+static void assert_holder_is(unsigned key)
+{
+    struct blob *holder = sharing_holder(&sharing, key_of(0));
+    assert_true(is_key(holder, key));
+    blob_unref(&holder);
+}
+
+static void a_missing_body_is_listed_under_a_live_chunk(void **state)
+{
+    (void)state;
+    start_plain();
+    sharing_open(&sharing, fixture.store, TOYSTORE_LISTING);
+    change(BODY_WANT, 0);
+    change(BODY_SHARE, ORIGINS);
+    change(BODY_SHARE, 2 * ORIGINS);
+    assert_holder_is(0);
+    keep_for_snapshots(0);
+    assert_holder_is(ORIGINS);
+    keep_for_snapshots(ORIGINS);
+    assert_holder_is(2 * ORIGINS);
+    keep_for_snapshots(2 * ORIGINS);
+    change(BODY_REMOVE, 0);
+    assert_holder_is(ORIGINS);
+    remove_all(TOYSTORE_LISTING);
+}
+
 static int lose_row(void *arg, struct slice key, struct slice value)
 {
     struct toystore_write write = {
@@ -211,6 +247,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_plain_store_frees_a_body_with_its_last_key),
+        TEST(a_missing_body_is_listed_under_a_live_chunk),
         TEST(packs_free_a_body_with_its_last_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
