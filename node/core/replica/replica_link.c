@@ -65,13 +65,21 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
+/* Returns true if the record is a head, or a chunk that is too small to become one. A larger chunk
+ * has yet to be converted. The body is checked only once, under the new key. */
+static bool can_be_cloned(const struct core *core, const struct record *source)
+{
+    size_t body_min = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
+    return source != NULL && source->reg.version.kind != TOYSTORE_TOMBSTONE &&
+           source->reg.version.value.size < body_min;
+}
+
 static void source_on_done(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
     const struct link_request *link = &request->link;
     const struct record *source = chunk_decode(&work->arena, work->entry.record);
-    if (work->status != 0 || source == NULL || source->reg.version.kind == TOYSTORE_TOMBSTONE ||
-        lacks_value(work) || work->unconverted) {
+    if (work->status != 0 || work->damaged || !can_be_cloned(core, source)) {
         link_reply(core, request, TOYSTORE_UNKNOWN);
         return;
     }
@@ -103,6 +111,5 @@ void replica_serve_link(struct core *core, const struct rpc_request *request)
     own->link = link;
     own->partition = partition;
     own->view = link.view;
-    replica_run_immutable(core, link.source, &(struct replica_incoming){.record = {0}}, only_read,
-                          source_on_done, own->handle, 0);
+    replica_read(core, link.source, only_read, source_on_done, own->handle, 0);
 }

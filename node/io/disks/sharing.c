@@ -181,7 +181,7 @@ void sharing_translate(struct sharing *sharing, struct batch *batch, bool origin
         struct slice name = blob_slice(origin);
         sharing_add(sharing, batch, key, name,
                     origin_is_stored && !is_removed_origin(sharing, name));
-        change->kind = BODY_WANT;
+        change->kind = origin_is_stored ? BODY_UNCHANGED : BODY_WANT;
     } else if (row_get(sharing, ROW_ALIAS, key, &origin) != 0) { /* the key is an origin */
         set_origin(sharing, batch, key, change->kind != BODY_REMOVE);
         change->kind = change->kind == BODY_REMOVE ? BODY_UNCHANGED : change->kind;
