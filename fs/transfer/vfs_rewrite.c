@@ -89,7 +89,8 @@ static void rewrite_on_published(void *arg, int error)
     const struct store_face *face = &call->vfs->config.face;
     if (error == 0) {
         call->result.size += rewrite->step_bytes;
-        rewrite->progress(call->arg, rewrite->step_bytes);
+        if (!rewrite->progress(call->arg, rewrite->step_bytes))
+            rewrite->error = -EINTR;
         error = content_is_unlinked(vfs_content(rewrite->file)) ? -ENOENT : rewrite->error;
     }
     if (error < 0 || rewrite->uncoded_steps == UNCODED_STEPS_MAX)

@@ -4,7 +4,8 @@
 
 #include "transfer/vfs.h"
 
-typedef void vfs_progress_fn(void *arg, uint64_t bytes);
+/* Returns false to end the conversion with -EINTR. */
+typedef bool vfs_progress_fn(void *arg, uint64_t bytes);
 
 /* Stores each chunk of a regular file again that does not have the storage class of the path. The
  * contents, the times and the changes of concurrent writers are kept. `progress` is called with the

@@ -2,7 +2,10 @@
  * the other (transfer/vfs_rewrite.h). It keeps no state: another run skips what is converted.
  *
  * A file that has left its listed name may have been renamed within the tree, so the tree is
- * scanned again until no file that is still to be converted vanishes. */
+ * scanned again until no file that is still to be converted vanishes.
+ *
+ * No sweep cleans up after a command. A signal therefore lets the current step finish and the
+ * replaced chunks be deleted, before it ends the process. A second signal ends it at once. */
 #include "cli/cmd/class.h"
 
 #include "cli/backup/progress.h"
@@ -10,6 +13,7 @@
 #include "transfer/vfs_rewrite.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -26,13 +30,33 @@ struct rewriter {
     bool stopped;      /* all further files would fail too */
 };
 
-static void file_on_progress(void *arg, uint64_t bytes)
+static volatile sig_atomic_t pending_signal;
+
+static void note_signal(int number)
+{
+    pending_signal = number;
+}
+
+static void defer_signals(void)
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGTERM};
+    const struct sigaction note = {.sa_handler = note_signal,
+                                   .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
+        struct sigaction before;
+        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+            sigaction(numbers[i], &note, NULL);
+    }
+}
+
+static bool file_on_progress(void *arg, uint64_t bytes)
 {
     struct rewriter *rewriter = arg;
     rewriter->bytes += bytes;
     rewriter->progress.done_bytes =
         min_u64(rewriter->progress.done_bytes + bytes, rewriter->progress.total_bytes);
     progress_update(&rewriter->progress);
+    return pending_signal == 0;
 }
 
 static void file_on_ended(void *arg, const struct vfs_result *result)
@@ -74,10 +98,14 @@ static bool rewrite_file(struct rewriter *rewriter, const struct scan *scan,
     uint64_t done_bytes = progress->done_bytes + entry->stamp.size;
     vfs_rewrite(rewriter->io.vfs, path, file_on_progress, file_on_ended, rewriter);
     int error = store_io_wait(&rewriter->io, &rewriter->reply);
-    if (error == 0)
+    if (pending_signal != 0) {
+        rewriter->failures++;
+        rewriter->stopped = true;
+    } else if (error == 0) {
         store_io_note_progress(&rewriter->io);
-    else if (error != -ENOENT)
+    } else if (error != -ENOENT) {
         report_failure(rewriter, entry, error);
+    }
     if (error != -ENOENT)
         map_put(&rewriter->visited, inode_of(entry), rewriter);
     rewriter->files += rewriter->reply.size > 0;
@@ -95,6 +123,8 @@ static bool rewrite_scan(struct rewriter *rewriter, struct vfs_node *top)
     bool complete = true;
     scan_tree(&scan, &rewriter->io, top, "", VFS_LIST_STAT, false);
     rewriter->failures += scan.errors;
+    if (pending_signal == 0)
+        defer_signals(); /* a scan leaves nothing behind, and may take long */
     for (size_t i = 0; i < scan.count; i++)
         if (is_due(rewriter, &scan.entries[i]))
             rewriter->progress.total_bytes += scan.entries[i].stamp.size;
@@ -147,5 +177,7 @@ int rewrite_tree(struct cli *cli, const char *directory)
     else
         printf("converted %" PRIu64 " bytes in %" PRIu64 " files\n", rewriter.bytes,
                rewriter.files);
+    if (pending_signal != 0 && fflush(stdout) == 0)
+        raise(pending_signal);
     return status;
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# class --rewrite is killed again and again, in a directory with hard links, clones, a full quota and
-# a snapshot. No file changes, and the last run converts the rest.
+# class --rewrite is interrupted again and again, in a directory with hard links, clones, a full quota and
+# a snapshot. No file changes, and the last run converts the rest. Only SIGKILL leaves chunks behind.
 # shellcheck source=tests/system/classes/common.sh
 . "$(dirname "$0")/common.sh"
 start_cluster 4 "${options[@]}"
@@ -22,15 +22,20 @@ describe() { (cd "$m" && stat -c '%n %i %h %s %y %z' old/* outside/*) && toystor
 before=$(describe)
 exec 3<"$m/old/d"
 
-kills=0
-for ((ms = 5; ms < 2000; ms += ms / 2)); do
-    timeout -s KILL "$((ms / 1000)).$(printf %03d $((ms % 1000)))" \
-        toystore --node "$(host 1)" class old --rewrite >/dev/null 2>&1 && break
-    kills=$((kills + 1))
-    holds data old/{a,b,c,d}
-done 2>/dev/null
-((kills > 0)) || fail "no run was interrupted"
-wait_for 60 toystore class old --rewrite || fail "the conversion does not finish"
+# convert SIGNAL DIR: signals the command later and later, until a run ends by itself.
+convert() {
+    local ms signals=0
+    for ((ms = 5; ms < 2000; ms += ms / 2)); do
+        timeout --foreground -s "$1" "$((ms / 1000)).$(printf %03d $((ms % 1000)))" \
+            toystore --node "$(host 1)" class "$2" --rewrite >/dev/null 2>&1 && break
+        signals=$((signals + 1))
+        holds data "$2"/{a,b,c,d}
+    done
+    ((signals > 0)) || fail "no run got SIG$1"
+    wait_for 60 toystore class "$2" --rewrite || fail "the conversion does not finish"
+}
+
+convert TERM old
 costs old 199 202
 says 0 "converted 0 bytes" class old --rewrite
 holds data old/{a,b,c,d,link} outside/{link,clone}
@@ -45,8 +50,10 @@ echo "the copies go with the snapshot"
 says 0 "" snapshot --release before
 keep_no_snapshots "$(host 1)"
 rm -r "$m/outside"
-# What the killed runs have left takes 300 probe intervals to be swept.
-if [ -n "${TOYSTORE_LONG:-}" ]; then
-    wait_for 400 bodies_at_most 25 || fail "12 MiB as 2+2 take $(bodies_mib) MiB"
-fi
-holds data old/{a,b,c,d}
+wait_for 120 bodies_at_most 25 || fail "12 MiB as 2+2 take $(bodies_mib) MiB"
+
+echo "SIGKILL loses nothing"
+says 0 "" class old copies
+convert KILL old
+costs old 299 301
+holds data old/{a,b,c,d,link}
