@@ -99,7 +99,10 @@ small_files() { # DIR THREADS: writes $DIR/smallTHREADS
 # ---- snapshots: replacing or removing a file costs more if a snapshot retains it ----
 
 is_toystore() { [[ $subject =~ ^(one|three|delegate|secret)$ ]]; }
-ask() { "${limit[@]}" toystore --node "$rpc_host:3001" "$@" >/dev/null 2>"$work/step.err"; }
+ask() {
+    "${limit[@]}" toystore ${secret_file:+--secret-file "$secret_file"} --node "$rpc_host:3001" "$@" \
+        >/dev/null 2>"$work/step.err"
+}
 
 # Takes a snapshot of DIR, the mount, and checks that it has the file DIR/retained.
 take_snapshot() { # DIR
