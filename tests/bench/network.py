@@ -1,5 +1,6 @@
-"""network.py all|far MOUNT OTHER HOST TIMES FILES [--json]: what operations on MOUNT take in round trips to
-HOST's node; OTHER is the mount of another host. far: milliseconds of new files."""
+"""network.py all|trees|far MOUNT OTHER DELEGATING HOST TIMES FILES [--json]: what operations on MOUNT take in
+round trips to HOST's node; OTHER is the mount of another host, and DELEGATING one with -o delegate.
+far: milliseconds of new files."""
 import fcntl
 import json
 import os
@@ -10,8 +11,8 @@ import subprocess
 import sys
 import time
 
-what, mount, other, host = sys.argv[1:5]
-times, files, as_json = int(sys.argv[5]), int(sys.argv[6]), "--json" in sys.argv
+what, mount, other, delegating, host = sys.argv[1:6]
+times, files, as_json = int(sys.argv[6]), int(sys.argv[7]), "--json" in sys.argv
 IDLE_S = 3
 
 
@@ -134,10 +135,14 @@ def measure_trees(work):
     subprocess.run(git + ["-C", tree, "commit", "-qm", "tree"], check=True)
     subprocess.run(git + ["-C", tree, "repack", "-adq"], check=True)
     took = {}
-    for name, command in steps:
-        begun = time.perf_counter()
-        subprocess.run(command, check=True)
-        took[name] = time.perf_counter() - begun
+    for top, suffix in ((f"{mount}/default", ""), (f"{delegating}/delegated", ", -o delegate")):
+        os.mkdir(f"{other}/{os.path.basename(top)}")  # an existing directory, which is not delegated
+        for name, command in steps:
+            if command[0] == "rm":
+                time.sleep(IDLE_S)  # a delegation has ended by then
+            begun = time.perf_counter()
+            subprocess.run(command, check=True, cwd=top)
+            took[name + suffix] = time.perf_counter() - begun
     return took
 
 
@@ -151,7 +156,7 @@ def show(figures, rows):
 def tell_operations(trip, trees):
     figures = {"round trip, ms": round(trip * 1000, 1)}
     rows = [f"\n| round trips of {trip * 1000:.1f} ms | in use | idle |", "| --- | --- | --- |"]
-    for operation in OPERATIONS:
+    for operation in OPERATIONS if what == "all" else []:
         trips = {when: round(statistics.median(took) / trip, 1) for when, took in operation.took.items()}
         figures[operation.name] = trips
         rows.append(f"| {operation.name} | {trips['in use']} | {trips['idle']} |")
@@ -177,7 +182,8 @@ os.chdir(mount)
 if what == "far":
     tell_far()
 else:
-    measure_operations()
+    if what == "all":
+        measure_operations()
     here = os.path.dirname(mount)
     trip = round_trip()
     try:
