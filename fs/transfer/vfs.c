@@ -126,6 +126,16 @@ struct toystore_op vfs_version(const struct vfs_node *node)
     return op_none(&inode->seen.record_op) ? inode->seen.op : inode->seen.record_op;
 }
 
+struct vfs_identity vfs_node_identity(const struct vfs_node *node)
+{
+    const struct seen *seen = &vfs_inode(node)->seen;
+    struct vfs_identity identity = {.version = vfs_version(node),
+                                    .has_record = seen->kind == TOYSTORE_REFERENCE};
+    if (node->id != FS_ROOT) /* the root has no FILEID */
+        identity.file = seen->file;
+    return identity;
+}
+
 void vfs_describe(struct vfs_call *call, struct vfs_node *node)
 {
     vfs_node_set(&call->result.node, vfs_node_ref(node));

@@ -46,6 +46,13 @@ struct vfs_xattr {
     struct slice value;
 };
 
+/* Two entries with equal identities have the same contents and attributes. */
+struct vfs_identity {
+    struct toystore_op file;    /* FILEID */
+    struct toystore_op version; /* as in struct vfs_result */
+    bool has_record;            /* only then are other names with this FILEID hard links */
+};
+
 struct vfs_entry {
     const char *name;
     uint64_t cookie;       /* `after` for a listing that continues behind this entry */
@@ -53,6 +60,7 @@ struct vfs_entry {
     struct stat attr;      /* as stat(2) on a mount; with VFS_LIST_NAMES only kind and st_ino */
     struct vfs_node *node; /* NULL with an error or VFS_LIST_NAMES */
     bool siblings;         /* a network partition left several versions */
+    struct vfs_identity identity; /* not set with an error or VFS_LIST_NAMES */
 };
 
 struct vfs_result {
@@ -118,6 +126,9 @@ void vfs_node_unref(struct vfs_node *node); /* accepts NULL */
 /* Returns the key below which a directory's entries are stored. Borrowed until the next call. */
 struct slice vfs_node_prefix(const struct vfs_node *directory);
 
+/* Returns the identity of the version of the file that was read last. */
+struct vfs_identity vfs_node_identity(const struct vfs_node *node);
+
 /* ---- reading ---- */
 
 /* Resolves a path to the store key of its last component, which need not exist. The key is in the
@@ -138,7 +149,13 @@ void vfs_inspect_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, 
 const struct slice *vfs_xattr_find(const struct vfs_result *result, const char *name);
 
 enum { VFS_LIST_MAX = 1000 };
-enum vfs_list_detail { VFS_LIST_STAT, VFS_LIST_NAMES };
+enum vfs_list_detail {
+    VFS_LIST_STAT,
+    VFS_LIST_NAMES,
+    /* Like VFS_LIST_STAT, but much cheaper for a walk over a tree: an entry that has no file record
+     * and is no directory is described by the listing alone, and has no `node`. */
+    VFS_LIST_BRIEF
+};
 /* Lists a directory: up to VFS_LIST_MAX entries that follow the cookie `after` (0: from the start),
  * in cookie order and without "." and "..". A page may be empty although `next` is not 0. */
 void vfs_list(struct vfs *vfs, struct vfs_path path, uint64_t after, enum vfs_list_detail detail,

@@ -26,7 +26,7 @@ struct page {
     size_t count;
     bool full;
     struct entry_lookup *lookups; /* in the order in which they are made */
-    size_t started, pending;
+    size_t lookup_count, started, pending;
     bool looping; /* list_lookups() is on the stack */
 };
 
@@ -61,6 +61,7 @@ static void list_on_lookup(void *arg, const struct fs_answer *answer)
     if (answer->error == 0) {
         entry->node = vfs_node_new(call->node, answer->node);
         entry->attr = answer->attr;
+        entry->identity = vfs_node_identity(entry->node);
     }
     page->pending--;
     if (!page->looping)
@@ -83,7 +84,7 @@ static void list_lookups(struct vfs_call *call)
 {
     struct page *page = call->state;
     page->looping = true;
-    while (page->started < page->count && page->pending < LOOKUPS_MAX) {
+    while (page->started < page->lookup_count && page->pending < LOOKUPS_MAX) {
         struct entry_lookup *lookup = &page->lookups[page->started++];
         lookup->entry->error = list_outage(call);
         if (lookup->entry->error < 0)
@@ -110,6 +111,29 @@ static bool list_take(void *arg, const char *name, const struct fs_entry *entry,
     return !page->full;
 }
 
+static struct timespec timespec_from(int64_t ns)
+{
+    enum { NS = 1000000000 };
+    return (struct timespec){.tv_sec = ns / NS - (ns % NS < 0), .tv_nsec = (ns % NS + NS) % NS};
+}
+
+/* Completes an entry whose listing is the whole truth, as a lookup would. */
+static void describe_listed(struct vfs_entry *entry, const struct seen *seen)
+{
+    const struct toystore_attributes *from = &seen->attributes;
+    entry->attr.st_mode |= from->mode;
+    entry->attr.st_nlink = 1;
+    entry->attr.st_uid = from->uid;
+    entry->attr.st_gid = from->gid;
+    entry->attr.st_rdev = S_ISREG(entry->attr.st_mode) ? 0 : from->rdev;
+    entry->attr.st_size = (off_t)from->size;
+    entry->attr.st_blocks = (blkcnt_t)((from->size + 511) / 512);
+    entry->attr.st_atim = timespec_from(from->atime_ns);
+    entry->attr.st_mtim = timespec_from(from->mtime_ns);
+    entry->attr.st_ctim = timespec_from(from->ctime_ns);
+    entry->identity = (struct vfs_identity){.file = seen->file, .version = seen->op};
+}
+
 /* Builds the ordered list of lookups for a page's entries, and sets their `siblings`. The cached
  * listing answers lookups only briefly, so those that it can answer come first, then directories
  * and files with a file record. */
@@ -125,9 +149,15 @@ static void list_plan_lookups(struct vfs_call *call, const struct dir *dir)
         enum toystore_kind kind = dir->entries[at].seen.kind;
         bool listed = kind != TOYSTORE_DIRECTORY && kind != TOYSTORE_REFERENCE;
         entry->siblings = dir->entries[at].siblings;
-        page->lookups[listed ? front++ : --back] = (struct entry_lookup){call, entry, 0};
+        if (page->detail != VFS_LIST_BRIEF)
+            page->lookups[listed ? front++ : --back] = (struct entry_lookup){call, entry, 0};
+        else if (listed && !(dir->entries[at].seen.attributes.flags & TOYSTORE_FLAG_MOVING))
+            describe_listed(entry, &dir->entries[at].seen);
+        else
+            page->lookups[front++] = (struct entry_lookup){call, entry, 0};
     }
-    for (size_t low = front, high = page->count; low + 1 < high; low++, high--) {
+    page->lookup_count = front + page->count - back;
+    for (size_t low = back, high = page->count; low + 1 < high; low++, high--) {
         struct entry_lookup swapped = page->lookups[low]; /* records are prefetched in list order */
         page->lookups[low] = page->lookups[high - 1];
         page->lookups[high - 1] = swapped;
@@ -146,7 +176,7 @@ static void list_on_readdir(void *arg, const struct fs_answer *answer)
     if (page->count > 0 && (page->full || dir->more))
         call->result.next = page->entries[page->count - 1].cookie;
     list_plan_lookups(call, dir);
-    if (page->detail == VFS_LIST_STAT)
+    if (page->detail != VFS_LIST_NAMES)
         list_lookups(call);
     else
         list_end(call, 0);

@@ -69,7 +69,7 @@ static bool differs(const struct scan *scan, const struct scan_entry *entry,
 {
     if (known == NULL)
         return true;
-    if (scan->detail == VFS_LIST_STAT || entry->directory)
+    if (scan->detail != VFS_LIST_NAMES || entry->directory)
         return !stamp_equal(known, &entry->stamp);
     return known->inode != entry->stamp.inode;
 }

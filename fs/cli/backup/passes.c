@@ -78,7 +78,7 @@ static void first_pass(struct passes *passes, struct index *index)
     struct scan scan;
     struct buf deleted = {0};
     bool needs_attributes = index->stamps.count > 0 || progress_is_shown();
-    scan_tree(&scan, copier->io, passes->top, "", needs_attributes ? VFS_LIST_STAT : VFS_LIST_NAMES,
+    scan_tree(&scan, copier->io, passes->top, "", needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES,
               true);
     passes->scanned_ms = store_io_now_ms(copier->io);
     report_omissions(copier, &scan);

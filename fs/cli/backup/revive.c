@@ -148,7 +148,7 @@ int revive_tree(struct remote *remote, uint64_t at_us, const char *path)
     store_io_open_at(&revival.past, remote, at_us);
     store_io_open(&revival.present, remote);
     scan_tree(&scan, &revival.past, NULL, path,
-              progress_is_shown() ? VFS_LIST_STAT : VFS_LIST_NAMES, true);
+              progress_is_shown() ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     if (!store_io_failed(&revival.past))
         scan.errors += omissions_report(remote, at_us, &scan, path);
     if (store_io_failed(&revival.past))
