@@ -9,6 +9,7 @@
 #define XATTR_SNAPSHOTS "toystore.snapshots"
 #define VALUE_OFF       "off"
 #define VALUE_ON_AGAIN  "on"
+#define VALUE_STAGING   "staging"
 
 enum directory_snapshots transient_setting(const struct inode *directory)
 {
@@ -16,16 +17,20 @@ enum directory_snapshots transient_setting(const struct inode *directory)
     if (directory == NULL || xattr_get(xattr_of_extra(blob_slice(directory->seen.extra)),
                                        slice_str(XATTR_SNAPSHOTS), &value) < 0)
         return SNAPSHOTS_ALWAYS_ON;
+    if (slice_equal(value, slice_str(VALUE_STAGING)))
+        return SNAPSHOTS_STAGING;
     return slice_equal(value, slice_str(VALUE_OFF)) ? SNAPSHOTS_OFF : SNAPSHOTS_ON_AGAIN;
 }
 
 struct change transient_change(enum directory_snapshots setting)
 {
     assert(setting != SNAPSHOTS_ALWAYS_ON);
-    return (struct change){
-        .type = CHANGE_XATTR,
-        .name = blob_copy(slice_str(XATTR_SNAPSHOTS)),
-        .value = blob_copy(slice_str(setting == SNAPSHOTS_OFF ? VALUE_OFF : VALUE_ON_AGAIN))};
+    const char *value = setting == SNAPSHOTS_OFF       ? VALUE_OFF
+                        : setting == SNAPSHOTS_STAGING ? VALUE_STAGING
+                                                       : VALUE_ON_AGAIN;
+    return (struct change){.type = CHANGE_XATTR,
+                           .name = blob_copy(slice_str(XATTR_SNAPSHOTS)),
+                           .value = blob_copy(slice_str(value))};
 }
 
 bool transient_applies(const struct inode *directory)
@@ -53,7 +58,9 @@ int transient_check_move(const struct inode *entry, const struct inode *from,
                          const struct inode *to)
 {
     enum directory_snapshots target = transient_setting(to);
-    if (from != NULL && (transient_setting(from) == SNAPSHOTS_OFF) != (target == SNAPSHOTS_OFF))
+    enum directory_snapshots source = transient_setting(from);
+    bool staged = source == SNAPSHOTS_STAGING || target == SNAPSHOTS_STAGING;
+    if (from != NULL && !staged && (source == SNAPSHOTS_OFF) != (target == SNAPSHOTS_OFF))
         return -EXDEV;
     /* A backup finds out from the directories that a snapshot omits files. */
     bool transient = entry != NULL && file_is_transient(entry->seen.file.sequence);

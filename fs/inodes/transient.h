@@ -11,7 +11,8 @@
 enum directory_snapshots {
     SNAPSHOTS_ALWAYS_ON,
     SNAPSHOTS_OFF,
-    SNAPSHOTS_ON_AGAIN /* it may still have transient files */
+    SNAPSHOTS_ON_AGAIN, /* it may still have transient files */
+    SNAPSHOTS_STAGING   /* likewise; a mirror moves entries through it, to either kind */
 };
 
 /* The setting in the cached version of a directory. NULL is allowed, and has snapshots on. */

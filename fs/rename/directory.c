@@ -10,6 +10,7 @@
 #include "entries/rename_committed.h"
 #include "entries/look.h"
 #include "entries/dir_prefix.h"
+#include "inodes/transient.h"
 #include "quotas/quotas.h"
 #include "requests/promote.h"
 #include "requests/requests.h"
@@ -85,6 +86,16 @@ static bool changes_parent(const struct fs_move *move)
     return !slice_equal(key_parent_of(move->from), key_parent_of(move->to));
 }
 
+/* Returns true if the move must take the rename lock. A move into or out of a mirror's staging
+ * directory does not: the receiver is no member, so a lock that it held when it was killed would never
+ * be released. It has a lease on its tree instead, in which no other program may move directories. */
+static bool needs_rename_lock(const struct fs_move *move)
+{
+    return changes_parent(move) &&
+           transient_setting(inode_get(move->fs, move->from_parent)) != SNAPSHOTS_STAGING &&
+           transient_setting(inode_get(move->fs, move->to_parent)) != SNAPSHOTS_STAGING;
+}
+
 void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *to, unsigned flags,
              fs_done_fn *done, void *arg)
 {
@@ -138,7 +149,7 @@ static void move_on_source_read(void *arg, int error, const struct seen *seen)
     }
     seen_take(&move->source, seen);
     move->listed = 0;
-    if (changes_parent(move) && move->turn == NULL)
+    if (move->turn == NULL && needs_rename_lock(move))
         rename_lock_acquire(move->fs, move_on_lock_taken, move);
     else
         move_read_target(move);

@@ -1,5 +1,6 @@
 # File access by path, for HTTP, S3 and the command line. Part of fs_lib.
 transfer_sources = files(
+  'mirror_name.c',
   'pax.c',
   'simple.c',
   'vfs.c',
@@ -19,6 +20,7 @@ transfer_sources = files(
   'vfs_rewrite.c',
   'vfs_snapshots.c',
   'vfs_store.c',
+  'vfs_sync.c',
   'vfs_walk.c',
   'vfs_write.c',
 )

@@ -14,6 +14,10 @@ bool vfs_may_have_transient_files(const struct vfs_node *directory);
 void vfs_set_snapshots(struct vfs *vfs, struct vfs_path path, bool on, vfs_done_fn *done,
                        void *arg);
 
+/* Marks a directory through which entries may be renamed and linked, whether the other directory
+ * has snapshots on or off. Such moves do not take the cluster's rename lock. */
+void vfs_set_staging(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+
 /* Makes an empty staged file transient if a new file at `path` would be, for a file that is first
  * installed somewhere else. The path need not exist. */
 void vfs_follow_snapshots_of(struct vfs_file *file, struct vfs_path path, vfs_done_fn *done,

@@ -1,0 +1,32 @@
+/* The names of the snapshots of `toystore mirror`: mirror-LABEL-PATH-MIRROR-CUT.STATE. Pure.
+ *
+ * These names are the only durable record of what each side of a mirror has confirmed, so a record
+ * and its snapshot cannot disagree. They are also the source of the mirror's metric. */
+#ifndef TOYSTORE_FS_TRANSFER_MIRROR_NAME_H
+#define TOYSTORE_FS_TRANSFER_MIRROR_NAME_H
+
+#include "rules/history_settings.h"
+
+enum { MIRROR_LABEL_SIZE_MAX = 16 };
+
+enum cut_state {
+    CUT_SENDING,   /* the receiver has not confirmed it, as far as the source knows */
+    CUT_SENT,      /* the receiver has confirmed it */
+    CUT_RECEIVING, /* not yet compared with what was sent */
+    CUT_RECEIVED   /* equal to the source's snapshot of the same cut */
+};
+
+struct mirror_name {
+    char label[MIRROR_LABEL_SIZE_MAX + 1]; /* from the directory's name, for people */
+    uint32_t path;                         /* a hash of the directory's path */
+    uint32_t mirror, cut;                  /* random, never 0, and the same on both sides */
+    enum cut_state state;
+};
+
+/* Returns a name with the label and the path hash of `directory`, a normalized key. */
+struct mirror_name mirror_name_of(const char *directory);
+void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_SIZE_MAX + 1]);
+/* Returns false if `text` is not the name of a mirror's snapshot. */
+bool mirror_name_parse(const char *text, struct mirror_name *ret);
+
+#endif
