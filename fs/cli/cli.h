@@ -38,6 +38,10 @@ struct cli {
     const char *snapshots; /* class --snapshots */
     bool rewrite;         /* class --rewrite */
     bool physical;        /* du --physical */
+    struct {
+        const char *state, *bwlimit;           /* mirror */
+        bool discard_changes, promote, demote; /* receive */
+    } mirror;
     bool help, version;
     struct change_options change;
     int argc; /* the command and its operands; a path is a normalized key, "" for the root */

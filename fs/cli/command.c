@@ -5,8 +5,10 @@
 #include "cli/backup.h"
 #include "cli/client/dial.h"
 #include "cli/client/snapshot_time.h"
+#include "cli/mirror/run.h"
 
 #include <getopt.h>
+#include <limits.h>
 #include <stdlib.h>
 
 enum { WAIT_MAX_S = 1000000, LONG_OPTION = 256 /* getopt returns this plus the id */ };
@@ -163,6 +165,10 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return cli->plan ? "--plan needs a CHANGE" : "a CHANGE needs --plan";
     if (command->run == run_class)
         return class_usage_problem(cli);
+    if (command->run == run_mirror)
+        return mirror_usage_problem(cli);
+    if (command->run == run_receive)
+        return receive_usage_problem(cli);
     if (command->run == run_key)
         return key_usage_problem(cli);
     if ((secret->below != NULL || secret->reads_only) && secret->client == NULL && !secret->http)

@@ -1,6 +1,7 @@
 # The command line; wants fs_lib, the pure part of the file layer, and wire_lib.
 libarchive = dependency('libarchive')
 subdir('backup')
+subdir('mirror')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
   'parse/mountinfo.c',
@@ -9,7 +10,7 @@ cli_parse_sources = files(
   'parse/typo.c',
   'parse/when.c',
   )
-cli_sources = backup_sources + cli_parse_sources + files(
+cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   '../../node/host.c',
   'cli.c',
   'client/connect.c',

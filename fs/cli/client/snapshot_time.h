@@ -28,6 +28,10 @@ bool snapshot_hold_and_switch(struct cli *cli, uint64_t time_us);
  * with the reason in `why`, which is empty if history is off. */
 bool snapshot_take_and_switch(struct cli *cli, char *why, size_t why_size);
 
+/* Takes a named snapshot as `toystore snapshot` does, but prints only failures and delays. Returns
+ * the exit status. */
+int snapshot_take_named(const struct cli *cli, char *name, uint64_t *ret_time_us);
+
 /* Run `toystore history`, `snapshot` and `undelete`. Each returns the exit status. */
 int run_history(struct cli *cli);
 int run_snapshot(struct cli *cli);

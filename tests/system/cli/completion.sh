@@ -11,7 +11,7 @@ offers() { # WORDS OFFERED: behind the node's address; the last word is being ty
     _toystore toystore "${1##*[ :]}" ""
     [ "${COMPREPLY[*]}" = "$2" ] || fail "'$1' is completed to '${COMPREPLY[*]}' instead of '$2'"
 }
-offers "re" "remove replace repair restore"
+offers "re" "remove replace repair restore receive"
 offers "get ph" "phone photos/"
 offers "get photos/" 'photos/one photos/two photos/with\ space'
 offers "--json ls photos/t" "photos/two"
@@ -25,11 +25,13 @@ cd "$work" && touch archive.tar
 offers "restore arch" archive.tar
 offers "backup archive.tar pho" "phone photos/"
 offers "--lo" ""
-offers "help re" "remove replace repair restore"
+offers "help re" "remove replace repair restore receive"
 offers "remove n1 --f" --force
 offers "get --f" ""
 offers "get --at 2h ph" "phone photos/"
 offers "undelete photos/t" photos/two
+offers "mirror pho" "phone photos/"
+offers "receive photos --d" "--demote --discard-changes"
 offers "get ./arch" ./archive.tar
 COMP_LINE="toystore --node $(host 1):3001 secret --http --below pho" COMPREPLY=()
 COMP_POINT=${#COMP_LINE}

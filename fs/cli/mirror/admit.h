@@ -1,0 +1,12 @@
+/* Decides whether the receiver's directory may take a sender's cuts. */
+#ifndef TOYSTORE_CLI_MIRROR_ADMIT_H
+#define TOYSTORE_CLI_MIRROR_ADMIT_H
+
+#include "cli/mirror/replica.h"
+#include "cli/mirror/stream.h"
+
+/* Sets the replica's mirror and its last confirmed cut. Stops the run unless the directory is
+ * empty, is this sender's mirror, or is its former source and --demote was given. */
+void admit_sender(struct replica *replica, const struct hello *hello);
+
+#endif

@@ -1,0 +1,18 @@
+/* The receiver's own files about a directory. They are kept in a hidden directory of the cluster,
+ * so they are in no cut, and a receiver on any machine finds them. */
+#ifndef TOYSTORE_CLI_MIRROR_NOTES_H
+#define TOYSTORE_CLI_MIRROR_NOTES_H
+
+#include "base/blob.h"
+#include "cli/mirror/run.h"
+
+#define NOTE_JOURNAL "journal" /* see journal.h */
+#define NOTE_DIGEST  "digest"  /* a cut and the version digest of its snapshot */
+
+/* Returns the contents of a note, or NULL if there is none. */
+struct blob *note_read(const struct run *run, const char *kind);
+/* Both are atomic and durable. */
+void note_write(const struct run *run, const char *kind, struct slice bytes);
+void note_remove(const struct run *run, const char *kind);
+
+#endif

@@ -1,0 +1,159 @@
+/* toystore receive: reads the sender's messages (stream.h), and advances the replica (replica.h).
+ */
+#include "cli/mirror/admit.h"
+#include "cli/mirror/lease.h"
+#include "cli/mirror/link.h"
+#include "cli/mirror/stage.h"
+#include "store/keys.h"
+
+#include <unistd.h>
+
+const char *receive_usage_problem(const struct cli *cli)
+{
+    if (cli->mirror.promote && cli->mirror.demote)
+        return "--promote and --demote exclude each other";
+    if (!cli->mirror.promote && (isatty(STDIN_FILENO) || isatty(STDOUT_FILENO)))
+        return "toystore mirror must start this command, and not on a terminal (ssh -T)";
+    return NULL;
+}
+
+/* ---- one cut ---- */
+
+/* Stages the ranges of one file. Returns false if the link breaks first. */
+static bool receive_file(struct link *link, struct stage_file *file)
+{
+    struct message message;
+    while (link_try_receive(link, &message)) {
+        if (message.type == MESSAGE_FILE_END && message.a == file->entry)
+            return true;
+        bool valid = message.type == MESSAGE_DATA ? stage_file_write(file, message.a, message.bytes)
+                                                  : message.type == MESSAGE_KEEP &&
+                                                        stage_file_keep(file, message.a, message.b);
+        if (!valid)
+            link_stop_malformed(link);
+    }
+    return false;
+}
+
+static void receive_files(struct link *link, const struct goal *goal)
+{
+    struct stage stage;
+    struct buf bytes = {0};
+    stage_open(&stage, goal->base, &goal->plan, goal->journal.cut);
+    needs_encode(&stage.needs, &bytes);
+    link_send(link, (struct message){.type = MESSAGE_NEEDS, .bytes = buf_slice(&bytes)});
+    buf_free(&bytes);
+    for (size_t i = 0; i < stage.needs.entries.count; i++) {
+        struct stage_file file;
+        stage_file_begin(&file, &stage, i);
+        if (!receive_file(link, &file)) {
+            stage_file_suspend(&file);
+            stage_close(&stage);
+            link_stop(link);
+        }
+        stage_file_end(&file);
+    }
+    stage_close(&stage);
+}
+
+static void refuse_name(const struct run *run, const struct plan *plan, const char *name)
+{
+    if (tree_child(&plan->tree, TREE_TOP, name) != TREE_NONE)
+        run_stop(EXIT_NO, run->directory,
+                 "the source has an entry named %s, which is reserved here; rename it", name);
+}
+
+static void receive_plan(struct link *link, struct goal *goal)
+{
+    const struct run *run = goal->base->run;
+    const struct tree *base = &goal->base->tree;
+    link_send(link, (struct message){.type = MESSAGE_BASE, .a = tree_shape_digest(base)});
+    struct message message = link_receive(link);
+    if (message.type == MESSAGE_LIST) {
+        struct buf bytes = {0};
+        plan_encode_listing(base, &bytes);
+        link_send(link, (struct message){.type = MESSAGE_LISTING, .bytes = buf_slice(&bytes)});
+        buf_free(&bytes);
+        message = link_receive(link);
+    }
+    if (message.type != MESSAGE_PLAN || !plan_decode(base, message.bytes, &goal->plan) ||
+        !goal->plan.items[TREE_TOP].described)
+        link_stop_malformed(link);
+    refuse_name(run, &goal->plan, staging_name(run->name.mirror).text);
+    if (*run->directory == '\0')
+        refuse_name(run, &goal->plan, NAMES_RESERVED);
+}
+
+static void receive_cut(struct replica *replica, struct link *link, struct message begin)
+{
+    if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX)
+        link_stop_malformed(link);
+    if (begin.b == 0 || !replica_confirm_unchanged(replica, (uint32_t)begin.a)) {
+        replica_require_cut(replica, false);
+        struct goal goal = {.base = replica_base(replica), .journal.cut = (uint32_t)begin.a};
+        receive_plan(link, &goal);
+        receive_files(link, &goal);
+        replica_advance(replica, &goal);
+        goal_free(&goal);
+    }
+    link_send(link, (struct message){.type = MESSAGE_CONFIRM, .a = begin.a});
+}
+
+/* ---- the two forms of the command ---- */
+
+static void serve_sender(struct replica *replica)
+{
+    struct run *run = &replica->run;
+    struct hello hello;
+    uint32_t mirror;
+    struct link *link = link_open_as_receiver(run);
+    if (!hello_decode(link_expect(link, MESSAGE_HELLO).bytes, &hello))
+        link_stop_malformed(link);
+    run->lease = lease_acquire(run);
+    admit_sender(replica, &hello);
+    uint32_t interrupted = replica_interrupted_cut(replica, &mirror);
+    if (interrupted != 0 && mirror == run->name.mirror)
+        replica_recover(replica, hello_offers(&hello, mirror, interrupted));
+    link_send(link, (struct message){MESSAGE_ACCEPT, run->name.mirror, replica->cut.name.cut, {0}});
+    for (struct message message; (message = link_receive(link)).type != MESSAGE_BYE;)
+        receive_cut(replica, link, message);
+    link_close(link);
+}
+
+/* Fails over: returns the directory to its last confirmed cut, and makes it the mirror's source. */
+static void promote(struct replica *replica)
+{
+    struct run *run = &replica->run;
+    struct cuts cuts;
+    uint32_t mirror;
+    run->lease = lease_acquire(run);
+    cuts_fetch(run, &cuts);
+    replica->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
+    if (replica->cut.name.cut == 0 && cuts_find(&cuts, 0, CUT_SENT).name.cut != 0) {
+        report_path(run->directory, "the directory is a source already, and is left as it is");
+        return;
+    }
+    if (replica->cut.name.cut == 0)
+        run_stop(EXIT_NO, run->directory,
+                 "no mirror has confirmed a cut in this directory; toystore history lists the "
+                 "snapshots of all mirrors");
+    run->name.mirror = replica->cut.name.mirror;
+    if (replica_interrupted_cut(replica, &mirror) != 0 && mirror == run->name.mirror)
+        replica_recover(replica, false);
+    else
+        replica_require_cut(replica, true);
+    cut_confirm(run, &replica->cut, CUT_SENT);
+}
+
+int run_receive(struct cli *cli)
+{
+    struct replica replica = {0};
+    run_begin(&replica.run, cli);
+    if (cli->mirror.promote)
+        promote(&replica);
+    else
+        serve_sender(&replica);
+    view_close(&replica.base);
+    lease_release(replica.run.lease);
+    return EXIT_DONE;
+}

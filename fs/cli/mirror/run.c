@@ -1,0 +1,98 @@
+/* The beginning and the end of a run; see run.h. */
+#include "cli/mirror/run.h"
+
+#include "cli/client/snapshot_settings.h"
+
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+struct progress run_progress;
+
+void run_exit(int status)
+{
+    _exit(status); /* requests in progress still own memory */
+}
+
+void run_stop(int status, const char *object, const char *format, ...)
+{
+    char *message;
+    va_list args;
+    va_start(args, format);
+    if (vasprintf(&message, format, args) < 0)
+        abort();
+    va_end(args);
+    progress_end(&run_progress);
+    cli_complain(object, message);
+    free(message);
+    run_exit(status);
+}
+
+void run_stop_disconnected(const struct run *run)
+{
+    run_stop(EXIT_NO_QUORUM, run->cli->node, "%s", remote_error(run->cli->remote));
+}
+
+void run_begin(struct run *run, struct cli *cli)
+{
+    *run =
+        (struct run){.cli = cli, .directory = cli->argv[1], .name = mirror_name_of(cli->argv[1])};
+    signal(SIGPIPE, SIG_IGN);
+    /* A fallback node that has never seen a file would report it as deleted. */
+    remote_be_strict(cli->remote);
+    json_t *report = cli_report(cli, "status", "");
+    if (report == NULL)
+        run_exit(cli->exit_status);
+    const char *cluster = json_string_value(json_object_get(report, "cluster"));
+    if (!json_is_true(json_object_get(report, "ready")) || cluster == NULL)
+        run_stop(EXIT_NO_QUORUM, cli->argv[0], "this node is not in a cluster yet");
+    snprintf(run->cluster, sizeof run->cluster, "%s", cluster);
+    json_decref(report);
+    struct stored_settings *stored =
+        cluster_must_allow(cli, PROTOCOL_SEALS, cli->argv[0]) ? settings_fetch(cli) : NULL;
+    if (stored == NULL)
+        run_exit(cli->exit_status);
+    bool has_history = stored->settings.minute_us != 0;
+    free(stored);
+    if (!has_history)
+        run_stop(EXIT_NO, cli->argv[0],
+                 "a mirror needs snapshots, but history is off; run toystore config history on");
+}
+
+uint32_t run_random_id(void)
+{
+    uint32_t id = 0;
+    while (id == 0)
+        if (getrandom(&id, sizeof id, 0) != sizeof id)
+            run_stop(EXIT_NO, "getrandom", "%s", strerror(errno));
+    return id;
+}
+
+uint64_t run_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now); /* a lease also runs out while the machine sleeps */
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void run_until(const struct run *run, const bool *done)
+{
+    if (!remote_run(run->cli->remote, done))
+        run_stop_disconnected(run);
+}
+
+static void sleep_on_timer(void *arg)
+{
+    *(bool *)arg = true;
+}
+
+void run_sleep(const struct run *run, unsigned ms)
+{
+    struct store_face face = remote_face(run->cli->remote);
+    bool over = false;
+    face.after(face.arg, ms, sleep_on_timer, &over);
+    run_until(run, &over);
+}

@@ -1,0 +1,171 @@
+/* Stages the contents of one regular file; see stage.h.
+ *
+ * A small file appears complete or not at all. A large one grows as N.part, is made durable every
+ * second, and is renamed when it is complete. Ranges arrive in ascending order, so the size of
+ * N.part is the offset at which the next run continues. */
+#include "cli/mirror/stage.h"
+
+#include "cli/mirror/lease.h"
+#include "transfer/vfs_sync.h"
+
+enum {
+    SMALL_SIZE_MAX = 1 << 20,
+    SAVE_MS = 1000,
+    SAVE_BYTES = 16 << 20,
+    KEEP_STEP = 64 << 20 /* between two checks whether to save */
+};
+
+static uint64_t size_of(const struct stage_file *file)
+{
+    return file->stage->plan->tree.entries[file->entry].attr.size;
+}
+
+static bool is_large(const struct stage_file *file)
+{
+    return size_of(file) > SMALL_SIZE_MAX;
+}
+
+/* Waits for a call, and returns the file that it has opened, if any. */
+static struct vfs_file *wait_for(struct stage_file *file, struct reply *reply)
+{
+    view_wait(&file->stage->view, reply, &file->stage->plan->tree, file->entry);
+    struct vfs_file *opened = reply->file;
+    reply_clear(reply);
+    return opened;
+}
+
+static struct vfs_file *create_at(struct stage_file *file, struct vfs_path path)
+{
+    struct reply reply = {0};
+    vfs_create(file->stage->view.io.vfs, path, VFS_EXCLUSIVE, NULL, reply_store, &reply);
+    struct vfs_file *created = wait_for(file, &reply);
+    vfs_belongs_in(created, stage_home(file->stage, file->entry));
+    return created;
+}
+
+void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index)
+{
+    struct reply reply = {0};
+    *file = (struct stage_file){.stage = stage,
+                                .entry = stage->needs.entries.items[index],
+                                .offset = stage->needs.offsets[index],
+                                .saved_ms = run_now_ms()};
+    struct short_name name = staging_part(file->entry);
+    struct vfs_path part = view_child(&stage->view, TREE_TOP, name.text);
+    lease_require(stage->view.run->lease);
+    if (!is_large(file)) {
+        file->file = create_at(file, stage_place(stage, file->entry, &name));
+        return;
+    }
+    if (tree_child(&stage->view.tree, TREE_TOP, name.text) == TREE_NONE) {
+        vfs_commit(create_at(file, part), NULL, reply_store, &reply);
+        wait_for(file, &reply);
+    }
+    vfs_update(stage->view.io.vfs, part, reply_store, &reply);
+    file->file = wait_for(file, &reply);
+    vfs_belongs_in(file->file, stage_home(stage, file->entry));
+}
+
+static void save(struct stage_file *file)
+{
+    struct reply reply = {0};
+    lease_require(file->stage->view.run->lease);
+    vfs_checkpoint(file->file, reply_store, &reply);
+    wait_for(file, &reply);
+    file->unsaved_bytes = 0;
+    file->saved_ms = run_now_ms();
+}
+
+static void advance(struct stage_file *file, uint64_t offset)
+{
+    file->offset = offset;
+    if (is_large(file) &&
+        (file->unsaved_bytes >= SAVE_BYTES || run_now_ms() - file->saved_ms >= SAVE_MS))
+        save(file);
+}
+
+static bool fits(const struct stage_file *file, uint64_t offset, uint64_t size, uint64_t end)
+{
+    return offset >= file->offset && offset <= end && size <= end - offset;
+}
+
+bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice bytes)
+{
+    struct reply reply = {0};
+    if (!fits(file, offset, bytes.size, size_of(file)))
+        return false;
+    vfs_write(file->file, offset, bytes, reply_store, &reply);
+    wait_for(file, &reply);
+    file->unsaved_bytes += bytes.size;
+    advance(file, offset + bytes.size);
+    return true;
+}
+
+/* Waits for a call that reads the basis. If that is corrupt, every run would fail in the same way.
+ */
+static void wait_for_basis(struct stage_file *file, struct tree_view *view, struct reply *reply)
+{
+    int error = view_try(view, reply);
+    if (error == -EIO || error == -ENOENT || error == -ESTALE)
+        run_stop(EXIT_NO, tree_path(&file->stage->plan->tree, file->entry, view->run->directory),
+                 "cannot read this file in the receiver's last cut: %s; to send all files again, "
+                 "release the mirror's snapshots on the source",
+                 reply->why);
+    view_wait(view, reply, &file->stage->plan->tree, file->entry);
+}
+
+bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
+{
+    struct tree_view *base = file->stage->base;
+    uint32_t basis = file->stage->plan->items[file->entry].basis;
+    struct reply reply = {0};
+    struct vfs_extent data;
+    if (basis == TREE_NONE ||
+        !fits(file, offset, size, min_u64(size_of(file), base->tree.entries[basis].attr.size)))
+        return false;
+    if (file->basis == NULL) {
+        vfs_open(base->io.vfs, view_path(base, basis), reply_store, &reply);
+        wait_for_basis(file, base, &reply);
+        file->basis = reply.file;
+        reply_clear(&reply);
+    }
+    uint64_t end = offset + size;
+    while (vfs_extent_at(file->basis, offset, &data) && data.offset < end) {
+        vfs_copy(file->file, data.offset, file->basis, data.offset,
+                 min_u64(end - data.offset, KEEP_STEP), reply_store, &reply);
+        wait_for_basis(file, &file->stage->view, &reply);
+        assert(reply.size > 0);
+        offset = data.offset + reply.size;
+        reply_clear(&reply);
+        advance(file, offset);
+    }
+    file->offset = end;
+    return true;
+}
+
+void stage_file_end(struct stage_file *file)
+{
+    struct stage *stage = file->stage;
+    struct arena arena = {0};
+    struct vfs_attributes attributes = plan_attributes(stage->plan, file->entry, &arena);
+    attributes.set |= VFS_SET_SIZE;
+    vfs_close(file->basis);
+    struct reply *reply = window_add(&stage->window, &stage->plan->tree, file->entry);
+    vfs_commit(file->file, &attributes, reply_store, reply);
+    arena_free(&arena);
+    if (!is_large(file))
+        return;
+    struct short_name part = staging_part(file->entry), slot;
+    view_wait(&stage->view, reply, &stage->plan->tree, file->entry);
+    vfs_rename(stage->view.io.vfs, view_child(&stage->view, TREE_TOP, part.text),
+               stage_place(stage, file->entry, &slot), reply_store,
+               window_add(&stage->window, &stage->plan->tree, file->entry));
+}
+
+void stage_file_suspend(struct stage_file *file)
+{
+    if (is_large(file))
+        save(file);
+    vfs_close(file->basis);
+    vfs_close(file->file);
+}

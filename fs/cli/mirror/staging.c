@@ -1,0 +1,95 @@
+/* The staging directory; see staging.h. */
+#include "cli/mirror/staging.h"
+
+#include "cli/mirror/window.h"
+#include "transfer/vfs_snapshots.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct short_name staging_name(uint32_t mirror)
+{
+    struct short_name name;
+    snprintf(name.text, sizeof name.text, STAGING_PREFIX "%08" PRIx32, mirror);
+    return name;
+}
+
+struct short_name staging_slot(uint32_t entry)
+{
+    struct short_name name;
+    snprintf(name.text, sizeof name.text, "%" PRIu32, entry);
+    return name;
+}
+
+struct short_name staging_part(uint32_t entry)
+{
+    struct short_name name;
+    snprintf(name.text, sizeof name.text, "%" PRIu32 ".part", entry);
+    return name;
+}
+
+char *staging_path(const struct run *run)
+{
+    return path_join(run->directory, staging_name(run->name.mirror).text);
+}
+
+void staging_create(const struct run *run)
+{
+    struct tree_view view;
+    struct window window = {.view = &view};
+    char *path = staging_path(run);
+    struct vfs_attributes private = {.set =
+                                         VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_XATTRS,
+                                     .attr.st_mode = S_IFDIR | 0700};
+    view_open_live(&view, run, VFS_QUOTAS_COUNT);
+    if (!view_find(&view, path)) {
+        vfs_make(view.io.vfs, (struct vfs_path){.text = path, .flags = VFS_MAKE_PARENTS}, &private,
+                 NULL, VFS_EXCLUSIVE, reply_store, window_add(&window, &view.tree, TREE_TOP));
+        window_drain(&window);
+    }
+    vfs_set_staging(view.io.vfs, (struct vfs_path){.text = path}, reply_store,
+                    window_add(&window, &view.tree, TREE_TOP));
+    window_drain(&window);
+    view_close(&view);
+    free(path);
+}
+
+void staging_remove(const struct run *run)
+{
+    struct tree_view view;
+    struct window window = {.view = &view};
+    const struct tree *tree = &view.tree;
+    char *path = staging_path(run);
+    view_open_live(&view, run, VFS_QUOTAS_COUNT);
+    if (view_find(&view, path)) {
+        view_scan(&view, NULL);
+        for (uint32_t i = tree->count; i-- > 0;) {
+            const struct tree_entry *entry = &tree->entries[i];
+            bool alone = tree_is_directory(tree, i) || entry->primary != i;
+            if (alone)
+                window_drain(&window);
+            vfs_remove(view.io.vfs,
+                       i == TREE_TOP ? (struct vfs_path){.text = path}
+                                     : view_child(&view, entry->parent, entry->name),
+                       VFS_REMOVE, NULL, reply_store, window_add(&window, tree, i));
+            if (alone)
+                window_drain(&window);
+        }
+    }
+    view_close(&view);
+    free(path);
+}
+
+uint32_t *staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging)
+{
+    uint32_t *found = tree_new_table(&plan->tree);
+    for (uint32_t i = 1; i < plan->tree.count; i++) {
+        const struct tree_entry *entry = &plan->tree.entries[i];
+        if (!plan_creates(plan, i))
+            continue;
+        found[i] = plan_creates(plan, entry->parent)
+                       ? tree_child(tree, found[entry->parent], entry->name)
+                       : tree_child(tree, staging, staging_slot(i).text);
+    }
+    return found;
+}

@@ -1,0 +1,3 @@
+foreach name : ['changes']
+  test('mirror_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach
