@@ -6,7 +6,9 @@
 #include "http/headers.h"
 #include "rules/key.h"
 #include "store/keys.h"
+#include "transfer/mirror_name.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -305,9 +307,35 @@ static void add_report(struct metrics_page *page, struct toystore *node, const c
     free(text);
 }
 
+/* Adds the time of each mirror's last confirmed cut, from the encoded snapshot settings. */
+static void add_mirrors(struct metrics_page *page, struct slice history)
+{
+    struct history_settings *settings = base_alloc(sizeof *settings);
+    size_t count = history_settings_decode(history, settings) ? settings->name_count : 0;
+    bool described = false;
+    for (size_t i = 0; i < count; i++) {
+        const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
+        struct mirror_name name;
+        if (snapshot == NULL || !mirror_name_parse(settings->names[i].text, &name) ||
+            (name.state != CUT_SENT && name.state != CUT_RECEIVED))
+            continue;
+        if (!described)
+            metrics_describe(page, "mirror_confirmed_timestamp_seconds", GAUGE,
+                             "Time of a mirror's last confirmed cut, as Unix time.");
+        described = true;
+        metrics_printf(page,
+                       "toystore_mirror_confirmed_timestamp_seconds{mirror=\"%s-%08" PRIx32
+                       "-%08" PRIx32 "\",role=\"%s\"} %" PRIu64 "\n",
+                       name.label, name.path, name.mirror,
+                       name.state == CUT_SENT ? "source" : "receiver", snapshot->time_us / 1000000);
+    }
+    free(settings);
+}
+
 /* Replies with the page of all metrics, as OpenMetrics if the client accepts that format.
- * `backup_s` is the time of the latest backup, or 0 if there is none. */
-static void reply_metrics(struct exchange *exchange, uint64_t backup_s)
+ * `backup_s` is the time of the latest backup, or 0 if there is none. `history` has the encoded
+ * snapshot settings, or is empty. */
+static void reply_metrics(struct exchange *exchange, uint64_t backup_s, struct slice history)
 {
     const char *accept = exchange_header(exchange, "Accept");
     struct metrics_page page = {.open_metrics =
@@ -325,6 +353,8 @@ static void reply_metrics(struct exchange *exchange, uint64_t backup_s)
         metrics_printf(&page, "toystore_last_backup_timestamp_seconds %llu\n",
                        (unsigned long long)backup_s);
     }
+    if (history.size > 0)
+        add_mirrors(&page, history);
     metrics_printf(&page, "# EOF\n");
     reply_text(exchange, 200,
                page.open_metrics ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
@@ -333,27 +363,60 @@ static void reply_metrics(struct exchange *exchange, uint64_t backup_s)
     buf_free(&page.out);
 }
 
-static void metrics_on_backup_read(void *arg, const struct toystore_result *result)
+/* A request for the page, while it waits for the cluster. */
+struct scrape {
+    struct exchange *exchange;
+    uint64_t backup_s;
+};
+
+/* Starts to read a key for the page. Returns false if the node does not accept the request. */
+static bool scrape_read(struct scrape *scrape, const char *key, toystore_done_fn *done)
 {
-    struct exchange *exchange = arg;
-    uint64_t backup_s = 0;
+    struct toystore_request request = {
+        .type = TOYSTORE_GET, .key = bytes_of(slice_str(key)), .deadline_ms = BACKUP_MS};
+    return toystore_submit(http_node(scrape->exchange->http), &request, done, scrape) == 0;
+}
+
+static struct slice value_of(const struct toystore_result *result)
+{
+    bool found = result->status == TOYSTORE_OK && result->version_count > 0;
+    return found ? slice_from(result->versions[0].value) : slice_str("");
+}
+
+static void scrape_end(struct scrape *scrape, struct slice history)
+{
+    struct exchange *exchange = scrape->exchange;
     exchange_submit_done(exchange);
-    if (result->status == TOYSTORE_OK && result->version_count > 0)
-        number_read(slice_from(result->versions[0].value), &backup_s);
     if (!exchange->gone)
-        reply_metrics(exchange, backup_s);
+        reply_metrics(exchange, scrape->backup_s, history);
+    free(scrape);
     exchange_wake(exchange);
 }
 
-/* Serves the metrics page, after reading the time of the latest backup, by any node, from the
+static void scrape_on_history_read(void *arg, const struct toystore_result *result)
+{
+    scrape_end(arg, value_of(result));
+}
+
+static void scrape_on_backup_read(void *arg, const struct toystore_result *result)
+{
+    struct scrape *scrape = arg;
+    bool answers = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    if (value_of(result).size > 0)
+        number_read(value_of(result), &scrape->backup_s);
+    if (!answers || scrape->exchange->gone ||
+        !scrape_read(scrape, KEY_HISTORY, scrape_on_history_read))
+        scrape_end(scrape, slice_str(""));
+}
+
+/* Serves the metrics page, after reading the times of the latest backup and of the mirrors from the
  * cluster. All other metrics are local, and are reported even if the cluster does not answer. */
 void metrics_serve(struct exchange *exchange)
 {
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(slice_str(KEY_BACKUP)), .deadline_ms = BACKUP_MS};
-    if (toystore_submit(http_node(exchange->http), &request, metrics_on_backup_read, exchange) <
-        0) {
-        reply_metrics(exchange, 0);
+    struct scrape *scrape = base_copy(&(struct scrape){.exchange = exchange}, sizeof *scrape);
+    if (!scrape_read(scrape, KEY_BACKUP, scrape_on_backup_read)) {
+        free(scrape);
+        reply_metrics(exchange, 0, slice_str(""));
         return;
     }
     exchange->asked++;

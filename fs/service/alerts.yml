@@ -48,6 +48,9 @@ groups:
         for: 2d
         labels: {backup: none}
         annotations: {summary: "no node has reported a successful backup for 2 days"}
+      - alert: ToystoreMirrorOld
+        expr: time() - max by (mirror, role) (toystore_mirror_confirmed_timestamp_seconds) > 2 * 3600
+        annotations: {summary: "the last confirmed cut of {{ $labels.mirror }} is {{ $value | humanizeDuration }} old"}
       - alert: ToystoreRequestsSlow
         expr: >
           histogram_quantile(0.99, sum by (le, instance)

@@ -28,6 +28,8 @@ done
 grep -q "^toystore_build_info{version=\"$(toystore --version | sed 's/.* //')\"} 1" "$work/text" || fail "no version"
 
 ts 1 backup /dev/null || fail "backup: status $?"
+ts 1 put mirrored/file hi
+ts 1 mirror mirrored --state "$work/mirror" -- toystore --node "$(host 1)" receive copy || fail "mirror: status $?"
 curl -sf "$url" >"$work/text"
 # The rules and the board that come with the package ask for what is there.
 service=$(dirname "$0")/../../../fs/service
