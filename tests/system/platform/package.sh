@@ -19,6 +19,7 @@ for name in "$conf" "$unit" /usr/sbin/toystored /usr/sbin/mount.toystore /usr/bi
     "/usr/lib/$(gcc -print-multiarch)/"{libtoystore.so,libtoystore.so.0,pkgconfig/toystore.pc} \
     /usr/include/toystore/toystore.h /usr/share/man/man8/toystored.8.gz /usr/share/man/man1/toystore.1.gz \
     /usr/lib/systemd/system/toystore-backup.{service,timer} /usr/lib/toystore/backup \
+    /usr/lib/systemd/system/toystore-mirror@.{service,timer} /etc/toystore/mirrors/ \
     /usr/share/toystore/{alerts.yml,grafana.json} /usr/sbin/mount.fuse.toystore \
     /usr/share/bash-completion/completions/{toystore,toystored,mount.toystore}; do
     grep -qFx ".$name" "$work/files" || fail "$name is not in the package"
@@ -50,7 +51,7 @@ grep -qx 'PRUNEFS="NFS afs fuse.toystore"' /etc/updatedb.conf || fail "updatedb 
 grep -q "systemctl enable --now toystored" "$work/dpkg.log" || fail "dpkg does not tell how to start"
 
 if command -v systemd-analyze >/dev/null; then
-    systemd-analyze verify --man=no $unit ${unit%/*}/toystore-backup.timer >"$work/out" 2>&1 || fail "the unit: $(cat "$work/out")"
+    systemd-analyze verify --man=no $unit ${unit%/*}/toystore-backup.timer ${unit%/*}/toystore-mirror@.{service,timer} >"$work/out" 2>&1 || fail "the unit: $(cat "$work/out")"
     systemd-analyze security --offline=true --threshold=30 $unit >"$work/out" 2>&1 || fail "the unit is open: $(tail -n 1 "$work/out")"
 fi
 
