@@ -64,6 +64,21 @@ void vfs_set_snapshots(struct vfs *vfs, struct vfs_path path, bool on, vfs_done_
                                on ? turn_on_start : turn_off_start, true);
 }
 
+static void staging_on_walked(struct vfs_call *call)
+{
+    set_store(call, SNAPSHOTS_STAGING);
+}
+
+static void staging_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, staging_on_walked);
+}
+
+void vfs_set_staging(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), staging_start, true);
+}
+
 /* ---- staged files ---- */
 
 void vfs_inherit_snapshots(struct vfs_call *call)

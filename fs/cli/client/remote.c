@@ -342,6 +342,30 @@ static int fire_timers(struct remote *remote)
     return wait;
 }
 
+static struct pollfd connection_poller(struct remote *remote)
+{
+    bool sends = to_send(remote)->size > remote->sent;
+    return (struct pollfd){.fd = remote->fd, .events = (short)(POLLIN | (sends ? POLLOUT : 0))};
+}
+
+static bool connection_on_events(struct remote *remote, short events)
+{
+    return ((events & POLLOUT) == 0 || write_some(remote)) &&
+           ((events & (POLLIN | POLLHUP | POLLERR)) == 0 || read_some(remote));
+}
+
+bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms)
+{
+    int timer_ms = fire_timers(remote);
+    struct pollfd all[] = {connection_poller(remote), others[0], others[1]};
+    all[1].revents = all[2].revents = 0;
+    if (poll(all, ARRAY_COUNT(all), timer_ms < wait_ms ? timer_ms : wait_ms) < 0 && errno != EINTR)
+        return remote_lost(remote, strerror(errno));
+    others[0] = all[1];
+    others[1] = all[2];
+    return connection_on_events(remote, all[0].revents);
+}
+
 bool remote_run(struct remote *remote, const bool *finished)
 {
     while (!*finished) {
@@ -350,19 +374,13 @@ bool remote_run(struct remote *remote, const bool *finished)
             break;
         bool ends = give_up_ns != 0 && remote_left_ms() < (unsigned)wait;
         wait = ends ? (int)remote_left_ms() : wait;
-        struct pollfd poller = {.fd = remote->fd, .events = POLLIN};
-        if (to_send(remote)->size > remote->sent)
-            poller.events |= POLLOUT;
+        struct pollfd poller = connection_poller(remote);
         int n = poll(&poller, 1, wait);
         if (n < 0 && errno != EINTR)
             return remote_lost(remote, strerror(errno));
         if (n == 0 && (wait == answer_wait_ms(remote) || ends))
             return remote_lost(remote, "the node does not answer");
-        if (n <= 0)
-            continue;
-        if ((poller.revents & POLLOUT) != 0 && !write_some(remote))
-            return false;
-        if ((poller.revents & (POLLIN | POLLHUP | POLLERR)) != 0 && !read_some(remote))
+        if (n > 0 && !connection_on_events(remote, poller.revents))
             return false;
     }
     return true;

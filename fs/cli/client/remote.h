@@ -60,6 +60,10 @@ bool remote_change(struct remote *remote, const char *what, const char *member, 
 
 /* Moves bytes and fires timers until *finished. False: the connection is lost. */
 bool remote_run(struct remote *remote, const bool *finished);
+/* Like one round of remote_run(), for a caller that also waits for the two descriptors in `others`:
+ * returns after any event or timer, or after `wait_ms`, and sets their `revents`. */
+struct pollfd;
+bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms);
 const char *remote_error(const struct remote *remote);
 
 #endif

@@ -211,9 +211,29 @@ static int request_snapshot(struct cli *cli, struct taken *taken)
     return taken->status == STATUS_UNPUBLISHED ? EXIT_NO : cli_exit_of(taken->status);
 }
 
-int run_snapshot(struct cli *cli)
+/* Takes the snapshot that cli->argv[1] names, and returns the exit status. */
+static int take_named(struct cli *cli, uint64_t *ret_time_us, char ret_text[SNAPSHOT_TEXT_SIZE])
 {
     struct taken taken = {.status = TOYSTORE_UNAVAILABLE};
+    int status = request_snapshot(cli, &taken);
+    if (status != EXIT_DONE || wait_until_listed(cli, &taken, ret_time_us, ret_text))
+        return status;
+    cli_complain(cli->argv[1], taken.why);
+    settings_change(cli, withdraw_name, &taken);
+    return EXIT_NO_QUORUM;
+}
+
+int snapshot_take_named(const struct cli *cli, char *name, uint64_t *ret_time_us)
+{
+    char *argv[] = {cli->argv[0], name}, text[SNAPSHOT_TEXT_SIZE];
+    struct cli taker = *cli;
+    taker.argc = ARRAY_COUNT(argv);
+    taker.argv = argv;
+    return take_named(&taker, ret_time_us, text);
+}
+
+int run_snapshot(struct cli *cli)
+{
     char text[SNAPSHOT_TEXT_SIZE];
     uint64_t time_us;
     if (cli->release)
@@ -222,14 +242,8 @@ int run_snapshot(struct cli *cli)
         fputs("toystore: invalid name: " HISTORY_NAME_RULE "\n", stderr);
         return EXIT_USAGE;
     }
-    int status = request_snapshot(cli, &taken);
-    if (status != EXIT_DONE)
-        return status;
-    if (!wait_until_listed(cli, &taken, &time_us, text)) {
-        cli_complain(cli->argv[1], taken.why);
-        settings_change(cli, withdraw_name, &taken);
-        return EXIT_NO_QUORUM;
-    }
-    printf("%s%s\n", text, isatty(STDOUT_FILENO) ? " UTC" : "");
-    return EXIT_DONE;
+    int status = take_named(cli, &time_us, text);
+    if (status == EXIT_DONE)
+        printf("%s%s\n", text, isatty(STDOUT_FILENO) ? " UTC" : "");
+    return status;
 }
