@@ -42,6 +42,8 @@ enum toystore_status key_check(struct slice key, char *error, size_t error_size)
 
 bool key_has_prefix(struct slice key, const char *prefix)
 {
+    if (prefix[0] != '\0' && (key.size == 0 || key.data[0] != (uint8_t)prefix[0]))
+        return false;
     size_t size = strlen(prefix);
     return key.size >= size && memcmp(key.data, prefix, size) == 0;
 }

@@ -429,6 +429,8 @@ void register_remember(struct arena *arena, struct reg *reg, const struct op *op
 bool record_equal(const struct record *a, const struct record *b)
 {
     struct buf x = {0}, y = {0};
+    if (memcmp(a, b, sizeof *a) == 0) /* one is a copy of the other, as in nearly every get */
+        return true;
     record_encode(&x, a);
     record_encode(&y, b);
     bool equal = slice_equal(buf_slice(&x), buf_slice(&y));

@@ -16,7 +16,7 @@ static bool cursor_fail(struct cursor *cursor)
 
 /* The head of the next value; its body lies inside the bytes, and there is a byte for each of its
  * children. Does not advance. */
-static bool cursor_head(const struct cursor *cursor, struct head *ret)
+static inline bool cursor_head(const struct cursor *cursor, struct head *ret)
 {
     if (cursor->bad || head_parse(slice_of(cursor->at, cursor_left(cursor)), ret) != HEAD_OK)
         return false;
@@ -27,7 +27,7 @@ static bool cursor_head(const struct cursor *cursor, struct head *ret)
 }
 
 /* The same for a value of this type, and advances over the head. */
-static bool cursor_take(struct cursor *cursor, enum cursor_type type, struct head *ret)
+static inline bool cursor_take(struct cursor *cursor, enum cursor_type type, struct head *ret)
 {
     if (!cursor_head(cursor, ret) || ret->type != type)
         return cursor_fail(cursor);

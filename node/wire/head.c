@@ -90,7 +90,7 @@ static void head_signed(uint64_t number, unsigned width, struct head *head)
     head->minimal = value < below[width];
 }
 
-enum head_result head_parse(struct slice bytes, struct head *ret)
+enum head_result head_parse_any(struct slice bytes, struct head *ret)
 {
     *ret = (struct head){.type = CURSOR_END};
     if (bytes.size == 0)

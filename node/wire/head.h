@@ -4,6 +4,8 @@
 
 #include "wire/cursor.h"
 
+#include <endian.h>
+
 struct head {
     enum cursor_type type;
     bool minimal;      /* no shorter head says the same */
@@ -15,6 +17,29 @@ struct head {
 
 enum head_result { HEAD_OK, HEAD_SHORT, HEAD_BAD };
 
-enum head_result head_parse(struct slice bytes, struct head *ret);
+enum head_result head_parse_any(struct slice bytes, struct head *ret);
+
+/* Parses the head at the start of `bytes`. The three forms that most values of a message have,
+ * besides small numbers, are handled inline. */
+static inline enum head_result head_parse(struct slice bytes, struct head *ret)
+{
+    enum { FIXARRAY = 0x90, BIN8 = 0xc4, UINT64 = 0xcf };
+    uint64_t number;
+    if (bytes.size <= sizeof number)
+        return head_parse_any(bytes, ret);
+    uint8_t first = bytes.data[0];
+    if ((first & 0xf0) == FIXARRAY) {
+        *ret = (struct head){CURSOR_ARRAY, .minimal = true, .size = 1, .children = first & 0x0f};
+    } else if (first == BIN8) {
+        *ret = (struct head){CURSOR_BIN, .minimal = true, .size = 2, .body = bytes.data[1]};
+    } else if (first == UINT64) {
+        memcpy(&number, bytes.data + 1, sizeof number);
+        number = be64toh(number);
+        *ret = (struct head){CURSOR_UINT, .minimal = number >> 32 != 0, .size = 9, .number = number};
+    } else {
+        return head_parse_any(bytes, ret);
+    }
+    return HEAD_OK;
+}
 
 #endif

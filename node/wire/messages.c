@@ -35,24 +35,28 @@ static void put_tail(struct buf *out)
     }
 STRUCTS(WIRE_STRUCT)
 
-static const char *const method_names[METHOD_COUNT] = {[METHOD_NONE] = "",
-#define M(constant, name, request, reply, who) [METHOD_##constant] = name,
-                                                       METHODS(M)
+static const struct {
+    const char *text;
+    size_t size;
+} method_names[METHOD_COUNT] = {
+    [METHOD_NONE] = {"", 0},
+#define M(constant, name, request, reply, who) [METHOD_##constant] = {name, sizeof name - 1},
+    METHODS(M)
 #undef M
-#define M(constant, name) [METHOD_##constant] = name,
-                                                           CLIENT_METHODS(M)
+#define M(constant, name) [METHOD_##constant] = {name, sizeof name - 1},
+        CLIENT_METHODS(M)
 #undef M
 };
 
 const char *wire_method_name(enum wire_method method)
 {
-    return method < METHOD_COUNT ? method_names[method] : "";
+    return method < METHOD_COUNT ? method_names[method].text : "";
 }
 
 enum wire_method wire_method_find(struct slice name)
 {
     for (int i = METHOD_NONE + 1; i < METHOD_COUNT; i++) {
-        if (slice_equal(name, slice_str(method_names[i])))
+        if (slice_equal(name, slice_of(method_names[i].text, method_names[i].size)))
             return (enum wire_method)i;
     }
     return METHOD_NONE;

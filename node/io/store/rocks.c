@@ -262,6 +262,9 @@ int rocks_empty(struct rocks *rocks, size_t family)
 
 int rocks_read_begin(struct rocks *rocks)
 {
+    /* RocksDB otherwise counts every key comparison in a thread-local variable, which takes a fifth
+     * of a write. The setting is per thread too. */
+    rocksdb_set_perf_level(rocksdb_disable);
     pthread_rwlock_rdlock(&rocks->lock);
     if (rocks->db != NULL)
         return 0;
