@@ -4,6 +4,7 @@ disk_tests = [
   'damaged_names',
   'damaged_small',
   'damaged_values',
+  'deltas',
   'disk_directory',
   'disk_fails',
   'disk_full',
