@@ -10,6 +10,8 @@ enum {
     WORTH_BYTES = 1 << 20,
     DATABASE_SHARE = 4, /* rewriting the database then costs at most four bytes per freed byte */
     AVAILABLE_SHARE = 4,
+    PLENTY_BYTES = 1 << 30,   /* of free space, beyond the size of the database */
+    ONGOING_BYTES = 64 << 10, /* freed between two checks */
 };
 
 void garbage_note_read(struct garbage *garbage, struct slice key, size_t size)
@@ -65,6 +67,17 @@ bool garbage_is_due(const struct garbage *garbage, uint64_t database_bytes, uint
 {
     return garbage->freed_bytes >= max_u64(WORTH_BYTES, database_bytes / DATABASE_SHARE) ||
            garbage->replaced_bytes >= max_u64(WORTH_BYTES, available / AVAILABLE_SHARE);
+}
+
+bool garbage_postpone(struct garbage *garbage, uint64_t database_bytes, uint64_t available,
+                      uint64_t now_ms)
+{
+    bool ongoing = garbage->freed_bytes >= garbage->postponed_bytes + ONGOING_BYTES;
+    if (garbage->postponed_bytes == 0)
+        garbage->postponed_ms = now_ms;
+    garbage->postponed_bytes = garbage->freed_bytes;
+    return ongoing && available >= database_bytes + PLENTY_BYTES &&
+           now_ms - garbage->postponed_ms < GARBAGE_POSTPONE_MS;
 }
 
 void garbage_clear(struct garbage *garbage)

@@ -7,7 +7,7 @@
 
 #include "base/blob.h"
 
-enum { GARBAGE_READS = 4096, GARBAGE_KEYS_MAX = 8192 };
+enum { GARBAGE_READS = 4096, GARBAGE_KEYS_MAX = 8192, GARBAGE_POSTPONE_MS = 60000 };
 
 struct garbage {
     uint64_t replaced_bytes; /* of all values that were replaced */
@@ -15,6 +15,8 @@ struct garbage {
     struct blob **keys;      /* an even sample of the keys concerned */
     size_t key_count;
     uint64_t writes, halvings; /* every 2^halvings-th write is sampled */
+    uint64_t postponed_ms,
+        postponed_bytes; /* the first postponement; freed_bytes at the last one */
     struct {
         uint32_t hash, size;
     } reads[GARBAGE_READS]; /* recent reads: a write then knows the old size without a lookup */
@@ -31,6 +33,11 @@ void garbage_note_write(struct garbage *garbage, struct slice key, size_t old_si
 /* Returns true if there is enough garbage to make a compaction worth its cost. `available` is the
  * disk's free bytes beyond the reserve. */
 bool garbage_is_due(const struct garbage *garbage, uint64_t database_bytes, uint64_t available);
+/* Returns true if a compaction that is due should wait for the next check, because deletions are
+ * still going on and the disk has plenty of space. It would slow them down, and be due again at
+ * once. Postpones for GARBAGE_POSTPONE_MS at most. */
+bool garbage_postpone(struct garbage *garbage, uint64_t database_bytes, uint64_t available,
+                      uint64_t now_ms);
 /* Resets the estimate to zero, and frees the sampled keys. */
 void garbage_clear(struct garbage *garbage);
 

@@ -153,7 +153,8 @@ void ledger_reclaim_if_due(struct ledger *ledger)
     uint64_t available = ledger->room - min_u64(ledger->room, ledger->reserve);
     if (!ledger->garbage_is_counted && available < FULL_BYTES && ledger->table_bytes > FULL_BYTES) {
         ledger->garbage_is_counted = true; /* no keys: all of them */
-    } else if (garbage_is_due(garbage, ledger->table_bytes, available)) {
+    } else if (garbage_is_due(garbage, ledger->table_bytes, available) &&
+               !garbage_postpone(garbage, ledger->table_bytes, available, now_ms)) {
         for (size_t i = 0; i < garbage->key_count; i++)
             batch_remove(&keys, TOYSTORE_RECORDS, blob_slice(garbage->keys[i]));
     } else {
