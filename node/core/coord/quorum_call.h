@@ -59,7 +59,7 @@ struct quorum_call {
     uint32_t question; /* its number */
     enum wire_method method;
     struct blob *params;
-    struct blob *delta;     /* see quorum_use_delta() */
+    struct blob *delta; /* see quorum_use_delta() */
     uint32_t delta_members;
     rpc_done_fn *answered;
     uint32_t asked, good, failed; /* good: answered OK */
@@ -89,8 +89,8 @@ void quorum_begin(struct core *core, struct quorum_call *call);
  * the masks of replies. Takes the reference of `params`. */
 void quorum_begin_request(struct quorum_call *call, enum wire_method method, struct blob *params,
                           rpc_done_fn *answered);
-/* Has quorum_send() send the current request to `members` as this Delta (rpc/rpc_delta.h). Takes the
- * reference of `delta`, which may be NULL. */
+/* Has quorum_send() send the current request to `members` as this Delta (rpc/rpc_delta.h). Takes
+ * the reference of `delta`, which may be NULL. */
 void quorum_use_delta(struct quorum_call *call, struct blob *delta, uint32_t members);
 /* Ends the current request, so that further replies to it are dropped. */
 static inline void quorum_end_request(struct quorum_call *call)
