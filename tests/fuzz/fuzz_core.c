@@ -3,6 +3,7 @@
  * bytes. Nothing that comes from outside may trip an assertion. */
 #include "fuzz.h"
 
+#include "base/record_delta.h"
 #include "core/rpc/rpc.h"
 #include "core/swim/swim_priv.h"
 #include "record_random.h"
@@ -425,7 +426,7 @@ static void likely_LIST(struct prng *prng, struct arena *arena, wire_LIST *ret)
     wire_U32 number;
     wire_OPID op;
     wire_BYTES bytes;
-    uint64_t kind = prng_below(prng, 5);
+    uint64_t kind = prng_below(prng, 6);
     ret->count = (uint32_t)prng_below(prng, 4);
     for (uint32_t i = 0; i < ret->count; i++) {
         likely_U32(prng, arena, &number);
@@ -439,6 +440,8 @@ static void likely_LIST(struct prng *prng, struct arena *arena, wire_LIST *ret)
             wire_put_OPID(&items, op);
         else if (kind == 3)
             example_transfer_item(prng, arena, &items);
+        else if (kind == 4)
+            example_roots_item(prng, arena, &items);
         else
             example_raise_item(prng, arena, &items);
     }
@@ -447,8 +450,34 @@ static void likely_LIST(struct prng *prng, struct arena *arena, wire_LIST *ret)
 }
 
 static void example_params(struct prng *prng, struct arena *arena, struct buf *out,
+                           enum wire_method method);
+
+/* Encodes a Delta with the right checksum, so that the request inside it is served. */
+static void example_valid_delta(struct prng *prng, struct arena *arena, struct buf *out)
+{
+    static const enum wire_method methods[] = {METHOD_FORWARD, METHOD_PUT, METHOD_PUT_TELL,
+                                               METHOD_TRANSFER, METHOD_DELTA};
+    struct buf params = {0}, steps = {0};
+    enum wire_method method = methods[prng_below(prng, ARRAY_COUNT(methods))];
+    struct delta_request delta = {.method = slice_str(wire_method_name(method)),
+                                  .of_value = prng_chance(prng, 1, 2)};
+    likely_BYTES(prng, arena, &delta.base_key);
+    example_params(prng, arena, &params, method);
+    record_delta_make(&steps, slice_of(NULL, 0), buf_slice(&params));
+    delta.steps = buf_slice(&steps);
+    delta.checksum = hash64(buf_slice(&params));
+    delta_request_encode(out, &delta);
+    buf_free(&params);
+    buf_free(&steps);
+}
+
+static void example_params(struct prng *prng, struct arena *arena, struct buf *out,
                            enum wire_method method)
 {
+    if (method == METHOD_DELTA && prng_chance(prng, 3, 4)) {
+        example_valid_delta(prng, arena, out);
+        return;
+    }
     switch (method) {
 #define M(constant, name, request, reply, who)                                                     \
     case METHOD_##constant:                                                                        \
