@@ -33,6 +33,7 @@ enum { HURRIED_COST = 20 }; /* frequent scans may take a twentieth of a core */
 #define FORGET_NS           (60000 * MS)
 #define FULL_SCAN_NS        (2000 * MS)
 #define HURRIED_SCAN_NS     (40 * MS)
+#define TICK_NS             (10 * MS)   /* the CPU time of a running process can lag by this much */
 #define THREAD_SLOT_NS      (2000 * MS) /* thread ids are not reused this quickly */
 
 struct process {
@@ -360,7 +361,7 @@ static void scan_run(struct watch_scan *watchers, struct scan *scan)
     if (hurried)
         scan->not_before_ns = now_ns + HURRIED_SCAN_NS;
     if (hurried || watchers->request_ns + CACHED_NS > begun_ns)
-        scan_plan(watchers, scan, now_ns, begun_wall_ns);
+        scan_plan(watchers, scan, now_ns, begun_wall_ns - (int64_t)TICK_NS);
 }
 
 /* ---- the thread ---- */
