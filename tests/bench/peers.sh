@@ -124,7 +124,7 @@ mount_moosefs() {
     wait_for 60 moosefs_has_copies && rm "$work/moosefs/probe"
 } >>"$work/moosefs.log" 2>&1
 
-end_moosefs() { stop_peers chunks2 chunks3 chunks4 master; }
+end_moosefs() { :; } # end_cluster kills its servers, which would take 6 s to stop
 
 # ---- Redis: one that takes requests and two replicas. What was acknowledged survives a kill -9 and is
 # synced every second, as a toystore node does it. ----

@@ -127,7 +127,7 @@ warm_memory() {
 }
 
 large_file() { # DIR: writes $DIR/large
-    warm_memory
+    ! wanted write-seq,1 write-again,1 || warm_memory
     rate write-seq,1 "$1" write-seq "$mib" 1 || return
     sync
     wanted read-seq,1 write-again,1 || return 0
