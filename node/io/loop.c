@@ -6,6 +6,8 @@
 #include "io/driver_priv.h"
 #include "io/lease_hook.h"
 
+#include "core/coord/coord_own.h"
+
 #include <stdlib.h>
 
 /* ---- posts ---- */
@@ -121,7 +123,8 @@ static bool leases_void(const struct driver *driver)
 
 bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret)
 {
-    return !leases_void(driver) && lease_report_find(driver->core, key, ret);
+    return !leases_void(driver) && !own_has(driver->core, key) &&
+           lease_report_find(driver->core, key, ret);
 }
 
 void embed_report_leases(struct embed *embed)

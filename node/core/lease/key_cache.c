@@ -11,7 +11,6 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "base/map.h"
-#include "core/coord/coord_own.h"
 #include "core/members/protocol.h"
 #include "core/state/state.h"
 #include "core/view/view.h"
@@ -236,7 +235,7 @@ bool lease_report_find(const struct core *core, struct slice key, struct entry_l
     struct listing entry = {.kind = TOYSTORE_TOMBSTONE};
     struct arena arena = {0};
     struct record record;
-    if (ask == NULL || own_has(core, key))
+    if (ask == NULL)
         return false;
     if (cached == NULL)
         dir_cache_get(core, key, &entry);
