@@ -55,9 +55,10 @@ static struct slice encode_changed(struct arena *arena, struct record *record,
 static bool has_body_inside(const struct record *record, size_t body_min)
 {
     struct slice value = record->reg.version.value;
+    struct frame_span whole;
     if (record->chunk.stripe != 0)
         return shard_is_intact(record, value);
-    if (record->chunk.frames.size > 0)
+    if (frames_span(record->chunk.frames, 0, UINT64_MAX, &whole) && whole.size >= body_min)
         body_min = min_size(body_min, FRAMED_BODY_MIN);
     return value.size >= body_min && value.size <= RECORD_SIZE_MAX &&
            record->reg.version.kind != TOYSTORE_TOMBSTONE;

@@ -3,10 +3,11 @@
 #include "../mounted.h"
 
 #include "base/prng.h"
+#include "rules/key.h"
 
 #include <stdio.h>
 
-enum { BLOCK_SIZE = 4096, PIECE_SIZE = 128 << 10, FILE_SIZE = 16 << 20 };
+enum { BLOCK_SIZE = 4096, PAGE_BYTES = 24000, PIECE_SIZE = 128 << 10, FILE_SIZE = 16 << 20 };
 
 static struct prng prng;
 static uint8_t model[FILE_SIZE];
@@ -79,6 +80,45 @@ static void a_synced_write_sends_little_in_a_larger_cluster(void **state)
     assert_in_range(bytes_per_synced_write(10), 3 * BLOCK_SIZE, 25 * 1024);
 }
 
+/* Stores an extent page that compresses to about a third, and reads it back. Returns the bytes that
+ * the store has sent. */
+static size_t bytes_for_a_page(unsigned protocol)
+{
+    char text[PART_KEY_SIZE_MAX + 1] = "";
+    struct entry entry;
+    struct record record;
+    cluster_speak(protocol);
+    cluster_start(3);
+    unsigned client = cluster_join_client();
+    cluster_speak(0);
+    cluster_run_ms(3000);
+    for (size_t i = 0; i < PAGE_BYTES; i++)
+        model[i] = (uint8_t)prng_below(&prng, 4);
+    struct op_id name = core_op_new(cluster_core(client));
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = key_part(text, KEY_PAGES, &name, &name),
+                                       .op = op_to_public(name),
+                                       .value = {model, PAGE_BYTES}};
+    cluster_traffic_bytes();
+    assert_int_equal(cluster_call(client, &request)->status, TOYSTORE_OK);
+    size_t bytes = cluster_traffic_bytes();
+    assert_true(cluster_stored(0, text, &entry, &record));
+    assert_int_equal(record.chunk.body_size, 0); /* a body would need an fsync of its own */
+    request = (struct toystore_request){.type = TOYSTORE_FETCH, .key = request.key};
+    const struct toystore_result *result = cluster_call(client, &request);
+    assert_int_equal(result->status, TOYSTORE_OK);
+    assert_true(slice_equal(slice_public(result->versions[0].value), slice_of(model, PAGE_BYTES)));
+    cluster_stop();
+    return bytes;
+}
+
+static void extent_pages_are_compressed_once_all_members_can_read_that(void **state)
+{
+    (void)state;
+    assert_in_range(bytes_for_a_page(0), 3 * BLOCK_SIZE, 3 * PAGE_BYTES / 2);
+    assert_in_range(bytes_for_a_page(PROTOCOL_FRAMES - 1), 3 * PAGE_BYTES, 4 * PAGE_BYTES);
+}
+
 static void an_unlink_does_not_send_the_content_that_a_snapshot_keeps(void **state)
 {
     (void)state;
@@ -117,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_synced_write_sends_its_change),
         cmocka_unit_test(a_synced_write_sends_little_in_a_larger_cluster),
+        cmocka_unit_test(extent_pages_are_compressed_once_all_members_can_read_that),
         cmocka_unit_test(an_unlink_does_not_send_the_content_that_a_snapshot_keeps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

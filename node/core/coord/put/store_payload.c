@@ -9,6 +9,8 @@
 #include "rules/shards.h"
 #include "wire/pack.h"
 
+enum { FRAMED_PAGE_MIN = 2048 };
+
 static struct transfer_request transfer_head(const struct quorum_call *call)
 {
     return (struct transfer_request){.view = call->view,
@@ -56,11 +58,15 @@ static void pack_tombstone(struct store_payload *payload, const struct quorum_ca
     set_record(payload, call, &record);
 }
 
+/* Returns true if the value is stored in frames, and so compressed. Small extent pages are too:
+ * they shrink to a fifth, and scattered writes rewrite one after every few fsyncs. */
 static bool gets_frames(const struct core *core, const struct toystore_request *request)
 {
     size_t least = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
+    if (key_has_prefix(slice_public(request->key), KEY_PAGES))
+        least = min_size(least, FRAMED_PAGE_MIN);
     return protocol_allows(core, PROTOCOL_FRAMES) && request->value.size >= least &&
-           request->extra.size == 0 && key_has_prefix(slice_public(request->key), KEY_CHUNKS);
+           request->extra.size == 0;
 }
 
 static void pack_value(const struct core *core, struct store_payload *payload,
