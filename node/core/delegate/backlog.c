@@ -5,7 +5,8 @@
  *
  *   1. New directories, from the top down, so that no name is in a directory that does not exist.
  *   2. Other names.
- *   3. Versions that delete or replace a published file, so that it outlives its copies.
+ *   3. Versions that replace a published file by another.
+ *   4. Deletions, so that a file outlives the copies that were made of it.
  *
  * If a full disk refuses a put, the batch ends after that wave and its rest joins the next one. The
  * refused files can then be deleted here before they are ever stored. */
@@ -15,7 +16,8 @@
 
 enum {
     WAVE_FILES = 1 << 20, /* after every level of directories */
-    WAVE_REMOVALS,
+    WAVE_REPLACEMENTS,
+    WAVE_DELETIONS,
     FULL_PAUSE_MS = 500, /* between two batches on a full disk, unless a caller waits */
     STALL_MS = 10000     /* a backlog of this age is a health warning */
 };
@@ -57,9 +59,9 @@ static unsigned new_levels(const struct held_dir *dir)
     return levels;
 }
 
-static bool removes_stored_file(const struct held_name *name)
+static bool replaces_stored_file(const struct held_name *name)
 {
-    return name->stored_file.sequence != 0 &&
+    return name->stored_file.sequence != 0 && name->now.shown.kind != TOYSTORE_TOMBSTONE &&
            !same_op(name->stored_file, name->now.shown.attributes.file);
 }
 
@@ -75,8 +77,8 @@ bool backlog_admits(const struct core *core, const struct held_dir *dir,
     if (backlog->names >= BACKLOG_NAMES_MAX || backlog->bytes >= BACKLOG_BYTES_MAX)
         return false;
     uint64_t levels = version->kind == TOYSTORE_DIRECTORY ? new_levels(dir) + 1 : 0;
-    uint64_t waves =
-        backlog->waves_left + max_u64(backlog->levels, levels) + 1 + (backlog->removes || deletes);
+    uint64_t waves = backlog->waves_left + max_u64(backlog->levels, levels) + 1 +
+                     backlog->replaces + (backlog->deletes || deletes);
     uint64_t wave_us = backlog->wave_us;
     if (backlog->running)
         wave_us = max_u64(wave_us, core->now_us - backlog->wave_begun_us);
@@ -101,7 +103,8 @@ void backlog_add(struct core *core, struct held_name *name, bool only_touched)
     backlog->bytes += name->now.shown.value.size;
     if (name->now.shown.kind == TOYSTORE_DIRECTORY)
         backlog->levels = (unsigned)max_u64(backlog->levels, new_levels(name->subdir));
-    backlog->removes = backlog->removes || name->now.shown.kind == TOYSTORE_TOMBSTONE;
+    backlog->replaces = backlog->replaces || replaces_stored_file(name);
+    backlog->deletes = backlog->deletes || name->now.shown.kind == TOYSTORE_TOMBSTONE;
     name->dir->tree->barrier = backlog->begun + 1;
     name->dir->tree->changed_us = core->now_us;
     if (is_first) {
@@ -219,7 +222,9 @@ static unsigned wave_of(const struct held_name *name)
 {
     if (name->now.shown.kind == TOYSTORE_DIRECTORY && new_levels(name->subdir) > 0)
         return new_levels(name->subdir);
-    return removes_stored_file(name) ? WAVE_REMOVALS : WAVE_FILES;
+    if (name->now.shown.kind == TOYSTORE_TOMBSTONE)
+        return WAVE_DELETIONS;
+    return replaces_stored_file(name) ? WAVE_REPLACEMENTS : WAVE_FILES;
 }
 
 /* Takes a name from the backlog into the batch, unless the replicas need not know of it. */
@@ -251,7 +256,7 @@ static void batch_on_due(struct core *core, struct timer *timer)
     backlog->running = true;
     backlog->refused = false;
     backlog->begun++;
-    backlog->waves_left = backlog->levels + 1 + backlog->removes;
+    backlog->waves_left = backlog->levels + 1 + backlog->replaces + backlog->deletes;
     backlog->wave_begun_us = core->now_us;
     if (backlog->stuck_since_us == 0)
         backlog->stuck_since_us = core->now_us;
@@ -263,7 +268,7 @@ static void batch_on_due(struct core *core, struct timer *timer)
         publication->name->publication = publication;
     }
     backlog->names = backlog->bytes = backlog->levels = 0;
-    backlog->removes = false;
+    backlog->replaces = backlog->deletes = false;
     calls_wake(core); /* the backlog can take changes again */
     wave_begin(core);
 }

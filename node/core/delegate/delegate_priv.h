@@ -92,9 +92,9 @@ struct tree {
 struct backlog {
     struct list dirty; /* struct held_name */
     size_t names, bytes;
-    unsigned levels; /* waves of new directories that the next batch needs */
-    bool removes;    /* it needs a wave of removals too */
-    uint64_t due_us; /* of the next batch */
+    unsigned levels;        /* waves of new directories that the next batch needs */
+    bool replaces, deletes; /* it needs these waves too */
+    uint64_t due_us;        /* of the next batch */
     struct timer timer;
 
     bool running;
