@@ -276,19 +276,20 @@ static void print_line(const char *text)
 
 static void usage(void)
 {
-    puts("usage: mount.toystore MOUNTPOINT [--seed HOST[:PORT]]... [--data DIR] [node options]"
-         " [-o OPTS] [-f] [-d]\n"
-         "       mount.toystore SOURCE MOUNTPOINT [-o OPTS] [-N NAMESPACE]"
-         "   (as mount(8) and fstab call it)\n\n"
-         "  -f                          stay in the foreground\n"
-         "  -d                          stay in the foreground and log every FUSE request\n"
-         "  -N NAMESPACE                mount in the mount namespace of this process id or file\n"
-         "  -o OPTS                     set options, separated by commas: ro, nosuid, nodev,\n"
-         "                              noexec, noatime, allow_other, noallow_other, acl, export,\n"
-         "                              delegate, inode32, timeout=SECONDS (30), cache=lease|none,\n"
-         "                              notify=on|off, locks=cluster|local|none, conflicts=show,\n"
-         "                              and the options below as name=value\n"
-         "  --root DIR                  mount only this directory of the store (needs root)\n");
+    puts(
+        "usage: mount.toystore MOUNTPOINT [--seed HOST[:PORT]]... [--data DIR] [node options]"
+        " [-o OPTS] [-f] [-d]\n"
+        "       mount.toystore SOURCE MOUNTPOINT [-o OPTS] [-N NAMESPACE]"
+        "   (as mount(8) and fstab call it)\n\n"
+        "  -f                          stay in the foreground\n"
+        "  -d                          stay in the foreground and log every FUSE request\n"
+        "  -N NAMESPACE                mount in the mount namespace of this process id or file\n"
+        "  -o OPTS                     set options, separated by commas: ro, nosuid, nodev,\n"
+        "                              noexec, noatime, allow_other, noallow_other, acl, export,\n"
+        "                              delegate, inode32, timeout=SECONDS (30), cache=lease|none,\n"
+        "                              notify=on|off, locks=cluster|local|none, conflicts=show,\n"
+        "                              and the options below as name=value\n"
+        "  --root DIR                  mount only this directory of the store (needs root)\n");
     options_help(print_line);
     puts("  --help, --version\n\nSee mount.toystore(8).");
 }
