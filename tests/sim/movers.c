@@ -51,6 +51,7 @@ void movers_free(struct movers *movers)
     if (movers == NULL)
         return;
     writers_free(movers->writers);
+    delegators_free(movers->delegators);
     free(movers->workers);
     free(movers->look);
     free(movers);
@@ -236,8 +237,18 @@ void movers_start(struct sim *sim)
         writers_start(sim);
         return;
     }
+    if (sim->movers->delegators) {
+        delegators_start(sim);
+        return;
+    }
     for (unsigned i = 0; i < MOVER_WORKERS; i++)
         rest_a_while(sim, &sim->movers->workers[i]);
+}
+
+void movers_on_write(struct sim *sim, const struct sim_node *node, const struct batch *batch)
+{
+    if (sim->movers != NULL && sim->movers->delegators != NULL)
+        delegators_on_write(sim, node, batch);
 }
 
 void movers_on_death(struct sim *sim, const struct sim_node *node)
@@ -246,6 +257,8 @@ void movers_on_death(struct sim *sim, const struct sim_node *node)
     if (mount == NULL)
         return;
     sim->movers->of_node[node->index] = NULL;
+    if (sim->movers->delegators)
+        delegators_on_death(sim, mount);
     mover_mount_die(mount);
     mover_mount_end(mount);
 }
@@ -257,6 +270,8 @@ const char *movers_busy(struct sim *sim)
         if (sim->movers->workers[i].mount != NULL)
             return "a rename, or what is made, does not end";
     const char *busy = sim->movers->writers ? writers_busy(sim) : NULL;
+    if (sim->movers->delegators)
+        busy = delegators_busy(sim);
     if (busy)
         return busy;
     return movers_mounted(sim);
@@ -447,6 +462,8 @@ const char *movers_unseen(struct sim *sim)
         unsigned number = (unsigned)between(sim, 0, sim->node_count - 1);
         while (!node_answers(&sim->nodes[number]))
             number = (number + 1) % sim->node_count;
+        if (movers->delegators)
+            delegators_check_end(sim);
         movers->look = base_alloc(sizeof *movers->look);
         movers->look->mount = movers->of_node[number] = mover_mount_new(sim, number);
         movers->look->count = 1;

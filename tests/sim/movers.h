@@ -27,6 +27,7 @@ struct mover_note {
     unsigned found;
 };
 
+struct delegators;
 struct writers;
 
 struct movers {
@@ -40,6 +41,7 @@ struct movers {
     bool stopped, hasty;
     struct mover_look *look; /* at everything, once all is quiet */
     struct writers *writers; /* NULL: nobody keeps files open */
+    struct delegators *delegators; /* NULL: no mount delegates */
 };
 
 struct mover_mount *mover_mount_new(struct sim *sim, unsigned node);
@@ -53,5 +55,13 @@ void writers_start(struct sim *sim);
 const char *writers_busy(struct sim *sim);
 void writers_listed(struct sim *sim, const char *name); /* when all is quiet, before they look */
 const char *writers_unseen(struct sim *sim, struct mover_mount *mount);
+
+/* ---- delegators/: mounts with -o delegate, instead of those that rename directories ---- */
+void delegators_free(struct delegators *delegators);
+void delegators_start(struct sim *sim);
+const char *delegators_busy(struct sim *sim);
+void delegators_on_write(struct sim *sim, const struct sim_node *node, const struct batch *batch);
+void delegators_on_death(struct sim *sim, const struct mover_mount *mount);
+void delegators_check_end(struct sim *sim); /* when all is quiet */
 
 #endif

@@ -247,6 +247,7 @@ struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
     list_push_back(&sim->movers->mounts, &mount->link);
     struct fs_config config = {.face = face, .locks = true, .timeout_ms = TIMEOUT_MS};
     config.show_conflicts = sim->movers->writers != NULL;
+    config.delegates = sim->movers->delegators != NULL;
     config.log = log_line;
     config.trace = sim->print;
     config.face.arg = config.arg = mount;

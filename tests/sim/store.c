@@ -96,6 +96,7 @@ static void run_commit(struct sim *sim, struct sim_node *node, struct action *ac
         check_stood(sim, &action->batch);
         body_model_commit(&node->disk, &action->batch.body, &action->batch);
         disk_write(&node->disk, &action->batch);
+        movers_on_write(sim, node, &action->batch);
     }
     if (action->durable && !full) {
         struct sim_event *later = sim_at_node(sim, sync_end(sim, node), fsynced, node);

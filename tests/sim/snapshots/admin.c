@@ -344,9 +344,11 @@ void snapshots_configure(struct sim *sim)
 void admin_take_last(struct sim *sim)
 {
     run_change(sim, turn_on);
-    /* A disk that needs seconds for a sync can make a request time out. */
+    /* A disk that needs seconds for a sync can make a request time out. A killed mount with
+     * -o delegate fails each request after 2 s, until its registration expires after 60 s. */
+    unsigned tries_max = sim->plan.sync_max_us != 0 ? 10 : 1;
     sim->snapshots->admin->taken = false;
-    for (unsigned tries = sim->plan.sync_max_us != 0 ? 10 : 1;
+    for (unsigned tries = sim->plan.flavour == FLAVOUR_DELEGATE ? 35 : tries_max;
          tries > 0 && !sim->snapshots->admin->taken; tries--) {
         take(sim, actor_await(sim, SNAPSHOT_ADMIN), true);
         sim_wait_for(sim, snapshots_busy, 600 * SECOND, "while the last snapshot is taken");

@@ -293,6 +293,9 @@ void put_adopt(struct core *core, struct operation *operation)
 {
     struct coord_put *put = put_of(operation);
     quorum_end_request(&put->call); /* promises that still come */
-    replica_change(core, put->call.key, &put->put.op.id, adopt_work, adopt_done,
-                   put->call.op.handle, put->call.question);
+    struct op_id writer = put->put.op.id;
+    if (put_adopts_recall(put, &put->judgement.record))
+        writer = (struct op_id){.sequence = 0};
+    replica_change(core, put->call.key, &writer, adopt_work, adopt_done, put->call.op.handle,
+                   put->call.question);
 }
