@@ -47,6 +47,7 @@ foreach name : ['bury', 'renamed', 'round_trips', 'sum', 'quota']
        suite: 'scenario', timeout: 120)
 endforeach
 subdir('capacity')
+subdir('delegate')
 subdir('leases')
 subdir('platform')
 subdir('snapshots')

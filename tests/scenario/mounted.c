@@ -18,7 +18,12 @@ struct mounted {
     } known[NODES_MAX]; /* whose attributes the kernel has */
 };
 
-static bool heeds_quotas;
+static bool heeds_quotas, delegates;
+
+void mounted_delegate(bool on)
+{
+    delegates = on;
+}
 
 void mounted_heed_quotas(bool heeds)
 {
@@ -87,7 +92,8 @@ struct mounted *mounted_new(unsigned node)
     struct mounted *mounted = base_alloc(sizeof *mounted);
     mounted->node = node;
     mounted->cwd = FS_ROOT;
-    struct fs_config config = {.locks = true, .ends_session = true, .quotas = heeds_quotas};
+    struct fs_config config = {
+        .locks = true, .ends_session = true, .quotas = heeds_quotas, .delegates = delegates};
     config.face = (struct store_face){.arg = mounted,
                                       .submit = face_submit,
                                       .op_new = face_op_new,

@@ -12,6 +12,8 @@ struct mounted;
 struct mounted *mounted_new(unsigned node);
 /* Those that are made from now on look at the cluster's quotas. */
 void mounted_heed_quotas(bool heeds);
+/* Those that are made from now on have -o delegate. */
+void mounted_delegate(bool on);
 void mounted_free(struct mounted *mounted); /* drained before */
 struct fs *mounted_fs(struct mounted *mounted);
 const struct store_face *mounted_face(const struct mounted *mounted);

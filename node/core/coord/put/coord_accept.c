@@ -6,6 +6,7 @@
 #include "core/members/protocol.h"
 #include "core/replica/hint.h"
 #include "core/rpc/rpc_delta.h"
+#include "rules/delegation.h"
 #include "rules/late_put.h"
 
 enum { TELL_FROM_US = 300 };
@@ -42,12 +43,21 @@ bool put_alone(const struct coord_put *put)
            put->call.tally.electorate.layouts[0].n == 1;
 }
 
+bool put_adopts_recall(const struct coord_put *put, const struct record *record)
+{
+    const struct version *version = &record->reg.version;
+    return record->has_register && version->kind == TOYSTORE_DIRECTORY &&
+           (version->attributes.flags & DIRECTORY_RECALLED) != 0 &&
+           !op_id_equal(&version->op, &put->put.op.id);
+}
+
 /* Whose op the accept is for, so that its asker is not told of its own change (PROTOCOL 10). A
  * round may find the op in place, from an attempt that was refused, and accept it as it is. */
 static struct op_id accept_for(const struct coord_put *put, const struct record *record)
 {
     bool found = put->kind == TASK_PUT && op_id_equal(&record->reg.version.op, &put->put.op.id);
-    return put->holds_op || found ? put->put.op.id : (struct op_id){.sequence = 0};
+    bool is_own = (put->holds_op || found) && !put_adopts_recall(put, record);
+    return is_own ? put->put.op.id : (struct op_id){.sequence = 0};
 }
 
 /* Where the asker is an owner, his own accept is the last that he needs. Others hear from the owners
