@@ -121,6 +121,7 @@ struct fsync {
     uint64_t asked_ns;
     unsigned under_way; /* for a directory: the sync of its names, the put of its times */
     struct toystore_op file;
+    struct blob *key; /* of the file or directory; NULL without -o delegate */
     int error;
     fs_done_fn *done;
     void *arg;
@@ -133,13 +134,14 @@ static void fsync_reply(void *arg, const struct toystore_result *lost)
     bool has_lost = lost != NULL && lost->status != TOYSTORE_NOT_FOUND;
     fsync->done(fsync->arg, &(struct fs_answer){.error = has_lost ? -EIO : fsync->error});
     blob_unref(&fsync->directory);
+    blob_unref(&fsync->key);
     free(fsync);
 }
 
 static void fsync_end(struct fsync *fsync)
 {
-    if (fsync->error == 0 && fs_delegates(fsync->fs))
-        delegation_get(fsync->fs, KEY_DELEGATION_LOST, &fsync->file, fsync_reply, fsync);
+    if (fsync->error == 0 && fsync->key != NULL)
+        delegation_get_lost(fsync->fs, fsync->file, blob_slice(fsync->key), fsync_reply, fsync);
     else
         fsync_reply(fsync, NULL);
 }
@@ -161,7 +163,10 @@ static struct fsync *fsync_new(struct fs *fs, uint64_t handle, fs_done_fn *done,
     struct fsync *fsync = base_alloc(sizeof *fsync);
     *fsync = (struct fsync){
         .fs = fs, .handle = handle, .asked_ns = fs_now_ns(fs), .done = done, .arg = arg};
-    fsync->file = handle_get(fs, handle)->inode->seen.file;
+    const struct inode *inode = handle_get(fs, handle)->inode;
+    fsync->file = inode->seen.file;
+    if (fs_delegates(fs))
+        fsync->key = blob_copy(inode_key(inode));
     return fsync;
 }
 

@@ -23,4 +23,15 @@ static inline void delegation_get(struct fs *fs, const char *key, const struct t
     fs_submit(fs, &request, done, arg);
 }
 
+/* Gets KEY_DELEGATION_LOST for `file`, which is at `key`. Needs fs_delegates(). */
+static inline void delegation_get_lost(struct fs *fs, struct toystore_op file, struct slice key,
+                                       toystore_done_fn *done, void *arg)
+{
+    struct toystore_request request = {.type = TOYSTORE_GET,
+                                       .key = bytes_of(slice_str(KEY_DELEGATION_LOST)),
+                                       .attributes.file = file,
+                                       .value = bytes_of(key)};
+    fs_submit(fs, &request, done, arg);
+}
+
 #endif

@@ -31,7 +31,8 @@
 
 /* Ends all delegations. OK once the backlog is published. */
 #define KEY_DELEGATION_END ".toystore/delegation/end"
-/* OK, once, if the file `attributes.file`, or an entry of that directory, has lost a race. */
+/* OK, once, if the file `attributes.file`, an entry of that directory, or a file at the key in the
+ * request's value has lost a race. */
 #define KEY_DELEGATION_LOST ".toystore/delegation/lost"
 /* The value is the key of the conflict file that the file `attributes.file` has become. */
 #define KEY_DELEGATION_MOVED ".toystore/delegation/moved"

@@ -1,6 +1,6 @@
 /* conflicts: the conflict files that this mount has written after a stall. Each is logged, fails
- * one fsync of the file and one of its directory, and is a health warning until it is deleted or
- * renamed. */
+ * one fsync of the file or of its old name and one of its directory, and is a health warning until
+ * it is deleted or renamed. */
 #include "core/delegate/delegate_priv.h"
 
 #include "base/utc.h"
@@ -18,7 +18,7 @@ struct conflict {
     struct blob *lost_key, *key;
     struct toystore_op file, directory;
     uint64_t batch;
-    bool keeps_file_id, file_reported, directory_reported;
+    bool keeps_file_id, file_reported, name_reported, directory_reported;
     char path[PATH_TEXT_SIZE];
 };
 
@@ -142,6 +142,7 @@ void conflicts_answer(struct core *core, const struct held_call *call)
 {
     bool wants_key = slice_equal(slice_public(call->request.key), slice_str(KEY_DELEGATION_MOVED));
     struct toystore_op file = call->request.attributes.file;
+    struct slice name = slice_public(call->request.value);
     struct toystore_version version = {.kind = TOYSTORE_INTERNAL};
     struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
     LIST_EACH(link, &core->delegations->conflicts->all)
@@ -149,11 +150,15 @@ void conflicts_answer(struct core *core, const struct held_call *call)
         struct conflict *conflict = container_of(link, struct conflict, link);
         bool is_file = same_op(conflict->file, file);
         bool is_directory = file.sequence != 0 && same_op(conflict->directory, file);
+        /* A program that has closed the file opens the visitor's version in order to sync it. */
+        bool is_name = slice_equal(blob_slice(conflict->lost_key), name);
         bool is_news = (is_file && !conflict->file_reported) ||
+                       (is_name && !conflict->name_reported) ||
                        (is_directory && !conflict->directory_reported);
         if (wants_key ? !is_file || !conflict->keeps_file_id : !is_news)
             continue;
         conflict->file_reported = conflict->file_reported || (is_file && !wants_key);
+        conflict->name_reported = conflict->name_reported || !(wants_key || is_directory);
         conflict->directory_reported = conflict->directory_reported || is_directory;
         version.value = slice_to_public(blob_slice(conflict->key));
         result = (struct toystore_result){.message = "", .versions = &version, .version_count = 1};

@@ -46,10 +46,10 @@ static void flush_end(struct core *core, enum toystore_status status, const char
 static void flush_fail(struct core *core, node_id id)
 {
     const struct member *member = members_find(core, id);
-    char message[160];
+    char message[200];
     snprintf(message, sizeof message,
              "the mount %.40s (%016llx) did not publish its delegated directories within 2 s; "
-             "resume it and try again",
+             "resume it, or wait 60 s if it has died",
              member ? member->name : "of unknown name", (unsigned long long)id);
     flush_end(core, STATUS_UNPUBLISHED, message);
 }

@@ -54,6 +54,16 @@ def lost_race():
     wait_for(lambda: name not in read(f"{HOLDER}/.toystore/status").decode(), "the warning ends")
 
 
+def lost_race_of_closed_file():
+    tree = stop_with_backlog(lambda directory: write(f"{directory}/late", b"holder"))
+    write(f"{PLAIN}/{tree}/late", b"visitor")
+    send(signal.SIGCONT, "h")
+    with open(f"{HOLDER}/{tree}/late", "rb") as file:
+        assert errno_of(os.fsync, file.fileno()) == errno.EIO
+    [kept] = glob.glob(f"{PLAIN}/{tree}/late.conflict-*")
+    assert read(kept) == b"holder"
+
+
 def removed_meanwhile():
     os.makedirs(f"{PLAIN}/old/parent")
     stop_with_backlog(lambda directory: write(f"{directory}/late", b"saved"), "old/parent/")
@@ -95,6 +105,7 @@ def killed():
 
 if sys.argv[2] == "stop":
     lost_race()
+    lost_race_of_closed_file()
     removed_meanwhile()
     unmount()
 else:
