@@ -6,6 +6,7 @@ import errno
 import glob
 import io
 import os
+import re
 import shutil
 import signal
 import tarfile
@@ -241,8 +242,8 @@ class Backups(Check):
             tree = read_archive(self.cluster.must("backup", "-", node=node))
         finally:
             self.cluster.stop(node, signal.SIGTERM)
-            shutil.rmtree(data)
-            shutil.rmtree(self.chain)
+            for path in (data, *self.cluster.disks(node), self.chain):
+                shutil.rmtree(path)
             self.length = 0
         self.counts["chains restored"] += 1
         self.compare("the restored backup", tree, self.interval)
@@ -294,6 +295,9 @@ class Space(Check):
         for snapshot in self.list_snapshots():
             for name in snapshot["names"]:
                 self.cluster.must("snapshot", "--release", name)
+        # A snapshot whose command was interrupted may not be listed yet. The refusal names it.
+        for name in re.findall(r"\bs\d+\b", describe(self.cluster.run("config", "history", "off"))):
+            self.cluster.must("snapshot", "--release", name)
         self.cluster.must("config", "history", "off")
         wait_for(FREE_S[self.soak.brief], self.is_freed, "all space to return")
 
