@@ -123,6 +123,17 @@ static int choose_source(struct cli *cli)
     return cli->exit_status;
 }
 
+/* Warns that the index is about to advance although nothing confirms that the archive is safe. */
+static void warn_if_piped(const struct tar_output *output)
+{
+    struct stat attr;
+    if (fstat(output->fd, &attr) == 0 && (S_ISFIFO(attr.st_mode) || S_ISSOCK(attr.st_mode)))
+        fputs("toystore: warning: the index advances even if the pipe's reader fails, and later "
+              "backups then omit these changes. To keep a second cluster up to date, use toystore "
+              "mirror; otherwise see \"Writing to a pipe\" in toystore-backup(7)\n",
+              stderr);
+}
+
 /* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
  * and opens the output first, because taking a snapshot can be slow. */
 int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
@@ -132,6 +143,8 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
     int status = require_directory(cli, request->directory);
     if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
         status = cli_complain_of_file(request->file, output.error);
+    if (status == EXIT_DONE && request->index != NULL)
+        warn_if_piped(&output);
     if (status == EXIT_DONE && !remote_is_past(cli->remote))
         status = choose_source(cli);
     if (status == EXIT_DONE)

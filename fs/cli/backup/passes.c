@@ -78,8 +78,8 @@ static void first_pass(struct passes *passes, struct index *index)
     struct scan scan;
     struct buf deleted = {0};
     bool needs_attributes = index->stamps.count > 0 || progress_is_shown();
-    scan_tree(&scan, copier->io, passes->top, "", needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES,
-              true);
+    scan_tree(&scan, copier->io, passes->top, "",
+              needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     passes->scanned_ms = store_io_now_ms(copier->io);
     report_omissions(copier, &scan);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);

@@ -33,7 +33,7 @@ refused corrupt set/2.tar t --index short
 
 # One backup at a time; and one whose reader goes away does not count.
 mkfifo pipe
-ts 1 backup - t --index set/index >pipe &
+ts 1 backup - t --index set/index >pipe 2>warning &
 blocked=$!
 exec 7<pipe
 head -c 1 <&7 >/dev/null
@@ -41,6 +41,7 @@ refused "another backup" set/2.tar t --index set/index
 exec 7<&-
 wait "$blocked" && fail "a backup without a reader succeeds"
 cmp -s set/index index.before || fail "the index has advanced without an archive"
+grep -q "index advances even if the pipe's reader fails" warning || fail "no warning of an index with a pipe"
 
 # A crash just before the index is renamed: the next archive is right with and without the last one.
 mv "$m/t/keep" "$m/t/aside"
