@@ -87,8 +87,9 @@ static bool changes_parent(const struct fs_move *move)
 }
 
 /* Returns true if the move must take the rename lock. A move into or out of a mirror's staging
- * directory does not: the receiver is no member, so a lock that it held when it was killed would never
- * be released. It has a lease on its tree instead, in which no other program may move directories. */
+ * directory does not: the receiver is no member, so a lock that it held when it was killed would
+ * never be released. It has a lease on its tree instead, in which no other program may move
+ * directories. */
 static bool needs_rename_lock(const struct fs_move *move)
 {
     return changes_parent(move) &&

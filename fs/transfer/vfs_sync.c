@@ -12,18 +12,39 @@ static void finish_with_answer(void *arg, const struct fs_answer *answer)
 
 /* ---- vfs_rename(): call->made is the new directory, and call->data the new name ---- */
 
-static void rename_on_walked(struct vfs_call *call)
+static void rename_now(struct vfs_call *call)
 {
-    bool staged = transient_setting(vfs_inode(call->made)) == SNAPSHOTS_STAGING ||
-                  (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
-    if (call->dir == NULL || (vfs_kind(call->node) == S_IFDIR && !staged)) {
-        vfs_finish(call, -EINVAL);
-        return;
-    }
     vfs_directory_changes(call->dir);
     vfs_directory_changes(call->made);
     fs_rename(call->vfs->fs, call->dir->id, call->name, call->made->id,
               (const char *)call->data.data, 0, finish_with_answer, call);
+}
+
+static void rename_on_target_read(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    if (answer->error == 0)
+        fs_forget(call->vfs->fs, answer->node, 1);
+    if (answer->error == 0 || answer->error == -ENOENT)
+        rename_now(call);
+    else
+        vfs_finish(call, answer->error);
+}
+
+/* Looks up the new name of a directory first, as the kernel does. The file layer would otherwise
+ * expect the directory that it last returned for that name, even if that has been removed. */
+static void rename_on_walked(struct vfs_call *call)
+{
+    bool staged = transient_setting(vfs_inode(call->made)) == SNAPSHOTS_STAGING ||
+                  (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
+    bool directory = vfs_kind(call->node) == S_IFDIR;
+    if (call->dir == NULL || (directory && !staged))
+        vfs_finish(call, -EINVAL);
+    else if (directory)
+        fs_lookup(call->vfs->fs, call->made->id, (const char *)call->data.data, vfs_caller,
+                  rename_on_target_read, call);
+    else
+        rename_now(call);
 }
 
 static void rename_start(struct vfs_call *call)
