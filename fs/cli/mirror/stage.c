@@ -101,6 +101,18 @@ static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
     }
 }
 
+/* Deletes the chunks that were stored but not published. Each failed run would otherwise leave
+ * some, and a full receiver would never have space again. */
+static void stage_on_failure(struct tree_view *view)
+{
+    struct stage *stage = container_of(view, struct stage, view);
+    window_abandon(&stage->window);
+    if (view->io.state == STORE_IO_DISCONNECTED)
+        return;
+    vfs_close(stage->writing);
+    store_io_close(&view->io);
+}
+
 void stage_open(struct stage *stage, struct tree_view *base, const struct plan *plan, uint32_t cut)
 {
     const struct tree *tree = &plan->tree;
@@ -112,6 +124,7 @@ void stage_open(struct stage *stage, struct tree_view *base, const struct plan *
                             .homes = tree_new_table(tree),
                             .home = TREE_NONE};
     claim_directory(stage, cut);
+    stage->view.on_failure = stage_on_failure;
     const struct tree *present = &stage->view.tree;
     uint32_t *staged = staging_locate(plan, present, TREE_TOP);
     for (uint32_t i = 1; i < tree->count; i++) {

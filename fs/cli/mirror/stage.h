@@ -18,6 +18,7 @@ struct stage {
     uint32_t home;                 /* the one that was looked up last */
     struct vfs_node *home_node;
     struct needs needs;
+    struct vfs_file *writing; /* the file that is open for writing, or NULL */
 };
 
 /* Stages everything except the contents of regular files, which stage->needs then lists. `cut`
@@ -36,7 +37,7 @@ struct vfs_node *stage_home(struct stage *stage, uint32_t entry);
 struct stage_file {
     struct stage *stage;
     uint32_t entry;
-    struct vfs_file *file, *basis;
+    struct vfs_file *basis;
     uint64_t offset; /* everything before it has been written */
     uint64_t unsaved_bytes, saved_ms;
 };

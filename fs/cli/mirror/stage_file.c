@@ -11,7 +11,7 @@
 enum {
     SMALL_SIZE_MAX = 1 << 20,
     SAVE_MS = 1000,
-    SAVE_BYTES = 16 << 20,
+    SAVE_BYTES = 8 << 20,
     KEEP_STEP = 64 << 20 /* between two checks whether to save */
 };
 
@@ -54,7 +54,7 @@ void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index
     struct vfs_path part = view_child(&stage->view, TREE_TOP, name.text);
     lease_require(stage->view.run->lease);
     if (!is_large(file)) {
-        file->file = create_at(file, stage_place(stage, file->entry, &name));
+        stage->writing = create_at(file, stage_place(stage, file->entry, &name));
         return;
     }
     if (tree_child(&stage->view.tree, TREE_TOP, name.text) == TREE_NONE) {
@@ -62,15 +62,15 @@ void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index
         wait_for(file, &reply);
     }
     vfs_update(stage->view.io.vfs, part, reply_store, &reply);
-    file->file = wait_for(file, &reply);
-    vfs_belongs_in(file->file, stage_home(stage, file->entry));
+    stage->writing = wait_for(file, &reply);
+    vfs_belongs_in(stage->writing, stage_home(stage, file->entry));
 }
 
 static void save(struct stage_file *file)
 {
     struct reply reply = {0};
     lease_require(file->stage->view.run->lease);
-    vfs_checkpoint(file->file, reply_store, &reply);
+    vfs_checkpoint(file->stage->writing, reply_store, &reply);
     wait_for(file, &reply);
     file->unsaved_bytes = 0;
     file->saved_ms = run_now_ms();
@@ -94,7 +94,7 @@ bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice byt
     struct reply reply = {0};
     if (!fits(file, offset, bytes.size, size_of(file)))
         return false;
-    vfs_write(file->file, offset, bytes, reply_store, &reply);
+    vfs_write(file->stage->writing, offset, bytes, reply_store, &reply);
     wait_for(file, &reply);
     file->unsaved_bytes += bytes.size;
     advance(file, offset + bytes.size);
@@ -131,7 +131,7 @@ bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
     }
     uint64_t end = offset + size;
     while (vfs_extent_at(file->basis, offset, &data) && data.offset < end) {
-        vfs_copy(file->file, data.offset, file->basis, data.offset,
+        vfs_copy(file->stage->writing, data.offset, file->basis, data.offset,
                  min_u64(end - data.offset, KEEP_STEP), reply_store, &reply);
         wait_for_basis(file, &file->stage->view, &reply);
         assert(reply.size > 0);
@@ -151,7 +151,8 @@ void stage_file_end(struct stage_file *file)
     attributes.set |= VFS_SET_SIZE;
     vfs_close(file->basis);
     struct reply *reply = window_add(&stage->window, &stage->plan->tree, file->entry);
-    vfs_commit(file->file, &attributes, reply_store, reply);
+    vfs_commit(stage->writing, &attributes, reply_store, reply);
+    stage->writing = NULL;
     arena_free(&arena);
     if (!is_large(file))
         return;
@@ -167,5 +168,6 @@ void stage_file_suspend(struct stage_file *file)
     if (is_large(file))
         save(file);
     vfs_close(file->basis);
-    vfs_close(file->file);
+    vfs_close(file->stage->writing);
+    file->stage->writing = NULL;
 }

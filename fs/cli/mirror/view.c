@@ -75,6 +75,8 @@ void view_wait(struct tree_view *view, struct reply *reply, const struct tree *t
     if (error == 0 && reply->xattr_error == 0)
         return;
     char *path = tree_path(tree, entry, tree == &view->tree ? view->path : view->run->directory);
+    if (view->on_failure)
+        view->on_failure(view);
     if (error == 0)
         run_stop(EXIT_NO, path, "cannot set the extended attribute %s: %s", reply->text,
                  strerror(-reply->xattr_error));

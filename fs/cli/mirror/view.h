@@ -19,6 +19,8 @@ struct tree_view {
     enum view_damage damage;
     const char *path; /* of the top; borrowed */
     struct tree tree; /* only the top until view_scan() */
+    /* Runs before a failed call stops the run while the cluster still answers. May be NULL. */
+    void (*on_failure)(struct tree_view *view);
 };
 
 /* Both open a view, which must not be moved afterwards. Changes to a live view are durable. */

@@ -27,6 +27,12 @@ void window_drain(struct window *window)
         finish_oldest(window);
 }
 
+void window_abandon(struct window *window)
+{
+    while (window->finished < window->started)
+        store_io_wait(&window->view->io, &window->calls[window->finished++ % WINDOW_SIZE].reply);
+}
+
 static void drop_last(struct inspector *inspector)
 {
     if (inspector->taken == 0)

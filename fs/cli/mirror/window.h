@@ -22,6 +22,8 @@ struct window {
  * stops with a message that names `entry` of `tree`. */
 struct reply *window_add(struct window *window, const struct tree *tree, uint32_t entry);
 void window_drain(struct window *window);
+/* Waits for the calls in progress, and ignores their results. The replies stay valid. */
+void window_abandon(struct window *window);
 
 /* Inspects and opens the entries of a list in order. Starts zeroed, except for the first two. */
 struct inspector {
