@@ -1,3 +1,3 @@
-foreach name : ['changes']
+foreach name : ['changes', 'costs', 'refusals', 'soak']
   test('mirror_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach

@@ -81,7 +81,8 @@ def mirror_command(source, target, *options, relay=None, own=()):
 
 
 def mirror(source, target, *options, status=0, **how):
-    """Runs the mirror, checks its exit status unless `status` is None, and returns the finished process."""
+    """Runs the mirror, checks its exit status unless `status` is None, and returns the finished process. A receiver
+    that outlives its sender shares the pipe for standard error, so it has ended by then too."""
     done = subprocess.run(mirror_command(source, target, *options, **how), stderr=subprocess.PIPE, check=False,
                           text=True, errors='replace', timeout=250)
     assert status in (None, done.returncode), f'status {done.returncode} instead of {status}: {done.stderr}'

@@ -1,0 +1,73 @@
+/* What a mirror stores: the state file, the journal and the names of snapshots. Whatever decodes
+ * also survives encoding. */
+#include "fuzz.h"
+
+#include "cli/mirror/journal.h"
+#include "cli/mirror/state.h"
+#include "transfer/mirror_name.h"
+
+#include <stdlib.h>
+
+static void check_state(struct slice bytes)
+{
+    static struct state state;
+    struct buf encoded = {0};
+    if (!state_decode(bytes, &state))
+        return;
+    state_encode(&state, &encoded);
+    assert(slice_equal(buf_slice(&encoded), bytes));
+    buf_free(&encoded);
+}
+
+static void check_journal(struct slice bytes)
+{
+    struct journal journal, again = {0};
+    struct buf encoded = {0};
+    if (journal_decode(bytes, &journal)) {
+        journal_encode(&journal, &encoded);
+        bool valid = journal_decode(buf_slice(&encoded), &again);
+        assert(valid && again.cut == journal.cut && again.staged_count == journal.staged_count &&
+               slice_equal(again.plan, journal.plan));
+    }
+    free(journal.staged);
+    free(again.staged);
+    buf_free(&encoded);
+}
+
+static void check_name(struct slice bytes)
+{
+    char *text = base_string(bytes), again[SNAPSHOT_NAME_SIZE_MAX + 1];
+    struct mirror_name name;
+    if (mirror_name_parse(text, &name)) {
+        mirror_name_format(&name, again);
+        assert(strcmp(text, again) == 0 && strpbrk(name.label, "\"\\\n") == NULL);
+    }
+    free(text);
+}
+
+void fuzz_one(struct slice bytes)
+{
+    if (bytes.size == 0)
+        return;
+    check_state(bytes);
+    check_journal(bytes);
+    check_name(bytes);
+}
+
+void fuzz_example(struct prng *prng, struct buf *out)
+{
+    static struct state state = {.mirror = 7, .directory = "two\nlines\ncut 1"};
+    struct staged staged = {.entry = 3, .file.sequence = prng_next(prng)};
+    struct mirror_name name = mirror_name_of("photos/\"quoted\" and very long");
+    char text[SNAPSHOT_NAME_SIZE_MAX + 1];
+    uint64_t kind = prng_below(prng, 3);
+    state.digest = prng_next(prng);
+    name.mirror = name.cut = (uint32_t)prng_next(prng);
+    mirror_name_format(&name, text);
+    if (kind == 0)
+        state_encode(&state, out);
+    else if (kind == 1)
+        journal_encode(&(struct journal){7, 1, 2, slice_str("plan"), &staged, 1}, out);
+    else
+        buf_append(out, text, strlen(text));
+}
