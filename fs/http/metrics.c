@@ -12,6 +12,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum { BACKUP_MS = 1000 };
 static const char *const kind_words[] = {"gauge", "counter", "histogram"};
@@ -307,12 +308,14 @@ static void add_report(struct metrics_page *page, struct toystore *node, const c
     free(text);
 }
 
-/* Adds the time of each mirror's last confirmed cut, from the encoded snapshot settings. */
+/* Adds the age of each mirror's last confirmed cut, from the encoded snapshot settings. */
 static void add_mirrors(struct metrics_page *page, struct slice history)
 {
     struct history_settings *settings = base_alloc(sizeof *settings);
     size_t count = history_settings_decode(history, settings) ? settings->name_count : 0;
     bool described = false;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
     for (size_t i = 0; i < count; i++) {
         const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
         struct mirror_name name;
@@ -320,14 +323,15 @@ static void add_mirrors(struct metrics_page *page, struct slice history)
             (name.state != CUT_SENT && name.state != CUT_RECEIVED))
             continue;
         if (!described)
-            metrics_describe(page, "mirror_confirmed_timestamp_seconds", GAUGE,
-                             "Time of a mirror's last confirmed cut, as Unix time.");
+            metrics_describe(page, "mirror_age_seconds", GAUGE,
+                             "Age of a mirror's last confirmed cut.");
         described = true;
         metrics_printf(page,
-                       "toystore_mirror_confirmed_timestamp_seconds{mirror=\"%s-%08" PRIx32
-                       "-%08" PRIx32 "\",role=\"%s\"} %" PRIu64 "\n",
+                       "toystore_mirror_age_seconds{mirror=\"%s-%08" PRIx32 "-%08" PRIx32
+                       "\",role=\"%s\"} %" PRId64 "\n",
                        name.label, name.path, name.mirror,
-                       name.state == CUT_SENT ? "source" : "receiver", snapshot->time_us / 1000000);
+                       name.state == CUT_SENT ? "source" : "receiver",
+                       (int64_t)now.tv_sec - (int64_t)(snapshot->time_us / 1000000));
     }
     free(settings);
 }

@@ -48,8 +48,9 @@ groups:
         for: 2d
         labels: {backup: none}
         annotations: {summary: "no node has reported a successful backup for 2 days"}
+      # The age is negative after a clock was set back, and would hide a mirror that has stopped.
       - alert: ToystoreMirrorOld
-        expr: time() - max by (mirror, role) (toystore_mirror_confirmed_timestamp_seconds) > 2 * 3600
+        expr: max by (mirror, role) (abs(toystore_mirror_age_seconds)) > 2 * 3600
         annotations: {summary: "the last confirmed cut of {{ $labels.mirror }} is {{ $value | humanizeDuration }} old"}
       - alert: ToystoreRequestsSlow
         expr: >

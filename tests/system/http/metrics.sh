@@ -31,7 +31,8 @@ ts 1 backup /dev/null || fail "backup: status $?"
 ts 1 put mirrored/file hi
 ts 1 mirror mirrored --state "$work/mirror" -- toystore --node "$(host 1)" receive copy || fail "mirror: status $?"
 for role in source receiver; do
-    above "mirror_confirmed_timestamp_seconds{mirror=\"[a-z0-9-]*\",role=\"$role\"}" $((EPOCHSECONDS - 600)) || fail "the mirror's $role has no time"
+    age="mirror_age_seconds{mirror=\"[a-z0-9-]*\",role=\"$role\"}"
+    { wait_for 30 above "$age" 0 && ! above "$age" 300; } || fail "the age at the mirror's $role is $(metric "$age")"
 done
 curl -sf "$url" >"$work/text"
 # The rules and the board that come with the package ask for what is there.
