@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -47,6 +48,29 @@ struct link {
     uint64_t ping_timer;
     bool ping_idle; /* no request to the node is in progress */
 };
+
+/* ---- signals ---- */
+
+static volatile sig_atomic_t caught_signal;
+
+static void on_signal(int number)
+{
+    caught_signal = number;
+}
+
+void link_catch_signals(bool on)
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGTERM};
+    struct sigaction action = {.sa_handler = on ? on_signal : SIG_DFL,
+                               .sa_flags = (int)SA_RESETHAND};
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
+        struct sigaction old;
+        if (sigaction(numbers[i], NULL, &old) == 0 && old.sa_handler != SIG_IGN) /* nohup(1) */
+            sigaction(numbers[i], &action, NULL);
+    }
+    if (!on && caught_signal != 0)
+        raise(caught_signal);
+}
 
 /* ---- bytes ---- */
 
@@ -182,7 +206,7 @@ void link_send(struct link *link, struct message message)
 
 bool link_try_receive(struct link *link, struct message *ret)
 {
-    for (;;) {
+    while (caught_signal == 0) {
         struct slice input = unread(link);
         enum stream_verdict verdict = stream_decode(&link->decoder, &input, ret);
         link->taken = link->input.size - input.size;
@@ -194,6 +218,7 @@ bool link_try_receive(struct link *link, struct message *ret)
             return false;
         serve(link);
     }
+    return false;
 }
 
 struct message link_receive(struct link *link)

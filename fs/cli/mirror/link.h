@@ -27,6 +27,11 @@ struct message link_receive(struct link *link);
 /* Like link_receive(), for a message of one type. */
 struct message link_expect(struct link *link, enum message_type type);
 
+/* While this is on, SIGHUP, SIGINT and SIGTERM break the link instead of ending the process, so
+ * that the receiver can keep or free the data that it has stored. A second signal ends the process.
+ */
+void link_catch_signals(bool on);
+
 /* Stops the run with the reason why the link is broken. */
 _Noreturn void link_stop(struct link *link);
 /* Stops the run because the other side has broken the rules of the stream. */

@@ -43,17 +43,20 @@ static void receive_files(struct link *link, const struct goal *goal)
     needs_encode(&stage.needs, &bytes);
     link_send(link, (struct message){.type = MESSAGE_NEEDS, .bytes = buf_slice(&bytes)});
     buf_free(&bytes);
+    link_catch_signals(true);
     for (size_t i = 0; i < stage.needs.entries.count; i++) {
         struct stage_file file;
         stage_file_begin(&file, &stage, i);
         if (!receive_file(link, &file)) {
             stage_file_suspend(&file);
             stage_close(&stage);
+            link_catch_signals(false);
             link_stop(link);
         }
         stage_file_end(&file);
     }
     stage_close(&stage);
+    link_catch_signals(false);
 }
 
 static void refuse_name(const struct run *run, const struct plan *plan, const char *name)

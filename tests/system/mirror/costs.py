@@ -24,15 +24,16 @@ def overwrite(path, offset, size):
 
 
 def first_run():
-    """The link breaks in the middle of the large file, and the state file is lost."""
+    """In the large file, the link breaks, the receiver is terminated, and the state file is lost."""
     os.makedirs(f'{source.path}/off')
     source.run('class', 'tree/off', '--snapshots', 'off')
     with open(big, 'wb') as file:
         for _ in range(MIB):
             file.write(rng.randbytes(1 << 20))
-    mirror(source, target, relay=['victim=link', f'bytes={MIB << 19}'], status=3)
+    for victim in 'link', 'term':
+        mirror(source, target, relay=[f'victim={victim}', f'bytes={MIB << 18}'], status=3)
     os.unlink(source.state)
-    expect_at_most((MIB << 19) + (1 << 20), 'the second half of a file', bytes_sent(source, target))
+    expect_at_most((MIB << 19) + (3 << 20), 'the second half of a file', bytes_sent(source, target))
 
 
 def renames():

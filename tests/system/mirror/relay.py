@@ -1,7 +1,8 @@
 """relay.py [NAME=VALUE]... -- RECEIVER...: stands for ssh between the two sides of a mirror, and injects a fault.
 
 count=FILE      writes the number of bytes that have crossed the link
-victim=WHO      the fault kills the sender, the receiver or the link, or corrupts a byte ("byte"). It comes
+victim=WHO      the fault kills the sender, the receiver or the link, corrupts a byte ("byte"),
+                or sends SIGTERM to the receiver and leaves the link open ("term"). It comes
 bytes=N         when the sender has sent N bytes, or
 requests=N      when the receiver has written N times to its node after it has begun to write its journal, or
 confirm=1       when the receiver confirms a cut, before the sender learns of it.
@@ -31,6 +32,9 @@ def start(function, *arguments):
 
 def strike():
     broken.set()
+    if settings['victim'] == 'term':
+        receiver.terminate()
+        return
     if settings['victim'] == 'sender':
         os.kill(sender, signal.SIGKILL)
     elif settings['victim'] == 'receiver':
