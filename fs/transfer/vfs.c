@@ -1,4 +1,5 @@
 /* Creates and frees a vfs, its nodes and its calls, and builds error messages. */
+#include "chunks/segments.h"
 #include "transfer/vfs_priv.h"
 
 #include <stdio.h>
@@ -37,7 +38,9 @@ static void free_now(void *arg)
     struct vfs *vfs = arg;
     void (*freed)(void *arg) = vfs->freed;
     void *freed_arg = vfs->freed_arg;
-    if (!fs_idle(vfs->fs)) { /* a timer has started a request since the drain */
+    /* Since the drain, a timer may have started a request, or the upload of a chunk may have ended
+     * whose file was closed without a commit. No sweep would delete that chunk of an RPC client. */
+    if (!fs_idle(vfs->fs) || !list_empty(&vfs->fs->chunks->unnamed)) {
         vfs_free(vfs, freed, freed_arg);
         return;
     }
