@@ -308,6 +308,18 @@ static void add_report(struct metrics_page *page, struct toystore *node, const c
     free(text);
 }
 
+/* Returns true if the mirror's age counts from this snapshot: it is the confirmed one, or the
+ * source has none yet. A first run that never completes must raise the alert too. */
+static bool gives_age(const struct history_settings *settings, const struct mirror_name *name)
+{
+    struct mirror_name other;
+    for (size_t i = 0; name->state == CUT_SENDING && i < settings->name_count; i++)
+        if (mirror_name_parse(settings->names[i].text, &other) && other.state == CUT_SENT &&
+            other.mirror == name->mirror && other.path == name->path)
+            return false;
+    return name->state != CUT_RECEIVING;
+}
+
 /* Adds the age of each mirror's last confirmed cut, from the encoded snapshot settings. */
 static void add_mirrors(struct metrics_page *page, struct slice history)
 {
@@ -320,7 +332,7 @@ static void add_mirrors(struct metrics_page *page, struct slice history)
         const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
         struct mirror_name name;
         if (snapshot == NULL || !mirror_name_parse(settings->names[i].text, &name) ||
-            (name.state != CUT_SENT && name.state != CUT_RECEIVED))
+            !gives_age(settings, &name))
             continue;
         if (!described)
             metrics_describe(page, "mirror_age_seconds", GAUGE,
@@ -330,7 +342,7 @@ static void add_mirrors(struct metrics_page *page, struct slice history)
                        "toystore_mirror_age_seconds{mirror=\"%s-%08" PRIx32 "-%08" PRIx32
                        "\",role=\"%s\"} %" PRId64 "\n",
                        name.label, name.path, name.mirror,
-                       name.state == CUT_SENT ? "source" : "receiver",
+                       name.state == CUT_RECEIVED ? "receiver" : "source",
                        (int64_t)now.tv_sec - (int64_t)(snapshot->time_us / 1000000));
     }
     free(settings);

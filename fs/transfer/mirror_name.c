@@ -30,8 +30,9 @@ struct mirror_name mirror_name_of(const char *directory)
 void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_SIZE_MAX + 1])
 {
     snprintf(ret, SNAPSHOT_NAME_SIZE_MAX + 1,
-             PREFIX "%s-%08" PRIx32 "-%08" PRIx32 "-%08" PRIx32 ".%s", name->label, name->path,
-             name->mirror, name->cut, state_words[name->state]);
+             PREFIX "%s-%08" PRIx32 "-%08" PRIx32 "-%08" PRIx32 "-%" PRIx32 ".%s", name->label,
+             name->path, name->mirror, name->cut, name->epoch & MIRROR_EPOCH_MAX,
+             state_words[name->state]);
 }
 
 bool mirror_name_parse(const char *text, struct mirror_name *ret)
@@ -40,12 +41,13 @@ bool mirror_name_parse(const char *text, struct mirror_name *ret)
     if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
         return false;
     const char *label = text + strlen(PREFIX), *numbers = strchr(label, '-');
-    if (numbers == NULL || strlen(numbers) < NUMBERS_SIZE)
+    if (numbers == NULL || strlen(numbers) <= NUMBERS_SIZE)
         return false;
     set_label(ret, slice_of(label, (size_t)(numbers - label)));
     ret->path = (uint32_t)strtoul(numbers + 1, NULL, 16);
     ret->mirror = (uint32_t)strtoul(numbers + NUMBER_SIZE + 1, NULL, 16);
     ret->cut = (uint32_t)strtoul(numbers + 2 * NUMBER_SIZE + 1, NULL, 16);
+    ret->epoch = (uint32_t)strtoul(numbers + NUMBERS_SIZE + 1, NULL, 16);
     for (ret->state = CUT_SENDING; ret->state <= CUT_RECEIVED; ret->state++) {
         char again[SNAPSHOT_NAME_SIZE_MAX + 1];
         mirror_name_format(ret, again);

@@ -1,4 +1,4 @@
-/* The names of the snapshots of `toystore mirror`: mirror-LABEL-PATH-MIRROR-CUT.STATE. Pure.
+/* The names of the snapshots of `toystore mirror`: mirror-LABEL-PATH-MIRROR-CUT-EPOCH.STATE. Pure.
  *
  * These names are the only durable record of what each side of a mirror has confirmed, so a record
  * and its snapshot cannot disagree. They are also the source of the mirror's metric. */
@@ -7,7 +7,7 @@
 
 #include "rules/history_settings.h"
 
-enum { MIRROR_LABEL_SIZE_MAX = 16 };
+enum { MIRROR_LABEL_SIZE_MAX = 16, MIRROR_EPOCH_MAX = 0xfff };
 
 enum cut_state {
     CUT_SENDING,   /* the receiver has not confirmed it, as far as the source knows */
@@ -20,6 +20,8 @@ struct mirror_name {
     char label[MIRROR_LABEL_SIZE_MAX + 1]; /* from the directory's name, for people */
     uint32_t path;                         /* a hash of the directory's path */
     uint32_t mirror, cut;                  /* random, never 0, and the same on both sides */
+    /* Counts failovers. If both sides are sources, the one with the higher epoch is in use. */
+    uint32_t epoch;
     enum cut_state state;
 };
 

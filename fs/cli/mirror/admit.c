@@ -23,6 +23,22 @@ static struct cut cut_of_former_source(const struct cuts *cuts, const struct hel
     return best;
 }
 
+/* Checks that a source may become the receiver. A job that a former source still runs, even with
+ * --demote, must not overwrite the site that has taken over from it. */
+static void require_demotion(const struct replica *replica, const struct hello *hello)
+{
+    const struct run *run = &replica->run;
+    bool is_in_use = replica->cut.name.epoch >= hello_epoch(hello, replica->cut.name.mirror);
+    if (is_in_use && !run->cli->change.force)
+        run_stop(EXIT_NO, run->directory,
+                 "the mirror has failed over to this directory, which accepts nothing from its "
+                 "former source; stop that job, and see FAILOVER in toystore-mirror(7)");
+    if (!run->cli->mirror.demote)
+        run_stop(EXIT_NO, run->directory,
+                 "the directory was the source of this mirror until the failover; to make it the "
+                 "receiver, run toystore receive with --demote");
+}
+
 static bool has_staging(struct tree_view *view, uint32_t mirror)
 {
     struct reply reply = {0};
@@ -108,17 +124,16 @@ void admit_sender(struct replica *replica, const struct hello *hello)
     replica->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
     if (replica->cut.name.cut != 0 && !hello_may_continue(hello, replica->cut.name.mirror))
         run_stop(EXIT_NO, run->directory,
-                 "the directory is the mirror of another source, or of another state file; to end "
-                 "that mirror, run toystore snapshot --release %s",
-                 cut_text(&replica->cut));
+                 "the directory is the mirror of another source, or of another state file; check "
+                 "the directory's name, or receive into a new one");
     if (replica->cut.name.cut == 0) {
         replica->cut = cut_of_former_source(&cuts, hello);
-        if (replica->cut.name.cut != 0 && !run->cli->mirror.demote)
-            run_stop(EXIT_NO, run->directory,
-                     "the directory is a source of this mirror; to make it the receiver, run "
-                     "toystore receive with --demote");
+        if (replica->cut.name.cut != 0)
+            require_demotion(replica, hello);
     }
     run->name.mirror = replica->cut.name.mirror;
     if (replica->cut.name.cut == 0)
         admit_first_run(replica, hello);
+    run->name.epoch =
+        (uint32_t)max_u64(replica->cut.name.epoch, hello_epoch(hello, run->name.mirror));
 }

@@ -8,6 +8,7 @@
 #include "store/acl.h"
 #include "store/keys.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 enum finding { FOUND_UNKNOWN, FOUND_INTACT, FOUND_ALTERED, FOUND_MODIFIED };
@@ -27,6 +28,9 @@ static void note_change(struct audit *audit, const struct tree *tree, uint32_t e
     if (audit->change_count++ >= AUDIT_NAMED_MAX)
         return;
     char *path = tree_path(tree, entry, audit->found->path);
+    for (char *at = path; *at; at++)
+        if (iscntrl((unsigned char)*at))
+            *at = '?';
     if (asprintf(&audit->changes[audit->change_count - 1], "%s: %s on the receiver",
                  *path ? path : "/", what) < 0)
         abort();

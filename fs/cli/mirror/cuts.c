@@ -71,6 +71,7 @@ static bool edit_names(struct cli *cli, struct stored_settings *stored, void *ar
             continue;
         changed = true;
         name.state = edit->state;
+        name.epoch = edit->run->name.epoch;
         if (strcmp(old.text, kept) == 0)
             mirror_name_format(&name, settings->names[i].text);
         else
@@ -92,6 +93,7 @@ void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state)
 {
     edit_settings((struct edit){run, cut, state});
     cut->name.state = state;
+    cut->name.epoch = run->name.epoch;
 }
 
 void cuts_release(const struct run *run, enum cut_state state)

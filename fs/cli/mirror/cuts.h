@@ -23,8 +23,8 @@ struct cut cuts_find(const struct cuts *cuts, uint32_t mirror, enum cut_state st
 /* Takes the snapshot for a cut that is CUT_SENDING or CUT_RECEIVING. First releases the mirror's
  * snapshots in that state, so that there are never more than two. */
 struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state);
-/* Puts a cut into another state, and releases the mirror's other snapshots in the same durable
- * step. */
+/* Puts a cut into another state and into the run's epoch, and releases the mirror's other snapshots
+ * in the same durable step. */
 void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state);
 /* Releases the mirror's snapshots in this state. */
 void cuts_release(const struct run *run, enum cut_state state);

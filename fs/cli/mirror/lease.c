@@ -73,13 +73,12 @@ static void identify(struct lease *lease)
     snprintf(lease->own, sizeof lease->own, "%s%s", *lease->machine ? lease->machine : "- ", token);
 }
 
-static bool holder_has_ended(const struct lease *lease)
+static bool has_ended(const struct lease *lease, const char *holder)
 {
     size_t size = strlen(lease->machine);
-    int fd = size > 0 && strncmp(lease->found, lease->machine, size) == 0
-                 ? bind_token(lease->found + size)
-                 : -1;
-    return fd >= 0 && close(fd) == 0;
+    int fd =
+        size > 0 && strncmp(holder, lease->machine, size) == 0 ? bind_token(holder + size) : -1;
+    return *holder == '\0' || (fd >= 0 && close(fd) == 0);
 }
 
 /* ---- requests ---- */
@@ -166,7 +165,7 @@ static void renewal_on_get(void *arg, const struct toystore_result *result)
         record_put(lease, lease->own, renewal_on_put);
     else
         run_stop(EXIT_NO, lease->run->directory,
-                 "another receiver has taken over while this one was stalled");
+                 "a promotion or another receiver has taken the directory over");
 }
 
 static void renew(void *arg)
@@ -190,7 +189,8 @@ void lease_require(struct lease *lease)
 /* ---- beginning and end ---- */
 
 /* Makes one attempt to take the lease. *since_ms is when the record's version was first seen. */
-static bool try_to_take(struct lease *lease, uint64_t *since_ms, unsigned *renewals)
+static bool try_to_take(struct lease *lease, enum lease_manner manner, uint64_t *since_ms,
+                        unsigned *renewals)
 {
     struct toystore_op before = lease->version;
     uint64_t asked_ms = run_now_ms();
@@ -202,7 +202,8 @@ static bool try_to_take(struct lease *lease, uint64_t *since_ms, unsigned *renew
         *since_ms = run_now_ms();
         *renewals += !op_none(&before);
     }
-    if (*lease->found && !holder_has_ended(lease) && asked_ms < *since_ms + TAKEOVER_MS)
+    if (manner == LEASE_YIELDS && !has_ended(lease, lease->found) &&
+        asked_ms < *since_ms + TAKEOVER_MS)
         return false;
     record_put(lease, lease->own, lease_on_put);
     run_until(lease->run, &lease->idle);
@@ -211,7 +212,7 @@ static bool try_to_take(struct lease *lease, uint64_t *since_ms, unsigned *renew
     return lease->status == TOYSTORE_OK;
 }
 
-struct lease *lease_acquire(const struct run *run)
+struct lease *lease_acquire(const struct run *run, enum lease_manner manner)
 {
     struct lease *lease = base_alloc(sizeof *lease);
     uint64_t since_ms = 0;
@@ -220,13 +221,18 @@ struct lease *lease_acquire(const struct run *run)
     snprintf(lease->key, sizeof lease->key, NAMES_RESERVED "/mirror/%s-%08" PRIx32, run->name.label,
              run->name.path);
     identify(lease);
-    while (!try_to_take(lease, &since_ms, &renewals)) {
-        if (renewals >= RENEWALS_AWAITED)
+    while (!try_to_take(lease, manner, &since_ms, &renewals)) {
+        if (manner == LEASE_YIELDS && renewals >= RENEWALS_AWAITED)
             run_stop(EXIT_NO, run->directory,
                      "another toystore receive is using this directory; wait until it ends");
         run_sleep(run, POLL_MS);
     }
     lease->timer = lease->face.after(lease->face.arg, RENEW_MS, renew, lease);
+    char former[VALUE_SIZE];
+    memcpy(former, lease->found, sizeof former);
+    uint64_t expired_ms = run_now_ms() + TAKEOVER_MS;
+    while (manner == LEASE_PREEMPTS && !has_ended(lease, former) && run_now_ms() < expired_ms)
+        run_sleep(run, POLL_MS);
     return lease;
 }
 

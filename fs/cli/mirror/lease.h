@@ -9,7 +9,12 @@
 
 #include "cli/mirror/run.h"
 
-struct lease *lease_acquire(const struct run *run);
+enum lease_manner {
+    LEASE_YIELDS,  /* stops the run if another receiver is at work */
+    LEASE_PREEMPTS /* takes the lease from that receiver, and waits until it has stopped */
+};
+
+struct lease *lease_acquire(const struct run *run, enum lease_manner manner);
 /* Returns when the lease is known to be held. Call it before each change. Accepts NULL. */
 void lease_require(struct lease *lease);
 /* Gives the lease up, and frees it. */

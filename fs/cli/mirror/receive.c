@@ -1,5 +1,6 @@
 /* toystore receive: reads the sender's messages (stream.h), and advances the replica (replica.h).
  */
+#include "cli/backup/passes.h"
 #include "cli/mirror/admit.h"
 #include "cli/mirror/lease.h"
 #include "cli/mirror/link.h"
@@ -12,6 +13,8 @@ const char *receive_usage_problem(const struct cli *cli)
 {
     if (cli->mirror.promote && cli->mirror.demote)
         return "--promote and --demote exclude each other";
+    if (cli->change.force && !cli->mirror.demote)
+        return "--force needs --demote";
     if (!cli->mirror.promote && (isatty(STDIN_FILENO) || isatty(STDOUT_FILENO)))
         return "toystore mirror must start this command, and not on a terminal (ssh -T)";
     return NULL;
@@ -112,12 +115,13 @@ static void serve_sender(struct replica *replica)
     struct link *link = link_open_as_receiver(run);
     if (!hello_decode(link_expect(link, MESSAGE_HELLO).bytes, &hello))
         link_stop_malformed(link);
-    run->lease = lease_acquire(run);
+    run->lease = lease_acquire(run, LEASE_YIELDS);
     admit_sender(replica, &hello);
     uint32_t interrupted = replica_interrupted_cut(replica, &mirror);
     if (interrupted != 0 && mirror == run->name.mirror)
         replica_recover(replica, hello_offers(&hello, mirror, interrupted));
-    link_send(link, (struct message){MESSAGE_ACCEPT, run->name.mirror, replica->cut.name.cut, {0}});
+    uint64_t accepted = (uint64_t)run->name.epoch << 32 | run->name.mirror;
+    link_send(link, (struct message){MESSAGE_ACCEPT, accepted, replica->cut.name.cut, {0}});
     for (struct message message; (message = link_receive(link)).type != MESSAGE_BYE;)
         receive_cut(replica, link, message);
     link_close(link);
@@ -129,7 +133,9 @@ static void promote(struct replica *replica)
     struct run *run = &replica->run;
     struct cuts cuts;
     uint32_t mirror;
-    run->lease = lease_acquire(run);
+    run->lease =
+        lease_acquire(run, LEASE_PREEMPTS); /* a dead site's receiver would wait for minutes */
+    run_sleep(run, directory_time_lag_ms); /* for the times of local changes that have just ended */
     cuts_fetch(run, &cuts);
     replica->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
     if (replica->cut.name.cut == 0 && cuts_find(&cuts, 0, CUT_SENT).name.cut != 0) {
@@ -140,12 +146,18 @@ static void promote(struct replica *replica)
         run_stop(EXIT_NO, run->directory,
                  "no mirror has confirmed a cut in this directory; toystore history lists the "
                  "snapshots of all mirrors");
+    char time[SNAPSHOT_TEXT_SIZE];
+    history_time_text(HISTORY_MINUTE_US, replica->cut.time_us, time);
     run->name.mirror = replica->cut.name.mirror;
+    run->name.epoch = replica->cut.name.epoch;
     if (replica_interrupted_cut(replica, &mirror) != 0 && mirror == run->name.mirror)
         replica_recover(replica, false);
     else
         replica_require_cut(replica, true);
+    run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
     cut_confirm(run, &replica->cut, CUT_SENT);
+    printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
+           *run->directory ? run->directory : "/", time);
 }
 
 int run_receive(struct cli *cli)

@@ -38,6 +38,12 @@ const char *mirror_usage_problem(const struct cli *cli)
     uint64_t rate;
     if (cli->mirror.state == NULL || *cli->mirror.state == '\0')
         return "--state FILE is required";
+    /* getopt_long() leaves "--" before the operands. Without it, the command's options are ours. */
+    if (strcmp(cli->argv[-1], "--") != 0)
+        return "put -- before COMMAND";
+    for (int i = 2; i < cli->argc; i++)
+        if (strstr(cli->argv[i], "--promote") != NULL)
+            return "--promote is for toystore receive without a sender; did you mean --demote?";
     return read_rate(cli, &rate);
 }
 
@@ -83,12 +89,13 @@ static void make_hello(const struct sender *sender, const struct cuts *cuts, str
         const struct mirror_name *name = &cuts->items[i].name;
         if (name->state == CUT_RECEIVED && name->mirror == ret->mirror)
             run_stop(EXIT_NO, sender->run.directory,
-                     "this directory is the receiver of this mirror; to make it the source, run "
-                     "toystore receive --promote on it");
+                     "this directory is the receiver of this mirror, so it cannot send; see "
+                     "FAILOVER in toystore-mirror(7)");
         if (name->state != CUT_SENDING && name->state != CUT_SENT)
             continue;
         ret->offers[ret->offer_count].mirror = name->mirror;
         ret->offers[ret->offer_count].cut = name->cut;
+        ret->offers[ret->offer_count].epoch = name->epoch;
         ret->offers[ret->offer_count++].confirmed = name->state == CUT_SENT;
     }
 }
@@ -110,9 +117,11 @@ static struct cut connect_to_receiver(struct sender *sender)
     link_send(sender->link, (struct message){.type = MESSAGE_HELLO, .bytes = buf_slice(&bytes)});
     buf_free(&bytes);
     struct message accept = link_expect(sender->link, MESSAGE_ACCEPT);
-    if (accept.a == 0 || accept.a > UINT32_MAX || !hello_may_continue(&hello, (uint32_t)accept.a))
+    uint32_t mirror = (uint32_t)accept.a;
+    if (mirror == 0 || accept.a >> 32 > MIRROR_EPOCH_MAX || !hello_may_continue(&hello, mirror))
         link_stop_malformed(sender->link);
-    run->name.mirror = sender->file.state.mirror = (uint32_t)accept.a;
+    run->name.mirror = sender->file.state.mirror = mirror;
+    run->name.epoch = (uint32_t)(accept.a >> 32);
     state_file_save(&sender->file);
 
     cuts_fetch(run, &cuts); /* the previous run may have ended just now */

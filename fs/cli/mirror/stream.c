@@ -107,6 +107,7 @@ void hello_encode(const struct hello *hello, struct buf *out)
         wire_put_U64(out, hello->offers[i].mirror);
         wire_put_U64(out, hello->offers[i].cut);
         wire_put_U64(out, hello->offers[i].confirmed);
+        wire_put_U64(out, hello->offers[i].epoch);
     }
 }
 
@@ -122,6 +123,7 @@ bool hello_decode(struct slice bytes, struct hello *ret)
         ret->offers[i].mirror = take_u32(&cursor);
         ret->offers[i].cut = take_u32(&cursor);
         ret->offers[i].confirmed = take_number(&cursor, 1);
+        ret->offers[i].epoch = (uint32_t)take_number(&cursor, MIRROR_EPOCH_MAX);
         cursor.bad = cursor.bad || ret->offers[i].mirror == 0 || ret->offers[i].cut == 0;
         ret->offer_count++;
     }
@@ -134,6 +136,15 @@ bool hello_offers(const struct hello *hello, uint32_t mirror, uint32_t cut)
         if (hello->offers[i].mirror == mirror && (cut == 0 || hello->offers[i].cut == cut))
             return true;
     return false;
+}
+
+uint32_t hello_epoch(const struct hello *hello, uint32_t mirror)
+{
+    uint32_t epoch = 0;
+    for (size_t i = 0; i < hello->offer_count; i++)
+        if (hello->offers[i].mirror == mirror && hello->offers[i].epoch > epoch)
+            epoch = hello->offers[i].epoch;
+    return epoch;
 }
 
 bool hello_may_continue(const struct hello *hello, uint32_t mirror)

@@ -4,7 +4,7 @@
  *
  *   sender                        receiver
  *   HELLO    bytes: struct hello
- *                                 ACCEPT   a: the mirror; b: the cut that it has, or 0
+ *                                 ACCEPT   a: the epoch << 32 | the mirror; b: its cut, or 0
  *   for each cut:
  *   BEGIN    a: the cut; b: 1 if nothing has changed since the receiver's cut
  *                                 CONFIRM  if nothing has changed there either; the cut is done
@@ -22,8 +22,7 @@
  *
  * Either side may send PING at any time. A message consists of one or more frames:
  *
- *   u8 type   u8 more frames follow   u32 size   u64 a   u64 b   u64 checksum   bytes   u64
- * checksum
+ *   u8 type, u8 more frames follow, u32 size, u64 a, u64 b, u64 checksum, bytes, u64 checksum
  *
  * Numbers are little-endian. The checksums are seeded with the frame's position in the stream, so
  * that a lost or repeated frame is noticed too. */
@@ -86,6 +85,7 @@ struct hello {
     struct {
         uint32_t mirror, cut;
         bool confirmed;
+        uint32_t epoch;
     } offers[SNAPSHOT_NAMES_MAX];
     size_t offer_count;
 };
@@ -94,6 +94,8 @@ void hello_encode(const struct hello *hello, struct buf *out);
 bool hello_decode(struct slice bytes, struct hello *ret);
 /* Returns true if the sender has a snapshot of this mirror, and of this cut unless `cut` is 0. */
 bool hello_offers(const struct hello *hello, uint32_t mirror, uint32_t cut);
+/* Returns the sender's epoch in this mirror, or 0 if it has no snapshot of it. */
+uint32_t hello_epoch(const struct hello *hello, uint32_t mirror);
 /* Returns true if the sender may continue this mirror: it is the one of its state file, or that one
  * has not begun and the sender has a snapshot of this one. */
 bool hello_may_continue(const struct hello *hello, uint32_t mirror);

@@ -29,7 +29,7 @@ on $second toystore put photos/caption third
 
 on $first "systemctl start toystored && toystore status --wait 60" || die "the first site does not come back"
 on $first systemctl start toystore-mirror@photos.service 2>"$work/refusal" && die "the former source has sent a cut"
-grep -q -- --demote "$work/refusal" || die "the refusal is: $(cat "$work/refusal")"
+grep -q "has failed over" "$work/refusal" || die "the refusal is: $(cat "$work/refusal")"
 has $second photos/caption third
 
 follow operations.md "Fail back"

@@ -14,11 +14,13 @@ import sys
 import trees
 from sites import Site, check_cut, check_delivered, expect_equal, facts, mirror
 
+STAGING = b'.toystore-mirror-'
 rng = random.Random(int(sys.argv[2]))
 
 
 def pick(top, test=lambda path: True):
-    return rng.choice([path for below in trees.paths_below(top) if test(path := top + b'/' + below)])
+    return rng.choice([path for below in trees.paths_below(top)
+                       if STAGING not in below and test(path := top + b'/' + below)])
 
 
 def is_regular(path):
@@ -84,12 +86,17 @@ def remove_xattr(top):
     os.removexattr(path, rng.choice(os.listxattr(path)))
 
 
+def add_entry(top):
+    if not any(name.startswith(STAGING) for name in os.listdir(top)):
+        trees.add_entry(rng, top)
+
+
 def add_special(top):
     os.mknod(new_name(top), rng.choice([stat.S_IFSOCK, stat.S_IFCHR]) | 0o640, os.makedev(1, 3))
 
 
 CHANGES = [rename, rename, rotate, move_into_child, overwrite, overwrite, resize_or_punch, replace_by_copy, remove,
-           remove_xattr, add_special, *[lambda top: trees.add_entry(rng, top)] * 5,
+           remove_xattr, add_special, *[add_entry] * 5,
            lambda top: os.link(pick(top, lambda path: not trees.is_directory(path)), new_name(top),
                                follow_symlinks=False),
            lambda top: trees.set_attributes(rng, pick(top)), lambda top: trees.set_time(rng, pick(top))]
@@ -99,6 +106,7 @@ def change(site, count):
     for _ in range(count):
         with contextlib.suppress(OSError, IndexError):  # such as a directory into itself, or nothing to pick
             rng.choice(CHANGES)(os.fsencode(site.path))
+    site.store_times()
 
 
 def interrupt(source, target):
@@ -112,7 +120,7 @@ def interrupt(source, target):
 def change_locally(source, target):
     """Overwrites one byte without a trace in size or time, or creates a file."""
     top = os.fsencode(target.path)
-    files = [path for below in trees.paths_below(top) if b'.toystore-mirror' not in below
+    files = [path for below in trees.paths_below(top) if STAGING not in below
              and is_regular(path := top + b'/' + below) and os.stat(path).st_size > 0]
     if files and rng.random() < 0.7:
         path, words = rng.choice(files), 'contents changed'
@@ -143,6 +151,7 @@ def fail_over(source, target):
 def main():
     source, target = Site('near', 'tree'), Site('far', 'tree')
     trees.make_tree(rng, os.fsencode(source.path), 30)
+    source.store_times()
     interrupt(source, target)
     mirror(source, target)
     for number in range(int(sys.argv[3])):

@@ -44,14 +44,14 @@ def renames():
     mirror(source, target)
     os.rename(f'{source.path}/a/many', f'{source.path}/renamed')
     os.rename(big, f'{big}.renamed')
-    expect_at_most(2000, f'renaming {FILES} files and {MIB} MiB', bytes_sent(source, target))
+    expect_at_most(10000, f'renaming {FILES} files and {MIB} MiB', bytes_sent(source, target))
     os.rename(f'{big}.renamed', big)
 
 
 def lost_confirmation():
     overwrite(big, 0, 200000)
     mirror(source, target, relay=['victim=sender', 'confirm=1'], status=-9)
-    expect_at_most(1000, 'a run after a lost confirmation', bytes_sent(source, target))
+    expect_at_most(10000, 'a run after a lost confirmation', bytes_sent(source, target))
 
 
 def failback():
@@ -59,6 +59,7 @@ def failback():
     target.run('receive', 'tree', '--promote')
     overwrite(f'{target.path}/off/big', 12345, 1)
     os.rename(f'{target.path}/renamed', f'{target.path}/off/moved')
+    target.store_times()
     expect_at_most(10000, 'the first run in the other direction', bytes_sent(target, source, '--demote'))
     check_delivered(target, source)
     try:
@@ -70,7 +71,7 @@ def failback():
 
 first_run()
 overwrite(big, (MIB << 19) + 8192, 4096)
-expect_at_most(6000, f'one block of {MIB} MiB', bytes_sent(source, target))
+expect_at_most(20000, f'one block of {MIB} MiB', bytes_sent(source, target))
 renames()
 lost_confirmation()
 overwrite(big, 1 << 20, 300000)

@@ -1,14 +1,16 @@
 #!/usr/bin/env bash
 # What a mirror refuses, that it says why, and that the receiver keeps its files and its cut meanwhile.
-# The receiver's clock is a year behind throughout.
+# The first site's clock is a year ahead throughout.
 # shellcheck source=tests/system/mirror/sites.sh
 . "$(dirname "$0")/sites.sh"
-echo -31536000 >"$work/clock"
-behind=(env LD_PRELOAD="$BUILD/tests/system/libfaults.so" FAULTS_CLOCK="$work/clock" ASAN_OPTIONS=verify_asan_link_order=0)
-within[2]=${behind[*]} within[far]=${behind[*]}
+echo 31536000 >"$work/clock"
+ahead=(env LD_PRELOAD="$BUILD/tests/system/libfaults.so" FAULTS_CLOCK="$work/clock" ASAN_OPTIONS=verify_asan_link_order=0)
+within[1]=${ahead[*]} within[near]=${ahead[*]}
+near() { "${ahead[@]}" toystore --node "$(host 1)" "$@"; }
 start_site 1 near
 start_site 2 far
-receiver=("${behind[@]}" toystore --node "$(host 2)" receive)
+far config retention none >/dev/null
+receiver=(toystore --node "$(host 2)" receive)
 
 says() { # STATUS TEXT COMMAND...
     local status=$1 text=$2
@@ -54,22 +56,24 @@ exec {gate}>&-
 wait $first || die "the first run: $(cat "$work/first")"
 has docs/a one
 head -c 2M /dev/urandom | near put docs/large
-near mirror docs --state "$work/docs.state" --bwlimit 1K -- "${receiver[@]}" docs 2>/dev/null &
-wait_for 60 sh -c "ls $work/far/docs/.toystore-mirror-*/*.part" || die "the slow run does not begin"
+start_slow_run() {
+    "${ahead[@]}" toystore --node "$(host 1)" mirror docs --state "$work/docs.state" --bwlimit 1K -- "${receiver[@]}" docs 2>/dev/null &
+    wait_for 60 sh -c "ls $work/far/docs/.toystore-mirror-*/*.part" || die "the slow run does not begin"
+}
+start_slow_run
 says 1 "another toystore receive" near mirror docs --state "$work/second" -- "${receiver[@]}" docs
-kill -9 "$(pgrep -P $!)"
+kill -9 $!
 wait $! 2>/dev/null
+wait_for 60 sh -c "! grep -q @toystore-receive- /proc/net/unix" || die "the receiver outlives its sender"
 
 # ---- a damaged stream, and a receiver over its quota ----
 says 1 "is corrupt" through python3 -BS "$(dirname "$0")/relay.py" victim=byte bytes=100000 -- "${receiver[@]}" docs
 cut=$(snapshots far)
 far quota docs 1M >/dev/null
 says 1 "quota" mirror
-chunks() { far disks --json | json_number chunks; }
-before=$(chunks)
-says 1 "quota" mirror
-has_freed() { [ "$(chunks)" -le "$before" ]; }
-wait_for 60 has_freed || fail "a failed run has left chunks: $(chunks) instead of $before"
+rm -r "$work"/far/docs/.toystore-mirror-*
+has_no_chunks() { [ "$(far disks --json | json_number chunks)" = 0 ]; }
+wait_for 150 has_no_chunks || fail "a failed run has left chunks that belong to no file"
 [ "$(snapshots far)" = "$cut" ] || fail "a failed run has changed the cut"
 far quota docs none >/dev/null
 says 0 "" mirror
@@ -113,16 +117,32 @@ near put docs/a five
 says 0 "all files are sent again" mirror
 diff -r "$work/near/docs" "$work/far/docs" || fail "the mirror differs"
 
+# ---- failover: it ends a receiver whose sender is silent, and no job of a former source undoes it ----
+back() { far mirror docs --state "$work/back.state" -- toystore --node "$(host 1)" receive docs "$@"; }
+says 2 "did you mean --demote" mirror --promote
+says 2 "put -- before" near mirror docs --state "$work/docs.state" "${receiver[@]}" docs
+head -c 2M /dev/urandom | near put docs/unsent
+start_slow_run
+says 0 "is now the source" far receive docs --promote
+wait $! && fail "a run has outlived the promotion"
+far put docs/a six
+says 1 "has failed over" mirror --demote --discard-changes
+says 1 "with --demote" back
+says 0 "docs/unsent: created" back --demote --discard-changes
+says 0 "is now the source" near receive docs --promote
+says 1 "has failed over" back --demote --discard-changes
+says 0 "" back --demote --force
+
 # ---- the root of the store as a source ----
 says 0 "" near mirror / --state "$work/root.state" -- "${receiver[@]}" everything
-has everything/docs/a five
+has everything/docs/a six
 far snapshot --release "$(far history | grep -o 'mirror-everything-.*')"
 
 # ---- a cluster without history, and one with an older member ----
 far snapshot --release "$(snapshots far)"
 far config history off >/dev/null
-says 1 "history is off" mirror
+says 1 "history is off" back
 "$BUILD/tests/system/toystored_old" --data "$work/d3" --host "$(host 3)" >>"$work/n3.log" 2>&1 &
 pid_of[3]=$!
 wait_for 60 settled 3 1 || die "the older node does not come up"
-says 3 "older version" through toystore --node "$(host 3)" receive docs
+says 3 "older version" near mirror else --state "$work/else" -- toystore --node "$(host 3)" receive docs

@@ -61,9 +61,16 @@ class Site:
 
     def snapshots(self):
         """Returns (cut, state, name) for each snapshot of the directory's mirror."""
-        found = re.findall(rf'(mirror-{self.directory}-\w+-\w+-(\w+)\.(\w+))', self.run('history'))
+        found = re.findall(rf'(mirror-{self.directory}-\w+-\w+-(\w+)-\w+\.(\w+))', self.run('history'))
         assert len(found) <= 2, f'{self.name} has more than two snapshots: {found}'
         return [(cut, state, name) for name, cut, state in found]
+
+    def store_times(self):
+        """Makes the mount store the times of directories, which it otherwise does a little later."""
+        for directory, _, _ in os.walk(self.path):
+            descriptor = os.open(directory, os.O_RDONLY)
+            os.fsync(descriptor)
+            os.close(descriptor)
 
     def snapshot_path(self, name):
         return f'{WORK}/{self.name}/.toystore/at/{name}/{self.directory}'

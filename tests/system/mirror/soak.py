@@ -55,6 +55,7 @@ def main():
     stop.set()
     for thread in threads:
         thread.join()
+    source.store_times()
     mirror(source, target)
     check_delivered(source, target)
     assert killed > 0 and confirmed - {None}, 'no run was killed, or none has confirmed a cut'
