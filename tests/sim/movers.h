@@ -39,8 +39,8 @@ struct movers {
     struct mover_note notes[MOVER_NOTES_MAX];
     unsigned note_count, renamed;
     bool stopped, hasty;
-    struct mover_look *look; /* at everything, once all is quiet */
-    struct writers *writers; /* NULL: nobody keeps files open */
+    struct mover_look *look;       /* at everything, once all is quiet */
+    struct writers *writers;       /* NULL: nobody keeps files open */
     struct delegators *delegators; /* NULL: no mount delegates */
 };
 

@@ -24,8 +24,9 @@ struct batch_state {
 };
 
 enum {
-    DELTA_SHARE = 2,           /* a delta is used if it takes at most this share of its value */
-    FULL_DISK_DELTA_MIN = 1024 /* replaces RECORD_DELTA_VALUE_MIN when space matters more than time */
+    DELTA_SHARE = 2, /* a delta is used if it takes at most this share of its value */
+    /* Replaces RECORD_DELTA_VALUE_MIN when space matters more than time. */
+    FULL_DISK_DELTA_MIN = 1024
 };
 
 void rocksdb_file_key(struct buf *out, const struct toystore_write *write)
