@@ -360,6 +360,22 @@ static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, long lo
     add(out, line);
 }
 
+/* Adds a line if the node that is to receive partitions is down, which can stall a rebalance. */
+static void add_absence(char out[TEXT_MAX], const json_t *own, const char *name)
+{
+    const json_t *absent = json_object_get(own, "absent");
+    char line[256];
+    for (size_t i = 0; i < json_array_size(absent); i++) {
+        const char *other = json_string_value(json_array_get(absent, i));
+        if (other == NULL || strcmp(other, name) != 0)
+            continue;
+        snprintf(line, sizeof line,
+                 "%s does not answer; start it, or if it is lost, see toystore-trouble(7)", name);
+        add(out, line);
+        return;
+    }
+}
+
 static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
 {
     size_t index;
@@ -375,9 +391,11 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
     }
     json_array_foreach(json_object_get(own, "movements"), index, item)
     {
-        if (text(item, "name")[0] != 0) /* else it was removed, and takes nothing */
-            add_bar(out, terminal, text(item, "name"), number(item, "partitions_taken"),
-                    number(item, "partitions_owned"));
+        if (text(item, "name")[0] == 0) /* it was removed, and takes nothing */
+            continue;
+        add_bar(out, terminal, text(item, "name"), number(item, "partitions_taken"),
+                number(item, "partitions_owned"));
+        add_absence(out, own, text(item, "name"));
     }
     if (fetches_chunks(own)) {
         snprintf(line, sizeof line, "%s has %lld chunks to fetch", text(own, "name"),

@@ -15,6 +15,7 @@ cluster_tests = [
   'seed_nodes_join',
   'seed_partition_heals',
   'siblings',
+  'stalled_rebalance',
   'strangers',
   'two_of_three_die',
   'what_waits',
