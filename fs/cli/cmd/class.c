@@ -61,7 +61,8 @@ static void list_free(struct stored_list *stored)
 
 static int complain_no_class(const struct cli *cli)
 {
-    cli_complain(cli->argv[1], "this directory has no class of its own; toystore class lists all");
+    cli_complain(cli->argv[1], "this directory has no class of its own, and inherits from the "
+                               "directories above it; toystore class lists all classes");
     return EXIT_NO;
 }
 

@@ -93,7 +93,7 @@ static void print_stripe(const struct cli *cli, const struct stripe *stripe)
     print_tolerance("Right after fsync", stripe->write_quorum - 1, "");
     printf("Names and file records keep %u copies, and are available only while a majority of "
            "these is up.\n"
-           "To use the stripe: toystore class DIR coded\n",
+           "The stripe cannot be changed. To use it: toystore class DIR coded\n",
            stripe->copies);
 }
 

@@ -38,8 +38,10 @@ enum toystore_status move_stripe_request(struct core *core, struct slice word, c
         k = word.data[i] >= '0' && word.data[i] <= '9' ? k * 10 + (word.data[i] - '0') : UINT8_MAX;
     message[0] = 0;
     if (k < STRIPE_MIN || k > STRIPE_MAX) {
-        snprintf(message, message_size, "a stripe has from %d to %d data shards", STRIPE_MIN,
-                 STRIPE_MAX);
+        snprintf(message, message_size,
+                 "give the number of data shards, from %d to %d, such as 4 for 4+2; the number of "
+                 "parity shards follows from the replicas",
+                 STRIPE_MIN, STRIPE_MAX);
         return TOYSTORE_INVALID;
     }
     if (newest == NULL || layout_find(newest, core->id) == NULL) {
