@@ -146,7 +146,7 @@ static bool key_exists(struct rocksdb_store *self, const struct toystore_write *
 static int put_file(struct rocksdb_store *self, struct batch_state *state,
                     const struct toystore_write *write, struct slice name)
 {
-    struct toystore_staged staged;
+    struct toystore_staged staged = {0};
     uint8_t tagged[1 + VALUE_REFERENCE_SIZE] = {TAG_FILE};
     if (write->staged != NULL) {
         staged = *write->staged;
