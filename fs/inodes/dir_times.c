@@ -96,6 +96,12 @@ static void update_on_put(void *arg, const struct toystore_result *result)
                               update); /* another mount has renamed it */
         return;
     }
+    if (inode && result && result->status == TOYSTORE_OK) {
+        /* The cached attributes may be served again after the update has been freed. */
+        struct toystore_attributes *cached = &inode->seen.attributes;
+        cached->mtime_ns = updated_time(update, cached->mtime_ns);
+        cached->ctime_ns = updated_time(update, cached->ctime_ns);
+    }
     if (--update->in_flight > 0)
         return;
     update->lowers = update->durable = false;

@@ -363,6 +363,24 @@ static void a_directory_is_remembered_until_all_its_touches_are_answered(void **
     assert_int_equal(dir_times_effective(a, slice_str("d"), 0), 0);
 }
 
+static void cached_times_stay_new_when_their_put_is_answered(void **state)
+{
+    (void)state;
+    make_directory(FS_ROOT, "d");
+    uint64_t directory = last.node;
+    pass_ms(1000);
+    store.holds = touches;
+    make_directory(directory, "x");
+    pass_ms(TOUCH_DELAY_MS);
+    int64_t touched_ns = dir_times_effective(a, slice_str("d"), 0);
+    assert_true(touched_ns > 0);
+    let_all_go();
+    pump();
+    struct stat attr;
+    inode_stat(inode_get(a, directory), &attr);
+    assert_int_equal(attr.st_mtim.tv_sec * 1000000000ll + attr.st_mtim.tv_nsec, touched_ns);
+}
+
 static int64_t stored_mtime(const struct map *versions, const char *key)
 {
     const struct double_version *version = map_get(versions, slice_str(key));
@@ -432,6 +450,7 @@ int main(void)
         TEST(an_unreadable_file_record_keeps_no_name_back),
         TEST(large_directories_are_listed_whole),
         TEST(a_directory_is_remembered_until_all_its_touches_are_answered),
+        TEST(cached_times_stay_new_when_their_put_is_answered),
         TEST(an_fsync_of_a_directory_publishes_its_times),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
