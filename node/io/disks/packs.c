@@ -113,7 +113,7 @@ static void note_state(struct disk *disk)
     if (state == disk->reported)
         return;
     disk->reported = state;
-    if (state == DISK_FAILED && disk->bodies > 0)
+    if (state == DISK_FAILED && (disk->bodies > 0 || disk->configured))
         packs_log(disk->packs, 1,
                   "disk %s has failed; its %llu chunks are fetched from other nodes", disk->path,
                   (unsigned long long)disk->bodies);

@@ -56,6 +56,9 @@ rm "$FAULTS_FILE"
 completes "after a hung disk"
 
 # ---- a disk that is pulled under load ----
+# Reads repair the chunks that they miss, so nothing reads this file.
+head -c 20M /dev/urandom | ts 1 put unread || die "put: status $?"
+completes "before a disk is pulled"
 bodies "${disks[0]}" "${disks[2]}" | sort >"$work/before"
 (while [ ! -e "$work/enough" ]; do use "with a pulled disk" && touch "$work/used"; done) &
 load=$!
