@@ -16,13 +16,22 @@ use_new_key limited --below tree/inside
 python3 "$here/listing.py" limited "$work/toy" "${addresses[0]}" || fail "a key for one directory"
 
 AWS_ACCESS_KEY_ID=${admin[0]} AWS_SECRET_ACCESS_KEY=${admin[1]}
+targets=(/ /tree '/tree?list-type=2&prefix=inside/')
+for i in "${!targets[@]}"; do s3 1 GET "${targets[$i]}" >"$work/whole$i"; done
 kill_node 2
+
+# While its lease lasts, the node may still give the whole listing. After that it must refuse.
+is_refused() { # INDEX
+    s3 1 GET "${targets[$1]}" >"$work/answer$1"
+    grep -q ^503 "$work/answer$1" && return
+    cmp -s "$work/answer$1" "$work/whole$1" || fail "listing $1 without a quorum: $(cat "$work/answer$1")"
+    return 1
+}
 asking=()
-for target in / /tree '/tree?list-type=2&prefix=inside/'; do
-    s3 1 GET "$target" >"$work/answer${#asking[@]}" &
+for i in "${!targets[@]}"; do
+    wait_for 60 is_refused "$i" &
     asking+=($!)
 done
 for i in "${!asking[@]}"; do
-    wait "${asking[$i]}"
-    grep -q ^503 "$work/answer$i" || fail "listing $i without a quorum: $(cat "$work/answer$i")"
+    wait "${asking[$i]}" || fail "listing $i is never refused without a quorum"
 done
