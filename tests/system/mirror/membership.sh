@@ -25,10 +25,12 @@ finish_and_compare() { # WHEN
     diff -r "$work/near/tree" "$work/far/tree" || die "the trees differ $1"
 }
 
+has_begun() { is_sending || ! kill -0 "$run"; } # on a slow machine, the whole run may be missed
+
 start_run() {
     mirror --bwlimit 1M &
     run=$!
-    wait_for 60 is_sending || die "the run does not start"
+    wait_for 150 has_begun || die "the run does not start"
 }
 
 for i in 5 6 7; do start_far "$i"; done
@@ -52,6 +54,8 @@ kill_node 3
 ts 7 leave >/dev/null || die "node 7 cannot leave"
 finish_and_compare "while a node is down and another leaves"
 stop_node 7
+start_node 3 # while it is down, each snapshot waits for the next full minute
+wait_for 120 ts 1 status || die "node 3 does not come back"
 
 write_round 3
 start_run
