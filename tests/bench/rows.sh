@@ -66,8 +66,7 @@ git=("${limit[@]}" env GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null g
     -c user.name=bench -c user.email=bench@localhost -c init.defaultBranch=main)
 
 broken() { # FIGURE
-    say "$column: $1 failed: $(tail -n 2 "$work/step.err")"
-    failures=$((failures + 1))
+    fail "$column: $1 failed: $(tail -n 2 "$work/step.err")" >&2
     return 1
 }
 

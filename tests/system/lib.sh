@@ -18,13 +18,12 @@ PATH=$BUILD/node:$BUILD/fs:$BUILD/fs/cli:$PATH
 work=$(mktemp -d "${TMPDIR:-/tmp}/toystore-test.XXXXXX")
 export XDG_STATE_HOME=$work/state # notes of where data directories were mounted
 declare -A pid_of=() within=() # within[NODE or mount]: what runs its process somewhere else
-failures=0
 repeat= # the command that repeats this run, set by tests that draw a random seed
 
 finish() {
     local status=$?
     trap - EXIT
-    [ "$failures" = 0 ] || status=1
+    ! has_failed || status=1
     if [ "$status" != 0 ]; then
         for log in "$work"/*.log; do
             [ -f "$log" ] && { echo "--- $(basename "$log") (end)"; tail -n 25 "$log"; }
@@ -51,10 +50,9 @@ trap finish EXIT
 # say_failure WORDS...: prints them with the line that called fail or die, and keeps them for finish.
 say_failure() { echo "FAIL: $* (${BASH_SOURCE[2]##*/}:${BASH_LINENO[1]})" | tee -a "$work/failures"; }
 
-fail() {
-    say_failure "$@"
-    failures=$((failures + 1))
-}
+# Failures are kept in a file, so that those in subshells and pipelines count too.
+fail() { say_failure "$@"; }
+has_failed() { [ -s "$work/failures" ]; }
 
 # A failure that makes going on pointless.
 die() {

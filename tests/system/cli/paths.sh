@@ -56,7 +56,7 @@ for path in "$work/m/docs/a" ./m/docs/a ./m//docs/./sub/../a ./m/link/../a ./sho
 done
 prints a "${node[@]}" get ./m/docs/a
 prints b ls ./m/link
-(cd m/docs/sub && prints a get ../a && prints b ls . && prints "a sub/" ls .. && exit "$failures") ||
+(cd m/docs/sub && prints a get ../a && prints b ls . && prints "a sub/" ls ..) ||
     fail "paths from a working directory in the mount"
 prints "" put "./m/with space/new/file" v
 prints v "${node[@]}" get "with space/new/file"
