@@ -286,35 +286,37 @@ static struct record without_twin(struct arena *arena, const struct record *base
     return seen;
 }
 
-/* Applied as a sloppy put, and replaced since by who had read it: not a second time. */
-static bool replaced(const struct record *base, const struct judge_put *put, struct judgement *ret)
+/* Returns true if the writer of `version` had read exactly this op. A cover with a higher sequence
+ * hides the op too, but says nothing about whether the op was ever stored. */
+static bool has_read(const struct version *version, const struct op_id *op)
 {
-    for (size_t i = 0; base->has_register && i < base->reg.version.cover_count; i++) {
-        const struct cover *cover = &base->reg.version.covers[i];
-        if (cover->sequence != put->op.id.sequence ||
-            session_compare(&cover->session, &put->op.id.session) != 0)
-            continue;
-        ret->verdict = VERDICT_ANSWERED;
-        ret->answer = TOYSTORE_OK;
-        return true;
-    }
+    for (size_t i = 0; i < version->cover_count; i++)
+        if (session_compare(&version->covers[i].session, &op->session) == 0)
+            return version->covers[i].sequence == op->sequence;
     return false;
 }
 
-/* A sloppy put has read this op, or comes later in its session. */
-static bool overtaken(const struct record *base, const struct judge_put *put, struct judgement *ret)
+/* An op that a version covers is never applied. Only an unconditional put that was read counts as
+ * done: a sloppy writer also reads accepts that lose later (PROTOCOL 4, "Retries"). */
+static bool is_covered(const struct record *base, const struct judge_put *put,
+                       struct judgement *ret)
 {
     const struct op_id *op = &put->op.id;
+    bool covered = base->has_register && version_covers(&base->reg.version, op);
+    bool read = covered && has_read(&base->reg.version, op);
     for (size_t i = 0; i < base->sloppy_count; i++) {
         const struct version *other = &base->sloppy[i].version;
-        if (op_id_equal(&other->op, op) || !version_covers(other, op))
+        if (op_id_equal(&other->op, op))
             continue;
-        bool later = session_compare(&other->op.session, &op->session) == 0;
-        ret->verdict = later && !put->again ? VERDICT_TOO_LATE : VERDICT_ANSWERED;
-        ret->answer = later ? TOYSTORE_INDETERMINATE : TOYSTORE_OK;
-        return true;
+        covered |= version_covers(other, op);
+        read |= has_read(other, op);
     }
-    return false;
+    if (!covered)
+        return false;
+    bool done = read && put->condition == TOYSTORE_ALWAYS;
+    ret->verdict = read || put->again ? VERDICT_ANSWERED : VERDICT_TOO_LATE;
+    ret->answer = done ? TOYSTORE_OK : TOYSTORE_INDETERMINATE;
+    return true;
 }
 
 /* It went on as a sloppy put, and the register without it: a coordinator that was left behind with
@@ -346,7 +348,7 @@ void judge(struct arena *arena, const struct record *shown, const struct judge_p
     struct era born = base->has_register ? base->reg.born : put->era;
     uint64_t floor_us = base->has_register ? base->reg.floor : 0;
     *ret = (struct judgement){.floor_us = floor_us, .born = born};
-    if (remembered(base, put, ret) || replaced(base, put, ret) || overtaken(base, put, ret))
+    if (remembered(base, put, ret) || is_covered(base, put, ret))
         return;
     bool too_old =
         (base->has_register && put->op.time_us <= floor_us) || era_compare(put->op.era, born) < 0;

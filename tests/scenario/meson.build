@@ -26,6 +26,7 @@ foreach name : [
   'past',
   'put',
   'retire',
+  'retried',
   'sealing',
   'slow_disk',
   'sloppy',

@@ -242,6 +242,26 @@ static void a_sibling_stays_when_its_own_writer_goes_on_from_the_other(void **st
     cluster_stop();
 }
 
+#ifdef TOYSTORE_BREAKABLE
+static void a_put_that_keeps_its_session_hides_that_sibling(void **state)
+{
+    (void)state;
+    struct side side = five_nodes();
+    assert_int_equal(cluster_put(0, "k", "1"), TOYSTORE_OK);
+    split_and_heal(&side);
+    struct toystore_op seen = cluster_get(side.owners[0], "k")->versions[0].op;
+    struct toystore_request put = put_request_of("k", "majority and more");
+    put.condition = TOYSTORE_IF_MATCH;
+    put.match = &seen;
+    put.match_count = 1;
+    broken_rule = 1 + BROKEN_own_sibling;
+    assert_int_equal(cluster_call(side.owners[0], &put)->status, TOYSTORE_OK);
+    broken_rule = 0;
+    assert_int_equal(cluster_get(side.owners[0], "k")->version_count, 1);
+    cluster_stop();
+}
+#endif
+
 /* Who deletes what stands at the name leaves the other one there, and is told so also where it
  * knows the names of the directory. */
 static void a_sibling_is_shown_once_the_first_is_deleted(void **state)
@@ -748,6 +768,7 @@ int main(void)
         cmocka_unit_test(an_op_that_a_later_one_has_overtaken_is_refused),
         cmocka_unit_test(a_register_of_its_own_session_is_not_replaced_unread),
 #ifdef TOYSTORE_BREAKABLE
+        cmocka_unit_test(a_put_that_keeps_its_session_hides_that_sibling),
         cmocka_unit_test(one_that_is_replaced_unread_is_lost),
         cmocka_unit_test(its_asker_reads_what_it_has_replaced),
 #endif
