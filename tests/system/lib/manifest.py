@@ -2,7 +2,8 @@
 there. The manifests in tests/format-* were written so, in a mount with -o acl.
 
 manifest.py DIRECTORY MANIFEST [ADDED]: what is otherwise than in the manifest? ADDED is what each regular
-file has got at its end since: that changes its times, and may take its set-id bits."""
+file has got at its end since: that changes its times, removes its stored ETag, and may take its set-id
+bits."""
 import hashlib
 import json
 import os
@@ -58,6 +59,9 @@ if len(sys.argv) == 2:
 added = os.fsencode(sys.argv[3]) if len(sys.argv) > 3 else b""
 without = {"mtime_ns", "mode"} if added else set()
 wanted, got = by_path(read_manifest(sys.argv[2]), without), by_path(read_tree(sys.argv[1], added), without)
+if added:
+    for facts in wanted.values():
+        facts.get("xattrs", {}).pop("user.s3.etag", None)
 otherwise = [path for path in sorted(wanted | got) if wanted.get(path) != got.get(path)]
 for path in otherwise:
     print(f"{path!r}: {got.get(path)!r:.200}, not {wanted.get(path)!r:.200}")

@@ -1,4 +1,4 @@
-foreach name : ['formats']
+foreach name : ['formats', 'formats_cluster']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 foreach name : ['later_versions', 'status_refused', 'upgrade']
