@@ -253,6 +253,12 @@ void inode_invalidate_attr(struct inode *inode);
  * when the pages are gone, possibly synchronously. */
 void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
                       void *arg);
+/* Invalidates the kernel's attributes and a range of its pages after a request that changes data
+ * has failed: the kernel keeps the bytes of a refused write, and skips its own invalidation after
+ * a failed copy. Calls `done` like inode_drop_pages(), but after `wait_ms` at the latest unless that
+ * is 0: if the request holds the lock of a page, the invalidation can end only after the reply. */
+void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsigned wait_ms,
+                       void (*done)(void *arg), void *arg);
 /* Calls `done` when all earlier page invalidations have completed, possibly synchronously. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
 

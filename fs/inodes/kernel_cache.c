@@ -143,6 +143,47 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
     fs->config.drop_pages(fs->config.arg, inode->id, offset, size, drop_pages_on_done, drop);
 }
 
+/* A wait that ends with an invalidation or with a timer, whichever comes first. */
+struct bounded_drop {
+    struct fs *fs;
+    uint64_t timer; /* 0: it has fired, and `done` has been called */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void bounded_drop_on_timer(void *arg)
+{
+    struct bounded_drop *drop = arg;
+    drop->timer = 0;
+    drop->done(drop->arg);
+}
+
+static void bounded_drop_on_done(void *arg)
+{
+    struct bounded_drop drop = *(struct bounded_drop *)arg;
+    free(arg);
+    if (drop.timer == 0)
+        return;
+    fs_cancel_timer(drop.fs, &drop.timer);
+    drop.done(drop.arg);
+}
+
+void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsigned wait_ms,
+                       void (*done)(void *arg), void *arg)
+{
+    struct fs *fs = inode->fs;
+    if (fs->config.invalidate)
+        fs->config.invalidate(fs->config.arg, inode->id);
+    if (wait_ms == 0) {
+        inode_drop_pages(inode, offset, size, done, arg);
+        return;
+    }
+    struct bounded_drop *drop = base_alloc(sizeof *drop);
+    *drop = (struct bounded_drop){.fs = fs, .done = done, .arg = arg};
+    drop->timer = fs->face.after(fs->face.arg, wait_ms, bounded_drop_on_timer, drop);
+    inode_drop_pages(inode, offset, size, bounded_drop_on_done, drop);
+}
+
 /* Calls `done` when the page invalidations in progress have completed. They run in order, so it is
  * enough to queue one more and wait for that. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)

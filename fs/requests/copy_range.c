@@ -231,6 +231,13 @@ static bool copy_is_over(const struct copy *copy)
     return is_late || copy->copied >= REQUEST_BYTES;
 }
 
+static void copy_reply(void *arg)
+{
+    struct copy *copy = arg;
+    copy->done(copy->arg, &(struct fs_answer){.error = copy->error, .size = copy->copied});
+    free(copy);
+}
+
 /* Requests may be answered at once, so this loops instead of recursing. An error is reported even
  * after some progress, because a write reports a failed publication only once. */
 static void copy_run(struct copy *copy)
@@ -246,8 +253,12 @@ static void copy_run(struct copy *copy)
     }
     batch_clear(copy);
     reclaim_unnamed(copy->to.fs);
-    copy->done(copy->arg, &(struct fs_answer){.error = copy->error, .size = copy->copied});
-    free(copy);
+    /* The kernel drops the target's pages only after a successful copy. */
+    const struct handle *target = handle_at(copy->to);
+    if (copy->error < 0 && target != NULL)
+        inode_drop_failed(target->inode, copy->to.offset, 0, 0, copy_reply, copy);
+    else
+        copy_reply(copy);
 }
 
 void fs_copy_range(struct fs_position from, struct fs_position to, uint64_t size,

@@ -31,6 +31,9 @@ void fs_statfs_at(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 void fs_lookup(struct fs *fs, uint64_t parent, const char *name, struct fs_caller caller,
                fs_done_fn *done, void *arg);
 void fs_forget(struct fs *fs, uint64_t node, uint64_t count);
+/* Reports that the kernel did not get the answer to a change of the node's data or size, so that
+ * its pages and attributes may differ from the file. */
+void fs_change_unacknowledged(struct fs *fs, uint64_t node);
 /* These look up "." and ".." of a node from an NFS file handle, which the kernel may have
  * forgotten. -ESTALE: the file no longer exists, or never had a handle record. */
 void fs_lookup_node(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);

@@ -138,8 +138,9 @@ static void fsync_reply(void *arg, const struct toystore_result *lost)
     free(fsync);
 }
 
-static void fsync_end(struct fsync *fsync)
+static void fsync_end(void *arg)
 {
+    struct fsync *fsync = arg;
     if (fsync->error == 0 && fsync->key != NULL)
         delegation_get_lost(fsync->fs, fsync->file, blob_slice(fsync->key), fsync_reply, fsync);
     else
@@ -155,7 +156,10 @@ static void file_synced(void *arg, int error)
         fsync->error = handle->owed;
     if (handle)
         handle->owed = 0;
-    fsync_end(fsync);
+    if (handle && fsync->error < 0) /* the caller must not read discarded changes afterwards */
+        inode_wait_dropped(handle->inode, fsync_end, fsync);
+    else
+        fsync_end(fsync);
 }
 
 static struct fsync *fsync_new(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg)

@@ -15,6 +15,10 @@
 
 /* ---- write ---- */
 
+/* How long a failed write waits for its pages to be dropped. The kernel keeps a page locked until
+ * the reply if it has only a part of that page, which is then not valid in any case. */
+enum { KERNEL_PAGE_SIZE = 4096, PARTIAL_PAGE_WAIT_MS = 100, WHOLE_PAGES_WAIT_MS = 2000 };
+
 struct writing {
     struct fs *fs;
     uint64_t handle;
@@ -32,9 +36,10 @@ struct writing {
     void *arg;
 };
 
-static void write_end(struct writing *writing, int error)
+static void write_reply(void *arg)
 {
-    struct fs_answer answer = {.error = error, .size = writing->size};
+    struct writing *writing = arg;
+    struct fs_answer answer = {.error = writing->error, .size = writing->size};
     writing->done(writing->arg, &answer);
     blob_unref(&writing->data);
     if (writing->piece.segment)
@@ -42,25 +47,35 @@ static void write_end(struct writing *writing, int error)
     free(writing);
 }
 
-static void write_pages_dropped(void *arg)
+/* Replies to a write, after dropping the kernel's pages of its range if they may differ from the
+ * file: a direct write has bypassed them, and a failed write has left its bytes in them. The pieces
+ * of a copy leave that to requests/copy_range.c. */
+static void write_end(struct writing *writing, int error)
 {
-    struct writing *writing = arg;
-    write_end(writing, writing->error);
+    const struct handle *handle = handle_get(writing->fs, writing->handle);
+    uint64_t offset = writing->offset, size = writing->size;
+    writing->error = error;
+    if (handle == NULL || writing->source != SOURCE_BYTES || (error == 0 && !handle->direct)) {
+        write_reply(writing);
+    } else if (handle->direct) {
+        inode_drop_pages(handle->inode, offset, size, write_reply, writing);
+    } else if (writing->writes_back) { /* the pages cannot be dropped before the reply */
+        inode_drop_failed(handle->inode, offset, size, 0, NULL, NULL);
+        write_reply(writing);
+    } else {
+        bool whole_pages = (offset | size) % KERNEL_PAGE_SIZE == 0;
+        inode_drop_failed(handle->inode, offset, size,
+                          whole_pages ? WHOLE_PAGES_WAIT_MS : PARTIAL_PAGE_WAIT_MS, write_reply,
+                          writing);
+    }
 }
 
-/* Replies to a write that has been applied locally and, if required, published. For a direct I/O
- * handle, first drops the written range from the kernel's page cache. */
+/* Ends a write that has been applied locally and, if required, published. */
 static void write_written(void *arg, int error)
 {
     struct writing *writing = arg;
     struct handle *handle = handle_get(writing->fs, writing->handle);
-    writing->error = handle_mark_reported(handle, handle_result(handle, error, false));
-    /* Others may read through the kernel's pages. After a copy, the kernel drops them itself. */
-    if (handle && handle->direct && writing->source == SOURCE_BYTES)
-        inode_drop_pages(handle->inode, writing->offset, writing->size, write_pages_dropped,
-                         writing);
-    else
-        write_pages_dropped(writing);
+    write_end(writing, handle_mark_reported(handle, handle_result(handle, error, false)));
 }
 
 static bool has_room(const struct fs *fs, const struct handle *handle)
@@ -328,6 +343,13 @@ void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct 
                                  .done = done,
                                  .arg = arg},
                 slice_of(NULL, 0), caller);
+}
+
+void fs_change_unacknowledged(struct fs *fs, uint64_t node)
+{
+    struct inode *inode = inode_get(fs, node);
+    if (inode)
+        inode_drop_failed(inode, 0, 0, 0, NULL, NULL);
 }
 
 /* ---- flush ---- */

@@ -125,11 +125,19 @@ static unsigned set_of(int to_set)
     return set;
 }
 
+/* Like request_begin(), for a request that changes the data or size of the file `ino`. */
+static struct request *change_begin(fuse_req_t req, enum reply reply, fuse_ino_t ino)
+{
+    struct request *request = request_begin(req, reply, NULL);
+    request->changed = ino;
+    return request;
+}
+
 static void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
                        struct fuse_file_info *file)
 {
     fs_setattr(fs_of(req), ino, file ? file->fh : 0, attr, set_of(to_set), caller_of(req),
-               request_done, request_begin(req, REPLY_ATTR, NULL));
+               request_done, change_begin(req, REPLY_ATTR, to_set & FUSE_SET_ATTR_SIZE ? ino : 0));
 }
 
 static void op_readlink(fuse_req_t req, fuse_ino_t ino)
@@ -238,10 +246,9 @@ static void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t si
                      struct fuse_file_info *file)
 {
     struct fs_caller caller = caller_of(req);
-    (void)ino;
     caller.writes_back = file->writepage;
     fs_write(fs_of(req), file->fh, (uint64_t)offset, slice_of(data, size), file->flags, caller,
-             request_done, request_begin(req, REPLY_WRITE, NULL));
+             request_done, change_begin(req, REPLY_WRITE, ino));
 }
 
 /* The request is routed by its source, which may be in a snapshot; a writable file never is. After
@@ -259,7 +266,7 @@ static void op_copy_file_range(fuse_req_t req, fuse_ino_t from_ino, off_t from_o
     if (flags != 0 || snapshot_fs_has(to.fs, to_ino) || !fs_copy_may_share(from, to, size))
         fuse_reply_err(req, EOPNOTSUPP);
     else
-        fs_copy_range(from, to, size, caller, request_done, request_begin(req, REPLY_WRITE, NULL));
+        fs_copy_range(from, to, size, caller, request_done, change_begin(req, REPLY_WRITE, to_ino));
 }
 
 static void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
@@ -283,9 +290,8 @@ static void op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_
 static void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t size,
                          struct fuse_file_info *file)
 {
-    (void)ino;
     fs_allocate(fs_of(req), file->fh, mode, (uint64_t)offset, (uint64_t)size, caller_of(req),
-                request_done, request_begin(req, REPLY_ERROR, NULL));
+                request_done, change_begin(req, REPLY_ERROR, ino));
 }
 
 /* The kernel knows the other ways to seek itself. */

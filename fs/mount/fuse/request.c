@@ -4,6 +4,7 @@
 #include "mount/fuse/request.h"
 #include "mount/caller.h"
 #include "mount/past_view.h"
+#include "mount/snapshot_fs.h"
 
 #include "base/buf.h"
 
@@ -206,12 +207,15 @@ static void ignore_answer(void *arg, const struct fs_answer *answer)
     (void)answer;
 }
 
-/* Releases the lookups, handle and lock of an answer that the kernel did not receive. */
+/* Releases the lookups, handle and lock of an answer that the kernel did not receive, and drops
+ * the pages that it has left out of date. */
 static void undo_answer(struct request *request, const struct fs_answer *answer)
 {
     struct fs *fs = request->fs;
     for (size_t i = 0; i < request->node_count; i++)
         fs_forget(fs, request->nodes[i], 1);
+    if (request->changed != 0)
+        fs_change_unacknowledged(snapshot_fs_present(request->ops->pasts), request->changed);
     if (answer->error < 0)
         return;
     if (request->reply == REPLY_CREATE || request->reply == REPLY_OPEN)

@@ -45,6 +45,7 @@ struct request {
     bool waits;              /* waits for a lock, without a timeout, until a signal comes */
     struct fs_lock lock;     /* the requested lock */
     uint64_t node;           /* the file of that lock, or of a GETATTR */
+    uint64_t changed;        /* the file whose data or size it changes; 0: none */
     uint64_t parent;         /* the directory of a LOOKUP */
     uint32_t thread;         /* the caller; 0: unknown */
     bool closes;             /* a FLUSH: its caller may have ended */
