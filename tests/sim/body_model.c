@@ -177,6 +177,7 @@ bool body_model_serve(struct body_model *model, const struct disk *index,
     case BODY_DRAIN:
         ret_event->status = -ENOENT;
         break;
+    case BODY_MEASURE:
     case BODY_UNSTAGE:
         break;
     }

@@ -81,7 +81,8 @@ struct body_counts body_status_counts(const struct core *core)
     struct filler_status filler = filler_status(core);
     struct body_counts counts = {.corrupt = report->corrupt,
                                  .repaired = core->body_status->repaired,
-                                 .on_absent_disks = count_on_absent_disks(report)};
+                                 .on_absent_disks = count_on_absent_disks(report),
+                                 .unverified = report->unverified};
     uint64_t listed = report->missing - counts.on_absent_disks;
     counts.lost = min_u64(filler.lost, listed);
     counts.to_fetch = listed - min_u64(counts.lost + filler.skipped, listed);
@@ -132,10 +133,11 @@ static void reply_missing(struct core *core, const struct rpc_origin *origin,
 {
     struct body_counts counts = body_status_counts(core);
     bool is_current = event != NULL || !body_status_can_measure(core);
-    RPC_REPLY(core, origin, missing_reply,
-              {.status = is_current ? TOYSTORE_OK : TOYSTORE_BUSY,
-               .blocked = counts.blocked,
-               .untried = counts.to_fetch - counts.blocked + counts.on_absent_disks});
+    RPC_REPLY(
+        core, origin, missing_reply,
+        {.status = is_current ? TOYSTORE_OK : TOYSTORE_BUSY,
+         .blocked = counts.blocked,
+         .untried = counts.to_fetch - counts.blocked + counts.on_absent_disks + counts.unverified});
 }
 
 void body_status_handle_missing(struct core *core, const struct rpc_request *request)

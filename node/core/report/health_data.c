@@ -82,7 +82,17 @@ static bool has_failed(const struct disk_report *disk)
 
 static bool has_bad_sectors(const struct disk_report *disk)
 {
-    return disk->corrupt > 0 && disk->state == DISK_OK;
+    return disk->corrupt > disk->outdated && disk->state == DISK_OK;
+}
+
+static bool has_changed(const struct disk_report *disk)
+{
+    return disk->has_changed;
+}
+
+static bool was_outdated(const struct disk_report *disk)
+{
+    return disk->outdated > 0;
 }
 
 static bool cannot_drain(const struct disk_report *disk)
@@ -122,6 +132,17 @@ static void find_bad_disks(const struct core *core, const struct health_sink *si
         health_emit(sink, HEALTH_disk_failed, self,
                     "%s has given up the disk %s, and fetches its chunks from the other replicas; "
                     "replace the disk, or remove its --disk option (see toystore-trouble(7))",
+                    self->name, disks);
+    if (format_disks(core, has_changed, disks))
+        health_emit(sink, HEALTH_disk_changed, self,
+                    "%s is reading back the disk %s, because its pack files are not as the node "
+                    "left them; chunks that it lacks are fetched again (toystore status --wait)",
+                    self->name, disks);
+    if (body_status_has_bad_sectors(core) && format_disks(core, was_outdated, disks))
+        health_emit(sink, HEALTH_disk_outdated, self,
+                    "%s has found older or incomplete contents on the disk %s within the last day, "
+                    "and fetches the missing chunks from the other replicas; if a newer copy of "
+                    "the disk exists, keep it until toystore disks shows nothing missing",
                     self->name, disks);
     if (counts.to_fetch == counts.blocked && format_disks(core, cannot_drain, disks))
         health_emit(sink, HEALTH_drain_stalled, self,

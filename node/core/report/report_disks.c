@@ -27,6 +27,7 @@ static void put_disk(struct json *json, const struct disk_report *disk)
     json_u64(json, "chunk_bytes", disk->body_bytes);
     json_u64(json, "missing_chunks", is_readable ? 0 : disk->bodies);
     json_u64(json, "corrupt_chunks", disk->corrupt);
+    json_u64(json, "unverified_chunks", disk->unverified);
     json_i64(json, "last_scrub_s", disk->scrubbed_s);
     json_u64(json, "scrub_permille", disk->scrub_permille);
     json_text(json, "problem", disk->problem);

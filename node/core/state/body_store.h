@@ -33,7 +33,8 @@ void body_load(struct core *core, struct slice key, unsigned flags, struct resum
 void body_load_range(struct core *core, struct slice key, uint64_t offset, uint64_t size,
                      struct resume resume);
 
-/* Checks whether the store has the key's body, without reading it. The errors are those of
+/* Checks whether the store has the key's body. It is read only if its file is not as the store has
+ * left it, so an older copy of a disk confirms nothing that it lacks. The errors are those of
  * body_load(), but -ENXIO for a body on an absent disk. With BODY_DURABLE, status 0 means that the
  * body has been fsynced; the index entry that locates it is durable after the next durable
  * commit. */

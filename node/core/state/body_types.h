@@ -13,14 +13,37 @@ enum body_call_kind {
     BODY_CHECK,
     BODY_LIST_MISSING,
     BODY_SCRUB,
-    BODY_DRAIN
+    BODY_DRAIN,
+    BODY_MEASURE
 };
 
 enum body_flag {
     BODY_DURABLE = 1,    /* answer after an fsync of the body */
     BODY_BACKGROUND = 2, /* clients go first; a write leaves 5 % of the disk free */
-    BODY_REPLACES = 4    /* the commit frees a value file of this size, so the write may use the
+    BODY_REPLACES = 4,   /* the commit frees a value file of this size, so the write may use the
                             reserve of the data directory if no disk has space */
+    BODY_SPARES_SNAPSHOTS = 8, /* the write fails with -EDQUOT before a pool runs short */
+    BODY_COUNTS_KEYS = 16      /* body_measure() counts the keys that share the body */
+};
+
+/* The two kinds of space that can run short on a node. One file system may be in both. */
+enum space_pool {
+    SPACE_METADATA, /* the file system of the data directory */
+    SPACE_BODIES,   /* the file systems of the disks that take new bodies, together */
+    SPACE_POOLS
+};
+
+enum { SPACE_SHORT_SHARE = 10 }; /* snapshots expire early in a pool with less than 1/10 free */
+
+struct pool_space {
+    uint64_t size, free; /* bytes, less the reserves; size 0: unknown, or no disk works */
+};
+
+/* The space that one body takes. */
+struct body_usage {
+    uint64_t bytes; /* 0 if it is missing, or on an absent disk */
+    unsigned pools; /* a bit for each enum space_pool that gains by freeing it */
+    uint32_t keys;  /* that share it; only with BODY_COUNTS_KEYS, and UINT32_MAX if unknown */
 };
 
 /* The arguments of ACTION_BODY. The action's `key` is the key, position or path, its `body` holds
@@ -65,6 +88,9 @@ struct disk_report {
     uint64_t size, free;         /* of its file system, less the reserve; 0 while absent */
     uint64_t bodies, body_bytes; /* that the index locates on it */
     uint64_t corrupt;            /* unreadable bodies found on it since the node started */
+    uint64_t outdated;           /* of `corrupt`, those that an older copy of the disk lacked */
+    uint64_t unverified;         /* of `bodies`, those that may be gone, and have yet to be read */
+    bool has_changed;            /* some of those are in files that changed while it was away */
     int64_t scrubbed_s;          /* Unix time at which its last full scrub ended; 0: never */
     unsigned scrub_permille;     /* progress of the current scrub */
 };
@@ -72,10 +98,13 @@ struct disk_report {
 /* Part of EVENT_ROOM. The driver also sends that event unasked when bodies become missing or a disk
  * changes its state. */
 struct body_report {
-    uint64_t missing;  /* bodies that cannot be read here, including those of absent disks */
-    uint64_t corrupt;  /* unreadable bodies found since the node started */
-    uint64_t scrubbed; /* bodies that scrubs have read since the node started */
-    bool scrub_asked;  /* the scrub that body_scrub() started is still running */
+    uint64_t missing;    /* bodies that cannot be read here, including those of absent disks */
+    uint64_t corrupt;    /* unreadable bodies found since the node started */
+    uint64_t unverified; /* the sum over the disks; none of these is in `missing` */
+    uint64_t scrubbed;   /* bodies that scrubs have read since the node started */
+    bool scrub_asked;    /* the scrub that body_scrub() started is still running */
+    struct pool_space pools[SPACE_POOLS]; /* all zero: the store has just one space */
+    bool metadata_takes_bodies;           /* SPACE_BODIES includes SPACE_METADATA */
     size_t disk_count;
     struct disk_report disks[DISKS_MAX];
 };

@@ -93,6 +93,7 @@ struct core_event {
     const char *aside;  /* ROOM, PURGED: where repairs have kept old files, or NULL; borrowed */
     const struct body_report *bodies; /* ROOM; borrowed, may be NULL */
     uint64_t ticket;                  /* BODY: of a staged body */
+    struct body_usage usage;          /* BODY: see body_measure() */
     uint64_t call;
     const struct toystore_request *request; /* borrowed */
     const struct toystore_result *result;   /* borrowed */

@@ -50,8 +50,10 @@ void disk_fail(struct disk *disk, const char *what, int status)
         disk->packs->host.changed(disk->packs->host.arg);
     }
     disk_release(disk);
-    while (!disk->readable && !list_empty(&disk->reads))
-        request_finish(container_of(disk->reads.next, struct request, link), -ENODATA);
+    while (!disk->readable && !list_empty(&disk->reads)) {
+        struct request *request = container_of(disk->reads.next, struct request, link);
+        request_finish(request, request->kind == BODY_CHECK ? -ENXIO : -ENODATA);
+    }
 }
 
 static void describe(const struct disk_check *check, char *text, size_t size)
@@ -184,6 +186,8 @@ static void go_online(struct disk *at, struct disk_check *check)
     disk->inode = check->inode;
     disk->space = check->space;
     disk->can_read_cached = check->can_read_cached;
+    audit_restart(disk);
+    audit_patrol(disk);
     disk_advance(disk);
 }
 

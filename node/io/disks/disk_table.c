@@ -24,6 +24,7 @@ struct disk *disk_add(struct packs *packs, uint32_t number, const char *path)
     list_init(&disk->unstable);
     list_init(&disk->untidy);
     list_init(&disk->quarantined);
+    list_init(&disk->doubted);
     packs->disks[packs->disk_count++] = disk;
     return disk;
 }
@@ -122,6 +123,7 @@ struct pack *pack_ensure(struct disk *disk, uint32_t number)
         return pack;
     pack = pack_insert(disk, number, PACK_UNVERIFIED);
     pack->must_search = true;
+    pack_doubt(pack, DOUBT_UNKNOWN);
     pack_want_sweep(pack);
     return pack;
 }
@@ -147,6 +149,7 @@ void pack_destroy(struct pack *pack)
         disk->open = NULL;
     list_remove(&pack->unstable);
     list_remove(&pack->untidy);
+    list_remove(&pack->doubted);
     shared_fd_unref(disk, &pack->file);
     free(pack->freed);
     free(pack);

@@ -1,16 +1,17 @@
 /* index_tables: the stored form of the disks and packs, in ROCKSDB_BODY_INDEX. A start reads these
  * rows, one for each GiB, and lists no directory. Numbers are big-endian.
  *
- *   ROW_PACK, disk, pack -> flags (1 byte), bodies, bad, synced (4 each), bytes (8)
- *   ROW_DISK, disk       -> flags (1), next pack, the scrub's pack, offset and end (4 each), its
- *                           bytes done, start and last end (8 each), path
- *   ROW_OWNER            -> the owner in this node's DISK files (8) */
+ *   ROW_PACK, disk, pack -> flags (1 byte), bodies, bad, synced (4 each), bytes (8); unless the
+ * pack is in doubt, its stamp: inode, size, ctime (8 each) ROW_DISK, disk       -> flags (1), next
+ * pack, the scrub's pack, offset and end (4 each), its bytes done, start and last end (8 each),
+ * path ROW_OWNER            -> the owner in this node's DISK files (8) */
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
 #include "io/store/stores.h"
 
 enum { PACK_KEY_SIZE = 9, PACK_ROW_SIZE = 21, DISK_KEY_SIZE = 5, DISK_ROW_FIXED = 41 };
+enum { PACK_STAMP_SIZE = 24 }; /* earlier releases ignore it, and write rows without it */
 enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4 };
 enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4 };
 
@@ -79,7 +80,7 @@ void disk_save(struct disk *disk)
 
 void pack_row(struct batch *rows, const struct pack *pack, bool frees)
 {
-    uint8_t key[PACK_KEY_SIZE], value[PACK_ROW_SIZE];
+    uint8_t key[PACK_KEY_SIZE], value[PACK_ROW_SIZE + PACK_STAMP_SIZE];
     bool leftovers =
         frees || pack->must_sweep || pack->tidying || pack->freed_count > 0 || pack->tickets > 0;
     value[0] = (uint8_t)((pack->state != PACK_STABLE ? PACK_HAS_TAIL : 0) |
@@ -89,7 +90,11 @@ void pack_row(struct batch *rows, const struct pack *pack, bool frees)
     put_big_endian(value + 5, 4, pack->bad);
     put_big_endian(value + 9, 4, pack->synced);
     put_big_endian(value + 13, 8, pack->bytes);
-    batch_put(rows, ROCKSDB_BODY_INDEX, pack_key(key, pack), slice_of(value, sizeof value));
+    put_big_endian(value + 21, 8, pack->stamp.inode);
+    put_big_endian(value + 29, 8, pack->stamp.size);
+    put_big_endian(value + 37, 8, pack->stamp.ctime_ns);
+    batch_put(rows, ROCKSDB_BODY_INDEX, pack_key(key, pack),
+              slice_of(value, pack->doubt == DOUBT_NONE ? sizeof value : PACK_ROW_SIZE));
     if (pack->disk->unsaved) /* a body must not be indexed without its disk */
         disk_rows(rows, pack->disk);
 }
@@ -156,6 +161,20 @@ static int load_disk(void *arg, struct slice key, struct slice value)
     return 0;
 }
 
+/* Without a stamp, or after a crash, only the fsynced length of the file is known. Its last block
+ * may be partly filled. */
+static void load_stamp(struct pack *pack, struct slice row)
+{
+    if (row.size >= PACK_ROW_SIZE + PACK_STAMP_SIZE && pack->state == PACK_STABLE) {
+        pack->stamp =
+            (struct pack_stamp){get_big_endian(row.data + 21, 8), get_big_endian(row.data + 29, 8),
+                                get_big_endian(row.data + 37, 8)};
+        return;
+    }
+    pack->stamp.size = pack->synced - min_u64(pack->synced, PACK_BLOCK - 1);
+    pack_doubt(pack, DOUBT_UNKNOWN);
+}
+
 static int load_pack(void *arg, struct slice key, struct slice value)
 {
     if (key.size != PACK_KEY_SIZE || value.size < PACK_ROW_SIZE)
@@ -169,6 +188,7 @@ static int load_pack(void *arg, struct slice key, struct slice value)
     pack_count(pack, get_u32(at + 1), get_u32(at + 5), get_big_endian(at + 13, 8));
     pack->synced = pack->verify_from = get_u32(at + 9);
     pack->must_search = (at[0] & PACK_MUST_SEARCH) != 0;
+    load_stamp(pack, value);
     if (at[0] != 0 || pack->bodies == 0)
         pack_want_sweep(pack);
     return 0;

@@ -9,6 +9,8 @@ disks_sources = files(
   'pack_file.c',
   'pack_format.c',
   'packs.c',
+  'packs_audit.c',
+  'packs_confirm.c',
   'packs_drain.c',
   'packs_read.c',
   'packs_report.c',

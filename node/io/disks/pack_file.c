@@ -77,6 +77,39 @@ int pack_sync(const struct pack_name *name, int fd, bool is_new)
     return is_new && status == 0 ? sync_directory(name->dir, ".") : status;
 }
 
+int pack_sync_by_name(const struct pack_name *name)
+{
+    int fd = pack_open(name, O_RDONLY);
+    if (fd < 0)
+        return fd == -ENOENT || fd == -ENOTDIR ? 0 : fd;
+    int status = pack_sync(name, fd, true);
+    close(fd);
+    return status;
+}
+
+/* ---- stamps ---- */
+
+static struct pack_stamp stamp_from(const struct stat *file)
+{
+    return (struct pack_stamp){file->st_ino, (uint64_t)file->st_size,
+                               (uint64_t)file->st_ctim.tv_sec * 1000000000 +
+                                   (uint64_t)file->st_ctim.tv_nsec};
+}
+
+struct pack_stamp pack_stamp_of(int fd)
+{
+    struct stat file;
+    return fstat(fd, &file) == 0 ? stamp_from(&file) : (struct pack_stamp){0};
+}
+
+struct pack_stamp pack_stamp_at(const struct pack_name *name)
+{
+    char relative[NAME_SIZE];
+    struct stat file;
+    relative_path(name, relative);
+    return fstatat(name->dir, relative, &file, 0) == 0 ? stamp_from(&file) : (struct pack_stamp){0};
+}
+
 /* ---- bodies ---- */
 
 /* Reads or writes both buffers in full at `offset`, by repeating `call` (preadv or pwritev).
@@ -141,15 +174,21 @@ int pack_read_part(int fd, off_t at, struct blob *part)
 }
 
 #if defined(RWF_NOWAIT) && defined(SYS_openat2)
-static int read_cached(const struct pack_name *name, const struct iovec parts[2], off_t at)
+static int open_cached(const struct pack_name *name)
 {
     enum { ONLY_CACHED_NAMES = 0x20 }; /* RESOLVE_CACHED, since Linux 5.12 */
     const uint64_t how[3] = {O_RDONLY | O_CLOEXEC | O_NOATIME, 0, ONLY_CACHED_NAMES};
     char relative[NAME_SIZE];
     relative_path(name, relative);
     int fd = (int)syscall(SYS_openat2, name->dir, relative, how, sizeof how);
+    return fd < 0 ? -errno : fd;
+}
+
+static int read_cached(const struct pack_name *name, const struct iovec parts[2], off_t at)
+{
+    int fd = open_cached(name);
     if (fd < 0)
-        return -errno;
+        return fd;
     ssize_t got = preadv2(fd, parts, 2, at, RWF_NOWAIT);
     close(fd);
     return got == (ssize_t)(parts[0].iov_len + parts[1].iov_len) ? 0 : -EAGAIN;
@@ -163,6 +202,12 @@ bool pack_can_read_cached(int fd)
     return preadv2(fd, &(struct iovec){&byte, 1}, 1, 0, RWF_NOWAIT) >= 0 || errno == EAGAIN;
 }
 #else
+static int open_cached(const struct pack_name *name)
+{
+    (void)name;
+    return -ENOSYS;
+}
+
 static int read_cached(const struct pack_name *name, const struct iovec parts[2], off_t at)
 {
     (void)name, (void)parts, (void)at;
@@ -175,6 +220,17 @@ bool pack_can_read_cached(int fd)
     return false;
 }
 #endif
+
+int pack_stamp_cached(const struct pack_name *name, struct pack_stamp *ret)
+{
+    int fd = open_cached(name);
+    *ret = (struct pack_stamp){0};
+    if (fd < 0)
+        return fd == -ENOENT ? 0 : fd;
+    *ret = pack_stamp_of(fd);
+    close(fd);
+    return 0;
+}
 
 int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
                      struct blob *body)

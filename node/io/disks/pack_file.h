@@ -17,6 +17,24 @@ struct pack_range {
     uint32_t offset, size;
 };
 
+/* Identifies one state of a pack file. No program can set the ctime, so a copy or an older version
+ * of the file has another stamp. All zero: there is no such file, or it cannot be examined. */
+struct pack_stamp {
+    uint64_t inode, size, ctime_ns;
+};
+
+static inline bool pack_stamp_equal(const struct pack_stamp *a, const struct pack_stamp *b)
+{
+    return a->inode == b->inode && a->size == b->size && a->ctime_ns == b->ctime_ns;
+}
+
+/* Whether appending and punching can have led from `known` to `now`. An inode of 0 is unknown. */
+static inline bool pack_stamp_continues(const struct pack_stamp *known,
+                                        const struct pack_stamp *now)
+{
+    return (known->inode == 0 || known->inode == now->inode) && now->size >= known->size;
+}
+
 struct disk_space {
     uint64_t used, available;
 };
@@ -28,6 +46,13 @@ int pack_create(const struct pack_name *name);
 int pack_unlink(const struct pack_name *name);
 /* Fsyncs the file, and with `is_new` its directories. -ENOENT if it has been deleted. */
 int pack_sync(const struct pack_name *name, int fd, bool is_new);
+/* The same for a file that is not open. Succeeds if there is no such file. */
+int pack_sync_by_name(const struct pack_name *name);
+
+struct pack_stamp pack_stamp_of(int fd);
+struct pack_stamp pack_stamp_at(const struct pack_name *name);
+/* Like pack_stamp_at(), but returns an error instead of waiting for the disk. */
+int pack_stamp_cached(const struct pack_name *name, struct pack_stamp *ret);
 
 int pack_write_body(const struct pack_name *name, int fd, uint32_t offset, struct slice key,
                     struct slice body);

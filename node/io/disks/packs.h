@@ -4,6 +4,7 @@
  * Invariants:
  * - A range is punched only when a durable index has no body in it, and no ticket names it.
  * - A body counts as durable only below its pack's `synced`, or in a stable pack.
+ * - A body is confirmed only if its pack's file has the stamp that the node left, or after a read.
  * - A read error never frees a location. Only a commit, or a verified copy, does.
  * - Files are changed only through a directory descriptor whose DISK file was checked. */
 #ifndef TOYSTORE_IO_DISKS_PACKS_H
@@ -68,6 +69,22 @@ enum pack_state {
     PACK_STABLE
 };
 
+/* Why a pack's file may lack bodies that the index locates in it. The greater value prevails. */
+enum pack_doubt {
+    DOUBT_NONE,
+    DOUBT_EDITED,  /* another program has written to the file while the disk was in use */
+    DOUBT_UNKNOWN, /* no stamp was stored: after a crash, a repair or an upgrade */
+    DOUBT_REPLACED /* it is gone, shorter or another file, or changed while the disk was away */
+};
+
+/* What a job knew and saw of a pack's file. */
+struct pack_watch {
+    struct pack_stamp known;
+    struct pack_stamp before, after; /* the job fills these in; `after` only if it changes it */
+    unsigned changes, adoptions;
+    bool is_alone; /* no change by the node was under way when the job began */
+};
+
 struct pack {
     struct disk *disk;
     uint32_t number;
@@ -86,8 +103,19 @@ struct pack {
     struct shared_fd *file;         /* while it is open or sealed */
     struct freed_range *freed;
     size_t freed_count, freed_capacity;
-    struct list waiting;          /* requests that wait for an fsync or the verification */
-    struct list unstable, untidy; /* in the disk's lists */
+    struct list waiting;                   /* requests that wait for an fsync or the verification */
+    struct list unstable, untidy, doubted; /* in the disk's lists */
+
+    struct pack_stamp stamp; /* as the node has left the file */
+    unsigned changes;        /* counts the writes and punches that have begun */
+    unsigned adoptions;      /* counts the stamps that audits have taken over */
+    bool is_compared;        /* with its stamp, since the disk came online */
+    enum pack_doubt doubt;
+    struct {
+        enum { AUDIT_WAITING, AUDIT_STAMPING, AUDIT_READING } state;
+        uint32_t next; /* the offset to read from */
+        uint64_t since_ms;
+    } audit;
 };
 
 struct scrub {
@@ -122,7 +150,7 @@ struct disk {
     struct shared_fd *dir; /* not NULL: the disk is online */
     bool readable;         /* it is in its place, even if writes fail */
     bool suspect;          /* a read has failed: the next probe also tests a write */
-    bool probing, syncing, tidying, must_list;
+    bool probing, syncing, tidying, auditing, must_list;
     bool paused; /* background work has failed, and goes on at the next tick */
     int tidy_error;
     uint64_t tidy_generation; /* the oldest among the ranges of the running chore */
@@ -141,7 +169,13 @@ struct disk {
     uint32_t next_pack;
     struct pack *open;
     struct list unstable, untidy, quarantined; /* packs; the last ones wait for aside-DATE to go */
-    uint64_t bodies, bad, bytes, corrupt;
+    struct list doubted;                       /* packs, the replaced ones first */
+    uint64_t bodies, bad, bytes, corrupt, outdated;
+    struct {
+        uint32_t below; /* the next one compares the packs with lower numbers */
+        bool running;
+        bool hurries; /* the first round does not wait for ticks */
+    } patrol;
     struct scrub scrub;
     struct drain drain;
 };
@@ -319,6 +353,9 @@ int packs_write(struct bodies *bodies, const struct toystore_write *writes, size
  * it is stored. Ends with request_finish(), possibly before it returns. */
 void read_begin(struct request *request);
 bool read_error_is_passing(int status);
+/* Marks a body as good or bad in the index, according to the `status` of a read of it at `place`.
+ * Returns 0, a negative errno, or 1 if the body has moved or gone since the read began. */
+int body_note_read(struct disk *disk, struct slice key, const struct place *place, int status);
 /* The outcome of inspect_begin(). `next` is the offset to go on from, or PACK_SIZE_MAX at the end
  * of the pack. */
 struct inspection_result {
@@ -332,6 +369,37 @@ struct inspection_result {
  * with the result, unless it returns an error or the store closes first. */
 int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
                   void (*done)(struct pack *pack, const struct inspection_result *result));
+
+/* ---- packs_confirm.c ---- */
+
+/* Answers a check of the body at request->place, like read_begin(). */
+void confirm_begin(struct request *request, struct disk *disk);
+
+/* ---- packs_audit.c ---- */
+
+/* Has the pack read back. Until then its bodies are confirmed only by reading them. */
+void pack_doubt(struct pack *pack, enum pack_doubt doubt);
+void pack_trust(struct pack *pack);
+/* Begin a job that only examines the pack's file, or one that changes it. Call the second before
+ * the job is counted in `writes` or `tidying`. */
+struct pack_watch pack_watch(const struct pack *pack);
+struct pack_watch pack_watch_change(struct pack *pack);
+/* Whether watch->before is what the node expected. Any thread may call it. */
+bool pack_watch_matches(const struct pack_watch *watch);
+/* End those jobs: they doubt the pack if watch->before is not what the node has left. The second
+ * also records watch->after. stages_dispatch() must follow. */
+void pack_compare(struct pack *pack, const struct pack_watch *watch);
+void pack_changed(struct pack *pack, const struct pack_watch *watch);
+/* Compares the stamp of a pack on an online disk, if that is possible without blocking. Returns
+ * true if it was, and the pack is not in doubt. */
+bool pack_compare_cached(struct pack *pack);
+/* Makes all packs of a disk that has come online count as unverified until they are compared. */
+void audit_restart(struct disk *disk);
+/* Starts to compare the stamps of the disk's next packs. */
+void audit_patrol(struct disk *disk);
+void audit_advance(struct disk *disk);
+/* Fills in `outdated`, `unverified` and `has_changed`. */
+void audit_report(const struct disk *disk, struct disk_report *ret);
 
 /* ---- packs_sync.c ---- */
 

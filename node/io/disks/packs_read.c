@@ -1,4 +1,4 @@
-/* packs_read: loads and checks bodies, and reads them back for the scrub and after a crash.
+/* packs_read: loads bodies, and reads them back for the scrub and after a crash.
  *
  * A body that is in the page cache is read on the loop; all others on the disk's threads. A body
  * that cannot be read becomes bad: it is listed as missing but keeps its location, and becomes good
@@ -30,9 +30,7 @@ static void count_corrupt(struct disk *disk, struct slice key, const struct plac
                   (unsigned long long)disk->corrupt);
 }
 
-/* Marks a body as good or bad in the index, according to the `status` of a read of it at `place`.
- * Returns 0, a negative errno, or 1 if the body has moved or gone since the read began. */
-static int note_read(struct disk *disk, struct slice key, const struct place *place, int status)
+int body_note_read(struct disk *disk, struct slice key, const struct place *place, int status)
 {
     struct index_update update = {.packs = disk->packs};
     struct place before, after = *place;
@@ -43,17 +41,21 @@ static int note_read(struct disk *disk, struct slice key, const struct place *pl
     if (found < 0 || !place_same(&before, place))
         return found < 0 ? found : 1;
     /* In an unverified tail, the page cache proves nothing, and a torn body is normal. */
-    const struct pack *pack = pack_ensure(disk, place->pack);
+    struct pack *pack = pack_ensure(disk, place->pack);
     bool in_tail = pack->state == PACK_UNVERIFIED && place->offset >= pack->synced;
     if (before.state == after.state || (status == 0 && in_tail))
         return 0;
-    if (status < 0 && !in_tail)
+    if (status < 0 && !in_tail) {
         count_corrupt(disk, key, place, status);
+        disk->outdated += pack->doubt == DOUBT_REPLACED;
+    }
+    if (status < 0 && pack->doubt == DOUBT_EDITED) /* the others need not wait any longer */
+        pack_doubt(pack, DOUBT_UNKNOWN);
     update_set(&update, key, &before, &after);
     return update_commit(&update, 0, NULL, 0);
 }
 
-/* ---- loads and checks ---- */
+/* ---- loads ---- */
 
 struct read_job {
     struct job job;
@@ -98,7 +100,7 @@ static void read_end(struct read_job *read, struct request *request)
     }
     if (!read->job.cancelled && read->dir == disk->dir &&
         (read->part.size == 0 || read->status < 0))
-        noted = note_read(disk, blob_slice(read->key), &read->place, read->status);
+        noted = body_note_read(disk, blob_slice(read->key), &read->place, read->status);
     if (read->job.cancelled || (read->status < 0 && noted == 1)) {
         read_begin(request);
         return;
@@ -169,20 +171,6 @@ static void load(struct request *request, struct disk *disk)
     lane_submit(disk->lanes[LANE_READ], &read->job, background ? JOB_BACKGROUND : JOB_CLIENT);
 }
 
-static void check(struct request *request, struct disk *disk)
-{
-    if (disk->dir == NULL || request->place.state != PLACE_GOOD) {
-        request_finish(request, disk->dir == NULL ? -ENXIO : -ENODATA);
-        return;
-    }
-    struct pack *pack = pack_ensure(disk, request->place.pack);
-    if (pack_has_synced(pack, request->place.offset) ||
-        (pack->state != PACK_UNVERIFIED && (request->flags & BODY_DURABLE) == 0))
-        request_finish(request, 0);
-    else
-        pack_wait(pack, request);
-}
-
 void read_begin(struct request *request)
 {
     struct packs *packs = request->packs;
@@ -194,7 +182,7 @@ void read_begin(struct request *request)
     else if (request->kind == BODY_LOAD)
         load(request, disk_by_number(packs, request->place.disk));
     else
-        check(request, disk_by_number(packs, request->place.disk));
+        confirm_begin(request, disk_by_number(packs, request->place.disk));
 }
 
 /* ---- reading bodies back from the platter ---- */
@@ -264,8 +252,8 @@ static void inspect_on_done(struct job *job)
             !read_error_is_passing(result->status))
             disk_fail(disk, "fsync fails", result->status);
         for (size_t i = 0; i < result->bodies && result->status == 0; i++) {
-            int noted = note_read(disk, inspection->bodies[i].key, &inspection->bodies[i].place,
-                                  inspection->bodies[i].status);
+            int noted = body_note_read(disk, inspection->bodies[i].key,
+                                       &inspection->bodies[i].place, inspection->bodies[i].status);
             result->status = noted < 0 ? noted : 0;
             result->unreadable += inspection->bodies[i].status < 0 && noted == 0;
         }

@@ -32,6 +32,9 @@ static void report_disk(struct disk *disk, struct disk_report *ret)
         drain_problem(disk, ret->problem, sizeof ret->problem);
     else if (ret->state != DISK_DRAINED)
         memcpy(ret->problem, disk->problem, sizeof ret->problem);
+    if (disk->dir != NULL && disk->pack_count > 0) /* the next patrol may be a second away */
+        pack_compare_cached(disk->table[disk->pack_count - 1]);
+    audit_report(disk, ret);
     if (disk->number == DATA_DISK && disk->dir != NULL) /* it is not probed */
         disk_measure(disk->dir->fd, &disk->space);
     if (ret->state != DISK_ABSENT && ret->state != DISK_FAILED)
@@ -54,6 +57,8 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
         if (disk_is_reported(disk))
             report_disk(disk, &ret->disks[ret->disk_count++]);
     }
+    for (size_t i = 0; i < ret->disk_count; i++)
+        ret->unverified += ret->disks[i].unverified;
 }
 
 static bool adds_space(const struct disk *disk)

@@ -27,6 +27,8 @@ struct chore {
     struct pack_name name;
     bool syncs; /* an unstable pack is swept after a crash, so it needs no fsync here */
     struct buf ranges, findings;
+    struct pack_watch watch; /* for CHORE_PUNCH */
+    bool has_opened;
     int status;
 };
 
@@ -85,6 +87,8 @@ static int visit_ranges(struct chore *chore)
     int status = 0, fd = pack_open(&chore->name, chore->kind == CHORE_PUNCH ? O_RDWR : O_RDONLY);
     if (fd < 0)
         return fd == -ENOENT ? 0 : fd;
+    chore->has_opened = true;
+    chore->watch.before = pack_stamp_of(fd);
     for (size_t at = 0; at < ranges.size && status == 0; at += sizeof(struct pack_range)) {
         struct pack_range range;
         memcpy(&range, ranges.data + at, sizeof range);
@@ -95,6 +99,7 @@ static int visit_ranges(struct chore *chore)
     }
     if (status == 0 && chore->syncs && fsync(fd) < 0)
         status = -errno;
+    chore->watch.after = pack_stamp_of(fd);
     close(fd);
     return status;
 }
@@ -173,8 +178,11 @@ static void chore_on_done(struct job *job)
     disk->tidying = false;
     if (chore->pack != NULL)
         chore->pack->tidying = false;
+    if (!closed && chore->pack != NULL && chore->kind == CHORE_PUNCH && chore->has_opened)
+        pack_changed(chore->pack, &chore->watch);
     if (!closed)
         chore_end(chore, status);
+    stages_dispatch(disk->packs);
     shared_fd_unref(disk, &chore->dir);
     buf_free(&chore->ranges);
     buf_free(&chore->findings);
@@ -199,6 +207,7 @@ static void chore_begin(struct disk *disk, struct pack *pack, enum chore_kind ki
     if (pack != NULL) {
         chore->name = pack_name_of(disk, disk->dir, pack->number);
         chore->syncs = kind == CHORE_PUNCH && pack->state == PACK_STABLE;
+        chore->watch = pack_watch_change(pack);
         pack->tidying = true;
         pack_want_tidy(pack); /* the others go first next time */
     }

@@ -27,6 +27,7 @@ struct write_job {
     struct slice bytes;
     uint64_t reserve;
     bool leaves_share; /* of the disk free, for clients */
+    struct pack_watch watch;
 
     int status;
     bool refused, cannot_punch; /* refused: nothing was written */
@@ -77,6 +78,9 @@ static int write_body(struct write_job *write)
     write->refused = true;
     if (status < 0 || write->space.available < keep + write->staged.span)
         return status < 0 ? status : -ENOSPC;
+    write->watch.before = pack_stamp_at(&write->name);
+    if (!pack_stamp_continues(&write->watch.known, &write->watch.before))
+        return -EIDRM; /* the name no longer leads to the file that is open */
     if (write->file->fd < 0) {
         int fd = pack_create(&write->name);
         if (fd < 0)
@@ -85,8 +89,10 @@ static int write_body(struct write_job *write)
         write->cannot_punch = !pack_can_punch(fd);
     }
     write->refused = false;
-    return pack_write_body(&write->name, write->file->fd, write->staged.place.offset,
-                           blob_slice(write->key), write->bytes);
+    status = pack_write_body(&write->name, write->file->fd, write->staged.place.offset,
+                             blob_slice(write->key), write->bytes);
+    write->watch.after = pack_stamp_of(write->file->fd);
+    return status;
 }
 
 static void write_run(struct job *job)
@@ -119,10 +125,13 @@ static void write_failed(struct write_job *write, int status)
 {
     struct pack *pack = write->staged.pack;
     struct disk *disk = pack->disk;
+    bool is_replaced = status == -EIDRM;
     if (status == -EEXIST) { /* the index has lost this pack, so it is not ours to write */
         pack->is_own = false;
         pack->must_search = true;
         pack_distrust(pack);
+    } else if (is_replaced) {
+        pack_doubt(pack, DOUBT_REPLACED);
     } else if (status == -EFBIG) {
         disk->cannot_punch = true; /* which makes packs small */
         pack_seal(pack);
@@ -130,7 +139,8 @@ static void write_failed(struct write_job *write, int status)
                write->dir == disk->dir) {
         disk_fail(disk, "it cannot be written", status);
     }
-    bool may_repeat = status == -EEXIST || (status == -EFBIG && write->staged.place.offset > 0);
+    bool may_repeat =
+        status == -EEXIST || is_replaced || (status == -EFBIG && write->staged.place.offset > 0);
     if (write->request != NULL)
         stage_again(write->request, may_repeat ? NULL : disk, status);
 }
@@ -144,6 +154,8 @@ static void write_end(struct write_job *write)
         disk->space = write->space;
     disk->cannot_punch = disk->cannot_punch || write->cannot_punch;
     disk->writes_slowly = write->took_ms > INLINE_SLOW_MS;
+    if (!write->refused)
+        pack_changed(pack, &write->watch);
     if (write->status == 0) {
         if (pack->written == pack->synced)
             pack->unsynced_since_ms = workers_now_ms();
@@ -191,6 +203,7 @@ static struct pack *pack_for(struct disk *disk, uint32_t span)
     if (disk->open == NULL) {
         disk->open = pack_insert(disk, disk->next_pack, PACK_OPEN);
         disk->open->is_own = true;
+        pack_trust(disk->open);
         disk->open->file = shared_fd_new(-1, "");
         disk_save(disk);
         pack_save(disk->open);
@@ -216,6 +229,7 @@ static void write_begin(struct request *request, struct disk *disk)
         .key = blob_ref(request->key),
         .body = blob_ref(request->body),
         .bytes = request->bytes,
+        .watch = pack_watch_change(pack),
         .reserve = disk_reserve(disk) / (request->uses_reserve ? 4 : 1),
         .leaves_share = (request->flags & (BODY_BACKGROUND | BODY_REPLACES)) == BODY_BACKGROUND};
     pack->end += span;

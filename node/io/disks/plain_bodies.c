@@ -112,6 +112,15 @@ static int load(struct plain_bodies *plain, struct slice key, struct blob **ret_
     return status == 0 ? 0 : -ENODATA;
 }
 
+static int measure(struct plain_bodies *plain, struct slice key, struct body_usage *ret)
+{
+    struct blob *body = NULL;
+    int status = load(plain, key, &body);
+    *ret = (struct body_usage){.bytes = blob_slice(body).size, .pools = 1U << SPACE_METADATA};
+    blob_unref(&body);
+    return status == -ENOENT ? status : 0;
+}
+
 static int scan_missing(struct plain_bodies *plain, struct slice after, struct index_page *page)
 {
     struct blob *first = row_key(ROW_MISSING, slice_of(NULL, 0));
@@ -167,6 +176,9 @@ static void plain_request(struct bodies *bodies, const struct action *action)
         break;
     case BODY_DRAIN:
         event.status = -ENOENT;
+        break;
+    case BODY_MEASURE:
+        event.status = measure(plain, blob_slice(action->key), &event.usage);
         break;
     }
     if (event.resume.fn != NULL)

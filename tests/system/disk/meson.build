@@ -11,6 +11,7 @@ disk_tests = [
   'disk_lost_file',
   'disk_rot',
   'leave_absent_disk',
+  'outdated_disk',
   'power_loss',
   'repair',
   'several_disks',

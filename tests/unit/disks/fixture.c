@@ -387,5 +387,8 @@ void damage(unsigned number)
     struct place place = place_of(number);
     int fd = open(pack_path(&place), O_WRONLY);
     assert_int_equal(pwrite(fd, "damaged!", 8, content_offset(&place) + 1000), 8);
+    struct pack *pack = pack_find(disk_by_number(packs(), place.disk), place.pack);
+    pack->stamp = pack_stamp_of(fd);
+    pack_save(pack);
     close(fd);
 }

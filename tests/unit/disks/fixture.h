@@ -58,6 +58,6 @@ const struct disk_report *disk_report(const char *name); /* the last one at that
 struct place place_of(unsigned number);
 const char *pack_path(const struct place *place);
 bool is_on_disk(unsigned number, const struct place *place); /* its content is there */
-void damage(unsigned number);
+void damage(unsigned number); /* like bit rot, it leaves the pack's stamp valid */
 
 #endif

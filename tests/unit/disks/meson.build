@@ -1,5 +1,5 @@
 # faults.c is linked in, so that a test can make the calls on one disk fail.
-foreach name : ['bodies', 'disks', 'sharing']
+foreach name : ['bodies', 'disks', 'outdated', 'sharing']
   test(name, executable('test_' + name, 'test_' + name + '.c', 'fixture.c', '../../system/lib/faults.c',
                         include_directories: include, link_with: io_lib,
                         dependencies: [cmocka, uv, rocksdb, cc.find_library('dl', required: false)]),

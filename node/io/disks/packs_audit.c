@@ -1,0 +1,299 @@
+/* packs_audit: notices pack files that have changed behind the node's back, as when a disk returns
+ * with older contents, and reads them back.
+ *
+ * The node records a pack's stamp after each of its own writes and punches, and stores it in the
+ * pack's row. A patrol compares the stamps of all packs when the disk comes online, and of some at
+ * every tick. A pack with another stamp is in doubt:
+ *
+ *   AUDIT_WAITING   until it is due, stable and has no staged bodies
+ *   AUDIT_STAMPING  the file is fsynced, and its stamp is adopted
+ *   AUDIT_READING   its bodies are read; those that are not there are listed as missing
+ *
+ * A change during the reading sends it back to AUDIT_WAITING. A stamp is stored only for a pack
+ * that is not in doubt, so a restart repeats an unfinished audit. */
+#include <stdlib.h>
+
+#include "io/disks/packs.h"
+
+enum {
+    PATROL_PACKS = 256,
+    EDIT_PATIENCE_MS = 60000, /* a program that writes to a pack may not have finished */
+};
+
+struct patrol {
+    struct job job;
+    struct disk *disk;
+    struct shared_fd *dir;
+    bool adopts; /* it fsyncs one pack, whose stamp is then adopted */
+    int status;
+    size_t count;
+    struct {
+        struct pack_name name;
+        struct pack_watch watch;
+    } packs[];
+};
+
+/* ---- doubts ---- */
+
+void pack_doubt(struct pack *pack, enum pack_doubt doubt)
+{
+    struct disk *disk = pack->disk;
+    bool is_news = doubt > pack->doubt;
+    if (pack->audit.state == AUDIT_READING)
+        pack->audit.state = AUDIT_WAITING;
+    if (pack->doubt == DOUBT_NONE)
+        pack->audit.since_ms = workers_now_ms();
+    if (!is_news)
+        return;
+    pack->doubt = doubt;
+    list_remove(&pack->doubted);
+    list_push_back(doubt == DOUBT_REPLACED ? disk->doubted.next : &disk->doubted, &pack->doubted);
+    if (doubt != DOUBT_REPLACED)
+        return;
+    if (pack->state == PACK_OPEN || pack->state == PACK_SEALED)
+        pack_distrust(pack); /* its descriptor may be that of another file */
+    disk->packs->host.changed(disk->packs->host.arg);
+}
+
+void pack_trust(struct pack *pack)
+{
+    pack->doubt = DOUBT_NONE;
+    pack->audit.state = AUDIT_WAITING;
+    pack->is_compared = true;
+    list_remove(&pack->doubted);
+}
+
+void audit_restart(struct disk *disk)
+{
+    for (size_t i = 0; i < disk->pack_count; i++)
+        disk->table[i]->is_compared = false;
+    disk->patrol.below = UINT32_MAX;
+    disk->patrol.hurries = true;
+}
+
+void audit_report(const struct disk *disk, struct disk_report *ret)
+{
+    ret->outdated = disk->outdated;
+    for (size_t i = 0; i < disk->pack_count && disk->dir != NULL; i++) {
+        const struct pack *pack = disk->table[i];
+        uint32_t good = pack->bodies - (uint32_t)min_u64(pack->bad, pack->bodies);
+        if (pack->doubt != DOUBT_NONE || !pack->is_compared)
+            ret->unverified += good;
+        ret->has_changed = ret->has_changed || (pack->doubt == DOUBT_REPLACED && good > 0);
+    }
+}
+
+/* ---- stamps ---- */
+
+struct pack_watch pack_watch(const struct pack *pack)
+{
+    return (struct pack_watch){.known = pack->stamp,
+                               .changes = pack->changes,
+                               .adoptions = pack->adoptions,
+                               .is_alone = pack->writes == 0 && !pack->tidying};
+}
+
+struct pack_watch pack_watch_change(struct pack *pack)
+{
+    pack->changes++;
+    return pack_watch(pack);
+}
+
+/* Whether the node has made no other change to the file while the watch's job ran. */
+static bool was_alone(const struct pack *pack, const struct pack_watch *watch)
+{
+    return watch->is_alone && watch->changes == pack->changes;
+}
+
+bool pack_watch_matches(const struct pack_watch *watch)
+{
+    return watch->is_alone ? pack_stamp_equal(&watch->known, &watch->before)
+                           : pack_stamp_continues(&watch->known, &watch->before);
+}
+
+void pack_compare(struct pack *pack, const struct pack_watch *watch)
+{
+    bool is_first = !pack->is_compared;
+    if (watch->adoptions != pack->adoptions)
+        return; /* the next comparison sees whatever the adopted stamp lacks */
+    pack->is_compared = pack->is_compared || was_alone(pack, watch);
+    if (pack->bodies + pack->tickets == 0 && pack->state == PACK_STABLE)
+        return; /* it may just have been unlinked */
+    if (!pack_stamp_continues(&watch->known, &watch->before))
+        pack_doubt(pack, DOUBT_REPLACED);
+    else if (was_alone(pack, watch) && !pack_stamp_equal(&watch->known, &watch->before))
+        pack_doubt(pack, is_first && pack->doubt == DOUBT_NONE ? DOUBT_REPLACED : DOUBT_EDITED);
+}
+
+void pack_changed(struct pack *pack, const struct pack_watch *watch)
+{
+    struct pack_stamp after = watch->after;
+    pack_compare(pack, watch);
+    if (!was_alone(pack, watch)) { /* jobs on different threads end in any order */
+        after.size = max_u64(after.size, pack->stamp.size);
+        after.ctime_ns = max_u64(after.ctime_ns, pack->stamp.ctime_ns);
+    }
+    pack->stamp = after;
+}
+
+bool pack_compare_cached(struct pack *pack)
+{
+    struct disk *disk = pack->disk;
+    struct pack_name name = pack_name_of(disk, disk->dir, pack->number);
+    struct pack_watch watch = pack_watch(pack);
+    if (!disk->can_read_cached || pack_stamp_cached(&name, &watch.before) < 0)
+        return false;
+    pack_compare(pack, &watch);
+    return pack->doubt == DOUBT_NONE && pack->is_compared;
+}
+
+/* ---- the patrol ---- */
+
+static void patrol_run(struct job *job)
+{
+    struct patrol *patrol = container_of(job, struct patrol, job);
+    if (patrol->adopts)
+        patrol->status = pack_sync_by_name(&patrol->packs[0].name);
+    for (size_t i = 0; i < patrol->count; i++)
+        patrol->packs[i].watch.before = pack_stamp_at(&patrol->packs[i].name);
+}
+
+static void adopt_stamp(struct pack *pack, const struct pack_watch *watch)
+{
+    bool is_current = was_alone(pack, watch);
+    pack_compare(pack, watch);
+    pack->audit.state = is_current ? AUDIT_READING : AUDIT_WAITING;
+    pack->audit.next = 0;
+    if (!is_current)
+        return;
+    pack->stamp = watch->before;
+    pack->adoptions++;
+}
+
+static void patrol_end(struct patrol *patrol)
+{
+    struct disk *disk = patrol->disk;
+    if (patrol->status < 0) {
+        disk->paused = disk->suspect = true;
+        return;
+    }
+    for (size_t i = 0; i < patrol->count; i++) {
+        struct pack *pack = pack_find(disk, patrol->packs[i].name.number);
+        if (pack != NULL && patrol->adopts)
+            adopt_stamp(pack, &patrol->packs[i].watch);
+        else if (pack != NULL)
+            pack_compare(pack, &patrol->packs[i].watch);
+    }
+}
+
+static void patrol_on_done(struct job *job)
+{
+    struct patrol *patrol = container_of(job, struct patrol, job);
+    struct disk *disk = patrol->disk;
+    *(patrol->adopts ? &disk->auditing : &disk->patrol.running) = false;
+    if (!job->cancelled && patrol->dir == disk->dir && disk->packs->state != PACKS_CLOSED)
+        patrol_end(patrol);
+    shared_fd_unref(disk, &patrol->dir);
+    free(patrol);
+    disk_advance(disk);
+    stages_dispatch(disk->packs);
+}
+
+static struct patrol *patrol_new(struct disk *disk, size_t count_max)
+{
+    struct patrol *patrol = base_alloc(sizeof *patrol + count_max * sizeof *patrol->packs);
+    patrol->job = (struct job){.run = patrol_run, .done = patrol_on_done};
+    patrol->disk = disk;
+    patrol->dir = shared_fd_ref(disk->dir);
+    return patrol;
+}
+
+static void patrol_add(struct patrol *patrol, const struct pack *pack)
+{
+    patrol->packs[patrol->count].name = pack_name_of(pack->disk, patrol->dir, pack->number);
+    patrol->packs[patrol->count++].watch = pack_watch(pack);
+}
+
+/* The newest pack is in every patrol, since an older copy of the disk differs there. */
+void audit_patrol(struct disk *disk)
+{
+    if (disk->dir == NULL || disk->patrol.running || disk->pack_count == 0)
+        return;
+    struct patrol *patrol = patrol_new(disk, PATROL_PACKS);
+    size_t at = min_size(pack_position(disk, disk->patrol.below), disk->pack_count - 1);
+    patrol_add(patrol, disk->table[disk->pack_count - 1]);
+    while (at > 0 && patrol->count < PATROL_PACKS)
+        patrol_add(patrol, disk->table[--at]);
+    disk->patrol.below = at > 0 ? disk->table[at]->number : UINT32_MAX;
+    disk->patrol.hurries = disk->patrol.hurries && at > 0;
+    disk->patrol.running = true;
+    lane_submit(disk->lanes[LANE_READ], &patrol->job, JOB_BACKGROUND);
+}
+
+/* ---- reading back ---- */
+
+static void audit_end(struct pack *pack)
+{
+    struct disk *disk = pack->disk;
+    bool was_replaced = pack->doubt == DOUBT_REPLACED;
+    pack_trust(pack);
+    pack_save(pack);
+    if (!was_replaced)
+        return;
+    pack_want_sweep(pack); /* an older copy has bodies and packs that were freed since */
+    disk->must_list = true;
+    disk->packs->host.changed(disk->packs->host.arg);
+}
+
+static void audit_on_read(struct pack *pack, const struct inspection_result *result)
+{
+    struct disk *disk = pack->disk;
+    disk->auditing = false;
+    disk->paused = disk->paused || result->status < 0;
+    if (result->status == 0 && pack->audit.state == AUDIT_READING) {
+        pack->audit.next = result->next;
+        if (result->next == PACK_SIZE_MAX)
+            audit_end(pack);
+    }
+    disk_advance(disk);
+}
+
+static bool audit_is_due(const struct pack *pack)
+{
+    return pack->doubt != DOUBT_EDITED || pack->audit.state != AUDIT_WAITING ||
+           pack->disk->scrub.asked || workers_now_ms() - pack->audit.since_ms >= EDIT_PATIENCE_MS;
+}
+
+static void audit_step(struct pack *pack)
+{
+    struct disk *disk = pack->disk;
+    if (pack->audit.state == AUDIT_READING) {
+        disk->auditing = inspect_begin(pack, pack->audit.next, false, 0, audit_on_read) == 0;
+        disk->paused = !disk->auditing;
+        return;
+    }
+    struct patrol *patrol = patrol_new(disk, 1);
+    patrol->adopts = disk->auditing = true;
+    patrol_add(patrol, pack);
+    pack->audit.state = AUDIT_STAMPING;
+    lane_submit(disk->lanes[LANE_SYNC], &patrol->job, JOB_BACKGROUND);
+}
+
+void audit_advance(struct disk *disk)
+{
+    if (disk->patrol.hurries)
+        audit_patrol(disk);
+    if (disk->dir == NULL || disk->paused || disk->auditing)
+        return;
+    LIST_EACH(link, &disk->doubted)
+    {
+        struct pack *pack = container_of(link, struct pack, doubted);
+        if (!audit_is_due(pack))
+            continue;
+        pack_seal(pack);
+        if (pack->state == PACK_STABLE && pack->tickets + pack->writes == 0 && !pack->tidying) {
+            audit_step(pack);
+            return;
+        }
+    }
+}
