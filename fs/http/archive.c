@@ -5,6 +5,7 @@
  * is left out. Any other error breaks the connection, so that a partial archive is recognizable. */
 #include "http/escape.h"
 #include "http/exchange.h"
+#include "store/acl.h"
 #include "transfer/pax.h"
 
 #include <stdio.h>
@@ -17,7 +18,7 @@ struct level {
     struct level *parent;
     struct vfs_node *node;
     char *path;       /* in the archive: empty, or with a trailing slash */
-    struct buf names; /* of the current page: 'f' for a regular file or '-', the name, a NUL */
+    struct buf names; /* of the current page, each followed by a NUL */
     size_t next;      /* offset in `names` */
     uint64_t after;   /* cookie of the next page */
     bool more;
@@ -62,7 +63,6 @@ static void level_take(struct level *level, const struct vfs_result *page)
     level->names.size = level->next = 0;
     for (size_t i = 0; i < page->count; i++) {
         const struct vfs_entry *entry = &page->entries[i];
-        buf_append(&level->names, S_ISREG(entry->attr.st_mode) ? "f" : "-", 1);
         buf_append(&level->names, entry->name, strlen(entry->name) + 1);
     }
     level->after = page->next;
@@ -85,10 +85,15 @@ static struct vfs_path entry_path(const struct archive *archive)
     return (struct vfs_path){.at = archive->level->node, .text = archive->name};
 }
 
-static void add_header(struct exchange *exchange, const struct stat *attr, const char *target)
+/* The archive has no ACLs, so a mode is reduced to what is safe without the file's ACL. */
+static void add_header(struct exchange *exchange, const struct vfs_result *file, const char *target)
 {
+    const struct stat *attr = &file->attr;
+    const struct slice *acl = vfs_xattr_find(file, ACL_ACCESS);
     char *path = path_of(exchange->archive, S_ISDIR(attr->st_mode));
     struct pax_entry entry = {.path = path, .target = target, .attr = *attr};
+    if (acl)
+        entry.attr.st_mode = acl_as_mode(*acl, attr->st_mode);
     if (!S_ISREG(attr->st_mode))
         entry.attr.st_size = 0;
     entry.attr.st_atim = entry.attr.st_mtim;
@@ -111,33 +116,20 @@ static void step_on_read(void *arg, const struct vfs_result *result)
     exchange_wake(exchange);
 }
 
-static void step_on_opened(void *arg, const struct vfs_result *result)
-{
-    struct exchange *exchange = arg;
-    exchange->file = result->file;
-    if (!exchange_returned(exchange))
-        return;
-    if (result->error == 0) {
-        add_header(exchange, &result->attr, NULL);
-        exchange->offset = 0;
-        exchange->end = (uint64_t)result->attr.st_size;
-    }
-    step_end(exchange, result->error);
-}
-
 static void step_on_readlink(void *arg, const struct vfs_result *result)
 {
     struct exchange *exchange = arg;
     if (!exchange_returned(exchange))
         return;
     if (result->error == 0)
-        add_header(exchange, &result->attr, (const char *)result->bytes.data);
+        add_header(exchange, result, (const char *)result->bytes.data);
     step_end(exchange, result->error);
 }
 
 static void step_on_stat(void *arg, const struct vfs_result *result)
 {
     struct exchange *exchange = arg;
+    exchange->file = result->file;
     if (!exchange_returned(exchange))
         return;
     struct archive *archive = exchange->archive;
@@ -145,11 +137,14 @@ static void step_on_stat(void *arg, const struct vfs_result *result)
     if (result->error < 0) {
         step_end(exchange, result->error);
     } else if (S_ISREG(mode)) {
-        vfs_open(exchange_call(exchange), entry_path(archive), step_on_opened, exchange);
+        add_header(exchange, result, NULL);
+        exchange->offset = 0;
+        exchange->end = (uint64_t)result->attr.st_size;
+        step_end(exchange, 0);
     } else if (S_ISLNK(mode)) {
         vfs_readlink(exchange_call(exchange), entry_path(archive), step_on_readlink, exchange);
     } else {
-        add_header(exchange, &result->attr, NULL);
+        add_header(exchange, result, NULL);
         if (S_ISDIR(mode))
             level_enter(archive, result->node, path_of(archive, true));
         step_end(exchange, 0);
@@ -183,13 +178,9 @@ static void step(struct exchange *exchange)
         buf_append(&exchange->piece, zeros, sizeof zeros);
         archive->ended = true;
     } else if (level->next < level->names.size) {
-        const char *item = (const char *)level->names.blob->data + level->next;
-        level->next += strlen(item) + 1;
-        archive->name = item + 1;
-        if (item[0] == 'f')
-            vfs_open(exchange_call(exchange), entry_path(archive), step_on_opened, exchange);
-        else
-            vfs_stat(exchange_call(exchange), entry_path(archive), step_on_stat, exchange);
+        archive->name = (const char *)level->names.blob->data + level->next;
+        level->next += strlen(archive->name) + 1;
+        vfs_inspect_open(exchange_call(exchange), entry_path(archive), step_on_stat, exchange);
     } else if (level->more) {
         vfs_list(exchange_call(exchange), (struct vfs_path){.at = level->node}, level->after,
                  VFS_LIST_NAMES, step_on_listed, exchange);

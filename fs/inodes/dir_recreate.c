@@ -132,8 +132,9 @@ static struct toystore_attributes recreated_attributes(const struct revival *rev
 {
     struct fs *fs = revival->fs;
     const struct inode *inode = revival->inode;
+    /* If its former permissions are unknown, only a private directory is sure to add none. */
     struct toystore_attributes attributes = {
-        .mode = S_IFDIR | 0755, .uid = fs->config.root_uid, .gid = fs->config.root_gid};
+        .mode = S_IFDIR | 0700, .uid = fs->config.root_uid, .gid = fs->config.root_gid};
     if (inode && inode->seen.kind == TOYSTORE_DIRECTORY)
         attributes = inode->seen.attributes;
     /* A known directory keeps its FILEID, so that its location record still leads to it. */

@@ -6,6 +6,8 @@
 #include "listing/conflicts.h"
 #include "entries/dir_prefix.h"
 #include "listing/control.h"
+#include "store/acl.h"
+#include "store/xattr_list.h"
 
 #include "base/hash.h"
 
@@ -70,6 +72,21 @@ static struct slice entries_of(struct lookup *lookup, const struct toystore_vers
     return dir_prefix_of(&seen, lookup->path, &lookup->room);
 }
 
+/* Returns the counterpart of a directory, or the directory of a file's siblings. It admits only
+ * users who may enter the real directory, because siblings rely on the directories above them. */
+static struct inode *counterpart(struct lookup *lookup, const struct toystore_version *version)
+{
+    struct inode *inode = control_conflicts(lookup->fs, entries_of(lookup, version));
+    struct slice acl = {0};
+    if (version->kind != TOYSTORE_DIRECTORY)
+        return inode;
+    xattr_get(xattr_of_extra(slice_from(version->extra)), slice_str(ACL_ACCESS), &acl);
+    inode->seen.attributes.uid = version->attributes.uid;
+    inode->seen.attributes.gid = version->attributes.gid;
+    inode->seen.attributes.mode = S_IFDIR | (acl_as_mode(acl, version->attributes.mode) & 0755);
+    return inode;
+}
+
 static void got_file(void *arg, const struct toystore_result *result)
 {
     struct lookup *lookup = arg;
@@ -77,8 +94,7 @@ static void got_file(void *arg, const struct toystore_result *result)
                  (result->versions[0].kind == TOYSTORE_DIRECTORY || has_siblings(result));
     bool known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
     if (there)
-        conflicts_end(lookup,
-                      control_conflicts(lookup->fs, entries_of(lookup, &result->versions[0])), 0);
+        conflicts_end(lookup, counterpart(lookup, &result->versions[0]), 0);
     else
         conflicts_end(lookup, NULL, known ? -ENOENT : error_of(result));
 }

@@ -141,3 +141,41 @@ int acl_set_access(struct slice access_acl, uint32_t *mode)
     *mode = (*mode & ~(uint32_t)PERMISSION_BITS) | mode_of(access_acl);
     return is_more_than_mode(access_acl);
 }
+
+uint32_t acl_of_all_searchers(struct slice access_acl, uint32_t mode)
+{
+    uint32_t group = mode >> 3 & S_IRWXO, other = mode & S_IRWXO;
+    uint32_t common = ((group & S_IXOTH) ? group : S_IRWXO) & ((other & S_IXOTH) ? other : S_IRWXO);
+    for (size_t i = 0; i < entry_count(access_acl); i++) {
+        entry at = entry_at(access_acl, i);
+        if (shift_of(at.e_tag, true) < 0 && (at.e_perm & group & S_IXOTH))
+            common &= at.e_perm;
+    }
+    return common;
+}
+
+uint32_t acl_as_mode(struct slice access_acl, uint32_t mode)
+{
+    uint32_t mask = mode >> 3 & S_IRWXO, group = mask, other = mode & S_IRWXO;
+    /* Without its entry, a named user or group counts as others, or a user as the owning group. */
+    for (size_t i = 0; i < entry_count(access_acl); i++) {
+        entry at = entry_at(access_acl, i);
+        if (at.e_tag == ACL_USER || at.e_tag == ACL_GROUP_OBJ)
+            group &= at.e_perm;
+        if (at.e_tag == ACL_USER || at.e_tag == ACL_GROUP)
+            other &= at.e_perm & mask;
+    }
+    return (mode & ~(uint32_t)(S_IRWXG | S_IRWXO)) | group << 3 | other;
+}
+
+struct blob *acl_limit(struct slice access_acl, uint32_t mode, uint32_t *wanted)
+{
+    *wanted &= mode | ~(uint32_t)PERMISSION_BITS;
+    if (!acl_valid(access_acl))
+        return NULL;
+    if (*wanted & S_IRWXG)
+        return acl_chmod(access_acl, *wanted);
+    /* Linux ignores an ACL whose mask is empty, including the entries that deny. */
+    *wanted &= acl_as_mode(access_acl, mode) | ~(uint32_t)PERMISSION_BITS;
+    return NULL;
+}

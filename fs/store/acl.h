@@ -23,6 +23,19 @@ struct blob *acl_chmod(struct slice access_acl, uint32_t mode);
  * equivalent to the mode and the attribute is to be removed, or -EINVAL if it is malformed. */
 int acl_set_access(struct slice access_acl, uint32_t *mode);
 
+/* In the next three functions, `access_acl` is empty for a file that has only its `mode`. */
+
+/* Returns the permissions (0 to 7) that a directory gives to every user who may search it, apart
+ * from its owner. */
+uint32_t acl_of_all_searchers(struct slice access_acl, uint32_t mode);
+
+/* Returns a mode that, without the ACL, gives nobody more than `mode` does with it. */
+uint32_t acl_as_mode(struct slice access_acl, uint32_t mode);
+
+/* Limits the permissions in `*wanted` to those of a directory, for a new entry with the same owner
+ * and group. Returns the entry's ACL_ACCESS, which the caller owns, or NULL if it needs none. */
+struct blob *acl_limit(struct slice access_acl, uint32_t mode, uint32_t *wanted);
+
 /* Returns true if `acl` is well formed. ACL_DEFAULT may be set only to such a value. */
 bool acl_valid(struct slice acl);
 

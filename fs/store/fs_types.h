@@ -58,7 +58,15 @@ struct fs_config {
     void *arg;                                           /* of the hooks above */
 };
 
+/* Who chooses the owner and mode of a new entry; see inodes/parent.c. */
+enum fs_creator {
+    FS_CREATOR_USER,  /* a user has stated them, or set the umask */
+    FS_CREATOR_ROOT,  /* nobody: they are the caller's, unless that would widen access */
+    FS_CREATOR_PARENT /* nobody: they follow the directory */
+};
+
 struct fs_caller {
+    enum fs_creator creator;
     uint32_t uid, gid;
     uint32_t pid;   /* 0: unknown */
     uint32_t umask; /* applies to a new entry unless there is a default ACL (store/acl.h) */

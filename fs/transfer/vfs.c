@@ -8,7 +8,7 @@
 /* Without a quorum, directory times cannot be stored; do not make the user wait for them. */
 enum { DEGRADED_DRAIN_MS = 200 };
 
-const struct fs_caller vfs_caller = {.umask = 022};
+const struct fs_caller vfs_caller = {.creator = FS_CREATOR_ROOT, .umask = 022};
 
 struct vfs *vfs_new(const struct vfs_config *config)
 {

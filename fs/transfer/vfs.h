@@ -3,7 +3,8 @@
  * For a mount, the kernel walks paths, checks the kind of each component and keeps directories
  * referenced. This module does that work and then makes the same requests (requests/fs.h), so
  * setgid directories, default ACLs, quotas, hard links and the check of the parent after a create
- * are the mount's own code. It acts as root with umask 022 and checks no permissions.
+ * are the mount's own code. It checks no permissions, and creates files as root with umask 022
+ * unless that would give a user more access than their directory does (inodes/parent.c).
  *
  * Everything runs on the face's thread. A call copies its arguments and calls `done` exactly once,
  * never before it returns. Any number of calls may be in progress: start several to hide round
@@ -183,13 +184,15 @@ enum {
     VFS_SET_GID = 4,
     VFS_SET_ATIME = 8,
     VFS_SET_MTIME = 16,
-    VFS_SET_SIZE = 32,         /* vfs_commit() only: lets a file end with a hole */
-    VFS_SET_XATTRS = 64,       /* exactly these: all others are removed, inherited ACLs too */
-    VFS_SET_XATTRS_BELOW = 128 /* likewise, among the names that start with `xattr_prefix` */
+    VFS_SET_SIZE = 32,          /* vfs_commit() only: lets a file end with a hole */
+    VFS_SET_XATTRS = 64,        /* exactly these: all others are removed, inherited ACLs too */
+    VFS_SET_XATTRS_BELOW = 128, /* likewise, among the names that start with `xattr_prefix` */
+    VFS_SET_LIKE_PARENT = 256   /* vfs_make() only: owner, mode and ACL follow the directory */
 };
 
 /* Attributes to set, selected by the VFS_SET_ bits in `set`. They are applied in an order in which
- * none undoes another: size, owner, mode, extended attributes. */
+ * none undoes another: size, owner, mode, extended attributes. Owner, mode and access ACL change in
+ * one step. */
 struct vfs_attributes {
     unsigned set;
     struct stat attr;
@@ -254,6 +257,8 @@ void vfs_link(struct vfs *vfs, struct vfs_path from, struct vfs_path to, enum vf
               vfs_done_fn *done, void *arg);
 void vfs_set(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes *attributes,
              vfs_done_fn *done, void *arg);
+/* Gives a directory the owner, mode and ACLs that VFS_MAKE_PARENTS would create it with now. */
+void vfs_set_default_access(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 
 enum vfs_removal {
     VFS_UNLINK, /* a directory is -EISDIR */

@@ -1,6 +1,9 @@
 /* Setting attributes: size, then removal of unwanted extended attributes, then owner, mode and
  * times, then the wanted extended attributes. In that order no step undoes an earlier one: a
- * truncation sets mtime, chown drops capabilities, and chmod changes the mask of an ACL. */
+ * truncation sets mtime, chown drops capabilities, and chmod changes the mask of an ACL.
+ *
+ * A mode without its ACL, or with another one, can give more access than either the old or the new
+ * attributes. Where an access ACL is involved, it is therefore set together with owner and mode. */
 #include "store/acl.h"
 #include "transfer/vfs_priv.h"
 
@@ -113,15 +116,61 @@ static void apply_setattr(struct vfs_call *call)
                    caller, apply_on_setattr, call);
 }
 
-/* ---- unwanted extended attributes ---- */
+/* ---- owner, mode and access ACL in one change ---- */
 
-static bool is_wanted(const struct vfs_call *call, const char *name)
+static const struct slice *wanted_value(const struct vfs_call *call, const char *name)
 {
     for (size_t i = 0; i < call->attributes.xattr_count; i++)
         if (strcmp(call->attributes.xattrs[i].name, name) == 0)
-            return true;
-    return false;
+            return &call->attributes.xattrs[i].value;
+    return NULL;
 }
+
+/* An open file needs no such step, because all of its changes are published together. */
+static bool sets_access_at_once(const struct vfs_call *call)
+{
+    return call->file == NULL && (call->attributes.set & VFS_SET_MODE) &&
+           vfs_attributes_replace(&call->attributes, ACL_ACCESS) &&
+           vfs_kind(call->made) != S_IFLNK && fs_allows(call->vfs->fs, PROTOCOL_XATTRS);
+}
+
+static void apply_on_access_set(void *arg, int error)
+{
+    struct vfs_call *call = arg;
+    if (error < 0) {
+        call->context = ACL_ACCESS;
+        apply_end(call, error);
+    } else {
+        apply_setattr(call);
+    }
+}
+
+static void apply_access(struct vfs_call *call)
+{
+    struct stat *attr = &call->attributes.attr;
+    const struct slice *acl = wanted_value(call, ACL_ACCESS);
+    unsigned set = call->attributes.set;
+    if (!sets_access_at_once(call) || (acl == NULL && !call->had_acl)) {
+        apply_setattr(call);
+        return;
+    }
+    if (acl && acl_set_access(*acl, &attr->st_mode) < 0) {
+        apply_on_access_set(call, -EINVAL);
+        return;
+    }
+    struct change changes[] = {
+        {.type = CHANGE_XATTR,
+         .name = blob_copy(slice_str(ACL_ACCESS)),
+         .value = acl ? blob_copy(*acl) : NULL},
+        {.type = CHANGE_SET,
+         .set =
+             SET_MODE | ((set & VFS_SET_UID) ? SET_UID : 0) | ((set & VFS_SET_GID) ? SET_GID : 0),
+         .attributes = {.mode = attr->st_mode, .uid = attr->st_uid, .gid = attr->st_gid}}};
+    inode_change(vfs_inode(call->made), changes, ARRAY_COUNT(changes), false, 0,
+                 apply_on_access_set, call);
+}
+
+/* ---- unwanted extended attributes ---- */
 
 static void apply_removals(struct vfs_call *call);
 
@@ -137,12 +186,14 @@ static void apply_removals(struct vfs_call *call)
 {
     while (call->names.size > 0) {
         const char *name = vfs_names_pop(&call->names);
-        if (vfs_attributes_replace(&call->attributes, name) && !is_wanted(call, name)) {
+        if (strcmp(name, ACL_ACCESS) == 0 && sets_access_at_once(call)) {
+            call->had_acl = true;
+        } else if (vfs_attributes_replace(&call->attributes, name) && !wanted_value(call, name)) {
             fs_removexattr(call->vfs->fs, call->made->id, name, apply_on_xattr_removed, call);
             return;
         }
     }
-    apply_setattr(call);
+    apply_access(call);
 }
 
 static void apply_on_xattrs_listed(void *arg, const struct fs_answer *answer)
@@ -206,4 +257,41 @@ void vfs_set(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes 
     struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
     vfs_attributes_copy(call, attributes);
     vfs_call_start_restartable(call, set_start, true);
+}
+
+/* ---- vfs_set_default_access() ---- */
+
+static void default_on_prepared(struct vfs_call *call)
+{
+    struct blob *xattrs = NULL;
+    struct toystore_attributes fresh =
+        fresh_attributes(vfs_inode(call->dir), S_IFDIR | 0777, vfs_caller, &xattrs);
+    vfs_describe_xattrs(call, blob_slice(xattrs));
+    blob_unref(&xattrs);
+    vfs_attributes_copy(
+        call, &(struct vfs_attributes){
+                  .set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_XATTRS_BELOW,
+                  .attr = {.st_mode = fresh.mode, .st_uid = fresh.uid, .st_gid = fresh.gid},
+                  .xattrs = call->result.xattrs,
+                  .xattr_count = call->result.count,
+                  .xattr_prefix = "system.posix_acl_"});
+    set_on_walked(call);
+}
+
+static void default_on_walked(struct vfs_call *call)
+{
+    if (call->dir == NULL || vfs_kind(call->node) != S_IFDIR)
+        vfs_finish(call, -ENOTDIR);
+    else
+        vfs_prepare_directory(call, default_on_prepared);
+}
+
+static void default_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, default_on_walked);
+}
+
+void vfs_set_default_access(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), default_start, true);
 }

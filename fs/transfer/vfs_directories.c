@@ -40,11 +40,8 @@ void vfs_race_lost(struct vfs_call *call)
 
 struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind, struct blob **ret_xattrs)
 {
-    struct inode *parent = vfs_inode(call->dir);
-    const struct toystore_attributes *above = &parent->seen.attributes;
-    mode_t mode = kind | (above->mode & (kind == S_IFDIR ? 01777 : 0666));
-    return fresh_attributes(parent, mode, (struct fs_caller){.uid = above->uid, .gid = above->gid},
-                            ret_xattrs);
+    return fresh_attributes(vfs_inode(call->dir), kind | (kind == S_IFDIR ? 01777 : 0666),
+                            (struct fs_caller){.creator = FS_CREATOR_PARENT}, ret_xattrs);
 }
 
 static void make_on_put(void *arg, const struct toystore_result *result)

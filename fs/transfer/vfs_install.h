@@ -21,6 +21,10 @@ struct vfs_file *vfs_stage(struct vfs *vfs);
  * that place. The path need not exist. Call before the first write. */
 void vfs_set_destination(struct vfs_file *file, struct vfs_path path);
 
+/* Says that a staged or edited file gets data from `original`, a result of vfs_inspect(). As a new
+ * file it then gives its group and others no permission that the original withholds. */
+void vfs_limit_access(struct vfs_file *file, const struct vfs_result *original);
+
 struct vfs_placement {
     const char *mark;              /* of implicit directories; a string constant */
     bool exclusive;                /* -EEXIST if the name exists */
@@ -33,7 +37,7 @@ struct vfs_placement {
  *
  * The file takes over the owner, mode, ACL and other extended attributes of a regular file that it
  * replaces, except for the privileges that a write removes. That file's other hard links keep it.
- * Otherwise owner, group and mode follow the directory, without execute bits.
+ * Otherwise owner, group, mode and ACL follow the directory, without execute bits.
  *
  * The file stays open. After -EEXIST or -ECANCELED the call may be repeated; otherwise only
  * vfs_close() is allowed. -EISDIR: the name is a directory, and not an empty implicit one.

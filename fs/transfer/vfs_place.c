@@ -141,10 +141,12 @@ static void make_entry(struct vfs_call *call, const char *name, fs_done_fn *done
     mode_t kind = attr->st_mode & S_IFMT, mode = attr->st_mode & 07777;
     struct fs_caller caller = vfs_caller;
     if (set & VFS_SET_MODE) {
-        /* The group bits may be the mask of an ACL, which grants the owning group less. */
-        bool may_have_acl = call->attributes.xattr_count > 0;
-        mode &= may_have_acl ? 0700 : 07777;
-        caller.umask = 0;
+        /* Private until it has its attributes: the group bits may be the mask of an ACL, and the
+         * directory may pass on another group or ACL. */
+        mode &= 0700;
+        caller = (struct fs_caller){.creator = FS_CREATOR_USER};
+    } else if (set & VFS_SET_LIKE_PARENT) {
+        caller = (struct fs_caller){.creator = FS_CREATOR_PARENT};
     }
     caller.uid = (set & VFS_SET_UID) ? attr->st_uid : 0;
     caller.gid = (set & VFS_SET_GID) ? attr->st_gid : 0;

@@ -5,7 +5,10 @@
 #include "store/xattr_list.h"
 #include "transfer/vfs_priv.h"
 
+#include "base/hash.h"
 #include "rules/listing.h"
+
+#include <endian.h>
 
 struct vfs_call *vfs_placement_call(struct vfs *vfs, struct vfs_path path,
                                     const struct vfs_placement *placement, vfs_done_fn *done,
@@ -75,15 +78,73 @@ static int set_attributes(struct vfs_call *call, struct toystore_attributes base
     return fits ? 0 : -E2BIG;
 }
 
+/* An upload may be completed by another node, so each permission that an original withholds is
+ * noted in a hidden extended attribute of the file. Its value is a hash of the original's ACL. */
+static const struct {
+    mode_t bit;
+    const char *name;
+} withheld[] = {{S_IRGRP, "toystore.withheld.gr"},
+                {S_IWGRP, "toystore.withheld.gw"},
+                {S_IROTH, "toystore.withheld.or"},
+                {S_IWOTH, "toystore.withheld.ow"}};
+
+void vfs_limit_access(struct vfs_file *file, const struct vfs_result *original)
+{
+    const struct slice *found = vfs_xattr_find(original, ACL_ACCESS);
+    struct slice acl = found ? *found : slice_of(NULL, 0);
+    uint64_t hash = htole64(hash64(acl));
+    struct slice value = slice_of(&hash, found ? sizeof hash : 0);
+    uint32_t mode = acl_as_mode(acl, original->attr.st_mode);
+    for (size_t i = 0; i < ARRAY_COUNT(withheld); i++)
+        if ((mode & withheld[i].bit) == 0)
+            change_xattr(vfs_content(file), withheld[i].name, &value);
+}
+
+/* Moves the notes from the file's contents to file->withheld, where further attempts find them. */
+static void take_withheld(struct vfs_file *file)
+{
+    struct content *content = vfs_content(file);
+    for (size_t i = 0; i < ARRAY_COUNT(withheld); i++) {
+        if (!xattr_has(blob_slice(content->view.xattrs), withheld[i].name))
+            continue;
+        if (file->withheld == NULL)
+            file->withheld = blob_copy(blob_slice(content->view.xattrs));
+        change_xattr(content, withheld[i].name, NULL);
+    }
+}
+
+/* Removes the withheld permissions from a new file. An original with the very ACL that the file
+ * has inherited withholds nothing. */
+static void withhold(struct vfs_file *file)
+{
+    struct content *content = vfs_content(file);
+    struct toystore_attributes limited = content->view.attributes;
+    struct slice acl = {0}, note;
+    xattr_get(blob_slice(content->view.xattrs), slice_str(ACL_ACCESS), &acl);
+    uint64_t hash = htole64(hash64(acl));
+    for (size_t i = 0; i < ARRAY_COUNT(withheld); i++)
+        if (xattr_get(blob_slice(file->withheld), slice_str(withheld[i].name), &note) == 0 &&
+            !slice_equal(note, slice_of(&hash, sizeof hash)))
+            limited.mode &= ~withheld[i].bit;
+    if (limited.mode == content->view.attributes.mode)
+        return;
+    if ((limited.mode & S_IRWXG) == 0) /* Linux then ignores the entries that deny */
+        limited.mode &= acl_as_mode(acl, content->view.attributes.mode);
+    content_change(content,
+                   (struct change){.type = CHANGE_SET, .set = SET_MODE, .attributes = limited});
+}
+
 int vfs_take_attributes(struct vfs_call *call, const struct seen *target)
 {
     mode_t kind = target->attributes.mode & S_IFMT;
+    take_withheld(call->file);
     if (kind_is_file(target->kind) && (kind == S_IFREG || kind == 0))
         return set_attributes(call, target->attributes, vfs_xattrs_of(target));
     struct blob *inherited = NULL;
     struct toystore_attributes attributes = vfs_inherit(call, S_IFREG, &inherited);
     int error = set_attributes(call, attributes, blob_slice(inherited));
     blob_unref(&inherited);
+    withhold(call->file);
     return error;
 }
 

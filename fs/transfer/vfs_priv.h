@@ -71,6 +71,7 @@ struct vfs_file {
     struct vfs_condition condition;
     uint64_t written, allowance; /* bytes so far; most that quotas allow */
     int error;                   /* of a write */
+    struct blob *withheld;       /* see vfs_limit_access() */
     bool owns_record;            /* staged: it has a file record to which no entry can refer */
     struct vfs_marks marks;
     enum { DESTINATION_KNOWN, DESTINATION_UNRESOLVED } destination; /* in `at` and `text` */
@@ -128,6 +129,7 @@ struct vfs_call {
     const char *mark;      /* of implicit directories */
     struct vfs_node *dead; /* see vfs_confirm() */
     struct slice names;    /* of extended attributes that are still to be visited */
+    bool had_acl;          /* an access ACL was among them */
     size_t index;
     void *state; /* in the arena */
 };

@@ -38,6 +38,7 @@ void vfs_file_free(struct vfs_file *file)
     vfs_node_unref(file->old);
     vfs_node_unref(file->dir);
     vfs_node_unref(file->at);
+    blob_unref(&file->withheld);
     free(file->text);
     free(file->name);
     free(file);

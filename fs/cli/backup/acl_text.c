@@ -100,11 +100,25 @@ static int compare(const void *a, const void *b)
                                  : (left_id > right_id) - (left_id < right_id);
 }
 
+/* The users of an entry that was left out now match a group entry or the one for others. That
+ * entry may have denied them access, so these get no more than it `allowed`. */
+static void limit_fallbacks(struct buf *acl, unsigned allowed)
+{
+    item *items = (item *)(acl->blob->data + HEAD_SIZE);
+    size_t count = (acl->size - HEAD_SIZE) / sizeof(item);
+    for (size_t i = 0; i < count; i++)
+        if (le16toh(items[i].e_tag) == ACL_MASK)
+            allowed &= le16toh(items[i].e_perm);
+    for (size_t i = 0; i < count; i++)
+        if (le16toh(items[i].e_tag) & (ACL_GROUP_OBJ | ACL_GROUP | ACL_OTHER))
+            items[i].e_perm &= htole16((uint16_t)allowed);
+}
+
 int acl_of_entry(struct archive_entry *entry, const char *name, struct buf *ret)
 {
     int wanted =
         acl_is_default(name) ? ARCHIVE_ENTRY_ACL_TYPE_DEFAULT : ARCHIVE_ENTRY_ACL_TYPE_ACCESS;
-    int type, permissions, tag, number, error = 0;
+    int type, permissions, tag, number, error = 0, allowed = 7;
     const char *name_of_id;
     struct posix_acl_xattr_header head = {htole32(POSIX_ACL_XATTR_VERSION)};
     if (archive_entry_acl_reset(entry, wanted) == 0)
@@ -115,6 +129,7 @@ int acl_of_entry(struct archive_entry *entry, const char *name, struct buf *ret)
         uint32_t id;
         if (find_id(tag_of(tag), number, name_of_id, &id) < 0) {
             error = -ENOENT;
+            allowed &= permissions;
             continue;
         }
         item raw = {htole16((uint16_t)tag_of(tag)), htole16((uint16_t)(permissions & 7)),
@@ -123,5 +138,7 @@ int acl_of_entry(struct archive_entry *entry, const char *name, struct buf *ret)
     }
     qsort(ret->blob->data + HEAD_SIZE, (ret->size - HEAD_SIZE) / sizeof(item), sizeof(item),
           compare);
+    if (error < 0)
+        limit_fallbacks(ret, (unsigned)allowed);
     return error;
 }

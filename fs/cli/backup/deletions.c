@@ -34,7 +34,6 @@ unsigned deletions_apply(struct store_io *io, const struct map *paths, struct vf
 int deletions_empty_directory(struct store_io *io, const struct map *paths,
                               struct vfs_path location, const char *path, struct reply *call)
 {
-    location.flags &= ~(unsigned)VFS_MAKE_PARENTS;
     vfs_stat(io->vfs, location, reply_store, call);
     int error = store_io_wait(io, call);
     if (error < 0 || !S_ISDIR(call->attr.st_mode))

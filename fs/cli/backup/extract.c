@@ -219,6 +219,7 @@ void extraction_finish(struct extraction *extraction, bool complete)
                 extraction->deletions.count);
     set_directory_times(extraction);
     map_free_with_values(&extraction->failed);
+    map_free_with_values(&extraction->implied);
     map_free(&extraction->directories);
     map_free(&extraction->deletions);
     map_free(&extraction->outward);

@@ -20,6 +20,7 @@ struct commit {
 struct extraction {
     struct store_io *io;
     struct vfs_node *top;
+    const char *top_path;       /* of `top` in the store */
     enum vfs_existing existing; /* VFS_REPLACE or VFS_EXCLUSIVE */
     bool keeps_top;             /* the member "./" is ignored */
     unsigned failures;          /* each was printed */
@@ -28,6 +29,7 @@ struct extraction {
     struct map deletions;   /* set */
     struct map directories; /* -> struct directory_times */
     struct map failed;      /* -> mode_t, the kind of a member that was not restored */
+    struct map implied;     /* see implied.c */
     struct map outward;     /* set: symbolic links from the archive with ".." in their target */
     char *parent_path;      /* the directory of the previous member */
     struct vfs_node *parent;

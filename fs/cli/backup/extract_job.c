@@ -2,6 +2,7 @@
 #include "cli/backup/extract_job.h"
 
 #include "cli/backup/deletions.h"
+#include "cli/backup/implied.h"
 
 #include "store/acl.h"
 
@@ -44,6 +45,9 @@ static const char *obstacle_above(const struct extraction *extraction, const cha
 {
     if (extraction->failed.count + extraction->outward.count == 0)
         return NULL;
+    const mode_t *top = map_get(&extraction->failed, slice_str(""));
+    if (*path && top && S_ISDIR(*top))
+        return "not restored, because its directory was not";
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
         struct slice above = slice_of(path, (size_t)(slash - path));
         const mode_t *failed = map_get(&extraction->failed, above);
@@ -55,29 +59,41 @@ static const char *obstacle_above(const struct extraction *extraction, const cha
     return NULL;
 }
 
-/* Returns the member's path, relative to its parent if possible. Members of one directory mostly
- * follow each other, so the parent's node is cached. If the parent cannot be resolved, the call on
- * the whole path creates it or reports the cause. */
-static struct vfs_path locate(struct job *job)
+static int stat_parent(struct job *job)
+{
+    const struct extraction *extraction = job->extraction;
+    vfs_stat(job->io->vfs, (struct vfs_path){extraction->top, extraction->parent_path, VFS_FOLLOW},
+             reply_store, next_call(job));
+    return wait_for_call(job);
+}
+
+/* Sets job->path, relative to the member's parent, which is created if it is missing. Members of
+ * one directory mostly follow each other, so the parent's node is cached. */
+static int locate(struct job *job)
 {
     struct extraction *extraction = job->extraction;
     const char *path = job->member->path;
     struct slice parent = path_parent(path);
-    if (parent.size > 0 &&
-        !(extraction->parent && slice_equal(parent, slice_str(extraction->parent_path)))) {
+    if (parent.size == 0) { /* this member may replace a component of the kept path */
+        job_forget_parent(extraction);
+        job->path = (struct vfs_path){.at = extraction->top, .text = path};
+        return 0;
+    }
+    if (!(extraction->parent && slice_equal(parent, slice_str(extraction->parent_path)))) {
         job_forget_parent(extraction);
         extraction->parent_path = base_string(parent);
-        vfs_stat(job->io->vfs,
-                 (struct vfs_path){extraction->top, extraction->parent_path, VFS_FOLLOW},
-                 reply_store, next_call(job));
-        if (wait_for_call(job) == 0 && S_ISDIR(job->call.attr.st_mode))
-            extraction->parent = vfs_node_ref(job->call.node);
+        int error = implied_make(extraction, extraction->parent_path, false, &job->call);
+        if (error == 0)
+            error = stat_parent(job);
+        if (error == -ENOENT &&
+            (error = implied_make(extraction, extraction->parent_path, true, &job->call)) == 0)
+            error = stat_parent(job);
+        if (error < 0)
+            return error;
+        extraction->parent = vfs_node_ref(job->call.node);
     }
-    if (parent.size == 0) /* this member may replace a component of the kept path */
-        job_forget_parent(extraction);
-    if (extraction->parent)
-        return (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
-    return (struct vfs_path){extraction->top, path, VFS_FOLLOW_PARENTS | VFS_MAKE_PARENTS};
+    job->path = (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
+    return 0;
 }
 
 /* ---- attributes ---- */
@@ -126,8 +142,7 @@ int job_begin(struct job *job, struct extraction *extraction, const struct membe
     if (*member->path == '\0' && !member_is_directory(member))
         return refuse(job, "not restored: the target directory cannot be replaced by a file");
     prepare_attributes(job);
-    job->path = locate(job);
-    return 0;
+    return locate(job);
 }
 
 void job_free(struct job *job)
@@ -254,7 +269,8 @@ static int update_directory(struct job *job)
         }
     }
     for (size_t i = 0; i < old.count; i++)
-        if (!is_acl(old.xattrs[i].name) && !member_has_xattr(job->member, old.xattrs[i].name))
+        if (!is_acl(old.xattrs[i].name) && strcmp(old.xattrs[i].name, IMPLIED_MARK) != 0 &&
+            !member_has_xattr(job->member, old.xattrs[i].name))
             add_xattr(job, old.xattrs[i]);
     if (error == 0) {
         vfs_set(job->io->vfs, self, &job->attributes, reply_store, next_call(job));
@@ -267,11 +283,9 @@ static int update_directory(struct job *job)
 
 int job_make_directory(struct job *job, enum vfs_existing existing)
 {
-    struct vfs_path existing_path = job->path;
-    existing_path.flags &= ~(unsigned)VFS_MAKE_PARENTS;
     int error = -ENOENT;
     if (existing == VFS_REPLACE) {
-        vfs_stat(job->io->vfs, existing_path, reply_store, next_call(job));
+        vfs_stat(job->io->vfs, job->path, reply_store, next_call(job));
         error = wait_for_call(job);
     }
     if (error == 0 && S_ISDIR(job->call.attr.st_mode)) {

@@ -12,6 +12,7 @@ backup_sources = backup_decoder_sources + files(
   'deletions.c',
   'extract.c',
   'extract_job.c',
+  'implied.c',
   'index_file.c',
   'omissions.c',
   'passes.c',

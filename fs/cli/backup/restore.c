@@ -3,6 +3,7 @@
 #include "cli/backup/restore.h"
 
 #include "cli/backup.h"
+#include "cli/backup/implied.h"
 #include "cli/backup/selection.h"
 #include "cli/cli.h"
 
@@ -76,29 +77,13 @@ static int decide_on_top(struct extraction *extraction, const struct restore_req
 
 static int open_target(struct extraction *extraction, const struct restore_request *request)
 {
-    struct store_io *io = extraction->io;
-    struct vfs_path path = {.text = request->directory};
     struct reply reply = {0};
-    vfs_stat(io->vfs, path, reply_store, &reply);
-    int error = store_io_wait(io, &reply);
-    bool missing = error == -ENOENT;
-    if (missing) {
-        struct vfs_attributes attributes = {.attr.st_mode = S_IFDIR | 0755};
-        path.flags = VFS_MAKE_PARENTS;
-        reply_clear(&reply);
-        vfs_make(io->vfs, path, &attributes, NULL, VFS_EXCLUSIVE, reply_store, &reply);
-        error = store_io_wait(io, &reply);
-    }
-    if (error == -EEXIST) { /* another restore has just created it */
-        reply_clear(&reply);
-        vfs_stat(io->vfs, path, reply_store, &reply);
-        error = store_io_wait(io, &reply);
-    }
+    int error = implied_open_top(extraction, &reply);
     if (error == 0 && !S_ISDIR(reply.attr.st_mode))
         error = -ENOTDIR;
     if (error == 0)
         extraction->top = vfs_node_ref(reply.node);
-    if (error == 0 && !missing)
+    if (error == 0 && !implied_is_top(extraction))
         error = decide_on_top(extraction, request, &reply);
     if (error < 0)
         report_path(request->directory, reply.why ? reply.why : strerror(-error));
@@ -127,6 +112,7 @@ static int restore_all(struct extraction *extraction, const struct restore_reque
             member = store_io_failed(extraction->io) ? NULL : tar_reader_next(reader);
         }
         member_free(member);
+        implied_finish(extraction, tar_reader_saw_all(reader));
         bool complete = tar_reader_close(reader) && !store_io_failed(extraction->io);
         extraction_finish(extraction, complete);
         if (status == EXIT_DONE && (!complete || extraction->failures > 0))
@@ -147,6 +133,7 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
                      : EXIT_NO;
     if (status == EXIT_DONE) {
         bool complete = selection_extract(&selection, extraction);
+        implied_finish(extraction, true);
         extraction_finish(extraction, complete);
         status = complete && extraction->failures == 0 ? EXIT_DONE : EXIT_NO;
     }
@@ -158,7 +145,8 @@ int restore_archives(struct remote *remote, const struct restore_request *reques
 {
     struct chain chain;
     struct store_io io;
-    struct extraction extraction = {.io = &io, .existing = request->existing};
+    struct extraction extraction = {
+        .io = &io, .top_path = request->directory, .existing = request->existing};
     if (!find_archives(request, &chain))
         return EXIT_NO;
     store_io_open(&io, remote);

@@ -1,11 +1,15 @@
 /* The local file that a backup is written to; see tar_output.h. */
 #include "cli/backup/tar_output.h"
 
+#include "store/acl.h"
+
 #include <fcntl.h>
+#include <linux/limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 /* ---- a signal that ends the program also removes the temporary file ---- */
@@ -62,7 +66,7 @@ int tar_output_open(struct tar_output *output, const char *file)
     if (*file == '\0')
         return output->error = -ENOENT;
     if (names_descriptor(file) || (stat(file, &st) == 0 && !S_ISREG(st.st_mode)))
-        output->fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+        output->fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     else
         open_temporary(output, file);
     return output->error = output->fd < 0 ? -errno : 0;
@@ -124,17 +128,28 @@ void tar_output_truncate(struct tar_output *output, uint64_t position)
 
 /* ---- ending ---- */
 
-/* Gives the new archive the owner and mode of the file that it replaces, or the umask's default
- * mode if there is none. */
+/* Gives the new archive the access ACL of the file that it replaces, in place of an inherited one.
+ * Returns false on failure. */
+static bool copy_acl(const struct tar_output *output)
+{
+    static char acl[XATTR_SIZE_MAX];
+    ssize_t size = getxattr(output->target, ACL_ACCESS, acl, sizeof acl);
+    if (size >= 0)
+        return fsetxattr(output->fd, ACL_ACCESS, acl, (size_t)size, 0) == 0;
+    if (errno != ENODATA)
+        return errno == EOPNOTSUPP;
+    return fremovexattr(output->fd, ACL_ACCESS) == 0 || errno == ENODATA;
+}
+
+/* Gives the new archive the owner, mode and ACL of the file that it replaces. Without one it stays
+ * private, because it holds files that only their owners may read. */
 static void inherit_permissions(const struct tar_output *output)
 {
     struct stat st;
-    mode_t mask = umask(0);
-    umask(mask);
-    mode_t mode = 0666 & ~mask;
-    if (stat(output->target, &st) == 0)
-        mode = st.st_mode & (fchown(output->fd, st.st_uid, st.st_gid) == 0 ? 0777 : 0700);
-    if (fchmod(output->fd, mode) != 0)
+    if (stat(output->target, &st) != 0)
+        return;
+    bool same_users = fchown(output->fd, st.st_uid, st.st_gid) == 0 && copy_acl(output);
+    if (fchmod(output->fd, st.st_mode & (same_users ? 0777 : 0700)) != 0)
         fprintf(stderr, "toystore: %s: cannot set its mode: %s\n", output->target, strerror(errno));
 }
 

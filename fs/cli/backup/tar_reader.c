@@ -34,7 +34,8 @@ struct tar_reader {
     struct pax_overrides global;
     struct progress *progress;
     enum reader_state state;
-    bool in_member; /* a header has been read, and data may follow */
+    bool in_member;   /* a header has been read, and data may follow */
+    bool lost_header; /* one was corrupt, or the end marker is missing */
     uint64_t members;
     unsigned problems;
 };
@@ -84,6 +85,11 @@ bool tar_reader_is_broken(const struct tar_reader *reader)
     return reader->state == READER_BROKEN;
 }
 
+bool tar_reader_saw_all(const struct tar_reader *reader)
+{
+    return reader->state == READER_ENDED && !reader->lost_header;
+}
+
 bool tar_reader_close(struct tar_reader *reader)
 {
     bool in_order = reader->problems == 0;
@@ -119,7 +125,7 @@ static void add_acl(struct tar_reader *reader, struct archive_entry *entry, cons
     if (acl_of_entry(entry, name, &acl) < 0)
         report(reader, member->path,
                "its ACL names a user or group that this machine does not know; restored without "
-               "that entry");
+               "that entry, and with no more for groups and others than it allowed");
     if (acl.size > 0)
         add_xattr(member, name, buf_slice(&acl));
     buf_free(&acl);
@@ -221,6 +227,7 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
 static void reach_end(struct tar_reader *reader, struct slice end_marker)
 {
     reader->state = READER_ENDED;
+    reader->lost_header |= end_marker.size == 0;
     if (end_marker.size == 0)
         report(reader, reader->file,
                "has no end marker: it is truncated, and files may be missing");
@@ -257,6 +264,7 @@ struct member *tar_reader_next(struct tar_reader *reader)
             if (reader->state == READER_READING)
                 report(reader, reader->file, "has a corrupt header; skipping to the next member");
             reader->state = READER_RESYNCING;
+            reader->lost_header = true;
         } else if (status < ARCHIVE_WARN) {
             give_up(reader);
         } else {

@@ -41,6 +41,8 @@ bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct sli
 void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
                           void *arg);
 bool tar_reader_is_broken(const struct tar_reader *reader);
+/* Returns true if the header of every member has been read, up to the end marker. */
+bool tar_reader_saw_all(const struct tar_reader *reader);
 /* Closes the archive and frees the reader. Returns true if no problem was reported while
  * reading. */
 bool tar_reader_close(struct tar_reader *reader);

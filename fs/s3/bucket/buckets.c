@@ -89,9 +89,9 @@ static void create_on_root(void *arg, const struct vfs_result *result)
         return;
     }
     struct vfs_xattr acl = {S3_SETTING_ACL, slice_str(S3_PUBLIC_READ)};
-    struct vfs_attributes attributes = {.set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID |
+    struct vfs_attributes attributes = {.set = VFS_SET_LIKE_PARENT |
                                                (wants_public(creation) ? VFS_SET_XATTRS_BELOW : 0),
-                                        .attr = result->attr,
+                                        .attr.st_mode = S_IFDIR | 01777,
                                         .xattrs = &acl,
                                         .xattr_count = 1,
                                         .xattr_prefix = S3_SETTING_ACL};

@@ -39,10 +39,14 @@ static void put_on_transferred(void *arg)
     s3_writer_publish(put->writer, put_on_published, put);
 }
 
-static void put_transfer(struct put *put)
+static void put_stage(struct put *put)
 {
     put->writer = s3_writer_new(put->request, put->metadata);
     put->transfer->to = put->writer->file;
+}
+
+static void put_transfer(struct put *put)
+{
     s3_transfer_run(put->transfer, put_on_transferred, put);
 }
 
@@ -83,8 +87,10 @@ static struct put *put_new(struct s3_request *request, unsigned copied)
 void s3_put_object(struct s3_request *request)
 {
     struct put *put = put_new(request, 0);
-    if (put)
-        put_check_quota(put);
+    if (put == NULL)
+        return;
+    put_stage(put);
+    put_check_quota(put);
 }
 
 static void copy_on_source(void *arg, const struct vfs_result *source)
@@ -93,6 +99,9 @@ static void copy_on_source(void *arg, const struct vfs_result *source)
     s3_metadata_copy(put->metadata, source, put->request->source_key, put->copied);
     put->transfer->keeps_etag = put->transfer->range.size > VFS_SMALL_MAX &&
                                 put->transfer->range.size == (uint64_t)source->attr.st_size;
+    put_stage(put);
+    if (put->writer->file)
+        vfs_limit_access(put->writer->file, source);
     put_check_quota(put);
 }
 

@@ -97,8 +97,9 @@ static void part_prepare(void *arg, const struct vfs_result *source)
 {
     struct part_upload *op = arg;
     struct s3_transfer *transfer = op->transfer;
-    (void)source;
     transfer->to = op->upload->file;
+    if (source)
+        vfs_limit_access(transfer->to, source);
     vfs_set_destination(transfer->to, s3_object_path(op->request, op->request->key));
     transfer->offset = op->part.number * S3_SLOT_SIZE;
     transfer->wanted = op->upload->algorithm;

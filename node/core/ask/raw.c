@@ -19,9 +19,10 @@ static void raw_look(struct core *core, struct operation *operation);
 static void raw_end(struct core *core, struct operation *operation);
 
 #define RAW_STATES(S)                                                                              \
-    S(NEW, NULL, TO(WALK) | TO(LOOK) | TO(DO))                                                     \
-    S(WALK, raw_walk, TO(WALK) | TO(OTHER) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)             \
-    S(OTHER, raw_other, TO(WALK) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)                       \
+    S(NEW, NULL, TO(WALK) | TO(ROOT) | TO(LOOK) | TO(DO))                                          \
+    S(WALK, raw_walk, TO(WALK) | TO(OTHER) | TO(ROOT) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)  \
+    S(OTHER, raw_other, TO(WALK) | TO(ROOT) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)            \
+    S(ROOT, raw_root, TO(WALK) | TO(DO) | TO(FILES))                                               \
     S(PAUSE, raw_pause, TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)                                  \
     S(LOOK, raw_look, TO(PAUSE) | TO(DO) | TO(FILES) | ANSWERED)                                   \
     S(DO, raw_do, TO(PAUSE) | TO(LOOK) | TO(RECORD) | TO(FILES) | ANSWERED)                        \
@@ -275,7 +276,7 @@ void raw_ask(struct core *core, const struct toystore_request *request,
     raw->deadline_us = core->now_us + 1000ull * (request->deadline_ms ? request->deadline_ms
                                                                       : (unsigned)PUT_DEADLINE_MS);
     if (!raw_walk_begin(core, raw))
-        raw_move(core, raw, deletes(raw) ? RAW_LOOK : RAW_DO);
+        raw_move(core, raw, deletes(raw) ? RAW_LOOK : raw_needs_root(raw) ? RAW_ROOT : RAW_DO);
 }
 
 void raw_init(struct asks *asks)

@@ -39,6 +39,7 @@ struct raw {
     struct timer pause;
 
     /* a put, a delete */
+    enum { RAW_ROOT_UNREAD, RAW_ROOT_PLAIN, RAW_ROOT_PASSES_ON } root;
     bool closing; /* the directory is about to be removed: the mark is taken away */
     struct toystore_op match[VISIBLE_MAX];
 
@@ -56,6 +57,7 @@ enum {
     RAW_NEW,
     RAW_WALK,   /* the next directory on the way to the key */
     RAW_OTHER,  /* the other end of a rename that is under way */
+    RAW_ROOT,   /* reads the root directory, before a put creates a name in it */
     RAW_PAUSE,  /* until it is over */
     RAW_LOOK,   /* a delete looks at what it deletes; an empty listing at its directory */
     RAW_DO,     /* the request itself */
@@ -90,6 +92,8 @@ void raw_pause(struct core *core, struct operation *operation);
 /* Looks up the directories on the way to the key, and goes on with that; a put makes what is
  * missing. False: there are none. */
 bool raw_walk_begin(struct core *core, struct raw *raw);
+/* Resolves the next component, or starts the request once its key is known. */
+void raw_walk_continue(struct core *core, struct raw *raw);
 /* What was found is being renamed: it is looked at again, soon. False: it is not. */
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version);
 
@@ -97,6 +101,9 @@ bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_ver
  * the request moves to RAW_FILES. ---- */
 /* Would a file or directory that the put creates now inherit from its parent? */
 bool raw_inherits(const struct raw *raw);
+/* Returns true if that depends on the root directory, which RAW_ROOT has not read yet. */
+bool raw_needs_root(const struct raw *raw);
+void raw_root(struct core *core, struct operation *operation);
 /* Was the put refused because the name refers to a file record? */
 bool raw_met_record(const struct raw *raw, const struct toystore_result *result);
 /* Is the condition about the version of the file record that `found` refers to? */

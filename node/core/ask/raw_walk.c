@@ -41,9 +41,8 @@ static struct slice current_path(const struct raw *raw)
     return slice_of(raw->path.data, end);
 }
 
-/* Resolves the next component, or starts the request once its key is known. A listing also resolves
- * the last component, because it needs that directory's prefix. */
-static void walk_continue(struct core *core, struct raw *raw)
+/* A listing also resolves the last component, because it needs that directory's prefix. */
+void raw_walk_continue(struct core *core, struct raw *raw)
 {
     struct toystore_request *request = &raw->request;
     size_t end;
@@ -123,7 +122,9 @@ static void walk_entry(struct core *core, struct raw *raw, unsigned kind,
                                             .is_new = raw->made_above};
         raw->made_above = false;
         raw->directory = directory;
-        walk_continue(core, raw);
+        raw_walk_continue(core, raw);
+    } else if (kind == TOYSTORE_TOMBSTONE && raw_needs_root(raw)) {
+        raw_move(core, raw, RAW_ROOT);
     } else if (kind == TOYSTORE_TOMBSTONE && raw_inherits(raw)) {
         raw_move(core, raw, RAW_FILES);
     } else if (kind == TOYSTORE_TOMBSTONE && puts) {
@@ -224,7 +225,7 @@ static void pause_on_timer(struct core *core, struct timer *timer)
     if (raw_left_ms(core, raw) <= 2 * MOVING_PAUSE_MS)
         raw_fail(core, raw, TOYSTORE_BUSY, "the name is being renamed");
     else
-        walk_continue(core, raw);
+        raw_walk_continue(core, raw);
 }
 
 void raw_pause(struct core *core, struct operation *operation)

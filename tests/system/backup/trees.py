@@ -46,7 +46,8 @@ def write_file(rng, path):
 
 
 def set_attributes(rng, path, inheritable=True):
-    """Without `inheritable`, a directory gets neither a default ACL nor the setgid bit."""
+    """Without `inheritable`, a directory passes nothing on: it has no default ACL and no setgid
+    bit, and every user who may search it may also read it."""
     os.lchown(path, rng.choice([0, 1000, 70000]), rng.choice([0, 100]))
     if os.path.islink(path):
         return
@@ -59,6 +60,13 @@ def set_attributes(rng, path, inheritable=True):
         os.setxattr(path, 'system.posix_acl_access', acl(rng))
     if inheritable and os.path.isdir(path) and rng.random() < 0.2:
         os.setxattr(path, 'system.posix_acl_default', acl(rng))
+    if not inheritable and os.path.isdir(path):
+        mode = os.stat(path).st_mode
+        os.chmod(path, mode | (mode & 0o111) << 2)
+        if 'system.posix_acl_access' in os.listxattr(path):
+            entries = bytearray(os.getxattr(path, 'system.posix_acl_access'))
+            entries[6::8] = bytes(bits | (bits & 1) << 2 for bits in entries[6::8])
+            os.setxattr(path, 'system.posix_acl_access', bytes(entries))
 
 
 def set_time(rng, path):

@@ -349,7 +349,11 @@ class Trees:
                 path = f"{self.actual}/{name}"
                 s, kind = os.lstat(path), kind_of(path)
                 data = read(path) if kind == "file" else os.readlink(path) if kind == "symlink" else ""
-                wanted[name] = (stat.S_IMODE(s.st_mode), s.st_uid, s.st_gid,
+                # The archive has no ACLs. Those of this test have a named user, and group::---.
+                mode = stat.S_IMODE(s.st_mode)
+                if "system.posix_acl_access" in os.listxattr(path, follow_symlinks=False):
+                    mode &= ~0o077 | mode >> 3 & os.getxattr(path, "system.posix_acl_access")[14]
+                wanted[name] = (mode, s.st_uid, s.st_gid,
                                 round(s.st_mtime_ns / 10**9, 3), hash(data))
             return set(got.items()) - set(wanted.items()), set(wanted.items()) - set(got.items())
         eventually(archived, "the archive")
