@@ -41,6 +41,7 @@ struct cli {
     struct {
         const char *state, *bwlimit;           /* mirror */
         bool discard_changes, promote, demote; /* receive */
+        const char *overwrite;                 /* both */
     } mirror;
     bool help, version;
     struct change_options change;

@@ -19,7 +19,7 @@ _toystore_parse() {
     for ((index = 1; index < ${#typed[@]} - 1; index++)); do
         case ${typed[index]} in
         --node | --secret-file) ask+=("${typed[index]}" "${typed[++index]}") ;;
-        --wait | --client | --below | --at | --index | --only | --compress | --snapshots | --state | --bwlimit) ((index++)) ;;
+        --wait | --client | --below | --at | --index | --only | --compress | --snapshots | --state | --bwlimit | --overwrite) ((index++)) ;;
         -*) ;;
         *) if [ -z "$command" ]; then command=${typed[index]}; else ((words++)); fi ;;
         esac

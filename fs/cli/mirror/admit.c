@@ -2,6 +2,7 @@
 #include "cli/mirror/admit.h"
 
 #include "cli/mirror/notes.h"
+#include "cli/mirror/overwrite.h"
 #include "cli/mirror/staging.h"
 
 #include <stdlib.h>
@@ -49,19 +50,21 @@ static bool has_staging(struct tree_view *view, uint32_t mirror)
     return exists;
 }
 
-/* Returns the mirror whose first run has begun in the directory, if the sender may continue it. */
+/* Returns the mirror whose first run has begun in the directory, or 0. `recorded` is the mirror of
+ * the directory's source record. */
 static uint32_t begun_mirror(const struct replica *replica, struct tree_view *view,
-                             const struct hello *hello)
+                             const struct hello *hello, uint32_t recorded)
 {
     uint32_t mirror;
-    if (replica_interrupted_cut(replica, &mirror) != 0 && hello_may_continue(hello, mirror))
+    if (replica_interrupted_cut(replica, &mirror) != 0 &&
+        (hello_may_continue(hello, mirror) || mirror == recorded))
         return mirror;
     for (size_t i = 0; i <= hello->offer_count; i++) {
         mirror = i == 0 ? hello->mirror : hello->offers[i - 1].mirror;
         if (hello_may_continue(hello, mirror) && has_staging(view, mirror))
             return mirror;
     }
-    return 0;
+    return recorded != 0 && has_staging(view, recorded) ? recorded : 0;
 }
 
 /* Checks that the directory is empty. Removes the empty staging directory of a sender that has
@@ -86,54 +89,84 @@ static void require_empty(struct tree_view *view)
     reply_clear(&removal);
 }
 
-/* Admits a sender to a directory that has no cut yet. */
-static void admit_first_run(struct replica *replica, const struct hello *hello)
+/* Returns the mirror that has begun in a directory without a cut, or 0 if that is new or empty. */
+static uint32_t find_first_run(const struct replica *replica, const struct hello *hello,
+                               uint32_t recorded)
 {
-    struct run *run = &replica->run;
     struct tree_view view;
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    bool exists = view_find(&view, run->directory);
-    uint32_t begun = exists ? begun_mirror(replica, &view, hello) : 0;
+    view_open_live(&view, &replica->run, VFS_QUOTAS_COUNT);
+    bool exists = view_find(&view, replica->run.directory);
+    uint32_t begun = exists ? begun_mirror(replica, &view, hello, recorded) : 0;
     if (exists && begun == 0)
         require_empty(&view);
     view_close(&view);
-    run->name.mirror = begun != 0 ? begun : hello->mirror;
-    /* Probably the wrong receiver. Sending to it would release the cut that the right one has. */
+    return begun;
+}
+
+/* Checks that `mirror` may begin here. If the sender has a confirmed cut of it, this is probably
+ * the wrong receiver, and sending to it would release the cut that the right one has. */
+static void require_unconfirmed(const struct run *run, const struct hello *hello, uint32_t mirror)
+{
     for (size_t i = 0; i < hello->offer_count; i++)
-        if (hello->offers[i].mirror == run->name.mirror && hello->offers[i].confirmed)
-            run_stop(
-                EXIT_NO, run->directory,
-                "the sender's state file belongs to another receiver, or this one has lost its "
-                "snapshot; for a new mirror, give toystore mirror another --state");
-    if (begun == 0)
-        note_remove(run, NOTE_JOURNAL);
-    staging_create(run); /* so that a sender that loses its state file finds this mirror again */
+        if (hello->offers[i].mirror == mirror && hello->offers[i].confirmed)
+            run_stop(EXIT_NO, run->directory,
+                     "%s; for a new mirror, give toystore mirror another --state",
+                     run->name.mirror != 0 && run->name.mirror != mirror
+                         ? "the directory is the mirror of another source, and the sender's state "
+                           "file belongs to another receiver"
+                         : "the sender's state file belongs to another receiver, or this one has "
+                           "lost its snapshot");
+}
+
+/* Hands the directory over to another mirror. The journal and the staging directory belong to the
+ * old one, so an interrupted run is undone first. */
+static void change_mirror(struct replica *replica, uint32_t mirror)
+{
+    struct run *run = &replica->run;
+    uint32_t interrupted;
+    if (replica_interrupted_cut(replica, &interrupted) != 0 && interrupted == run->name.mirror)
+        replica_recover(replica, false);
+    staging_remove(run);
+    if (replica->cut.name.cut != 0)
+        cut_change_mirror(run, &replica->cut, mirror);
+    run->name.mirror = mirror;
 }
 
 void admit_sender(struct replica *replica, const struct hello *hello)
 {
     struct run *run = &replica->run;
     struct cuts cuts;
-    if (strcmp(hello->cluster, run->cluster) == 0 &&
+    struct source_record known, record = {.source = hello->source};
+    if (strcmp(hello->source.cluster, run->cluster) == 0 &&
         (path_is_within(run->directory, hello->directory) ||
          path_is_within(hello->directory, run->directory)))
         run_stop(EXIT_NO, run->directory,
                  "this directory and the source are in the same cluster, and one contains the "
                  "other; check the receiver's --node");
     cuts_fetch(run, &cuts);
+    overwrite_read_record(run, &known);
     replica->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
-    if (replica->cut.name.cut != 0 && !hello_may_continue(hello, replica->cut.name.mirror))
-        run_stop(EXIT_NO, run->directory,
-                 "the directory is the mirror of another source, or of another state file; check "
-                 "the directory's name, or receive into a new one");
     if (replica->cut.name.cut == 0) {
         replica->cut = cut_of_former_source(&cuts, hello);
         if (replica->cut.name.cut != 0)
             require_demotion(replica, hello);
     }
-    run->name.mirror = replica->cut.name.mirror;
-    if (replica->cut.name.cut == 0)
-        admit_first_run(replica, hello);
-    run->name.epoch =
-        (uint32_t)max_u64(replica->cut.name.epoch, hello_epoch(hello, run->name.mirror));
+    bool has_cut = replica->cut.name.cut != 0;
+    uint32_t own = has_cut ? replica->cut.name.mirror : find_first_run(replica, hello, known.mirror);
+    uint32_t mirror = own != 0 && hello_may_continue(hello, own) ? own : hello->mirror;
+    run->name.mirror = own;
+    run->name.epoch = (uint32_t)max_u64(replica->cut.name.epoch, hello_epoch(hello, mirror));
+    if (!has_cut || mirror != own)
+        require_unconfirmed(run, hello, mirror);
+
+    if (own == 0)
+        note_remove(run, NOTE_JOURNAL);
+    else
+        record = overwrite_check(replica, hello, &known);
+    if (own != 0 && mirror != own)
+        change_mirror(replica, mirror);
+    run->name.mirror = mirror;
+    overwrite_store_record(run, record, &known);
+    if (!has_cut)
+        staging_create(run); /* so that a sender that loses its state file finds this mirror */
 }

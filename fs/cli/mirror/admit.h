@@ -6,7 +6,8 @@
 #include "cli/mirror/stream.h"
 
 /* Sets the replica's mirror and its last confirmed cut. Stops the run unless the directory is
- * empty, is this sender's mirror, or is its former source and --demote was given. */
+ * empty, is this sender's mirror, or is its former source and --demote was given; overwrite.h says
+ * when a sender may replace the files of a mirror that it does not continue. */
 void admit_sender(struct replica *replica, const struct hello *hello);
 
 #endif

@@ -52,6 +52,7 @@ struct edit {
     const struct run *run;
     const struct cut *kept; /* NULL: release the snapshots in `state` */
     enum cut_state state;
+    uint32_t mirror; /* that `kept` belongs to afterwards */
 };
 
 static bool edit_names(struct cli *cli, struct stored_settings *stored, void *arg)
@@ -71,6 +72,7 @@ static bool edit_names(struct cli *cli, struct stored_settings *stored, void *ar
             continue;
         changed = true;
         name.state = edit->state;
+        name.mirror = edit->mirror;
         name.epoch = edit->run->name.epoch;
         if (strcmp(old.text, kept) == 0)
             mirror_name_format(&name, settings->names[i].text);
@@ -91,14 +93,21 @@ static void edit_settings(struct edit edit)
 
 void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state)
 {
-    edit_settings((struct edit){run, cut, state});
+    edit_settings((struct edit){run, cut, state, run->name.mirror});
     cut->name.state = state;
+    cut->name.epoch = run->name.epoch;
+}
+
+void cut_change_mirror(const struct run *run, struct cut *cut, uint32_t mirror)
+{
+    edit_settings((struct edit){run, cut, cut->name.state, mirror});
+    cut->name.mirror = mirror;
     cut->name.epoch = run->name.epoch;
 }
 
 void cuts_release(const struct run *run, enum cut_state state)
 {
-    edit_settings((struct edit){run, NULL, state});
+    edit_settings((struct edit){run, NULL, state, 0});
 }
 
 struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state)

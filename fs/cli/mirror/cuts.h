@@ -26,6 +26,8 @@ struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state);
 /* Puts a cut into another state and into the run's epoch, and releases the mirror's other snapshots
  * in the same durable step. */
 void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state);
+/* Gives a confirmed cut to another mirror, and releases the old mirror's other snapshots. */
+void cut_change_mirror(const struct run *run, struct cut *cut, uint32_t mirror);
 /* Releases the mirror's snapshots in this state. */
 void cuts_release(const struct run *run, enum cut_state state);
 

@@ -8,6 +8,7 @@
 
 #define NOTE_JOURNAL "journal" /* see journal.h */
 #define NOTE_DIGEST  "digest"  /* a cut and the version digest of its snapshot */
+#define NOTE_SOURCE  "source"  /* see struct source_record */
 
 /* Returns the contents of a note, or NULL if there is none. */
 struct blob *note_read(const struct run *run, const char *kind);

@@ -4,6 +4,7 @@
 #include "cli/mirror/admit.h"
 #include "cli/mirror/lease.h"
 #include "cli/mirror/link.h"
+#include "cli/mirror/overwrite.h"
 #include "cli/mirror/stage.h"
 #include "store/keys.h"
 
@@ -17,7 +18,9 @@ const char *receive_usage_problem(const struct cli *cli)
         return "--force needs --demote";
     if (!cli->mirror.promote && (isatty(STDIN_FILENO) || isatty(STDOUT_FILENO)))
         return "toystore mirror must start this command, and not on a terminal (ssh -T)";
-    return NULL;
+    if (cli->mirror.promote && cli->mirror.overwrite)
+        return "--promote and --overwrite exclude each other";
+    return overwrite_usage_problem(cli);
 }
 
 /* ---- one cut ---- */
@@ -113,13 +116,16 @@ static void serve_sender(struct replica *replica)
     struct hello hello;
     uint32_t mirror;
     struct link *link = link_open_as_receiver(run);
-    if (!hello_decode(link_expect(link, MESSAGE_HELLO).bytes, &hello))
+    if (!hello_decode(link_expect(link, MESSAGE_HELLO), &hello))
         link_stop_malformed(link);
     run->lease = lease_acquire(run, LEASE_YIELDS);
     admit_sender(replica, &hello);
     uint32_t interrupted = replica_interrupted_cut(replica, &mirror);
     if (interrupted != 0 && mirror == run->name.mirror)
         replica_recover(replica, hello_offers(&hello, mirror, interrupted));
+    bool is_common = hello_offers(&hello, run->name.mirror, replica->cut.name.cut);
+    if (hello.source.directory != 0 && !is_common)
+        link_send(link, (struct message){.type = MESSAGE_WAIVE});
     uint64_t accepted = (uint64_t)run->name.epoch << 32 | run->name.mirror;
     link_send(link, (struct message){MESSAGE_ACCEPT, accepted, replica->cut.name.cut, {0}});
     for (struct message message; (message = link_receive(link)).type != MESSAGE_BYE;)

@@ -5,6 +5,7 @@
  * receiver's word settles whatever a kill has left open. */
 #include "cli/backup/passes.h"
 #include "cli/mirror/cuts.h"
+#include "cli/mirror/overwrite.h"
 #include "cli/mirror/send_files.h"
 #include "cli/mirror/state_file.h"
 #include "cli/parse/size.h"
@@ -18,8 +19,8 @@ struct sender {
     struct run run;
     struct state_file file;
     struct link *link;
+    struct source source; /* when the run began */
     struct cut base;      /* the receiver's cut; name.cut is 0 if the source does not have it */
-    struct cut sent;      /* the source's last confirmed cut */
     struct tree_view old; /* of `base`; opened when it is needed */
 };
 
@@ -44,46 +45,58 @@ const char *mirror_usage_problem(const struct cli *cli)
     for (int i = 2; i < cli->argc; i++)
         if (strstr(cli->argv[i], "--promote") != NULL)
             return "--promote is for toystore receive without a sender; did you mean --demote?";
-    return read_rate(cli, &rate);
+    const char *problem = overwrite_usage_problem(cli);
+    return problem ? problem : read_rate(cli, &rate);
 }
 
 /* ---- the source directory ---- */
 
-static _Noreturn void stop_for_missing(const struct run *run)
+/* Makes the mirrored directory the top of the view. Returns its id, or 0 if it is missing. */
+static uint64_t find_directory(struct tree_view *view)
 {
-    run_stop(EXIT_NO, run->directory, "no such directory; the mirror is left as it is");
+    return view_find(view, view->run->directory)
+               ? source_directory_id(&view->tree.entries[TREE_TOP].identity.file)
+               : 0;
 }
 
-/* Checks that `now` shows the directory that was mirrored so far. If that one was deleted or moved,
- * any write below its path makes a new one, whose mirror would be nearly empty. */
-static void require_same_directory(const struct sender *sender, struct tree_view *now)
+static void identify_source(struct sender *sender)
+{
+    struct tree_view live;
+    view_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
+    snprintf(sender->source.cluster, sizeof sender->source.cluster, "%s", sender->run.cluster);
+    sender->source.directory = find_directory(&live);
+    view_close(&live);
+    if (sender->source.directory == 0)
+        run_stop(EXIT_NO, sender->run.directory, "no such directory; the mirror is left as it is");
+}
+
+/* Checks that the directory is the one of which the source has a cut, if it has any. If that one
+ * was deleted or moved, any write below its path makes a new one, which is nearly empty. */
+static void require_same_directory(const struct sender *sender, const struct cuts *cuts)
 {
     struct tree_view then;
-    bool exists = view_find(now, sender->run.directory), same = true;
-    if (exists && sender->sent.name.cut != 0) {
-        view_open_snapshot(&then, &sender->run, sender->sent.time_us, DAMAGE_STOPS);
-        same = view_find(&then, sender->run.directory) &&
-               op_equal(&then.tree.entries[TREE_TOP].identity.file,
-                        &now->tree.entries[TREE_TOP].identity.file);
-        view_close(&then);
-    }
-    if (now->damage == DAMAGE_RELEASES && !(exists && same))
-        cuts_release(&sender->run, CUT_SENDING);
-    if (!exists)
-        stop_for_missing(&sender->run);
-    if (!same)
+    struct cut cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENT);
+    if (cut.name.cut == 0)
+        cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENDING);
+    if (cut.name.cut == 0)
+        return;
+    view_open_snapshot(&then, &sender->run, cut.time_us, DAMAGE_STOPS);
+    if (find_directory(&then) != sender->source.directory)
         run_stop(EXIT_NO, sender->run.directory,
                  "another directory has replaced the mirrored one; the mirror is left as it is. "
-                 "To overwrite it with the new one, run toystore snapshot --release %s",
-                 cut_text(&sender->sent));
+                 "To overwrite it with the new one, run toystore snapshot --release %s, and then "
+                 "confirm the next run",
+                 cut_text(&cut));
+    view_close(&then);
 }
 
 /* ---- the beginning ---- */
 
 static void make_hello(const struct sender *sender, const struct cuts *cuts, struct hello *ret)
 {
-    *ret = (struct hello){.mirror = sender->file.state.mirror};
-    snprintf(ret->cluster, sizeof ret->cluster, "%s", sender->run.cluster);
+    *ret = (struct hello){.mirror = sender->file.state.mirror,
+                          .source = sender->source,
+                          .overwrite = overwrite_code_parse(sender->run.cli->mirror.overwrite)};
     snprintf(ret->directory, sizeof ret->directory, "%s", sender->run.directory);
     for (size_t i = 0; i < cuts->count; i++) {
         const struct mirror_name *name = &cuts->items[i].name;
@@ -100,6 +113,34 @@ static void make_hello(const struct sender *sender, const struct cuts *cuts, str
     }
 }
 
+/* Begins a new mirror if another source has begun the first run of the state file's. An older
+ * receiver would delete the files of that run as soon as it has read the HELLO. */
+static void forget_foreign_first_run(struct sender *sender, const struct cuts *cuts)
+{
+    struct state *state = &sender->file.state;
+    if (state->cut != 0)
+        return;
+    if (state->digest != source_digest(&sender->source) &&
+        cuts_find(cuts, state->mirror, CUT_SENDING).name.cut == 0 &&
+        cuts_find(cuts, state->mirror, CUT_SENT).name.cut == 0 &&
+        cuts_find(cuts, state->mirror, CUT_RECEIVED).name.cut == 0)
+        state->mirror = run_random_id();
+    state->digest = source_digest(&sender->source);
+}
+
+/* Checks that a receiver whose cut the source does not have may be overwritten. The receiver
+ * decides that, and says so with WAIVE; an older one would accept anything. */
+static void require_waiver(const struct sender *sender, uint32_t their_cut, bool waived)
+{
+    const struct run *run = &sender->run;
+    uint32_t code = overwrite_code(&sender->source, their_cut);
+    if (!waived && overwrite_code_parse(run->cli->mirror.overwrite) != code)
+        overwrite_refuse(run, "the source has no cut in common with the mirror", code,
+                         "toystore mirror, before the --");
+    report_path(run->directory,
+                "the source does not have the receiver's cut, so all files are sent again");
+}
+
 /* Starts the receiver, and learns which mirror and which cut it has. Returns the cut that an
  * interrupted run has left to be sent; its name.cut is 0 if there is none. */
 static struct cut connect_to_receiver(struct sender *sender)
@@ -111,32 +152,38 @@ static struct cut connect_to_receiver(struct sender *sender)
     uint64_t rate;
     read_rate(run->cli, &rate);
     cuts_fetch(run, &cuts);
+    forget_foreign_first_run(sender, &cuts);
     make_hello(sender, &cuts, &hello);
-    hello_encode(&hello, &bytes);
+    require_same_directory(sender, &cuts);
     sender->link = link_open_as_sender(run, run->cli->argv + 2, rate);
-    link_send(sender->link, (struct message){.type = MESSAGE_HELLO, .bytes = buf_slice(&bytes)});
+    link_send(sender->link, hello_encode(&hello, &bytes));
     buf_free(&bytes);
-    struct message accept = link_expect(sender->link, MESSAGE_ACCEPT);
+    struct message accept = link_receive(sender->link);
+    bool waived = accept.type == MESSAGE_WAIVE;
+    if (waived)
+        accept = link_receive(sender->link);
     uint32_t mirror = (uint32_t)accept.a;
-    if (mirror == 0 || accept.a >> 32 > MIRROR_EPOCH_MAX || !hello_may_continue(&hello, mirror))
+    if (accept.type != MESSAGE_ACCEPT || mirror == 0 || accept.a >> 32 > MIRROR_EPOCH_MAX ||
+        accept.b > UINT32_MAX || !hello_may_continue(&hello, mirror))
         link_stop_malformed(sender->link);
     run->name.mirror = sender->file.state.mirror = mirror;
     run->name.epoch = (uint32_t)(accept.a >> 32);
     state_file_save(&sender->file);
 
     cuts_fetch(run, &cuts); /* the previous run may have ended just now */
+    if (mirror != hello.mirror)
+        require_same_directory(sender, &cuts);
     struct cut pending = cuts_find(&cuts, run->name.mirror, CUT_SENDING);
-    sender->sent = cuts_find(&cuts, run->name.mirror, CUT_SENT);
+    struct cut sent = cuts_find(&cuts, run->name.mirror, CUT_SENT);
     if (pending.name.cut != 0 && pending.name.cut == accept.b) {
         cut_confirm(run, &pending, CUT_SENT);
-        sender->sent = pending;
+        sent = pending;
         pending = (struct cut){0};
     }
-    if (sender->sent.name.cut == accept.b)
-        sender->base = sender->sent;
+    if (sent.name.cut == accept.b)
+        sender->base = sent;
     else if (accept.b != 0)
-        report_path(run->directory,
-                    "the snapshot of the receiver's cut is gone, so all files are sent again");
+        require_waiver(sender, (uint32_t)accept.b, waived);
     return pending;
 }
 
@@ -188,7 +235,11 @@ static void send_cut(struct sender *sender, struct cut cut)
 {
     struct tree_view new;
     view_open_snapshot(&new, &sender->run, cut.time_us, DAMAGE_RELEASES);
-    require_same_directory(sender, &new);
+    if (find_directory(&new) != sender->source.directory) {
+        cuts_release(&sender->run, CUT_SENDING);
+        run_stop(EXIT_NO, sender->run.directory,
+                 "the directory was removed or replaced during the run; the mirror is left as it is");
+    }
     view_scan(&new, NULL);
     uint64_t digest = tree_version_digest(&new.tree);
     bool unchanged = is_unchanged(sender, digest);
@@ -205,7 +256,7 @@ static void send_cut(struct sender *sender, struct cut cut)
     view_close(&new);
     view_close(&sender->old);
     cut_confirm(&sender->run, &cut, CUT_SENT);
-    sender->base = sender->sent = cut;
+    sender->base = cut;
     sender->file.state.cut = cut.name.cut;
     sender->file.state.digest = digest;
     state_file_save(&sender->file);
@@ -214,14 +265,11 @@ static void send_cut(struct sender *sender, struct cut cut)
 int run_mirror(struct cli *cli)
 {
     struct sender sender = {0};
-    struct tree_view live;
     /* Directory times must include the changes that ended before this command began. */
     uint64_t settled_ms = run_now_ms() + directory_time_lag_ms;
     state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
     run_begin(&sender.run, cli);
-    view_open_live(&live, &sender.run, VFS_QUOTAS_COUNT);
-    require_same_directory(&sender, &live);
-    view_close(&live);
+    identify_source(&sender);
     struct cut pending = connect_to_receiver(&sender);
     if (pending.name.cut != 0) /* it lacks what was written since, so another cut follows */
         send_cut(&sender, pending);

@@ -28,7 +28,7 @@ static void claim_directory(struct stage *stage, uint32_t cut)
     struct short_name mark;
     struct tree_view unlimited;
     struct window window = {.view = &unlimited};
-    snprintf(mark.text, sizeof mark.text, "plan-%016" PRIx64,
+    snprintf(mark.text, sizeof mark.text, STAGING_MARK_PREFIX "%016" PRIx64,
              hash64_seeded(blob_slice(stage->plan->encoded), cut));
     while (!open_view(stage, mark.text)) {
         view_close(&stage->view);

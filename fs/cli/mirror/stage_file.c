@@ -109,7 +109,7 @@ static void wait_for_basis(struct stage_file *file, struct tree_view *view, stru
     if (error == -EIO || error == -ENOENT || error == -ESTALE)
         run_stop(EXIT_NO, tree_path(&file->stage->plan->tree, file->entry, view->run->directory),
                  "cannot read this file in the receiver's last cut: %s; to send all files again, "
-                 "release the mirror's snapshots on the source",
+                 "release the mirror's snapshots on the source, and confirm the next run",
                  reply->why);
     view_wait(view, reply, &file->stage->plan->tree, file->entry);
 }

@@ -11,7 +11,8 @@
 #include "cli/mirror/plan.h"
 #include "cli/mirror/view.h"
 
-#define STAGING_PREFIX ".toystore-mirror-"
+#define STAGING_PREFIX      ".toystore-mirror-"
+#define STAGING_MARK_PREFIX "plan-"
 
 struct short_name {
     char text[32];

@@ -98,10 +98,10 @@ enum stream_verdict stream_decode(struct stream_decoder *decoder, struct slice *
 
 /* ---- HELLO ---- */
 
-void hello_encode(const struct hello *hello, struct buf *out)
+struct message hello_encode(const struct hello *hello, struct buf *out)
 {
     wire_put_U64(out, hello->mirror);
-    wire_put_BYTES(out, slice_str(hello->cluster));
+    wire_put_BYTES(out, slice_str(hello->source.cluster));
     wire_put_BYTES(out, slice_str(hello->directory));
     for (size_t i = 0; i < hello->offer_count; i++) {
         wire_put_U64(out, hello->offers[i].mirror);
@@ -109,14 +109,18 @@ void hello_encode(const struct hello *hello, struct buf *out)
         wire_put_U64(out, hello->offers[i].confirmed);
         wire_put_U64(out, hello->offers[i].epoch);
     }
+    return (struct message){MESSAGE_HELLO, hello->source.directory, hello->overwrite,
+                            buf_slice(out)};
 }
 
-bool hello_decode(struct slice bytes, struct hello *ret)
+bool hello_decode(struct message message, struct hello *ret)
 {
-    struct cursor cursor = cursor_of(bytes);
-    *ret = (struct hello){.mirror = take_u32(&cursor)};
-    struct slice text = take_text(&cursor, sizeof ret->cluster - 1);
-    memcpy(ret->cluster, text.data, text.size);
+    struct cursor cursor = cursor_of(message.bytes);
+    *ret = (struct hello){.mirror = take_u32(&cursor),
+                          .source.directory = message.a,
+                          .overwrite = (uint32_t)message.b};
+    struct slice text = take_text(&cursor, sizeof ret->source.cluster - 1);
+    memcpy(ret->source.cluster, text.data, text.size);
     text = take_text(&cursor, sizeof ret->directory - 1);
     memcpy(ret->directory, text.data, text.size);
     for (size_t i = 0; cursor_has_more(&cursor) && i < ARRAY_COUNT(ret->offers); i++) {

@@ -3,7 +3,8 @@
  * Each side first writes its greeting. Then:
  *
  *   sender                        receiver
- *   HELLO    bytes: struct hello
+ *   HELLO    struct hello; a: source.directory; b: overwrite. Older senders leave both 0.
+ *                                 WAIVE    only if HELLO had an `a`: no common cut is needed
  *                                 ACCEPT   a: the epoch << 32 | the mirror; b: its cut, or 0
  *   for each cut:
  *   BEGIN    a: the cut; b: 1 if nothing has changed since the receiver's cut
@@ -30,6 +31,7 @@
 #define TOYSTORE_CLI_MIRROR_STREAM_H
 
 #include "base/buf.h"
+#include "cli/mirror/source.h"
 #include "transfer/mirror_name.h"
 
 #define GREETING_OF_SENDER   "toystore mirror, stream version 1\n"
@@ -53,6 +55,7 @@ enum message_type {
     MESSAGE_FILE_END,
     MESSAGE_CONFIRM,
     MESSAGE_BYE,
+    MESSAGE_WAIVE,
     MESSAGE_TYPES
 };
 
@@ -79,7 +82,6 @@ enum stream_verdict stream_decode(struct stream_decoder *decoder, struct slice *
 
 struct hello {
     uint32_t mirror; /* from the state file, or new */
-    char cluster[65];
     char directory[TOYSTORE_KEY_SIZE_MAX + 1];
     /* The snapshots that the sender has of this directory, in all of its mirrors. */
     struct {
@@ -88,10 +90,13 @@ struct hello {
         uint32_t epoch;
     } offers[SNAPSHOT_NAMES_MAX];
     size_t offer_count;
+    struct source source;
+    uint32_t overwrite; /* the sender's --overwrite, or 0 */
 };
 
-void hello_encode(const struct hello *hello, struct buf *out);
-bool hello_decode(struct slice bytes, struct hello *ret);
+/* Returns the message, whose bytes are appended to `out`, an empty buffer. */
+struct message hello_encode(const struct hello *hello, struct buf *out);
+bool hello_decode(struct message message, struct hello *ret);
 /* Returns true if the sender has a snapshot of this mirror, and of this cut unless `cut` is 0. */
 bool hello_offers(const struct hello *hello, uint32_t mirror, uint32_t cut);
 /* Returns the sender's epoch in this mirror, or 0 if it has no snapshot of it. */

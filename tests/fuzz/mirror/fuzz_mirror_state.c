@@ -1,8 +1,9 @@
-/* What a mirror stores: the state file, the journal and the names of snapshots. Whatever decodes
- * also survives encoding. */
+/* What a mirror stores: the state file, the journal, the record of the source and the names of
+ * snapshots. Whatever decodes also survives encoding. */
 #include "fuzz.h"
 
 #include "cli/mirror/journal.h"
+#include "cli/mirror/source.h"
 #include "cli/mirror/state.h"
 #include "transfer/mirror_name.h"
 
@@ -34,6 +35,20 @@ static void check_journal(struct slice bytes)
     buf_free(&encoded);
 }
 
+static void check_source(struct slice bytes)
+{
+    static struct source_record record, again;
+    struct buf encoded = {0};
+    if (!source_record_decode(bytes, &record))
+        return;
+    source_record_encode(&record, &encoded);
+    bool valid = source_record_decode(buf_slice(&encoded), &again);
+    assert(valid && source_digest(&again.source) == source_digest(&record.source) &&
+           again.overwritten_cut == record.overwritten_cut &&
+           strcmp(again.directory, record.directory) == 0);
+    buf_free(&encoded);
+}
+
 static void check_name(struct slice bytes)
 {
     char *text = base_string(bytes), again[SNAPSHOT_NAME_SIZE_MAX + 1];
@@ -51,6 +66,7 @@ void fuzz_one(struct slice bytes)
         return;
     check_state(bytes);
     check_journal(bytes);
+    check_source(bytes);
     check_name(bytes);
 }
 
@@ -60,7 +76,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
     struct staged staged = {.entry = 3, .file.sequence = prng_next(prng)};
     struct mirror_name name = mirror_name_of("photos/\"quoted\" and very long");
     char text[SNAPSHOT_NAME_SIZE_MAX + 1];
-    uint64_t kind = prng_below(prng, 3);
+    uint64_t kind = prng_below(prng, 4);
     state.digest = prng_next(prng);
     name.mirror = name.cut = (uint32_t)prng_next(prng);
     mirror_name_format(&name, text);
@@ -68,6 +84,8 @@ void fuzz_example(struct prng *prng, struct buf *out)
         state_encode(&state, out);
     else if (kind == 1)
         journal_encode(&(struct journal){7, 1, 2, slice_str("plan"), &staged, 1}, out);
+    else if (kind == 2)
+        source_record_encode(&(struct source_record){7, {"cluster", 5}, 1, "photos"}, out);
     else
         buf_append(out, text, strlen(text));
 }

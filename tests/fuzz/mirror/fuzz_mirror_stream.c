@@ -9,10 +9,9 @@ static void check_hello(struct slice bytes)
 {
     static struct hello hello, again;
     struct buf encoded = {0};
-    if (!hello_decode(bytes, &hello))
+    if (!hello_decode((struct message){.bytes = bytes}, &hello))
         return;
-    hello_encode(&hello, &encoded);
-    bool valid = hello_decode(buf_slice(&encoded), &again);
+    bool valid = hello_decode(hello_encode(&hello, &encoded), &again);
     assert(valid && again.mirror == hello.mirror && again.offer_count == hello.offer_count &&
            strcmp(again.directory, hello.directory) == 0);
     buf_free(&encoded);
@@ -49,7 +48,7 @@ void fuzz_one(struct slice bytes)
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static struct hello hello = {
-        7, "cluster", "photos/2026", {{7, 1, true, 3}, {7, 2, false, 3}}, 2};
+        7, "photos/2026", {{7, 1, true, 3}, {7, 2, false, 3}}, 2, {"cluster", 5}, 0};
     uint64_t position = 0;
     if (prng_below(prng, 3) == 0) {
         hello_encode(&hello, out);

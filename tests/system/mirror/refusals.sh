@@ -12,13 +12,6 @@ start_site 2 far
 far config retention none >/dev/null
 receiver=(toystore --node "$(host 2)" receive)
 
-says() { # STATUS TEXT COMMAND...
-    local status=$1 text=$2
-    shift 2
-    "$@" >"$work/out" 2>&1
-    [ $? = "$status" ] && { [ -z "$text" ] || grep -qF -- "$text" "$work/out"; } && return
-    fail "$* does not end with $status and \"$text\": $(cat "$work/out")"
-}
 through() { near mirror docs --state "$work/docs.state" -- "$@"; }
 mirror() { through "${receiver[@]}" docs "$@"; }
 snapshots() { "$1" history 2>/dev/null | grep -o 'mirror-docs-.*'; }
@@ -114,7 +107,8 @@ says 0 "" mirror
 says 1 "no such file" far get docs/secret
 near snapshot --release "$(snapshots near)"
 near put docs/a five
-says 0 "all files are sent again" mirror
+says 1 "no cut in common" mirror
+says 0 "all files are sent again" mirror --overwrite "$(printed_code)"
 diff -r "$work/near/docs" "$work/far/docs" || fail "the mirror differs"
 
 # ---- failover: it ends a receiver whose sender is silent, and no job of a former source undoes it ----

@@ -8,6 +8,15 @@ near() { ts 1 "$@"; }
 far() { ts 2 "$@"; }
 has_snapshots() { "$1" snapshot probe >/dev/null && "$1" snapshot --release probe; }
 
+says() { # STATUS TEXT COMMAND...
+    local status=$1 text=$2
+    shift 2
+    "$@" >"$work/out" 2>&1
+    [ $? = "$status" ] && { [ -z "$text" ] || grep -qF -- "$text" "$work/out"; } && return
+    fail "$* does not end with $status and \"$text\": $(cat "$work/out")"
+}
+printed_code() { sed -n 's/.*--overwrite \([0-9a-f]*\).*/\1/p' "$work/out"; } # of the last says()
+
 start_site() { # NUMBER NAME [node options]
     local number=$1 name=$2
     shift 2
