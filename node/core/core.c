@@ -252,6 +252,7 @@ static void on_event(struct core *core, const struct core_event *event)
         if (event->type == EVENT_ROOM && event->bodies != NULL) {
             filler_on_report(core, event->bodies);
             body_status_on_report(core, event->bodies);
+            history_on_disk_report(core, event->bodies);
         }
         if (event->resume.fn != NULL)
             event->resume.fn(core, event, event->resume);

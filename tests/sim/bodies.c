@@ -82,7 +82,7 @@ void bodies_free(struct sim *sim)
 static bool has_ever_kept(const struct sim *sim, const struct sim_node *node, struct slice key)
 {
     for (size_t i = 0; i < node->bodies.count; i++)
-        if (node->bodies.bodies[i].synced &&
+        if (node->bodies.bodies[i].synced && !node->bodies.bodies[i].is_falsely_confirmed &&
             slice_equal(origin_of(sim, blob_slice(node->bodies.bodies[i].key)),
                         origin_of(sim, key)))
             return true;

@@ -88,8 +88,9 @@ static void stage(struct body_model *model, const struct action *action, struct 
     unsigned disk = (unsigned)(model->count % MODEL_DISKS), tried = 0;
     for (; tried < MODEL_DISKS && model->disks[disk] != DISK_OK; tried++)
         disk = (disk + 1) % MODEL_DISKS;
-    if (tried == MODEL_DISKS) {
-        event->status = -EIO;
+    bool pauses = model->is_tight && (action->body_call.flags & BODY_SPARES_SNAPSHOTS) != 0;
+    if (tried == MODEL_DISKS || pauses) {
+        event->status = pauses ? -EDQUOT : -EIO;
         return;
     }
     model->bodies = base_realloc(model->bodies, (model->count + 1) * sizeof *model->bodies);
@@ -110,7 +111,9 @@ static bool load_or_check(struct body_model *model, const struct disk *index,
         bool absent = action->body_call.kind == BODY_CHECK && body != NULL &&
                       model->disks[body->disk] == DISK_ABSENT;
         event->status = indexed == NULL ? -ENOENT : absent ? -ENXIO : -ENODATA;
-    } else if (action->body_call.kind == BODY_CHECK) {
+    } else if (action->body_call.kind == BODY_CHECK &&
+               (body->state != MODEL_ROLLED_BACK || model->trusts_index)) {
+        body->is_falsely_confirmed = body->state == MODEL_ROLLED_BACK;
         body->synced = body->synced || (action->body_call.flags & BODY_DURABLE) != 0;
     } else if (action->body_call.size != 0) {
         const struct body_call *call = &action->body_call;
@@ -127,6 +130,26 @@ static bool load_or_check(struct body_model *model, const struct disk *index,
         return true;
     }
     return false;
+}
+
+static void measure(const struct body_model *model, const struct disk *index, struct slice key,
+                    struct core_event *event)
+{
+    const struct disk_space *space = &index->spaces[DISK_BODIES];
+    const struct model_body *body = body_model_find(model, index, key);
+    if (disk_get(index, DISK_BODIES, key) == NULL) {
+        event->status = -ENOENT;
+        return;
+    }
+    struct slice origin = origin_of(&space->pairs[disk_find(index, DISK_BODIES, key)]);
+    for (size_t at = 0; at < space->count; at++)
+        event->usage.keys += slice_equal(origin_of(&space->pairs[at]), origin);
+    if (event->usage.keys > 1)
+        event->bytes = blob_copy(origin);
+    if (seems_readable(model, body)) {
+        event->usage.bytes = body->bytes->size;
+        event->usage.pools = 1U << (model->has_own_devices ? SPACE_BODIES : SPACE_METADATA);
+    }
 }
 
 static struct slice owned_copy(struct slice bytes)
@@ -178,6 +201,8 @@ bool body_model_serve(struct body_model *model, const struct disk *index,
         ret_event->status = -ENOENT;
         break;
     case BODY_MEASURE:
+        measure(model, index, blob_slice(action->key), ret_event);
+        break;
     case BODY_UNSTAGE:
         break;
     }
@@ -188,7 +213,7 @@ const struct body_report *body_model_report(struct body_model *model, const stru
 {
     const struct disk_space *space = &index->spaces[DISK_BODIES];
     struct body_report *report = &model->report;
-    report->missing = 0;
+    report->missing = report->unverified = 0;
     report->corrupt = model->corrupt;
     report->scrubbed = model->scrubbed;
     report->disk_count = MODEL_DISKS;
@@ -200,6 +225,7 @@ const struct body_report *body_model_report(struct body_model *model, const stru
     for (size_t at = 0; at < space->count; at++) {
         const struct model_body *body = body_at(model, space->pairs[at].value);
         report->missing += !seems_readable(model, body);
+        report->unverified += seems_readable(model, body) && model->is_in_doubt[body->disk];
         if (body != NULL)
             report->disks[body->disk].bodies++;
     }
@@ -213,14 +239,28 @@ void body_model_sync(struct body_model *model)
             model->bodies[i].synced || seems_readable(model, &model->bodies[i]);
 }
 
+void body_model_roll_back(struct body_model *model, unsigned disk, size_t count)
+{
+    model->is_in_doubt[disk] = true;
+    for (size_t i = count; i < model->count; i++)
+        if (model->bodies[i].disk == disk && model->bodies[i].state != MODEL_BAD)
+            model->bodies[i].state = MODEL_ROLLED_BACK;
+}
+
 bool body_model_scrub(struct body_model *model)
 {
     uint64_t before = model->corrupt;
+    bool was_in_doubt = false;
+    for (unsigned i = 0; i < MODEL_DISKS; i++) {
+        was_in_doubt = was_in_doubt || model->is_in_doubt[i];
+        model->is_in_doubt[i] = false;
+    }
     for (size_t i = 0; i < model->count; i++) {
-        if (model->bodies[i].state == MODEL_BAD_UNNOTICED) {
+        if (model->bodies[i].state == MODEL_BAD_UNNOTICED ||
+            model->bodies[i].state == MODEL_ROLLED_BACK) {
             model->bodies[i].state = MODEL_BAD;
             model->corrupt++;
         }
     }
-    return model->corrupt != before;
+    return model->corrupt != before || was_in_doubt;
 }

@@ -13,13 +13,18 @@ struct model_body {
     struct blob *key, *bytes;
     unsigned disk;
     bool synced;
-    enum { MODEL_INTACT, MODEL_BAD_UNNOTICED, MODEL_BAD } state;
+    enum { MODEL_INTACT, MODEL_BAD_UNNOTICED, MODEL_BAD, MODEL_ROLLED_BACK } state;
+    bool is_falsely_confirmed; /* a check has succeeded after the rollback */
 };
 
 struct body_model {
     struct model_body *bodies; /* by ticket, which counts from 1; none is ever removed */
     size_t count;
     enum disk_state disks[MODEL_DISKS];
+    bool is_in_doubt[MODEL_DISKS]; /* from a rollback until the next scrub */
+    bool trusts_index;             /* a check does not notice a rollback */
+    bool has_own_devices;          /* the bodies are not on the metadata device */
+    bool is_tight;                 /* one more body would make snapshots expire */
     uint64_t corrupt, scrubbed, bytes_read;
     struct body_report report;
 };
@@ -45,7 +50,9 @@ struct model_body *body_model_find(const struct body_model *model, const struct 
 bool body_model_has(const struct body_model *model, const struct disk *index, struct slice key);
 
 void body_model_sync(struct body_model *model);
-/* Notices all bad sectors. Returns true if there were any. */
+/* Takes the disk back to the time when the model had `count` bodies. */
+void body_model_roll_back(struct body_model *model, unsigned disk, size_t count);
+/* Notices all bad sectors and rollbacks. Returns true if that changes the report. */
 bool body_model_scrub(struct body_model *model);
 
 #endif

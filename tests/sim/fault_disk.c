@@ -1,4 +1,5 @@
 /* fault_disk: sectors and whole disks of the body store fail, at one node at a time. */
+#include "sim/broken.h"
 #include "sim/fault.h"
 #include "sim/files.h"
 #include "sim/sim.h"
@@ -81,20 +82,48 @@ static void change_later(struct sim *sim, const struct sim_node *node, unsigned 
     event->b = state;
 }
 
-/* A loose cable, or a dead disk, which a new one may replace. Each node keeps one that works. */
+static void gains_space(struct sim *sim, struct sim_event *event)
+{
+    sim->nodes[event->who].bodies.is_tight = false;
+}
+
+/* The node's disks are so full for a while that a refetch pauses. */
+static void tighten(struct sim *sim, struct sim_node *node)
+{
+    trace_say(sim, node, "has no space for a refetch");
+    node->bodies.is_tight = true;
+    sim_at(sim, sim->now_us + between(sim, 100 * MS, 4 * SECOND), gains_space)->who = node->index;
+}
+
+/* The absent disk is replaced by an older copy of itself, which the store reads back later. */
+static void roll_back(struct sim *sim, struct sim_node *node, unsigned disk, uint64_t absent_us)
+{
+    trace_say(sim, node, "disk %u will have older contents", disk);
+    node->bodies.trusts_index = BROKEN(outdated_trusted);
+    body_model_roll_back(&node->bodies, disk, between(sim, 0, node->bodies.count));
+    sim_at(sim, sim->now_us + absent_us + between(sim, 10 * MS, 5 * SECOND), scrub)->who =
+        node->index;
+}
+
+/* A loose cable, a disk that is restored from an older copy, or a dead disk, which a new one may
+ * replace. Each node keeps one that works. */
 void fault_disk(struct sim *sim)
 {
     struct sim_node *node = victim(sim);
     unsigned disk = (unsigned)between(sim, 1, MODEL_DISKS - 1);
     if (node == NULL || node->bodies.disks[disk] != DISK_OK)
         return;
-    bool dies = sim_chance(sim, STREAM_FAULT, 600);
+    bool dies = sim_chance(sim, STREAM_FAULT, 450);
     uint64_t absent_us = between(sim, 50 * MS, 2 * SECOND);
     trace_say(sim, node, "disk %u %s", disk, dies ? "dies" : "is unplugged");
     node->bodies.disks[disk] = DISK_ABSENT;
     for (size_t i = 0; dies && i < node->bodies.count; i++)
         if (node->bodies.bodies[i].disk == disk)
             node->bodies.bodies[i].state = MODEL_BAD_UNNOTICED;
+    if (!dies && sim_chance(sim, STREAM_FAULT, 600))
+        roll_back(sim, node, disk, absent_us);
+    if (sim_chance(sim, STREAM_FAULT, 200))
+        tighten(sim, node);
     bodies_report(sim, node);
     change_later(sim, node, disk, dies ? DISK_FAILED : DISK_OK, absent_us);
     if (!dies || sim_chance(sim, STREAM_FAULT, 300))

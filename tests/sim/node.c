@@ -223,6 +223,7 @@ static void step(struct sim *sim, struct sim_node *node, struct core_event *even
     trace_event(sim, node, event);
     core_step(node->core, event, &out);
     check_step(sim, node);
+    space_check_step(sim, node, event);
     check_queues(sim, node);
     retired_step(sim, node);
     versions_step(sim, node);

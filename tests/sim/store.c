@@ -116,6 +116,7 @@ void store_measure(struct sim *sim, struct sim_node *node, struct core_event *re
                                      .room_free = sim->plan.disk_size / (full ? 100 : 2),
                                      .bodies = body_model_report(&node->bodies, &node->disk)};
     sim->disk_was_full = sim->disk_was_full || full;
+    space_report_pools(sim, node, ret_event);
 }
 
 static void run_room(struct sim *sim, struct sim_node *node, struct action *action)

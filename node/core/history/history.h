@@ -45,4 +45,7 @@ void history_moments(struct core *core, struct json *json);
 bool history_describe_named_space(const struct core *core, char *ret, size_t size);
 bool history_describe_expiry(const struct core *core, char *ret, size_t size);
 
+/* Records the free space and the absent disks, which decide about early expiry. */
+void history_on_disk_report(struct core *core, const struct body_report *report);
+
 #endif

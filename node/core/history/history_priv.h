@@ -166,10 +166,16 @@ bool keeper_is_first(const struct core *core);
 
 struct space {
     bool busy;
-    uint64_t next_us;        /* monotonic */
-    uint64_t short_since_us; /* monotonic; 0: the disk has room */
-    size_t spared;           /* automatic snapshots that a brief shortage leaves */
-    uint64_t expiring;       /* by the update under way, for lack of space */
+    uint64_t next_us;                        /* monotonic, like the other times */
+    struct pool_space reported[SPACE_POOLS]; /* by the body store */
+    bool metadata_takes_bodies;
+    bool has_absent_disk;
+    struct shortage {
+        uint64_t since_us; /* 0: the pool has free space */
+        size_t spared;     /* automatic snapshots that a brief shortage leaves */
+    } shortages[SPACE_POOLS];
+    uint64_t survey_began_us, survey_ended_us;
+    uint64_t expiring; /* by the update under way, for lack of space */
 };
 void space_tick(struct core *core);
 /* Estimates the bytes that all nodes together keep for snapshots, without replication, if this node

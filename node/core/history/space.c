@@ -1,6 +1,9 @@
 /* space: expires automatic snapshots early, the oldest first, when this node's disk runs short or
  * when they exceed the cluster's limit (PROTOCOL 12). Named snapshots always stay. Held ones yield
- * to a short disk, after all others, but not to the limit. */
+ * to a short disk, after all others, but not to the limit.
+ *
+ * The counters of retained items only say whether expiry might help. Before anything expires, a
+ * survey measures what it would really free, and the disks are measured again. */
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/retained.h"
@@ -10,14 +13,16 @@
 #include <stdlib.h>
 
 enum {
-    SHORT_SHARE = 10,  /* a disk with less than this share free is short */
     GOAL_SHARE = 5,    /* expiry aims at this share */
     WORTH_SHARE = 100, /* snapshots that take less are not worth expiring */
     /* Another program may fill a disk briefly. For this long, half of the snapshots are spared, and
      * all of them if expiry could not end the shortage anyway. */
     BRIEF_S = 30,
     SLOW_SHARE = 4, /* then this share of the snapshots goes at each step */
-    STEP_S = 3
+    STEP_S = 3,
+    /* The pause after a survey is this many times its duration. */
+    SHORT_PAUSE_FACTOR = 4,
+    LIMIT_PAUSE_FACTOR = 50
 };
 
 uint64_t space_kept_bytes(const struct core *core, const struct history_settings *settings)
@@ -35,22 +40,33 @@ uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes)
     return owned == 0 ? 0 : own_bytes * view_ring_size(core) / owned;
 }
 
+/* Counts the bytes that the snapshots of `plan` keep in a pool, or with SPACE_POOLS in all. */
+typedef uint64_t count_fn(const struct core *core, const struct retention *plan,
+                          enum space_pool pool);
+
+static uint64_t count_at_most(const struct core *core, const struct retention *plan,
+                              enum space_pool pool)
+{
+    (void)pool;
+    return retained_bytes_for(core, plan);
+}
+
 /* Returns the bytes that this node would free if all sealed snapshots without a name expired. Held
- * snapshots count only if `held_too` is set. */
+ * snapshots count only in a single pool, which stands for a shortage. */
 static uint64_t expirable_bytes(const struct core *core, const struct history_settings *settings,
-                                bool held_too)
+                                count_fn *count, enum space_pool pool)
 {
     struct retention plan;
     history_retention(settings, &plan);
-    uint64_t all = retained_bytes_for(core, &plan);
+    uint64_t all = count(core, &plan, pool);
     plan.time_count = 0;
     for (size_t i = 0; i < settings->snapshot_count; i++) {
         const struct snapshot *snapshot = &settings->snapshots[i];
         if (history_is_named(settings, snapshot->at_us) || snapshot->state != SNAPSHOT_SEALED ||
-            (!held_too && history_is_held(settings, snapshot->at_us)))
+            (pool == SPACE_POOLS && history_is_held(settings, snapshot->at_us)))
             retention_insert(&plan, snapshot->at_us, snapshot->complete);
     }
-    return all - retained_bytes_for(core, &plan);
+    return all - count(core, &plan, pool);
 }
 
 static size_t unnamed_count(const struct history_settings *settings)
@@ -61,34 +77,108 @@ static size_t unnamed_count(const struct history_settings *settings)
     return count;
 }
 
-static bool is_over_limit(const struct core *core, const struct history_settings *settings)
+static bool is_over_limit(const struct core *core, const struct history_settings *settings,
+                          count_fn *count)
 {
     return settings->limit_bytes != 0 &&
-           space_cluster_bytes(core, expirable_bytes(core, settings, false)) >
+           space_cluster_bytes(core, expirable_bytes(core, settings, count, SPACE_POOLS)) >
                settings->limit_bytes;
 }
 
-/* Returns the disk's free bytes as they will be once all old versions that no snapshot in
- * `settings` needs have been deleted. */
-static uint64_t free_bytes(const struct core *core, const struct history_settings *settings)
+/* ---- shortages ---- */
+
+void history_on_disk_report(struct core *core, const struct body_report *report)
 {
-    return core->condition.disk_free + retained_bytes(core) - space_kept_bytes(core, settings);
+    struct space *space = &core->history->space;
+    memcpy(space->reported, report->pools, sizeof space->reported);
+    space->metadata_takes_bodies = report->metadata_takes_bodies;
+    space->has_absent_disk = false;
+    for (size_t i = 0; i < report->disk_count; i++)
+        space->has_absent_disk = space->has_absent_disk || report->disks[i].state == DISK_ABSENT;
 }
 
-/* Returns how many unnamed snapshots may be expired now because this node's disk is short of space;
- * 0 if it is not short, or if they take too little space. */
-static size_t allowance(const struct core *core, const struct history_settings *settings)
+static struct pool_space pool_space(const struct core *core, enum space_pool pool)
 {
-    const struct space *space = &core->history->space;
-    uint64_t size = core->condition.disk_size, expirable = expirable_bytes(core, settings, true);
+    const struct pool_space *reported = core->history->space.reported;
+    if (pool == SPACE_METADATA && reported[pool].size == 0)
+        return (struct pool_space){core->condition.disk_size, core->condition.disk_free};
+    return reported[pool];
+}
+
+/* While a disk may still return, the node does not know how much space it has. */
+static bool is_short(const struct core *core, enum space_pool pool)
+{
+    struct pool_space space = pool_space(core, pool);
+    return !core->history->space.has_absent_disk && space.free < space.size / SPACE_SHORT_SHARE;
+}
+
+static void note_shortages(struct core *core, const struct history_settings *settings)
+{
+    for (enum space_pool pool = 0; pool < SPACE_POOLS; pool++) {
+        struct shortage *shortage = &core->history->space.shortages[pool];
+        if (!is_short(core, pool))
+            shortage->since_us = 0;
+        else if (shortage->since_us == 0)
+            *shortage = (struct shortage){core->now_us, (unnamed_count(settings) + 1) / 2};
+    }
+}
+
+static bool is_worth_expiring(const struct core *core, const struct history_settings *settings,
+                              count_fn *count, enum space_pool pool)
+{
+    return is_short(core, pool) && core->history->space.shortages[pool].since_us != 0 &&
+           expirable_bytes(core, settings, count, pool) > pool_space(core, pool).size / WORTH_SHARE;
+}
+
+/* Returns the pool's free bytes as they will be once all old versions that no snapshot in
+ * `settings` needs have been deleted. */
+static uint64_t free_bytes(const struct core *core, const struct history_settings *settings,
+                           enum space_pool pool)
+{
+    static const struct retention everything;
+    struct retention plan;
+    history_retention(settings, &plan);
+    return pool_space(core, pool).free + retained_surveyed_bytes(core, &everything, pool) -
+           retained_surveyed_bytes(core, &plan, pool);
+}
+
+/* Returns how many unnamed snapshots may be expired now because the pool is short of space; 0 if it
+ * is not short, or if they take too little of its space. */
+static size_t allowance(const struct core *core, const struct history_settings *settings,
+                        enum space_pool pool)
+{
+    const struct shortage *shortage = &core->history->space.shortages[pool];
+    uint64_t enough = pool_space(core, pool).size / SPACE_SHORT_SHARE;
+    uint64_t free = free_bytes(core, settings, pool);
     size_t count = unnamed_count(settings);
-    if (space->short_since_us == 0 || expirable <= size / WORTH_SHARE ||
-        free_bytes(core, settings) >= size / SHORT_SHARE)
+    if (!is_worth_expiring(core, settings, retained_surveyed_bytes, pool) || free >= enough)
         return 0;
-    bool helps = free_bytes(core, settings) + expirable >= size / SHORT_SHARE;
-    if (core->now_us < space->short_since_us + BRIEF_S * SECOND_US)
-        return helps ? count - min_size(count, space->spared) : 0;
+    bool helps = free + expirable_bytes(core, settings, retained_surveyed_bytes, pool) >= enough;
+    if (core->now_us < shortage->since_us + BRIEF_S * SECOND_US)
+        return helps ? count - min_size(count, shortage->spared) : 0;
     return helps ? count : (count + SLOW_SHARE - 1) / SLOW_SHARE;
+}
+
+/* ---- expiry ---- */
+
+/* Returns the number of snapshots that it has removed from `settings`. */
+static size_t expire_for(const struct core *core, struct history_settings *settings,
+                         enum space_pool pool)
+{
+    size_t allowed = allowance(core, settings, pool), expired = 0;
+    while (expired < allowed &&
+           expirable_bytes(core, settings, retained_surveyed_bytes, pool) > 0 &&
+           free_bytes(core, settings, pool) < pool_space(core, pool).size / GOAL_SHARE &&
+           history_expire_oldest(settings, true))
+        expired++;
+    return expired;
+}
+
+/* Every node estimates the total from its own share. One decides, so that the estimate that happens
+ * to be highest does not always win. */
+static bool must_limit(struct core *core, const struct history_settings *settings, count_fn *count)
+{
+    return keeper_is_first(core) && is_over_limit(core, settings, count);
 }
 
 static bool expire_edit(struct core *core, uint64_t handle, struct history_settings *settings)
@@ -96,14 +186,13 @@ static bool expire_edit(struct core *core, uint64_t handle, struct history_setti
     struct space *space = &core->history->space;
     size_t before = settings->snapshot_count;
     (void)handle;
-    while (is_over_limit(core, settings) && history_expire_oldest(settings, false))
+    while (is_over_limit(core, settings, retained_surveyed_bytes) &&
+           history_expire_oldest(settings, false))
         continue;
-    size_t allowed = allowance(core, settings);
-    space->expiring = 0;
-    while (space->expiring < allowed && expirable_bytes(core, settings, true) > 0 &&
-           free_bytes(core, settings) < core->condition.disk_size / GOAL_SHARE &&
-           history_expire_oldest(settings, true))
-        space->expiring++;
+    /* A file system that is in both pools takes one step, not two. */
+    space->expiring = expire_for(core, settings, SPACE_METADATA);
+    if (space->expiring == 0)
+        space->expiring = expire_for(core, settings, SPACE_BODIES);
     if (space->expiring > 0) {
         settings->expired_early.count += space->expiring;
         settings->expired_early.time_us = core_cluster_us(core);
@@ -130,29 +219,79 @@ static void decide(struct core *core)
 {
     struct space *space = &core->history->space;
     const struct history_settings *settings = settings_current(core);
-    const struct condition *disk = &core->condition;
-    if (disk->disk_size == 0 || disk->disk_free >= disk->disk_size / SHORT_SHARE) {
-        space->short_since_us = 0;
-    } else if (space->short_since_us == 0) {
-        space->short_since_us = core->now_us;
-        space->spared = (unnamed_count(settings) + 1) / 2;
-    }
-    /* Every node estimates the total from its own share. One decides, so that the estimate that
-     * happens to be highest does not always win. */
-    bool limits = keeper_is_first(core) && is_over_limit(core, settings);
-    space->busy = limits || allowance(core, settings) > 0;
+    space->busy = settings != NULL && (must_limit(core, settings, retained_surveyed_bytes) ||
+                                       allowance(core, settings, SPACE_METADATA) > 0 ||
+                                       allowance(core, settings, SPACE_BODIES) > 0);
     if (space->busy)
         settings_update(core, expire_edit, space_on_updated, 0);
+}
+
+/* ---- measuring ---- */
+
+enum { MEASURED_BEFORE_SURVEY, MEASURED_AFTER_SURVEY };
+
+static void space_on_measured(struct core *core, const struct core_event *event,
+                              struct resume resume);
+
+static void space_on_surveyed(struct core *core, bool is_complete)
+{
+    struct space *space = &core->history->space;
+    space->survey_ended_us = core->now_us;
+    if (!is_complete)
+        space->busy = false;
+    else if (core->config.on_disk)
+        disk_room(core, resume_to(space_on_measured, 0, MEASURED_AFTER_SURVEY));
+    else
+        decide(core);
+}
+
+static bool has_paused(const struct core *core, uint64_t factor)
+{
+    const struct space *space = &core->history->space;
+    uint64_t took_us = space->survey_ended_us - space->survey_began_us;
+    return core->now_us >= space->survey_ended_us + max_u64(factor * took_us, STEP_S * SECOND_US);
+}
+
+static void survey_if_needed(struct core *core)
+{
+    struct space *space = &core->history->space;
+    const struct history_settings *settings = settings_current(core);
+    space->busy = false;
+    if (settings == NULL)
+        return;
+    note_shortages(core, settings);
+    bool is_needed = is_worth_expiring(core, settings, count_at_most, SPACE_METADATA) ||
+                     is_worth_expiring(core, settings, count_at_most, SPACE_BODIES);
+    space->busy =
+        (is_needed && has_paused(core, SHORT_PAUSE_FACTOR)) ||
+        (must_limit(core, settings, count_at_most) && has_paused(core, LIMIT_PAUSE_FACTOR));
+    if (!space->busy)
+        return;
+    space->survey_began_us = core->now_us;
+    retained_survey(core,
+                    1U << SPACE_METADATA | (space->metadata_takes_bodies ? 1U << SPACE_BODIES : 0),
+                    space_on_surveyed);
 }
 
 static void space_on_measured(struct core *core, const struct core_event *event,
                               struct resume resume)
 {
-    (void)resume;
-    if (event->status == 0)
-        condition_heard(&core->condition, &(struct condition){.disk_size = event->room_size,
-                                                              .disk_free = event->room_free});
-    decide(core);
+    if (event->status != 0) {
+        core->history->space.busy = false;
+        return;
+    }
+    condition_heard(&core->condition, &(struct condition){.disk_size = event->room_size,
+                                                          .disk_free = event->room_free});
+    if (resume.index == MEASURED_AFTER_SURVEY)
+        decide(core);
+    else
+        survey_if_needed(core);
+}
+
+static bool may_matter(const struct core *core, enum space_pool pool)
+{
+    uint64_t size = pool_space(core, pool).size;
+    return size != 0 && retained_bytes(core) > size / WORTH_SHARE;
 }
 
 void space_tick(struct core *core)
@@ -162,10 +301,10 @@ void space_tick(struct core *core)
         core->history->cache.settings.minute_us == 0)
         return;
     space->next_us = core->now_us + SECOND_US;
-    space->busy =
-        core->config.on_disk && retained_bytes(core) > core->condition.disk_size / WORTH_SHARE;
-    if (space->busy) /* the disk is otherwise measured only every few seconds */
-        disk_room(core, resume_to(space_on_measured, 0, 0));
+    space->busy = core->config.on_disk &&
+                  (may_matter(core, SPACE_METADATA) || may_matter(core, SPACE_BODIES));
+    if (space->busy) /* the disks are otherwise measured only every few seconds */
+        disk_room(core, resume_to(space_on_measured, 0, MEASURED_BEFORE_SURVEY));
     else
-        decide(core);
+        survey_if_needed(core);
 }

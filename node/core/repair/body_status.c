@@ -87,7 +87,8 @@ struct body_counts body_status_counts(const struct core *core)
     counts.lost = min_u64(filler.lost, listed);
     counts.to_fetch = listed - min_u64(counts.lost + filler.skipped, listed);
     counts.missing = counts.on_absent_disks + counts.lost + counts.to_fetch;
-    counts.blocked = min_u64(filler.no_space ? UINT64_MAX : filler.unavailable, counts.to_fetch);
+    counts.blocked =
+        min_u64(filler.no_space ? UINT64_MAX : filler.unavailable + filler.paused, counts.to_fetch);
     return counts;
 }
 

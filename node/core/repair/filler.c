@@ -6,6 +6,7 @@
 #include "core/repair/filler.h"
 
 #include "core/members/members.h"
+#include "core/repair/spare_copies.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "core/view/view.h"
@@ -35,6 +36,7 @@ struct fill {
     enum { FILL_QUEUED, FILL_RUNNING } state;
     bool unanswered;     /* a node that may have the body did not say */
     bool on_absent_disk; /* a node has a shard that it cannot read now */
+    bool is_urgent;      /* it is stored even if snapshots then expire */
 };
 
 struct lost_keys {
@@ -152,19 +154,46 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
+static void ask_next(struct core *core, struct fill *fill);
+
+static void fill_on_spare_copies(struct core *core, uint64_t handle,
+                                 const struct rpc_answer *answers, size_t count)
+{
+    struct fill *fill = pool_get(&core->filler->fills, handle);
+    if (!fill->is_urgent && spare_copies_exist(blob_slice(fill->head), answers, count)) {
+        core->filler->pass.paused++;
+        fill_end(core, fill);
+        return;
+    }
+    fill->is_urgent = true;
+    fill->next_source = 0;
+    blob_unref(&fill->frame);
+    ask_next(core, fill);
+}
+
+/* Storing the body would make snapshots expire, so it waits unless it has no spare copy. */
+static void fill_pause(struct core *core, struct fill *fill)
+{
+    if (!spare_copies_ask(core, blob_slice(fill->key), fill_on_spare_copies, fill->handle))
+        fill_on_spare_copies(core, fill->handle, NULL, 0);
+}
+
 static void fill_on_stored(struct core *core, struct replica_work *work)
 {
     struct filler *filler = core->filler;
+    struct fill *fill = pool_get(&filler->fills, work->handle);
+    if (work->status == -EDQUOT && !fill->is_urgent) {
+        fill_pause(core, fill);
+        return;
+    }
     if (work->status == 0)
         filler->status.filled += work->has_body;
     else if (work->status == -EBUSY)
         filler->pass.unavailable++;
     else
         filler->pass.no_space = true;
-    fill_end(core, pool_get(&filler->fills, work->handle));
+    fill_end(core, fill);
 }
-
-static void ask_next(struct core *core, struct fill *fill);
 
 /* Returns this node's shard once enough others have arrived, and otherwise NULL. */
 static struct blob *own_shard(const struct core *core, struct fill *fill, const struct record *head,
@@ -217,10 +246,12 @@ static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
         ask_next(core, fill);
         return;
     }
-    const struct replica_incoming fetched = {.record = blob_slice(fill->head),
-                                             .body = reply.body,
-                                             .in = fill->frame,
-                                             .background = true};
+    const struct replica_incoming fetched = {
+        .record = blob_slice(fill->head),
+        .body = reply.body,
+        .in = fill->frame,
+        .background = true,
+        .spares_snapshots = !fill->is_urgent && !retention_is_off(&core->retention)};
     replica_run_immutable(core, blob_slice(fill->key), &fetched, only_read, fill_on_stored, handle,
                           0);
 }
@@ -282,7 +313,10 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     }
     fill->head = blob_copy(work->entry.record);
     list_sources(core, fill, &replicas);
-    ask_next(core, fill);
+    if (core->filler->pass.paused > 0 && !fill->is_urgent) /* saves fetching it in vain */
+        fill_pause(core, fill);
+    else
+        ask_next(core, fill);
 }
 
 /* Returns the queued fill of `key`, adding one if there is none. Returns NULL if the queue is
@@ -339,13 +373,14 @@ static void pass_end(struct core *core)
 {
     struct filler *filler = core->filler;
     const struct filler_status *pass = &filler->pass;
-    bool failed = pass->lost > 0 || pass->unavailable > 0 || pass->no_space;
+    bool failed = pass->lost > 0 || pass->unavailable > 0 || pass->paused > 0 || pass->no_space;
     if (pass->lost > filler->status.lost)
         core_log(core, LOG_ERROR,
                  "no node has a readable copy of %llu chunks; `toystore repair` names the files",
                  (unsigned long long)pass->lost);
     filler->status.lost = pass->lost;
     filler->status.unavailable = pass->unavailable;
+    filler->status.paused = pass->paused;
     filler->status.skipped = pass->skipped;
     filler->status.no_space = pass->no_space;
     filler->status.passes++;
@@ -431,6 +466,7 @@ void filler_hurry(struct core *core, struct slice key)
     struct fill *fill = can_fill(core) ? fill_queue(filler, key) : NULL;
     if (fill == NULL || fill->state != FILL_QUEUED)
         return;
+    fill->is_urgent = true;
     list_remove(&fill->link);
     list_push_back(filler->queue.next, &fill->link); /* before the first */
     pump(core);

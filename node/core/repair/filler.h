@@ -13,6 +13,7 @@ struct filler_status {
     uint64_t lost;        /* in the last pass: no storage node had the body, and all answered */
     uint64_t unavailable; /* in the last pass: no node supplied it, but some did not answer */
     uint64_t skipped; /* in the last pass: this node is no replica, or a deleted chunk is lost */
+    uint64_t paused;  /* in the last pass: it has a spare copy, and would make snapshots expire */
     bool no_space;    /* the last pass stopped because the disks are full or failing */
     bool running;
 };

@@ -65,6 +65,7 @@ struct replica_incoming {
     struct blob *in;     /* the blob that contains them, or NULL */
     bool durable;        /* has_body counts only an fsynced body */
     bool background;     /* clients go first at the disk */
+    bool spares_snapshots; /* fails with -EDQUOT if the body would make snapshots expire */
     bool listed;         /* the body store lists the key as missing, even if there is no head */
 };
 

@@ -189,8 +189,9 @@ void replica_body_init(struct replica_op *op, const struct replica_incoming *inc
     op->work.incoming = incoming->record;
     op->work.incoming_in = incoming->in;
     op->body.may_stage = true;
-    op->body.flags =
-        (incoming->durable ? BODY_DURABLE : 0) | (incoming->background ? BODY_BACKGROUND : 0);
+    op->body.flags = (incoming->durable ? BODY_DURABLE : 0) |
+                     (incoming->background ? BODY_BACKGROUND : 0) |
+                     (incoming->spares_snapshots ? BODY_SPARES_SNAPSHOTS : 0);
     op->body.state = incoming->listed ? BODY_MISSING : BODY_NONE;
     if (incoming->body.size == 0)
         return;

@@ -19,6 +19,7 @@ void retained_free(struct retained *retained)
     }
     map_free(&retained->buckets);
     map_free(&retained->chunks);
+    retained_survey_free(&retained->survey);
     blob_unref(&retained->sweep.after);
     for (size_t i = 0; i < RETAINED_PAGE_NOTES; i++)
         blob_unref(&retained->sweep.note_keys[i]);

@@ -31,8 +31,20 @@ enum toystore_status retained_immutable(struct core *core, struct replica_work *
 
 size_t retained_chunk_count(const struct core *core);
 uint64_t retained_bytes(const struct core *core);
-/* Returns the bytes of the deleted chunks and old versions that some snapshot of `plan` shows. */
+/* Returns the bytes of the deleted chunks and old versions that some snapshot of `plan` shows.
+ * Freeing them may give back less space; see retained_survey(). */
 uint64_t retained_bytes_for(const struct core *core, const struct retention *plan);
+
+/* ---- retained_survey.c ---- */
+
+/* Measures the space that each retained item really takes, and calls `done` later; `is_complete`
+ * is false if the result must not be used. `metadata_pools` has a bit for each enum space_pool that
+ * holds the records. Only one survey may be under way. */
+typedef void retained_surveyed_fn(struct core *core, bool is_complete);
+void retained_survey(struct core *core, unsigned metadata_pools, retained_surveyed_fn *done);
+/* Like retained_bytes_for(), by the last survey, in one pool or with SPACE_POOLS on all disks. */
+uint64_t retained_surveyed_bytes(const struct core *core, const struct retention *plan,
+                                 enum space_pool pool);
 
 /* ---- retained_sweep.c ---- */
 
@@ -43,7 +55,8 @@ typedef void retained_trim_fn(struct core *core, struct slice key);
 void retained_sweep_continue(struct core *core);
 
 /* Starts a sweep, which frees the deleted chunks and old versions that no snapshot in
- * core->retention needs. Does nothing if a sweep is running or the retention plan is unknown. */
+ * core->retention needs. Does nothing if a sweep or a survey is running, or the retention plan is
+ * unknown. */
 void retained_sweep(struct core *core, retained_trim_fn *trim);
 /* Makes the next sweep visit every note, as is needed after `history --forget`. */
 void retained_sweep_all(struct core *core);

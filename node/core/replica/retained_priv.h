@@ -64,6 +64,23 @@ struct retained_sweep {
     struct blob *note_keys[RETAINED_PAGE_NOTES];
 };
 
+struct retained_survey {
+    enum { SURVEY_IDLE, SURVEY_WAITING /* for the sweep */, SURVEY_RUNNING } state;
+    retained_surveyed_fn *done;
+    unsigned metadata_pools;
+    struct map buckets; /* the result, by struct retained_bucket_key */
+    struct map shared;  /* origin -> struct shared_body */
+    struct blob *after; /* the last note that was read, if more follow */
+    bool has_failed;
+    size_t open; /* requests to the body store for this page */
+    struct {
+        struct blob *key;
+        struct retained_bucket_key bucket;
+        uint64_t bytes;
+        struct shared_body *shared; /* whose keys are being counted */
+    } page[RETAINED_PAGE_NOTES];
+};
+
 struct retained {
     struct map buckets; /* by their keys */
     struct map chunks;  /* the keys of deleted chunks that are not marked, as before protocol
@@ -72,7 +89,12 @@ struct retained {
     uint64_t changes;   /* counts added notes */
     bool visit_all;     /* the next sweep visits every note */
     struct retained_sweep sweep;
+    struct retained_survey survey;
 };
+
+void retained_survey_free(struct retained_survey *survey);
+/* Starts a survey that waits, if the sweep is idle. Returns true if a survey is running. */
+bool retained_survey_runs(struct core *core);
 
 void retained_note_add(struct replica_work *work, struct retained_note note);
 /* Adds the removal of `note` to the work's batch. `meta_key` is the key under which it is

@@ -219,7 +219,7 @@ static void scan(struct core *core)
 void retained_sweep(struct core *core, retained_trim_fn *trim)
 {
     struct retained *retained = core->retained;
-    if (retained->sweep.state != SWEEP_IDLE || !core->retention.known)
+    if (retained->sweep.state != SWEEP_IDLE || retained_survey_runs(core) || !core->retention.known)
         return;
     if (!retained->marking_begun && protocol_allows(core, PROTOCOL_BODIES)) {
         retained->marking_begun = true;

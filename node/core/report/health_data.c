@@ -175,6 +175,12 @@ static void find_missing_chunks(const struct core *core, const struct health_sin
                     "%s cannot fetch its missing chunks, because its disks are 95 %% full or "
                     "failing; delete files, or add a disk (--disk) or a node",
                     self->name);
+    else if (filler_status(core).paused > 0)
+        health_emit(sink, HEALTH_chunks_no_space, self,
+                    "%s has paused fetching %llu missing chunks, because its disks are 89 %% full "
+                    "and snapshots expire early at 90 %%; it still fetches those without a spare "
+                    "copy; delete files, or add a disk (--disk) or a node",
+                    self->name, (unsigned long long)filler_status(core).paused);
     else if (is_any_node_down(core))
         health_emit(sink, HEALTH_chunks_missing, self,
                     "%s lacks chunks that only a node that does not answer can have; start the "

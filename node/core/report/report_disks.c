@@ -98,9 +98,11 @@ static void drain_on_started(struct core *core, const struct core_event *event,
         rpc_fail(core, &origin, TOYSTORE_NOT_FOUND,
                  "the node has no such disk; use a path from toystore disks");
     } else if (event->status == -ENOSPC) {
-        rpc_fail(core, &origin, TOYSTORE_NO_SPACE,
-                 "the node's other disks have too little free space; add a disk (--disk), or "
-                 "decommission the node (toystore leave)");
+        rpc_fail(
+            core, &origin, TOYSTORE_NO_SPACE,
+            "the node's other disks have too little free space: they must stay below 89 % full, or "
+            "snapshots would expire early; add a disk (--disk), or "
+            "decommission the node (toystore leave)");
     } else {
         snprintf(text, sizeof text, "cannot start to drain the disk (error %d); see the node's log",
                  -event->status);

@@ -46,6 +46,11 @@ void body_check(struct core *core, struct slice key, unsigned flags, struct resu
     request(core, BODY_CHECK, key, flags, resume);
 }
 
+void body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume)
+{
+    request(core, BODY_MEASURE, key, flags, resume);
+}
+
 void body_list_missing(struct core *core, struct slice after, size_t limit, struct resume resume)
 {
     request(core, BODY_LIST_MISSING, after, 0, resume)->limit = limit;

@@ -17,8 +17,9 @@
 
 /* Writes `body`, which lies in the blob `in`, to a disk. EVENT_BODY has a ticket, which must be
  * used exactly once: by batch_body() in a commit, whether that succeeds or not, or by
- * body_unstage(). A crash forgets all tickets. `flags` are BODY_DURABLE, BODY_BACKGROUND and
- * BODY_REPLACES. Errors: -ENOSPC, -EBUSY if the queues are full, -EIO if no disk works. */
+ * body_unstage(). A crash forgets all tickets. `flags` are BODY_DURABLE, BODY_BACKGROUND,
+ * BODY_REPLACES and BODY_SPARES_SNAPSHOTS. Errors: -ENOSPC, -EBUSY if the queues are full, -EIO if
+ * no disk works. */
 void body_stage(struct core *core, struct slice key, struct slice body, struct blob *in,
                 unsigned flags, struct resume resume);
 void body_unstage(struct core *core, uint64_t ticket);
@@ -40,6 +41,11 @@ void body_load_range(struct core *core, struct slice key, uint64_t offset, uint6
  * commit. */
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
+/* Measures the space that the key's body takes, without reading it: EVENT_BODY has `usage`, and in
+ * `bytes` the origin if keys share the body. `flags` is BODY_COUNTS_KEYS or 0. -ENOENT if the store
+ * has nothing for the key. */
+void body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume);
+
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks
  * that have been given up. In the pairs of EVENT_SCANNED, the value is the chunk's key, and the key
  * is a position to pass as `after`. An empty `after` starts at the beginning. */
@@ -49,7 +55,8 @@ void body_list_missing(struct core *core, struct slice after, size_t limit, stru
 void body_scrub(struct core *core);
 
 /* Starts to move all bodies off the disk at `path`, also after a restart. Errors in EVENT_BODY:
- * -ENOENT if there is no such disk, -ENOSPC if the other disks have too little free space. */
+ * -ENOENT if there is no such disk, -ENOSPC if the other disks would run so short that snapshots
+ * expire. */
 void body_drain(struct core *core, struct slice path, struct resume resume);
 
 /* Sets the batch's one body change. The batch must also have a write. */

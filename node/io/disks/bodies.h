@@ -31,6 +31,8 @@ struct bodies_ops {
                  const struct body_change *changes, size_t change_count);
     /* Whether the key has a body, or is listed as missing. True if that cannot be read. */
     bool (*knows)(struct bodies *bodies, struct slice key);
+    /* Sets the bytes and pools of the key's body. -ENOENT if the store has nothing for the key. */
+    int (*measure)(struct bodies *bodies, struct slice key, struct body_usage *ret);
     void (*report)(struct bodies *bodies, struct body_report *ret);
     void (*free)(struct bodies *bodies); /* after workers_stop() */
 };
@@ -89,6 +91,9 @@ int packs_purged(struct bodies *bodies, uint64_t generation);
 /* Replaces *size and *free, the size and free space of the data directory, with the totals over the
  * node's usable disks. A file system that several disks share counts once. */
 void packs_space(struct bodies *bodies, uint64_t *size, uint64_t *free);
+/* Fills in the pools of `report`, given the space of the data directory. Bodies that are freed and
+ * not yet punched count as free space. */
+void packs_pools(struct bodies *bodies, struct pool_space metadata, struct body_report *report);
 /* Blocks until all bodies are fsynced, or their disks have failed or hang. */
 void packs_flush(struct bodies *bodies);
 /* Saves the scrub's progress and starts no more work. Call it before workers_stop(). */

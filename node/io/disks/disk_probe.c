@@ -174,7 +174,7 @@ static void go_online(struct disk *at, struct disk_check *check)
     }
     if (disk->problem[0] != '\0')
         packs_log(disk->packs, 2, "disk %s is back", disk->path);
-    if (check->renewed && disk->drain.state != DRAIN_OFF) {
+    if ((check->renewed || disk->drain.is_implied) && disk->drain.state != DRAIN_OFF) {
         disk->drain = (struct drain){.moving = disk->drain.moving};
         disk_save(disk);
     }
@@ -232,6 +232,29 @@ static void online_on_checked(struct disk *disk, struct disk_check *check)
     }
 }
 
+/* A disk that no --disk option names any more may have the only copy of a body. While it is still
+ * at its last path, it is read and drained, but never written to. */
+static void dropped_on_checked(struct disk *disk, const struct disk_check *check)
+{
+    if (!disk_is_dropped(disk) || strcmp(disk->path, check->path) != 0 ||
+        read_error_is_passing(check->error))
+        return;
+    bool was_readable = disk->readable;
+    disk->readable = check->result == CHECKED_OURS && check->found.number == disk->number;
+    if (was_readable && !disk->readable)
+        disk_fail(disk, "no --disk option names it", 0);
+    if (was_readable || !disk->readable)
+        return;
+    disk->problem[0] = '\0';
+    disk->space = check->space;
+    disk->drain.state = DRAIN_ON;
+    disk->drain.is_implied = true;
+    packs_log(disk->packs, 1,
+              "no --disk option names %s, which still has %llu chunks; it is being drained, so "
+              "leave it mounted while toystore disks lists it",
+              disk->path, (unsigned long long)disk->bodies);
+}
+
 /* ---- the job ---- */
 
 static void probe_run(struct job *job)
@@ -245,7 +268,9 @@ static void probe_on_done(struct job *job)
     struct disk *disk = probe->disk;
     disk->probing = false;
     if (!job->cancelled && disk->packs->state != PACKS_CLOSED) {
-        if (probe->dir == NULL)
+        if (probe->dir == NULL && probe->check.purpose == CHECK_ONLINE)
+            dropped_on_checked(disk, &probe->check);
+        else if (probe->dir == NULL)
             offline_on_checked(disk, &probe->check);
         else if (probe->dir == disk->dir)
             online_on_checked(disk, &probe->check);
@@ -262,6 +287,8 @@ static enum check_purpose purpose_of(const struct disk *disk)
 {
     if (disk->dir != NULL)
         return disk->suspect ? CHECK_SUSPECT : CHECK_ONLINE;
+    if (disk_is_dropped(disk))
+        return CHECK_ONLINE; /* which neither writes nor locks */
     if (disk->packs->state == PACKS_STARTING)
         return CHECK_START;
     return disk->drain.state == DRAIN_DONE ? CHECK_RENEW : CHECK_RETURN;
@@ -273,7 +300,8 @@ void disk_probe(struct disk *disk)
     enum check_purpose purpose = purpose_of(disk);
     bool is_data = disk->number == DATA_DISK;
     if (disk->probing ||
-        (is_data ? purpose == CHECK_ONLINE || purpose == CHECK_RENEW : !disk->configured))
+        (is_data ? purpose == CHECK_ONLINE || purpose == CHECK_RENEW
+                 : !disk->configured && (!disk_is_dropped(disk) || disk->replaced)))
         return;
     struct probe *probe = base_alloc(sizeof *probe);
     *probe = (struct probe){.job = {.run = probe_run, .done = probe_on_done},

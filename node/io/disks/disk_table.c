@@ -54,10 +54,17 @@ enum disk_state disk_state(const struct disk *disk)
         return DISK_DRAINED;
     if (disk->dir != NULL || (disk->number == 0 && disk->problem[0] == '\0'))
         return draining ? DISK_DRAINING : DISK_OK;
+    if (disk->drain.is_implied && disk->readable)
+        return DISK_DRAINING;
     if (draining || (!disk->configured && disk->number != DATA_DISK))
         return DISK_FAILED;
     uint64_t patience_ms = (uint64_t)GIVE_UP_PROBES * disk->packs->probe_interval_ms;
     return workers_now_ms() - disk->absent_since_ms < patience_ms ? DISK_ABSENT : DISK_FAILED;
+}
+
+bool disk_is_dropped(const struct disk *disk)
+{
+    return !disk->configured && disk->number != DATA_DISK && disk->bodies > 0;
 }
 
 bool disk_takes_bodies(const struct disk *disk)

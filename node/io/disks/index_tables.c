@@ -54,7 +54,7 @@ static void disk_rows(struct batch *rows, struct disk *disk)
     size_t path_size = disk->number == DATA_DISK ? 0 : strlen(disk->path);
     struct blob *value = blob_new(DISK_ROW_FIXED + path_size);
     value->data[0] =
-        (uint8_t)((disk->drain.state != DRAIN_OFF ? DISK_DRAINS : 0) |
+        (uint8_t)((disk->drain.state != DRAIN_OFF && !disk->drain.is_implied ? DISK_DRAINS : 0) |
                   (disk->replaced ? DISK_REPLACED : 0) | (disk->must_list ? DISK_MUST_LIST : 0));
     put_big_endian(value->data + 1, 4, disk->next_pack);
     put_big_endian(value->data + 5, 4, scrub->pack);

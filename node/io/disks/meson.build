@@ -15,6 +15,7 @@ disks_sources = files(
   'packs_read.c',
   'packs_report.c',
   'packs_scrub.c',
+  'packs_space.c',
   'packs_sync.c',
   'packs_tidy.c',
   'packs_write.c',

@@ -383,7 +383,7 @@ static void find_disks(struct packs *packs)
         struct disk *disk = packs->disks[i];
         if (disk->probing)
             disk_fail(disk, "it does not respond", 0);
-        else if (!disk->configured && disk->number != DATA_DISK && disk->bodies > 0)
+        else if (disk_is_dropped(disk) && !disk->readable)
             disk_fail(disk, disk->replaced ? DISK_WAS_REPLACED : "no --disk option names it", 0);
     }
 }
@@ -402,8 +402,8 @@ static void search_packs(struct packs *packs)
 int packs_open(const struct bodies_host *host, const struct packs_options *options,
                struct bodies **ret, char *error, size_t error_size)
 {
-    static const struct bodies_ops ops = {packs_request, packs_write, packs_knows, packs_report,
-                                          packs_free};
+    static const struct bodies_ops ops = {packs_request, packs_write,  packs_knows,
+                                          packs_measure, packs_report, packs_free};
     struct packs *packs = base_alloc(sizeof *packs);
     *ret = &packs->bodies;
     packs->bodies.ops = &ops;

@@ -24,6 +24,7 @@ enum {
     BODY_SYNC_MS = 25000,    /* an unsynced body is fsynced after this time */
     PROBE_WAIT_MS = 4000,    /* for a write that has no other disk */
     INLINE_SLOW_MS = 10,     /* after a call this slow, the loop leaves such calls to the threads */
+    BACKGROUND_SHARE = 20,   /* background writes leave this share of a disk free */
     CORRUPT_LINES_MAX = 20,  /* a dying disk must not flood the log */
     DISK_READS_MAX = 256,    /* queued on one disk; a quarter of them for background work */
     DISK_WRITES_MAX = 32,    /* the same, with an eighth */
@@ -132,7 +133,8 @@ struct drain {
     enum { DRAIN_OFF, DRAIN_ON, DRAIN_PAUSED /* until the next tick */, DRAIN_DONE } state;
     struct place next; /* the cursor of this pass */
     unsigned moving;
-    int error; /* of the last body that could not be moved */
+    int error;       /* of the last body that could not be moved */
+    bool is_implied; /* by dropping the --disk option, so it ends if the option returns */
 };
 
 enum disk_lane { LANE_READ, LANE_WRITE, LANE_SYNC, LANE_CHORE, DISK_LANES };
@@ -159,6 +161,7 @@ struct disk {
     uint64_t device, inode, absent_since_ms;
     uint64_t cached_reads_from_ms; /* one has blocked the loop, so none is tried until then */
     struct disk_space space;
+    uint64_t writing_bytes; /* of the writes that `space` does not show yet */
     enum disk_state reported;
     char problem[sizeof((struct disk_report *)0)->problem];
 
@@ -196,7 +199,7 @@ struct request {
     struct place source;       /* of a drain */
     uint64_t ticket;
     uint64_t tried; /* a bit for each slot whose disk has refused the write */
-    bool saw_full, has_probed, uses_reserve;
+    bool saw_full, saw_short, has_probed, uses_reserve;
 };
 
 struct packs {
@@ -246,6 +249,18 @@ void disk_advance(struct disk *disk);
 bool disk_is_reported(const struct disk *disk);
 void packs_report(struct bodies *bodies, struct body_report *ret);
 
+/* ---- packs_space.c ---- */
+
+/* Returns the space of the disk's file system, less the reserve. */
+struct pool_space disk_space_usable(const struct disk *disk);
+/* Return the bytes that background work may write to one disk, or to all but `except`, before
+ * snapshots would expire early. Negative: they are beyond that point. */
+int64_t disk_headroom(const struct disk *disk);
+int64_t packs_headroom(const struct packs *packs, const struct disk *except);
+/* Returns the bytes that draining the disk adds to the file systems of the others. */
+uint64_t disk_bytes_to_move(const struct disk *disk);
+int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *ret);
+
 /* ---- disk_table.c ---- */
 
 /* Adds a disk to the table in memory, and returns it. Returns NULL if the table is full. */
@@ -253,6 +268,8 @@ struct disk *disk_add(struct packs *packs, uint32_t number, const char *path);
 struct disk *disk_by_number(struct packs *packs, uint32_t number);
 void disk_destroy(struct disk *disk);
 enum disk_state disk_state(const struct disk *disk);
+/* Whether the disk still has bodies, although no --disk option names it. */
+bool disk_is_dropped(const struct disk *disk);
 bool disk_takes_bodies(const struct disk *disk);
 uint64_t disk_reserve(const struct disk *disk);
 /* Returns the index in disk->table of the first pack whose number is at least `number`. */

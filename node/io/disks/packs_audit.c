@@ -74,6 +74,8 @@ void audit_restart(struct disk *disk)
 void audit_report(const struct disk *disk, struct disk_report *ret)
 {
     ret->outdated = disk->outdated;
+    if (disk->dir == NULL && disk_state(disk) == DISK_DRAINING) /* see dropped_on_checked() */
+        ret->unverified = disk->bodies - min_u64(disk->bodies, disk->bad);
     for (size_t i = 0; i < disk->pack_count && disk->dir != NULL; i++) {
         const struct pack *pack = disk->table[i];
         uint32_t good = pack->bodies - (uint32_t)min_u64(pack->bad, pack->bodies);

@@ -8,27 +8,16 @@
 
 enum { MOVES_MAX = 16 };
 
+/* Whether the other disks can take this disk's bodies, and those of the drains under way, without
+ * running so short that snapshots expire. */
 static bool others_have_space(const struct disk *disk)
 {
     const struct packs *packs = disk->packs;
-    uint64_t space = 0;
-    bool any = false;
-    for (size_t i = 0; i < packs->disk_count; i++) {
-        const struct disk *other = packs->disks[i];
-        bool counted = false;
-        if (other == disk || !disk_takes_bodies(other))
-            continue;
-        for (size_t j = 0; j < i; j++)
-            counted = counted || (packs->disks[j] != disk && disk_takes_bodies(packs->disks[j]) &&
-                                  packs->disks[j]->device == other->device);
-        uint64_t keep =
-            max_u64(disk_reserve(other), (other->space.used + other->space.available) / 20);
-        if (!counted && other->space.available > keep)
-            space += other->space.available - keep +
-                     (disk->dir != NULL && other->device == disk->device ? disk->bytes : 0);
-        any = true;
-    }
-    return any && space >= disk->bytes + disk->bodies * PACK_BLOCK;
+    uint64_t needed = 0;
+    for (size_t i = 0; i < packs->disk_count; i++)
+        if (packs->disks[i] == disk || packs->disks[i]->drain.state != DRAIN_OFF)
+            needed += disk_bytes_to_move(packs->disks[i]);
+    return packs_headroom(packs, disk) > (int64_t)needed;
 }
 
 int drain_begin(struct packs *packs, struct slice path)
@@ -64,7 +53,11 @@ int drain_begin(struct packs *packs, struct slice path)
 
 void drain_problem(const struct disk *disk, char *text, size_t size)
 {
-    if (disk->drain.error == -ENOSPC)
+    if (disk->drain.error == -EDQUOT)
+        snprintf(text, size,
+                 "the other disks are 89 %% full, and snapshots expire at 90 %%; add a disk, or "
+                 "delete data");
+    else if (disk->drain.error == -ENOSPC)
         snprintf(text, size, "the other disks are 95 %% full; add a disk, or delete data");
     else if (disk->drain.error < 0)
         snprintf(text, size, "chunks cannot be written to another disk: %s",
@@ -110,8 +103,8 @@ static void move_on_read(struct request *read, int status)
         move_end(disk_by_number(read->packs, read->source.disk), status < 0 ? status : -ENOENT);
         return;
     }
-    struct request *stage =
-        request_new(read->packs, BODY_STAGE, blob_slice(read->key), BODY_DURABLE | BODY_BACKGROUND);
+    struct request *stage = request_new(read->packs, BODY_STAGE, blob_slice(read->key),
+                                        BODY_DURABLE | BODY_BACKGROUND | BODY_SPARES_SNAPSHOTS);
     stage->body = blob_ref(read->body);
     stage->bytes = blob_slice(read->body);
     stage->source = read->source;
@@ -121,12 +114,23 @@ static void move_on_read(struct request *read, int status)
 
 /* ---- the passes ---- */
 
+/* Whether the commits that took the bodies off an offline disk would survive a power cut. */
+static bool moves_are_durable(const struct disk *disk)
+{
+    for (size_t i = 0; i < disk->pack_count; i++)
+        if (disk->table[i]->sweep_generation > disk->packs->durable)
+            return false;
+    return true;
+}
+
 static bool is_empty(const struct disk *disk)
 {
     if (disk->bodies > 0 || disk->drain.moving > 0)
         return false;
-    return disk->dir == NULL || (disk->tickets == 0 && !disk->tidying &&
-                                 list_empty(&disk->untidy) && list_empty(&disk->unstable));
+    if (disk->dir == NULL)
+        return moves_are_durable(disk);
+    return disk->tickets == 0 && !disk->tidying && list_empty(&disk->untidy) &&
+           list_empty(&disk->unstable);
 }
 
 static void moves_begin(struct disk *disk)

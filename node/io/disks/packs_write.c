@@ -74,7 +74,7 @@ static int write_body(struct write_job *write)
     int status = disk_measure(write->dir->fd, &write->space);
     uint64_t keep = write->reserve;
     if (write->leaves_share)
-        keep = max_u64(keep, (write->space.used + write->space.available) / 20);
+        keep = max_u64(keep, (write->space.used + write->space.available) / BACKGROUND_SHARE);
     write->refused = true;
     if (status < 0 || write->space.available < keep + write->staged.span)
         return status < 0 ? status : -ENOSPC;
@@ -92,6 +92,8 @@ static int write_body(struct write_job *write)
     status = pack_write_body(&write->name, write->file->fd, write->staged.place.offset,
                              blob_slice(write->key), write->bytes);
     write->watch.after = pack_stamp_of(write->file->fd);
+    write->space.available -= write->staged.span;
+    write->space.used += write->staged.span;
     return status;
 }
 
@@ -173,6 +175,7 @@ static void write_finish(struct write_job *write)
 {
     struct pack *pack = write->staged.pack;
     struct disk *disk = pack->disk;
+    disk->writing_bytes -= write->staged.span;
     if (!write->job.cancelled && disk->packs->state != PACKS_CLOSED)
         write_end(write);
     pack->writes--;
@@ -233,6 +236,7 @@ static void write_begin(struct request *request, struct disk *disk)
         .reserve = disk_reserve(disk) / (request->uses_reserve ? 4 : 1),
         .leaves_share = (request->flags & (BODY_BACKGROUND | BODY_REPLACES)) == BODY_BACKGROUND};
     pack->end += span;
+    disk->writing_bytes += span;
     pack->writes++;
     request->job_link = &write->request;
     list_push_back(&disk->writes, &request->link);
@@ -247,6 +251,16 @@ static void write_begin(struct request *request, struct disk *disk)
 }
 
 /* ---- choosing a disk ---- */
+
+static bool spares_snapshots(const struct request *request)
+{
+    return (request->flags & BODY_SPARES_SNAPSHOTS) != 0;
+}
+
+static int64_t span_of(const struct request *request)
+{
+    return pack_span(request->key->size, request->bytes.size);
+}
 
 static bool is_candidate(const struct request *request, const struct disk *disk)
 {
@@ -272,10 +286,15 @@ static struct disk *draw_disk(struct request *request, bool *ret_busy)
     struct packs *packs = request->packs;
     struct disk *chosen = NULL;
     uint64_t total = 0;
+    bool is_short = spares_snapshots(request) && packs_headroom(packs, NULL) < span_of(request);
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
         if (!is_candidate(request, disk))
             continue;
+        if (spares_snapshots(request) && (is_short || disk_headroom(disk) < span_of(request))) {
+            request->saw_short = true;
+            continue;
+        }
         if (!has_room_in_queue(request, disk)) {
             *ret_busy = true;
             continue;
@@ -315,7 +334,8 @@ static bool dispatch(struct request *request)
 {
     bool busy = false;
     struct disk *disk = draw_disk(request, &busy);
-    if (disk == NULL && (busy || (!request->saw_full && awaits_probe(request))))
+    if (disk == NULL &&
+        (busy || (!request->saw_full && !request->saw_short && awaits_probe(request))))
         return false;
     if (disk == NULL && request->saw_full && (request->flags & BODY_REPLACES) != 0 &&
         !request->uses_reserve) {
@@ -328,7 +348,7 @@ static bool dispatch(struct request *request)
     if (disk != NULL)
         write_begin(request, disk);
     else
-        request_finish(request, request->saw_full ? -ENOSPC : -EIO);
+        request_finish(request, request->saw_short ? -EDQUOT : request->saw_full ? -ENOSPC : -EIO);
     return true;
 }
 

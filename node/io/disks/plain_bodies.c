@@ -112,10 +112,10 @@ static int load(struct plain_bodies *plain, struct slice key, struct blob **ret_
     return status == 0 ? 0 : -ENODATA;
 }
 
-static int measure(struct plain_bodies *plain, struct slice key, struct body_usage *ret)
+static int plain_measure(struct bodies *bodies, struct slice key, struct body_usage *ret)
 {
     struct blob *body = NULL;
-    int status = load(plain, key, &body);
+    int status = load(plain_of(bodies), key, &body);
     *ret = (struct body_usage){.bytes = blob_slice(body).size, .pools = 1U << SPACE_METADATA};
     blob_unref(&body);
     return status == -ENOENT ? status : 0;
@@ -175,10 +175,8 @@ static void plain_request(struct bodies *bodies, const struct action *action)
     case BODY_SCRUB: /* the store keeps its values intact, or says so when they are read */
         break;
     case BODY_DRAIN:
+    case BODY_MEASURE: /* see plain_measure() */
         event.status = -ENOENT;
-        break;
-    case BODY_MEASURE:
-        event.status = measure(plain, blob_slice(action->key), &event.usage);
         break;
     }
     if (event.resume.fn != NULL)
@@ -219,8 +217,8 @@ static int count_row(void *arg, struct slice key, struct slice value)
 
 struct bodies *plain_bodies_new(const struct bodies_host *host)
 {
-    static const struct bodies_ops ops = {plain_request, plain_write, plain_knows, plain_report,
-                                          plain_free};
+    static const struct bodies_ops ops = {plain_request, plain_write,  plain_knows,
+                                          plain_measure, plain_report, plain_free};
     struct plain_bodies *plain = base_alloc(sizeof *plain);
     struct blob *prefix = row_key(ROW_MISSING, slice_of(NULL, 0));
     *plain = (struct plain_bodies){.bodies = {&ops}, .host = *host};

@@ -11,6 +11,7 @@
 #include "wire/record.h"
 
 enum { PREFIX_SIZE = 16, ROW_ALIAS = 'a', ROW_HOLDER = 'h', ROW_ORIGIN = 'o' };
+enum { HOLDERS_COUNTED = 1 << 16 };
 enum { HOLDERS_TRIED = 256 }; /* in the search for a live one */
 
 static struct buf row_key(uint8_t kind, struct slice key)
@@ -131,6 +132,21 @@ struct blob *sharing_holder(const struct sharing *sharing, struct slice stored)
 bool sharing_is_origin(const struct sharing *sharing, struct slice origin)
 {
     return row_get(sharing, ROW_ORIGIN, origin, NULL) != -ENOENT;
+}
+
+uint32_t sharing_count_keys(const struct sharing *sharing, struct slice origin)
+{
+    uint32_t count = UINT32_MAX;
+    bool more = true;
+    for (size_t limit = 4; more && limit <= HOLDERS_COUNTED; limit *= 4) {
+        struct index_page page = {.limit = limit};
+        int status = read_holders(sharing, origin, &page);
+        more = status == 0 && page.more;
+        if (status == 0 && !more)
+            count = (uint32_t)page.count + !is_removed_origin(sharing, origin);
+        index_page_free(&page);
+    }
+    return count;
 }
 
 bool sharing_concerns(const struct sharing *sharing, const struct body_change *change)

@@ -35,6 +35,9 @@ void sharing_translate(struct sharing *sharing, struct batch *batch, bool origin
 /* Returns true if other keys share the body of `origin`. */
 bool sharing_is_origin(const struct sharing *sharing, struct slice origin);
 
+/* Returns the number of keys that have the body of `origin`, or UINT32_MAX if that is unknown. */
+uint32_t sharing_count_keys(const struct sharing *sharing, struct slice origin);
+
 /* Adds the rows which say that `key` shares the body of `origin`. */
 void sharing_add(struct sharing *sharing, struct batch *rows, struct slice key, struct slice origin,
                  bool origin_has_head);

@@ -202,6 +202,21 @@ static void request_by_origin(struct ledger *ledger, const struct action *action
     blob_unref(&key);
 }
 
+static void measure(struct ledger *ledger, const struct action *action)
+{
+    struct ledger_bodies *bodies = &ledger->bodies;
+    struct core_event event = {.type = EVENT_BODY, .resume = action->resume};
+    struct blob *stored = sharing_resolve(&bodies->sharing, blob_slice(action->key));
+    if (stored != NULL)
+        event.status = bodies->store->ops->measure(bodies->store, blob_slice(stored), &event.usage);
+    if (stored != NULL && sharing_is_origin(&bodies->sharing, blob_slice(stored)))
+        event.bytes = stored;
+    if (event.bytes != NULL && (action->body_call.flags & BODY_COUNTS_KEYS) != 0)
+        event.usage.keys = sharing_count_keys(&bodies->sharing, blob_slice(stored));
+    on_answer(ledger, &event);
+    blob_unref(&stored);
+}
+
 void ledger_body_action(struct ledger *ledger, const struct action *action)
 {
     struct bodies *store = ledger->bodies.store;
@@ -212,11 +227,14 @@ void ledger_body_action(struct ledger *ledger, const struct action *action)
                               .type = EVENT_BODY, .resume = action->resume, .status = -ENOSPC});
         return;
     }
-    if (call->kind == BODY_LIST_MISSING || ((call->kind == BODY_LOAD || call->kind == BODY_CHECK) &&
-                                            change_is_pending(ledger, blob_slice(action->key))))
+    if (call->kind == BODY_LIST_MISSING || call->kind == BODY_MEASURE ||
+        ((call->kind == BODY_LOAD || call->kind == BODY_CHECK) &&
+         change_is_pending(ledger, blob_slice(action->key))))
         ledger_flush_all(ledger);
     if (call->kind == BODY_STAGE || call->kind == BODY_LOAD || call->kind == BODY_CHECK)
         request_by_origin(ledger, action);
+    else if (call->kind == BODY_MEASURE)
+        measure(ledger, action);
     else
         store->ops->request(store, action);
 }
@@ -276,6 +294,8 @@ void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
     allow_packs(ledger, false);
     bodies->store->ops->report(bodies->store, report);
     event->bodies = report;
-    if (bodies->packs != NULL && event->status == 0)
-        packs_space(bodies->packs, &event->room_size, &event->room_free);
+    if (bodies->packs == NULL || event->status != 0)
+        return;
+    packs_pools(bodies->packs, (struct pool_space){event->room_size, event->room_free}, report);
+    packs_space(bodies->packs, &event->room_size, &event->room_free);
 }

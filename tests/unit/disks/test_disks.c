@@ -213,9 +213,37 @@ static void disks_are_known_by_their_file_and_not_their_path(void **state)
     assert_int_equal(report()->disk_count, 2);
     uint64_t share = disk_report("c")->bodies;
     stop();
+    assert_true(shell("mv c away"));
     start("b");
     assert_int_equal(disk_report("c")->state, DISK_FAILED);
     assert_int_equal(count_listed(), share);
+}
+
+static void a_dropped_disk_is_drained_without_being_written(void **state)
+{
+    (void)state;
+    start("ab");
+    put_range(COUNT, 0);
+    stop();
+    assert_true(shell("cp -a a copy"));
+    fixture.reserve = 1ULL << 60; /* nothing can move */
+    start("b");
+    assert_int_equal(disk_report("a")->state, DISK_DRAINING);
+    assert_int_equal(count_readable(), COUNT);
+    assert_int_equal(count_listed() + report()->missing, 0);
+    stop();
+    start("ab");
+    assert_int_equal(disk_report("a")->state, DISK_OK);
+    stop();
+    fixture.reserve = 0;
+    start("b");
+    assert_int_equal(disk_report("a")->state, DISK_DRAINING); /* until the moves are durable */
+    for (int i = 0; report()->disk_count > 1; i++) {
+        assert_true(i < 10);
+        tick();
+    }
+    assert_true(shell("diff -r a copy && rm -r a"));
+    assert_int_equal(count_readable(), COUNT);
 }
 
 static void wrong_directories_are_refused(void **state)
@@ -305,6 +333,68 @@ static void space_counts_each_file_system_once(void **state)
     assert_int_equal(free, 0);
 }
 
+/* Gives each disk a file system of its own, of 1000 MiB with so many free, until the next probe. */
+static struct packs *pretend_free_mib(uint64_t a, uint64_t b, uint64_t c)
+{
+    struct packs *packs = container_of(fixture.bodies, struct packs, bodies);
+    const uint64_t free[] = {a << 20, b << 20, c << 20};
+    for (size_t i = 1; i <= 3; i++) {
+        packs->disks[i]->device = packs->disks[0]->device + i;
+        packs->disks[i]->space = (struct disk_space){(1000 << 20) - free[i - 1], free[i - 1]};
+    }
+    return packs;
+}
+
+static void background_work_stops_before_snapshots_expire(void **state)
+{
+    uint64_t ticket;
+    (void)state;
+    start("abc");
+    pretend_free_mib(120, 120, 120);
+    assert_int_equal(stage(1, BODY_BACKGROUND | BODY_SPARES_SNAPSHOTS, &ticket), -EDQUOT);
+    pretend_free_mib(900, 200, 20); /* only an empty disk goes, but its free space goes with it */
+    assert_int_equal(call(BODY_DRAIN, "a", 0), -ENOSPC);
+    pretend_free_mib(700, 250, 250)->disks[1]->bytes = 300 << 20;
+    assert_int_equal(call(BODY_DRAIN, "a", 0), -ENOSPC);
+    pretend_free_mib(700, 300, 300);
+    assert_int_equal(call(BODY_DRAIN, "a", 0), 0);
+}
+
+static void a_drain_counts_no_space_on_an_absent_disk(void **state)
+{
+    (void)state;
+    start("ab");
+    put_range(COUNT, 0);
+    assert_true(shell("mv b away"));
+    tick();
+    assert_int_equal(call(BODY_DRAIN, "a", 0), -ENOSPC);
+}
+
+static void a_body_is_measured_on_its_own_device(void **state)
+{
+    struct body_usage usage;
+    (void)state;
+    start("");
+    put(0, 0);
+    stop();
+    start("abc");
+    put(7, 0);
+    assert_int_equal(commit(BODY_WANT, 1, 0), 0);
+    pretend_free_mib(500, 500, 500);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(0), &usage), 0);
+    assert_int_equal(usage.pools, 1U << SPACE_METADATA);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(7), &usage), 0);
+    assert_int_equal(usage.pools, 1U << SPACE_BODIES);
+    assert_int_equal(usage.bytes, BODY_SIZE);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(1), &usage), 0);
+    assert_int_equal(usage.bytes, 0);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(2), &usage), -ENOENT);
+    assert_true(shell("mkdir away && mv a b c away"));
+    tick();
+    assert_int_equal(packs_measure(fixture.bodies, key_of(7), &usage), 0);
+    assert_int_equal(usage.bytes, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,10 +409,14 @@ int main(void)
         TEST(what_is_freed_on_an_absent_disk_goes_when_it_returns),
         TEST(a_new_disk_takes_an_old_path),
         TEST(disks_are_known_by_their_file_and_not_their_path),
+        TEST(a_dropped_disk_is_drained_without_being_written),
         TEST(wrong_directories_are_refused),
         TEST(a_drain_survives_a_crash),
         TEST(a_drain_waits_for_an_unreadable_body),
         TEST(space_counts_each_file_system_once),
+        TEST(background_work_stops_before_snapshots_expire),
+        TEST(a_drain_counts_no_space_on_an_absent_disk),
+        TEST(a_body_is_measured_on_its_own_device),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -67,11 +67,25 @@ static void write_batch(struct batch *batch)
     batch_free(batch);
 }
 
+static void check_key_counts(void)
+{
+    for (unsigned origin = 0; origin < ORIGINS; origin++) {
+        uint32_t keys = 0;
+        for (unsigned key = origin; key < KEYS; key += ORIGINS)
+            keys += has_head[key];
+        if (sharing_is_origin(&sharing, key_of(origin)))
+            assert_int_equal(sharing_count_keys(&sharing, key_of(origin)), keys);
+        else
+            assert_true(keys <= 1);
+    }
+}
+
 static void change(enum body_change_kind kind, unsigned key)
 {
     unsigned origin = key % ORIGINS;
     struct batch batch = {0};
     uint64_t ticket = 0;
+    check_key_counts();
     if (kind == BODY_ATTACH)
         assert_int_equal(stage(origin, 0, &ticket), 0);
     write_head(&batch, key, kind == BODY_REMOVE ? HEAD_REMOVED : HEAD_LIVE);

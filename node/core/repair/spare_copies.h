@@ -1,0 +1,15 @@
+/* spare_copies: finds out whether a chunk whose body this node lacks can lose another copy. A
+ * refetch that would make snapshots expire goes on only if it cannot (PROTOCOL 12). */
+#ifndef TOYSTORE_CORE_SPARE_COPIES_H
+#define TOYSTORE_CORE_SPARE_COPIES_H
+
+#include "core/rpc/rpc.h"
+
+/* Asks the chunk's other replicas whether they keep its body, and calls `done` with their answers.
+ * Returns false, and does not call `done`, if none of them is alive. */
+bool spare_copies_ask(struct core *core, struct slice key, members_done_fn *done, uint64_t handle);
+/* Whether those answers confirm more bodies than are needed to read the chunk with this encoded
+ * head. A node that has not answered has none. */
+bool spare_copies_exist(struct slice head, const struct rpc_answer *answers, size_t count);
+
+#endif
