@@ -8,6 +8,20 @@
 
 enum { ITEM_FIELDS = 4, SETTING_VALUE_MAX = 2 };
 
+const char *const class_words[CLASS_SETTINGS][3] = {
+    [CLASS_LAYOUT] = {"layout", [CLASS_COPIES] = "copies", [CLASS_CODED] = "coded"},
+    [CLASS_COMPRESSION] = {"compress", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
+    [CLASS_SNAPSHOTS] = {"snapshots", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
+};
+
+uint8_t class_value_of(enum class_setting setting, const char *word)
+{
+    for (size_t value = 1; word && value < ARRAY_COUNT(class_words[setting]); value++)
+        if (strcmp(word, class_words[setting][value]) == 0)
+            return (uint8_t)value;
+    return CLASS_INHERITED;
+}
+
 static bool item_decode(struct cursor *cursor, struct class_item *ret)
 {
     uint32_t count = 0;

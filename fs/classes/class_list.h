@@ -17,6 +17,11 @@ enum class_setting { CLASS_LAYOUT, CLASS_COMPRESSION, CLASS_SNAPSHOTS, CLASS_SET
 enum { CLASS_COPIES = 1, CLASS_CODED = 2 };
 enum { CLASS_ON = 1, CLASS_OFF = 2 };
 
+/* For each setting, its name and the words of its values. */
+extern const char *const class_words[CLASS_SETTINGS][3];
+/* Returns CLASS_INHERITED if `word` is NULL or no value of the setting. */
+uint8_t class_value_of(enum class_setting setting, const char *word);
+
 struct class_item {
     struct op_id file;   /* the directory's FILEID */
     struct slice prefix; /* of the keys of its entries */

@@ -32,6 +32,8 @@ struct cli {
     bool forget;      /* history: takes it out of all moments */
     bool acknowledge; /* history --acknowledge */
     bool live;        /* backup --live */
+    bool confirm;     /* backup --confirm */
+    bool check, settings; /* restore */
     const char *only; /* restore --only: a name in the archive, not a key */
     bool import;      /* key add --import */
     const char *compress; /* class --compress */

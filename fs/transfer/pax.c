@@ -67,6 +67,11 @@ void pax_acl(struct buf *records, bool is_default, struct slice text)
     record(records, is_default ? "SCHILY.acl.default" : "SCHILY.acl.access", text);
 }
 
+void pax_comment(struct buf *records, struct slice text)
+{
+    record(records, "comment", text);
+}
+
 /* ---- headers ---- */
 
 static uint64_t largest(size_t size)
@@ -121,9 +126,8 @@ static void fill_block(struct buf *out)
     buf_append(out, zeros, -out->size % PAX_BLOCK);
 }
 
-static void append_records(struct buf *out, const struct buf *records)
+static void append_records(struct buf *out, struct header header, const struct buf *records)
 {
-    struct header header = {.name = PAX_HEADER_NAME, .type = 'x'};
     octal(header.mode, sizeof header.mode, 0644);
     octal(header.uid, sizeof header.uid, 0);
     octal(header.gid, sizeof header.gid, 0);
@@ -132,6 +136,14 @@ static void append_records(struct buf *out, const struct buf *records)
     append_header(out, &header);
     buf_append(out, records->blob->data, records->size);
     fill_block(out);
+}
+
+void pax_global_comment(struct buf *out, struct slice text)
+{
+    struct buf records = {0};
+    pax_comment(&records, text);
+    append_records(out, (struct header){.name = PAX_GLOBAL_NAME, .type = 'g'}, &records);
+    buf_free(&records);
 }
 
 /* ---- holes: GNU tar's sparse format 1.0 ---- */
@@ -201,7 +213,7 @@ void pax_begin(struct buf *out, const struct pax_entry *entry)
     time_record(&records, "mtime", attr->st_mtim);
     time_record(&records, "atime", attr->st_atim);
     buf_append(&records, buf_slice(&entry->records).data, entry->records.size);
-    append_records(out, &records);
+    append_records(out, (struct header){.name = PAX_HEADER_NAME, .type = 'x'}, &records);
     append_header(out, &header);
     buf_append(out, buf_slice(&map).data, map.size);
     buf_free(&records);

@@ -11,6 +11,7 @@
 enum { PAX_BLOCK = 512 };
 /* The name of every extended header. Other writers put the name of the member there. */
 #define PAX_HEADER_NAME "PaxHeaders/entry"
+#define PAX_GLOBAL_NAME "PaxHeaders/global"
 
 /* A range of data in a sparse file. */
 struct pax_piece {
@@ -25,14 +26,18 @@ struct pax_entry {
     struct stat attr;
     const struct pax_piece *pieces; /* NULL unless the file has holes */
     size_t piece_count;
-    struct buf records; /* from pax_xattr() and pax_acl() */
+    struct buf records; /* from pax_xattr(), pax_acl() and pax_comment() */
 };
 
 /* Appends the record of an extended attribute; `name` is not escaped yet. */
 void pax_xattr(struct buf *records, const char *name, struct slice value);
 /* Appends an ACL as text, which GNU tar needs in addition to its extended attribute. */
 void pax_acl(struct buf *records, bool is_default, struct slice text);
+/* Appends a comment, the only record that every reader ignores without a warning. */
+void pax_comment(struct buf *records, struct slice text);
 
+/* Appends a global header with a comment. */
+void pax_global_comment(struct buf *out, struct slice text);
 /* Appends the headers of a member. The caller then writes the data of the file, or of all pieces,
  * and pads it with zeros to a multiple of PAX_BLOCK. */
 void pax_begin(struct buf *out, const struct pax_entry *entry);

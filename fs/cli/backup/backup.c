@@ -9,9 +9,11 @@
 #include "cli/client/snapshot_settings.h"
 
 #include "rules/key.h"
+#include "transfer/pax.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/random.h>
 #include <time.h>
 
 /* ---- the archive ---- */
@@ -60,7 +62,7 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     bool complete = copier->failures == 0;
     if (tar_output_end(output) < 0)
         return cli_complain_of_file(request->file, output->error);
-    if (complete && request->before_publish && !request->before_publish(request->arg))
+    if (complete && request->before_publish && !request->before_publish(request->arg, output))
         return EXIT_NO;
     if (tar_output_publish(output, complete ? "" : request->incomplete_suffix) < 0)
         return cli_complain_of_file(request->file, output->error);
@@ -74,17 +76,50 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     return EXIT_NO;
 }
 
+/* Reads the quotas and classes, and gives the output its label. Snapshots do not have them, so they
+ * are the current ones. If they cannot be read, the archive is incomplete. */
+static void prepare_label(struct cli *cli, const struct backup_request *request,
+                          struct copier *copier, const struct vfs_node *top,
+                          struct settings *ret_settings)
+{
+    struct label label = {.whole_store = *request->directory == '\0'};
+    uint8_t inherited[CLASS_SETTINGS] = {CLASS_INHERITED};
+    uint64_t at_us = remote_at_us(cli->remote);
+    remote_be_at(cli->remote, 0);
+    label.has_settings = settings_read(cli, ret_settings) &&
+                         settings_inherited(cli, ret_settings, request->directory, inherited);
+    remote_be_at(cli->remote, at_us);
+    copier->failures += !label.has_settings;
+    label.top = settings_of_node(ret_settings, top);
+    for (size_t i = 0; i < CLASS_SETTINGS; i++)
+        if (label.top.class[i] == CLASS_INHERITED)
+            label.top.class[i] = inherited[i];
+    if (request->index)
+        label.link = request->index->next;
+    struct buf text = {0};
+    label_encode(&text, &label);
+    pax_global_comment(&copier->output->label, buf_slice(&text));
+    buf_free(&text);
+}
+
 static int write_archive(struct cli *cli, const struct backup_request *request,
                          struct tar_output *output, bool *ret_written)
 {
     struct store_io io;
     struct reply top = {0};
-    struct copier copier = {
-        .io = &io, .output = output, .index = request->index, .progress.verb = "written"};
+    struct settings settings = {0};
+    struct copier copier = {.settings = &settings,
+                            .io = &io,
+                            .output = output,
+                            .index = request->index,
+                            .progress.verb = "written"};
     store_io_open(&io, cli->remote);
     int status = open_top(&io, request->directory, &top);
-    if (status == EXIT_DONE)
+    if (status == EXIT_DONE) {
+        prepare_label(cli, request, &copier, top.node, &settings);
         passes_run(&copier, top.node);
+    }
+    settings_free(&settings);
     if (output->error < 0)
         status = cli_complain_of_file(request->file, output->error);
     else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
@@ -123,17 +158,6 @@ static int choose_source(struct cli *cli)
     return cli->exit_status;
 }
 
-/* Warns that the index is about to advance although nothing confirms that the archive is safe. */
-static void warn_if_piped(const struct tar_output *output)
-{
-    struct stat attr;
-    if (fstat(output->fd, &attr) == 0 && (S_ISFIFO(attr.st_mode) || S_ISSOCK(attr.st_mode)))
-        fputs("toystore: warning: the index advances even if the pipe's reader fails, and later "
-              "backups then omit these changes. To keep a second cluster up to date, use toystore "
-              "mirror; otherwise see \"Writing to a pipe\" in toystore-backup(7)\n",
-              stderr);
-}
-
 /* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
  * and opens the output first, because taking a snapshot can be slow. */
 int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
@@ -143,8 +167,6 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
     int status = require_directory(cli, request->directory);
     if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
         status = cli_complain_of_file(request->file, output.error);
-    if (status == EXIT_DONE && request->index != NULL)
-        warn_if_piped(&output);
     if (status == EXIT_DONE && !remote_is_past(cli->remote))
         status = choose_source(cli);
     if (status == EXIT_DONE)
@@ -159,12 +181,44 @@ struct command {
     struct cli *cli;
     struct index index;
     struct index_file index_file;
+    bool is_piped;
 };
 
-static bool prepare_index(void *arg)
+/* An archive without members changes nothing, so the next one is also correct without it. */
+static bool prepare_index(void *arg, const struct tar_output *output)
 {
     struct command *command = arg;
-    return command->cli->index == NULL || index_file_prepare(&command->index_file, &command->index);
+    struct chain_link *link = &command->index.next;
+    if (command->cli->index == NULL)
+        return true;
+    command->is_piped = tar_output_is_piped(output);
+    if (!output->is_empty)
+        link->follows_count = 0;
+    chain_link_allow(link, link->id);
+    link->number++;
+    link->id = 0;
+    return index_file_prepare(&command->index_file, &command->index);
+}
+
+static bool advance_index(struct command *command)
+{
+    if (!command->is_piped)
+        return index_file_commit(&command->index_file);
+    fprintf(
+        stderr,
+        "toystore: the archive went into a pipe, so the next backup repeats its changes, unless "
+        "you confirm that it is stored: toystore backup --confirm %s\n",
+        command->cli->index);
+    return true;
+}
+
+/* Returns a random id that is positive in JSON, and none of the FOLLOWS_ values. */
+static uint64_t new_id(void)
+{
+    uint64_t id = 0;
+    ssize_t size = getrandom(&id, sizeof id, 0);
+    assert(size == sizeof id); /* the connection's session has needed it already */
+    return max_u64(id >> 1, FOLLOWS_UNLABELLED + 1);
 }
 
 static bool open_index(struct command *command, const char *directory)
@@ -172,6 +226,9 @@ static bool open_index(struct command *command, const char *directory)
     const struct cli *cli = command->cli;
     if (!index_file_open(&command->index_file, cli->index, directory, &command->index))
         return false;
+    struct chain_link *link = &command->index.next;
+    link->chain = link->chain != 0 ? link->chain : new_id();
+    link->id = new_id();
     if (!index_file_is_named(&command->index_file, cli->argv[1]))
         return true;
     report_path(cli->index, "the archive and its index must be different files");
@@ -216,7 +273,7 @@ static int back_up(struct command *command, const char *directory)
     /* A fallback node that has never seen a file would report it as deleted. */
     remote_be_strict(cli->remote);
     int status = backup_write(cli, &request, &written);
-    if (status == EXIT_DONE && cli->index && !index_file_commit(&command->index_file))
+    if (status == EXIT_DONE && cli->index && !advance_index(command))
         status = EXIT_NO;
     if (status == EXIT_DONE && *directory == '\0' && cli->at == NULL)
         record_time(cli->remote, began);
@@ -231,6 +288,12 @@ int backup_command(struct cli *cli)
         fprintf(stderr, "toystore: backup takes either --at or --live, not both\n");
         return EXIT_USAGE;
     }
+    if (cli->confirm && (cli->live || cli->at || cli->index || cli->argc > 2)) {
+        fprintf(stderr, "toystore: backup --confirm takes only the INDEX\n");
+        return EXIT_USAGE;
+    }
+    if (cli->confirm)
+        return index_file_confirm(cli->argv[1]) ? EXIT_DONE : EXIT_NO;
     if (!cli_is_ready(cli))
         return EXIT_NO_QUORUM;
     int status = cli->index == NULL || open_index(&command, directory)

@@ -3,17 +3,18 @@
 #define TOYSTORE_CLI_BACKUP_BACKUP_H
 
 #include "cli/backup/index.h"
+#include "cli/backup/tar_output.h"
 #include "cli/cli.h"
 
 struct backup_request {
     const char *command;   /* for messages */
     const char *file;      /* local; "-" is standard output */
     const char *directory; /* in the store */
-    struct index *index;   /* as for passes_run() */
+    struct index *index;   /* as for passes_run(); its link is the archive's */
     /* Appended to the name of an archive from which unreadable files are missing. */
     const char *incomplete_suffix;
     /* Runs when a complete archive is synced, before it gets its name. False discards it. */
-    bool (*before_publish)(void *arg);
+    bool (*before_publish)(void *arg, const struct tar_output *output);
     void *arg;
 };
 

@@ -178,6 +178,8 @@ static int copy_member(struct pass *pass, const char *path, struct vfs_node *nod
     char *name = member_name(path);
     struct pax_entry member = {.path = name, .attr = *attr};
     int error = add_xattrs(pass, self, &member.records);
+    if (S_ISDIR(attr->st_mode) && *path) /* those of the top directory are in the label */
+        settings_record(pass->copier->settings, node, &member.records);
     if (error == 0 && S_ISREG(attr->st_mode)) {
         vfs_open(vfs, self, reply_store, next_call(pass));
         if ((error = wait_for_call(pass)) == 0) {

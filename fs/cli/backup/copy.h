@@ -10,11 +10,13 @@
 #include "cli/backup/tar_output.h"
 #include "cli/backup/progress.h"
 #include "cli/backup/scan.h"
+#include "cli/backup/settings.h"
 
 struct copier {
     struct store_io *io;
     struct tar_output *output;
     struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
+    const struct settings *settings;
     struct progress progress;
     unsigned failures; /* entries that could not be copied; each was printed */
     uint64_t vanished; /* entries that were listed, but gone when they were to be read */

@@ -8,12 +8,16 @@
 #include "cli/backup/deletions.h"
 #include "cli/backup/extract_job.h"
 
+#include "store/acl.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
 struct directory_times {
     struct vfs_node *node;
     struct vfs_attributes times;
+    bool stays_narrow; /* it also lacks the mode in times.attr, and `acl` */
+    struct blob *acl;
 };
 
 /* ---- outcomes ---- */
@@ -21,8 +25,10 @@ struct directory_times {
 static void forget_times(struct extraction *extraction, const char *path)
 {
     struct directory_times *late = map_remove(&extraction->directories, slice_str(path));
-    if (late)
+    if (late) {
         vfs_node_unref(late->node);
+        blob_unref(&late->acl);
+    }
     free(late);
 }
 
@@ -73,8 +79,14 @@ static void record_job(struct job *job, int error)
     }
     record_success(extraction, member->path, &job->call);
     if (member_is_directory(member)) {
-        struct directory_times late = {vfs_node_ref(job->call.node),
-                                       {.set = member_times(member), .attr = member->attr}};
+        const struct vfs_xattr *acl = job->stays_narrow ? member_xattr(member, ACL_ACCESS) : NULL;
+        struct directory_times late = {.node = vfs_node_ref(job->call.node),
+                                       .times = {.set = member_times(member), .attr = member->attr},
+                                       .stays_narrow = job->stays_narrow,
+                                       .acl = acl ? blob_copy(acl->value) : NULL};
+        if (extraction->settings && member->has_settings && *member->path)
+            settings_restore_directory(extraction->settings, member->path, late.node,
+                                       &member->settings);
         map_put(&extraction->directories, slice_str(member->path), base_copy(&late, sizeof late));
     } else if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target)) {
         map_put(&extraction->outward, slice_str(member->path), extraction);
@@ -153,6 +165,7 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
     }
     finish_commits(extraction);
     if (member->kind == MEMBER_DELETION_LIST) {
+        extraction->is_increment = true;
         tar_reader_deletions(reader, note_deletion, extraction);
         return;
     }
@@ -182,20 +195,30 @@ void extract_enclosing_directory(struct extraction *extraction, const struct mem
 
 /* ---- the end of an archive ---- */
 
-static void set_directory_times(struct extraction *extraction)
+static void finish_directories(struct extraction *extraction, bool all_done)
 {
     struct store_io *io = extraction->io;
     char **paths = paths_sorted(&extraction->directories);
     for (char **path = paths; *path; path++) {
         struct directory_times *late = map_get(&extraction->directories, slice_str(*path));
         struct reply reply = {0};
+        struct vfs_xattr acl = {ACL_ACCESS, blob_slice(late->acl)};
+        if (late->stays_narrow && all_done) {
+            late->times.set |= VFS_SET_MODE | VFS_SET_XATTRS_BELOW;
+            late->times.xattr_prefix = ACL_ACCESS;
+            late->times.xattrs = &acl;
+            late->times.xattr_count = late->acl != NULL;
+        } else if (late->stays_narrow) {
+            report_path(*path,
+                        "gets its wider permissions only when all of the archive is restored");
+        }
         if (!store_io_failed(io)) {
             vfs_set(io->vfs, (struct vfs_path){.at = late->node}, &late->times, reply_store,
                     &reply);
             int error = store_io_wait(io, &reply);
             bool deleted = error == -ENOENT || error == -ESTALE;
             if (error < 0 && !deleted) {
-                fprintf(stderr, "toystore: %s: cannot set its times: %s\n", *path, reply.why);
+                fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", *path, reply.why);
                 extraction->failures++;
             }
         }
@@ -217,7 +240,15 @@ void extraction_finish(struct extraction *extraction, bool complete)
                 "toystore: %zu paths that the archive lists as deleted were kept, because not all "
                 "of it was restored\n",
                 extraction->deletions.count);
-    set_directory_times(extraction);
+    if (extraction->settings && !store_io_failed(extraction->io)) {
+        MAP_EACH(entry, &extraction->deletions)
+        {
+            char *path = base_string(map_key(entry));
+            settings_restore_deleted(extraction->settings, path);
+            free(path);
+        }
+    }
+    finish_directories(extraction, complete && extraction->failures == 0);
     map_free_with_values(&extraction->failed);
     map_free_with_values(&extraction->implied);
     map_free(&extraction->directories);

@@ -2,10 +2,13 @@
  *
  * Nothing is removed before its replacement is complete. Deletion lists therefore take effect only
  * in extraction_finish(), except for the entries of a directory that a file replaces. Directory
- * times are set there too, because every change to a directory's entries alters them. */
+ * times are set there too, because every change to a directory's entries alters them. So are
+ * the permissions of a directory that an incremental backup opens up: until then it may hold files
+ * that only its former permissions protect. */
 #ifndef TOYSTORE_CLI_BACKUP_EXTRACT_H
 #define TOYSTORE_CLI_BACKUP_EXTRACT_H
 
+#include "cli/backup/settings_restore.h"
 #include "cli/backup/store_io.h"
 #include "cli/backup/tar_reader.h"
 
@@ -20,10 +23,12 @@ struct commit {
 struct extraction {
     struct store_io *io;
     struct vfs_node *top;
-    const char *top_path;       /* of `top` in the store */
-    enum vfs_existing existing; /* VFS_REPLACE or VFS_EXCLUSIVE */
-    bool keeps_top;             /* the member "./" is ignored */
-    unsigned failures;          /* each was printed */
+    const char *top_path;              /* of `top` in the store */
+    enum vfs_existing existing;        /* VFS_REPLACE or VFS_EXCLUSIVE */
+    bool keeps_top;                    /* the member "./" is ignored */
+    bool is_increment;                 /* the archive builds on the files that exist */
+    struct settings_restore *settings; /* NULL: quotas and classes are ignored */
+    unsigned failures;                 /* each was printed */
 
     /* Private. The maps are by path. */
     struct map deletions;   /* set */

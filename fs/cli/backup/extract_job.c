@@ -244,12 +244,37 @@ int job_make_special(struct job *job)
     return wait_for_call(job);
 }
 
-static bool member_has_xattr(const struct member *member, const char *name)
+static const struct vfs_xattr *find_xattr(const struct vfs_xattr *xattrs, size_t count,
+                                          const char *name)
 {
-    for (size_t i = 0; i < member->xattr_count; i++)
-        if (strcmp(member->xattrs[i].name, name) == 0)
-            return true;
-    return false;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(xattrs[i].name, name) == 0)
+            return &xattrs[i];
+    return NULL;
+}
+
+const struct vfs_xattr *member_xattr(const struct member *member, const char *name)
+{
+    return find_xattr(member->xattrs, member->xattr_count, name);
+}
+
+/* Reduces job->attributes, so that they give nobody more access than `old` ones do. */
+static void keep_narrow(struct job *job, const struct stat *old, const struct vfs_xattr *old_acl)
+{
+    struct stat *attr = &job->attributes.attr;
+    const struct vfs_xattr *acl = member_xattr(job->member, ACL_ACCESS);
+    bool same_users = attr->st_uid == old->st_uid && attr->st_gid == old->st_gid &&
+                      (acl && old_acl ? slice_equal(acl->value, old_acl->value) : acl == old_acl);
+    mode_t withheld = (S_IRWXG | S_IRWXO) & (same_users ? ~old->st_mode : ~(mode_t)0);
+    job->stays_narrow = (attr->st_mode & withheld) != 0 || !same_users;
+    if (!job->stays_narrow)
+        return;
+    attr->st_mode &= ~(acl ? (mode_t)(S_IRWXG | S_IRWXO) : withheld);
+    size_t count = 0;
+    for (size_t i = 0; i < job->attributes.xattr_count; i++)
+        if (strcmp(job->xattrs[i].name, ACL_ACCESS) != 0)
+            job->xattrs[count++] = job->xattrs[i];
+    job->attributes.xattr_count = count;
 }
 
 /* Applies the member's attributes to the existing directory job->call.node. Another tar program may
@@ -260,17 +285,20 @@ static int update_directory(struct job *job)
     struct reply old = {0};
     struct vfs_node *node = vfs_node_ref(job->call.node);
     struct vfs_path self = {.at = node};
+    struct stat old_attr = job->call.attr;
     int error = 0;
-    if (!job->member->xattrs_are_complete) {
+    if (!job->member->xattrs_are_complete || job->extraction->is_increment) {
         vfs_xattrs(job->io->vfs, self, reply_store, next_call(job));
         if ((error = wait_for_call(job)) == 0) {
             old = job->call;
             job->call = (struct reply){0};
         }
     }
-    for (size_t i = 0; i < old.count; i++)
+    if (job->extraction->is_increment)
+        keep_narrow(job, &old_attr, find_xattr(old.xattrs, old.count, ACL_ACCESS));
+    for (size_t i = 0; !job->member->xattrs_are_complete && i < old.count; i++)
         if (!is_acl(old.xattrs[i].name) && strcmp(old.xattrs[i].name, IMPLIED_MARK) != 0 &&
-            !member_has_xattr(job->member, old.xattrs[i].name))
+            !member_xattr(job->member, old.xattrs[i].name))
             add_xattr(job, old.xattrs[i]);
     if (error == 0) {
         vfs_set(job->io->vfs, self, &job->attributes, reply_store, next_call(job));

@@ -14,6 +14,7 @@ struct job {
     struct vfs_attributes attributes;
     struct vfs_xattr *xattrs; /* the array of `attributes`; its items are borrowed */
     struct reply call;        /* the last call */
+    bool stays_narrow;        /* the directory does not have its mode and access ACL yet */
     const char *why;          /* the cause of a failure, if it is not that of `call` */
 };
 
@@ -35,6 +36,8 @@ int job_make_directory(struct job *job, enum vfs_existing existing);
 
 /* Releases the directory that job_begin() keeps from one member to the next. */
 void job_forget_parent(struct extraction *extraction);
+
+const struct vfs_xattr *member_xattr(const struct member *member, const char *name); /* or NULL */
 
 /* Returns the VFS_SET_ bits of the times that a member has: mtime, and atime if it was archived. */
 static inline unsigned member_times(const struct member *member)

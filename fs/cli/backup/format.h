@@ -1,5 +1,11 @@
-/* The two members that a backup adds to the pax format. Each is a regular file that holds a
- * deletion list: NUL-terminated paths, the entries of a directory before the directory.
+/* What a backup adds to the pax format.
+ *
+ * The label (label.h) is the comment of a global header before the first member. Some readers
+ * reject a header that no member follows, so in an archive without members it comes right after the
+ * end marker. The quota and class of a directory are a comment in its own extended header.
+ *
+ * Two members are regular files that hold a deletion list: NUL-terminated paths, the entries of a
+ * directory before the directory.
  *
  * A real file below a directory ".toystore" is archived with "./" in front of its name. */
 #ifndef TOYSTORE_CLI_BACKUP_FORMAT_H

@@ -1,7 +1,7 @@
 /* The index of incremental backups; see index.h.
  *
- * The encoding is a sequence of NUL-terminated strings: MAGIC, the directory, and then a path and
- * a stamp for each file. */
+ * The encoding is a sequence of NUL-terminated strings: MAGIC, the directory, the link of the next
+ * archive, and then a path and a stamp for each file. With MAGIC_UNCHAINED there is no link. */
 #include "cli/backup/index.h"
 
 #include "cli/backup/owned.h"
@@ -9,7 +9,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define MAGIC "toystore backup index 1"
+#define MAGIC_UNCHAINED "toystore backup index 1"
+#define MAGIC           "toystore backup index 2"
 
 static int64_t ns_of(struct timespec time)
 {
@@ -63,6 +64,11 @@ void index_free(struct index *index)
 
 void index_merge(struct index *index, const struct index *other)
 {
+    if (index->next.chain == 0)
+        index->next.chain = other->next.chain;
+    index->next.number = max_u64(index->next.number, other->next.number);
+    for (size_t i = 0; i < other->next.follows_count; i++)
+        chain_link_allow(&index->next, other->next.follows[i]);
     MAP_EACH(entry, &index->stamps)
     {
         struct stamp *mine = entry->value;
@@ -107,9 +113,17 @@ enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *re
     enum index_verdict verdict = INDEX_NOT_AN_INDEX;
     *ret = (struct index){0};
     *ret_directory = NULL;
-    if (read_field(in, &line) > 0 && strcmp(line.text, MAGIC) == 0 && read_field(in, &path) > 0) {
+    bool has_magic = read_field(in, &line) > 0;
+    bool chained = has_magic && strcmp(line.text, MAGIC) == 0;
+    if (has_magic && (chained || strcmp(line.text, MAGIC_UNCHAINED) == 0) &&
+        read_field(in, &path) > 0) {
         *ret_directory = base_string(slice_str(path.text));
-        verdict = INDEX_VALID;
+        ret->next =
+            (struct chain_link){.number = 1, .follows = {FOLLOWS_UNLABELLED}, .follows_count = 1};
+        verdict = !chained || (read_field(in, &line) > 0 &&
+                               chain_link_decode(slice_str(line.text), &ret->next))
+                      ? INDEX_VALID
+                      : INDEX_CORRUPT;
     }
     for (int got; verdict == INDEX_VALID && (got = read_field(in, &path)) != 0;) {
         struct stamp stamp;
@@ -125,7 +139,11 @@ enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *re
 
 void index_encode(FILE *out, const char *directory, const struct index *index)
 {
-    fprintf(out, "%s%c%s%c", MAGIC, 0, directory, 0);
+    struct buf link = {0};
+    chain_link_encode(&link, &index->next);
+    fprintf(out, "%s%c%s%c%.*s%c", MAGIC, 0, directory, 0, (int)link.size,
+            (const char *)buf_slice(&link).data, 0);
+    buf_free(&link);
     MAP_EACH(entry, &index->stamps)
     {
         const struct stamp *stamp = entry->value;

@@ -7,6 +7,7 @@
 #define TOYSTORE_CLI_BACKUP_INDEX_H
 
 #include "base/map.h"
+#include "cli/backup/label.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -19,7 +20,8 @@ struct stamp {
 };
 
 struct index {
-    struct map stamps; /* clean path -> struct stamp */
+    struct map stamps;      /* clean path -> struct stamp */
+    struct chain_link next; /* of the next archive, without its id; chain 0: not chosen yet */
 };
 
 struct stamp stamp_of(const struct stat *attr);
@@ -34,7 +36,7 @@ void index_remove(struct index *index, const char *path);
 void index_free(struct index *index);
 /* Merges `other` into `index`, so that the result is valid whichever of the two describes the chain
  * of archives. A path on which they differ gets a stamp that matches nothing, so the next backup
- * copies or deletes it. */
+ * copies or deletes it, and may follow the last archive of either. */
 void index_merge(struct index *index, const struct index *other);
 
 enum index_verdict { INDEX_VALID, INDEX_NOT_AN_INDEX, INDEX_CORRUPT };

@@ -81,7 +81,7 @@ static int read_index(const struct index_file *file, const char *name, struct in
         fail(file, "read", errno);
     else if (clean == NULL)
         report_path(name, "is not a backup index; give --index another file");
-    else if (strcmp(clean, file->directory) != 0)
+    else if (file->directory && strcmp(clean, file->directory) != 0)
         fprintf(stderr, "toystore: %s: is the index of backups of /%s\n", name, clean);
     else if (verdict != INDEX_VALID)
         report_path(name, "the index is corrupt; remove it to start over with a full backup");
@@ -93,14 +93,19 @@ static int read_index(const struct index_file *file, const char *name, struct in
     return result;
 }
 
+static struct index_file file_of(const char *name, const char *directory)
+{
+    return (struct index_file){.name = name,
+                               .directory = directory,
+                               .draft_name = with_suffix(name, ".new"),
+                               .pending_name = with_suffix(name, ".pending")};
+}
+
 bool index_file_open(struct index_file *file, const char *name, const char *directory,
                      struct index *ret)
 {
-    *file = (struct index_file){.name = name,
-                                .directory = directory,
-                                .draft_name = with_suffix(name, ".new"),
-                                .pending_name = with_suffix(name, ".pending")};
-    *ret = (struct index){0};
+    *file = file_of(name, directory);
+    *ret = (struct index){.next = {.number = 1, .follows = {FOLLOWS_NOTHING}, .follows_count = 1}};
     int found = lock_draft(file) ? read_index(file, name, ret) : -1;
     if (found < 0)
         return false;
@@ -138,6 +143,19 @@ bool index_file_commit(struct index_file *file)
     int error =
         rename(file->pending_name, file->name) == 0 ? sync_directory_of(file->name) : -errno;
     return error == 0 || fail(file, "advance", -error);
+}
+
+bool index_file_confirm(const char *name)
+{
+    struct index_file file = file_of(name, NULL);
+    struct index pending = {0};
+    int found = lock_draft(&file) ? read_index(&file, file.pending_name, &pending) : -1;
+    if (found == 0)
+        report_path(name, "no complete backup with this index waits for a confirmation");
+    bool confirmed = found > 0 && index_file_commit(&file);
+    index_free(&pending);
+    index_file_close(&file);
+    return confirmed;
 }
 
 void index_file_close(struct index_file *file)

@@ -7,6 +7,9 @@
  * If INDEX.pending exists when a backup starts, it is unknown whether step 2 happened. That backup
  * merges both indexes, so its archive is correct with or without the previous one in the chain.
  *
+ * Nothing tells a backup whether the reader of a pipe has kept the archive. It therefore ends after
+ * step 1, and leaves step 3 to index_file_confirm().
+ *
  * Functions that return false have printed the reason. */
 #ifndef TOYSTORE_CLI_BACKUP_INDEX_FILE_H
 #define TOYSTORE_CLI_BACKUP_INDEX_FILE_H
@@ -27,6 +30,8 @@ bool index_file_open(struct index_file *file, const char *name, const char *dire
 bool index_file_is_named(const struct index_file *file, const char *name);
 bool index_file_prepare(struct index_file *file, const struct index *index);
 bool index_file_commit(struct index_file *file);
+/* Takes the last step for the index `name`, whose last archive the user knows to be safe. */
+bool index_file_confirm(const char *name);
 /* Unlocks and removes INDEX.new if it is still open, and frees the struct's contents. Accepts a
  * zeroed struct. */
 void index_file_close(struct index_file *file);

@@ -1,12 +1,15 @@
 # toystore backup, restore and undelete. The decoders need no cluster, and have fuzz targets.
 backup_decoder_sources = files(
   'index.c',
+  'label.c',
   'owned.c',
   'pax_records.c',
 )
 backup_sources = backup_decoder_sources + files(
   'acl_text.c',
   'backup.c',
+  'chain.c',
+  'chain_store.c',
   'changes.c',
   'copy.c',
   'deletions.c',
@@ -22,6 +25,8 @@ backup_sources = backup_decoder_sources + files(
   'revive.c',
   'scan.c',
   'selection.c',
+  'settings.c',
+  'settings_restore.c',
   'store_io.c',
   'tar_output.c',
   'tar_reader.c',

@@ -82,6 +82,7 @@ static void first_pass(struct passes *passes, struct index *index)
               needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     passes->scanned_ms = store_io_now_ms(copier->io);
     report_omissions(copier, &scan);
+    settings_stamp(copier->settings, &scan, true);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);
     copy_deletion_list(copier, BACKUP_GONE, &deleted);
@@ -100,6 +101,7 @@ static void catch_up_pass(struct passes *passes, struct index *index)
         store_io_sleep(copier->io, directory_time_lag_ms - (unsigned)since_ms);
     scan_tree(&scan, copier->io, passes->top, "", VFS_LIST_NAMES, false);
     passes->scanned_ms = store_io_now_ms(copier->io);
+    settings_stamp(copier->settings, &scan, false);
     changes_select_deleted(&scan, index, CHANGES_IN_THE_WAY, &deleted);
     changes_mark(&scan, index);
     copy_deletion_list(copier, BACKUP_MOVED, &deleted);

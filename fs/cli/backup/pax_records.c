@@ -168,6 +168,15 @@ static bool read_header(struct slice records, struct pax_overrides *overrides,
     return valid && (rest.size == 0 || rest.data[0] == '\0');
 }
 
+static struct slice comment_of(struct slice records)
+{
+    struct slice key, value;
+    while (take_record(&records, &key, &value))
+        if (slice_equal(key, slice_str("comment")))
+            return value;
+    return slice_of(NULL, 0);
+}
+
 bool pax_records_read(struct slice headers, struct pax_overrides *global, struct pax_records *ret)
 {
     bool valid = true;
@@ -191,6 +200,8 @@ bool pax_records_read(struct slice headers, struct pax_overrides *global, struct
                 read_header(records, global, NULL) && read_header(records, &ret->overrides, NULL);
         if (type == 'x' || type == 'X')
             valid &= read_header(records, &ret->overrides, ret);
+        if (type == 'g' || type == 'x')
+            *(type == 'g' ? &ret->global_comment : &ret->comment) = comment_of(records);
         ret->by_toystore |= memcmp(headers.data, PAX_HEADER_NAME, sizeof PAX_HEADER_NAME) == 0;
         headers = slice_of(headers.data + padded, headers.size - (size_t)padded);
     }

@@ -19,6 +19,7 @@ struct pax_records {
     struct pax_overrides overrides;
     struct vfs_xattr *xattrs; /* names and values are owned */
     size_t xattr_count;
+    struct slice comment, global_comment; /* borrowed from the headers; may be empty */
     bool by_toystore, has_mode;
     mode_t mode; /* the permission bits of the ustar header */
 };

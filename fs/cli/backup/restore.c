@@ -1,8 +1,9 @@
 /* toystore restore: finds the archives and the target directory, and extracts one archive after
- * the other. It stops at the first archive that cannot be restored completely. */
-#include "cli/backup/restore.h"
-
+ * the other, if they form a chain (chain.h). It stops at the first archive that cannot be restored
+ * completely. */
 #include "cli/backup.h"
+
+#include "cli/backup/chain_store.h"
 #include "cli/backup/implied.h"
 #include "cli/backup/selection.h"
 #include "cli/cli.h"
@@ -11,9 +12,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+struct restore_request {
+    const char *source;    /* a local archive, a directory of archives, or "-" */
+    const char *directory; /* in the store; created if it is missing */
+    const char *only;      /* a clean path in the archives (selection.h); NULL: all */
+    bool settings;         /* also restores quotas and classes */
+    bool accepts_loss;     /* a gap in the chain is reported, but not refused */
+};
+
 struct chain {
     char **files; /* ends with NULL */
     size_t count;
+    struct chain_position position;
 };
 
 static int is_archive(const struct dirent *entry)
@@ -33,7 +43,7 @@ static bool find_archives(const struct restore_request *request, struct chain *r
         return false;
     }
     if (!exists || !S_ISDIR(st.st_mode)) {
-        *ret = (struct chain){base_alloc(2 * sizeof *ret->files), 1};
+        *ret = (struct chain){.files = base_alloc(2 * sizeof *ret->files), .count = 1};
         ret->files[0] = base_string(slice_str(source));
         return true;
     }
@@ -44,7 +54,9 @@ static bool find_archives(const struct restore_request *request, struct chain *r
         free(entries);
         return false;
     }
-    *ret = (struct chain){base_alloc(((size_t)count + 1) * sizeof *ret->files), (size_t)count};
+    *ret = (struct chain){.files = base_alloc(((size_t)count + 1) * sizeof *ret->files),
+                          .count = (size_t)count,
+                          .position.is_directory = true};
     for (int i = 0; i < count; i++) {
         ret->files[i] = path_join(source, entries[i]->d_name);
         free(entries[i]);
@@ -91,32 +103,143 @@ static int open_target(struct extraction *extraction, const struct restore_reque
     return cli_exit_of_errno(error);
 }
 
-/* Extracts the archives of the chain in order, stops after the first that is not restored
- * completely, and returns an exit status. The target is created only after the first file has
- * turned out to be an archive. */
+/* ---- checks before the first change ---- */
+
+static int refuse_gap(const struct restore_request *request)
+{
+    if (request->accepts_loss)
+        return EXIT_DONE;
+    fputs("toystore: not restored: files could be missing, outdated or left over. Supply the whole "
+          "chain, or give --accept-loss to restore these archives as they are\n",
+          stderr);
+    return EXIT_NO;
+}
+
+static int require_settings(const struct restore_request *request, const struct label *label,
+                            const char *file)
+{
+    if (!request->settings || label->has_settings)
+        return EXIT_DONE;
+    report_path(file, "has no quotas or classes, so --settings cannot be carried out; it is "
+                      "incomplete, or from an older version or another program");
+    return EXIT_NO;
+}
+
+/* Reads the target's record when the first archive of a chain needs it. */
+static int read_record(struct store_io *io, const struct restore_request *request,
+                       struct chain *chain, const struct label *label)
+{
+    if (label->link.chain == 0 || request->only ||
+        chain_link_follows(&label->link, FOLLOWS_NOTHING))
+        return EXIT_DONE;
+    int status = chain_record_read(io, request->directory, &chain->position.record);
+    return request->accepts_loss ? EXIT_DONE : status;
+}
+
+/* Checks the labels of all archives that can be read twice. */
+static int check_ahead(struct store_io *io, const struct restore_request *request,
+                       struct chain *chain)
+{
+    struct label label = {0};
+    const char *last = chain->files[chain->count - 1];
+    if (!chain->position.is_directory && request->only == NULL)
+        return EXIT_DONE;
+    for (size_t i = 0; i < chain->count && label.link.chain == 0; i++)
+        if (!tar_reader_peek(chain->files[i], &label))
+            break;
+    int status = read_record(io, request, chain, &label);
+    if (status == EXIT_DONE && !chain_admits_all(&chain->position, chain->files))
+        status = refuse_gap(request);
+    if (status == EXIT_DONE && tar_reader_peek(last, &label))
+        status = require_settings(request, &label, last);
+    return status;
+}
+
+static int check_next(struct store_io *io, const struct restore_request *request,
+                      struct chain *chain, const struct label *label, const char *file)
+{
+    if (chain->position.is_directory && request->accepts_loss)
+        return EXIT_DONE; /* check_ahead() has named the gaps */
+    int status = chain->position.is_directory ? EXIT_DONE : read_record(io, request, chain, label);
+    if (status == EXIT_DONE && !chain_admits(&chain->position, label, file))
+        status = refuse_gap(request);
+    if (status == EXIT_DONE && !chain->position.is_directory)
+        status = require_settings(request, label, file);
+    return status;
+}
+
+/* ---- extracting ---- */
+
+/* The root of a store that is in use does not take the settings of a restored directory. */
+static void restore_top_settings(struct extraction *extraction,
+                                 const struct restore_request *request, const struct label *label)
+{
+    bool keeps = extraction->keeps_top && (request->only || !label->whole_store);
+    if (extraction->settings && label->has_settings && !keeps)
+        settings_restore_directory(extraction->settings, "", extraction->top, &label->top);
+    else if (extraction->settings && !request->only && !directory_settings_are_empty(&label->top))
+        report_path("/", "keeps its own quota and class; to restore those of the archive's top "
+                         "directory, give a DIR");
+}
+
+/* Admits the archive, and prepares the target for it. The target is created only after the first
+ * file has turned out to be an archive. Returns an exit status. */
+static int begin_archive(struct extraction *extraction, const struct restore_request *request,
+                         struct chain *chain, const struct label *label, const char *file)
+{
+    const struct chain_link *link = &label->link;
+    int status = check_next(extraction->io, request, chain, label, file);
+    if (status == EXIT_DONE && extraction->top == NULL)
+        status = open_target(extraction, request);
+    if (status != EXIT_DONE)
+        return status;
+    extraction->is_increment = link->follows_count > chain_link_follows(link, FOLLOWS_NOTHING);
+    chain_begin(&chain->position, label);
+    if (link->chain != 0)
+        status = chain_record_write(extraction->io, extraction->top, &chain->position.record);
+    if (status == EXIT_DONE)
+        restore_top_settings(extraction, request, label);
+    return status;
+}
+
+static int restore_archive(struct extraction *extraction, const struct restore_request *request,
+                           struct chain *chain, const char *file)
+{
+    struct progress progress = {0};
+    struct tar_reader *reader = tar_reader_open(file, &progress);
+    if (reader == NULL)
+        return EXIT_NO;
+    struct member *member = tar_reader_next(reader);
+    struct label label = *tar_reader_label(reader);
+    int status = tar_reader_is_broken(reader)
+                     ? EXIT_NO
+                     : begin_archive(extraction, request, chain, &label, file);
+    while (member && status == EXIT_DONE && !store_io_failed(extraction->io)) {
+        extract_member(extraction, reader, member);
+        member_free(member);
+        member = store_io_failed(extraction->io) ? NULL : tar_reader_next(reader);
+    }
+    member_free(member);
+    implied_finish(extraction, tar_reader_saw_all(reader));
+    bool complete = tar_reader_close(reader) && !store_io_failed(extraction->io);
+    extraction_finish(extraction, complete);
+    if (status != EXIT_DONE || !complete || extraction->failures > 0)
+        return status != EXIT_DONE ? status : EXIT_NO;
+    chain_advance(&chain->position, &label, file);
+    if (label.link.chain != 0 &&
+        chain_record_write(extraction->io, extraction->top, &chain->position.record) != EXIT_DONE)
+        return EXIT_INDETERMINATE;
+    return EXIT_DONE;
+}
+
 static int restore_all(struct extraction *extraction, const struct restore_request *request,
-                       const struct chain *chain)
+                       struct chain *chain)
 {
     int status = EXIT_DONE;
     for (size_t i = 0; i < chain->count && status == EXIT_DONE; i++) {
-        struct progress progress = {0};
-        struct tar_reader *reader = tar_reader_open(chain->files[i], &progress);
-        if (reader == NULL)
-            return EXIT_NO;
-        struct member *member = tar_reader_next(reader);
-        if (i == 0 && !tar_reader_is_broken(reader))
-            status = open_target(extraction, request);
-        while (member && status == EXIT_DONE && !store_io_failed(extraction->io)) {
-            extract_member(extraction, reader, member);
-            member_free(member);
-            member = store_io_failed(extraction->io) ? NULL : tar_reader_next(reader);
-        }
-        member_free(member);
-        implied_finish(extraction, tar_reader_saw_all(reader));
-        bool complete = tar_reader_close(reader) && !store_io_failed(extraction->io);
-        extraction_finish(extraction, complete);
-        if (status == EXIT_DONE && (!complete || extraction->failures > 0))
-            status = EXIT_NO;
+        status = restore_archive(extraction, request, chain, chain->files[i]);
+        if (status == EXIT_NO_QUORUM && i > 0)
+            status = EXIT_INDETERMINATE;
         if (status != EXIT_DONE && i + 1 < chain->count)
             fprintf(stderr, "toystore: %s and the archives after it were not restored\n",
                     chain->files[i + 1]);
@@ -128,10 +251,13 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
                         const struct chain *chain)
 {
     struct selection selection;
+    struct label last;
     int status = selection_read(&selection, chain->files, chain->count, request->only)
                      ? open_target(extraction, request)
                      : EXIT_NO;
     if (status == EXIT_DONE) {
+        if (tar_reader_peek(chain->files[chain->count - 1], &last))
+            restore_top_settings(extraction, request, &last);
         bool complete = selection_extract(&selection, extraction);
         implied_finish(extraction, true);
         extraction_finish(extraction, complete);
@@ -141,46 +267,84 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
     return status;
 }
 
-int restore_archives(struct remote *remote, const struct restore_request *request)
+/* Returns an exit status. EXIT_INDETERMINATE: the cluster stopped answering after a part had been
+ * restored. */
+static int restore_chain(struct cli *cli, const struct restore_request *request,
+                         struct chain *chain)
 {
-    struct chain chain;
     struct store_io io;
-    struct extraction extraction = {
-        .io = &io, .top_path = request->directory, .existing = request->existing};
-    if (!find_archives(request, &chain))
-        return EXIT_NO;
-    store_io_open(&io, remote);
-    int status = request->only ? restore_only(&extraction, request, &chain)
-                               : restore_all(&extraction, request, &chain);
+    struct settings_restore settings = {0};
+    struct extraction extraction = {.io = &io,
+                                    .top_path = request->directory,
+                                    .existing = VFS_REPLACE,
+                                    .settings = request->settings ? &settings : NULL};
+    store_io_open(&io, cli->remote);
+    int status = check_ahead(&io, request, chain);
+    if (status == EXIT_DONE && request->settings &&
+        !settings_restore_begin(&settings, cli, request->directory))
+        status = EXIT_NO_QUORUM;
+    if (status == EXIT_DONE)
+        status = request->only ? restore_only(&extraction, request, chain)
+                               : restore_all(&extraction, request, chain);
+    if (!store_io_failed(&io))
+        settings_restore_finish(&settings);
+    settings_restore_free(&settings);
     bool began = extraction.top != NULL;
     vfs_node_unref(extraction.top);
     store_io_close(&io);
-    paths_free(chain.files);
     if (began && store_io_failed(&io)) {
-        store_io_explain(&io, request->command);
+        store_io_explain(&io, "restore");
         return EXIT_INDETERMINATE;
     }
     if (extraction.failures > 0)
         fprintf(stderr, "toystore: %u files were not restored\n", extraction.failures);
-    return status;
+    if (settings.failures > 0)
+        fputs("toystore: not all quotas and classes were restored\n", stderr);
+    return status == EXIT_DONE && settings.failures > 0 ? EXIT_NO : status;
+}
+
+/* ---- the command ---- */
+
+/* restore --check: reads every header, as a restore into an empty directory would. */
+static int check_chain(struct chain *chain)
+{
+    bool intact = true;
+    for (size_t i = 0; i < chain->count; i++) {
+        struct tar_reader *reader = tar_reader_open(chain->files[i], NULL);
+        if (reader == NULL)
+            return EXIT_NO;
+        for (struct member *member; (member = tar_reader_next(reader)) != NULL;)
+            member_free(member);
+        intact &= chain_admits(&chain->position, tar_reader_label(reader), chain->files[i]);
+        chain_advance(&chain->position, tar_reader_label(reader), chain->files[i]);
+        intact &= tar_reader_close(reader);
+    }
+    return intact ? EXIT_DONE : EXIT_NO;
 }
 
 int restore_command(struct cli *cli)
 {
     char *only = cli->only ? path_clean(cli->only) : NULL;
-    struct restore_request request = {.command = "restore",
-                                      .source = cli->argv[1],
+    struct restore_request request = {.source = cli->argv[1],
                                       .directory = cli->argc > 2 ? cli->argv[2] : "",
                                       .only = only,
-                                      .existing = VFS_REPLACE};
-    int status;
+                                      .settings = cli->settings,
+                                      .accepts_loss = cli->change.accept_loss};
+    struct chain chain;
+    int status = EXIT_USAGE;
     if (cli->only && (only == NULL || *only == '\0')) {
         fprintf(stderr,
                 "toystore: --only \"%s\": give a path as `tar -t` lists it, without \"..\"\n",
                 cli->only);
-        status = EXIT_USAGE;
+    } else if (cli->check && (only || request.settings || request.accepts_loss || cli->argc > 2)) {
+        fputs("toystore: restore --check takes only the FILE\n", stderr);
+    } else if (!cli->check && !cli_is_ready(cli)) {
+        status = EXIT_NO_QUORUM;
+    } else if (!find_archives(&request, &chain)) {
+        status = EXIT_NO;
     } else {
-        status = cli_is_ready(cli) ? restore_archives(cli->remote, &request) : EXIT_NO_QUORUM;
+        status = cli->check ? check_chain(&chain) : restore_chain(cli, &request, &chain);
+        paths_free(chain.files);
     }
     if (status == EXIT_INDETERMINATE)
         fprintf(stderr, "toystore: a part is restored; the same command again restores all\n");

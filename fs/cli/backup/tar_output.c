@@ -88,7 +88,7 @@ static void write_block(struct tar_output *output)
     output->buffered = 0;
 }
 
-int tar_output_write(struct tar_output *output, struct slice bytes)
+static void append(struct tar_output *output, struct slice bytes)
 {
     while (bytes.size > 0 && output->error == 0) {
         size_t n = min_size(bytes.size, sizeof output->block - output->buffered);
@@ -98,7 +98,21 @@ int tar_output_write(struct tar_output *output, struct slice bytes)
         if (output->buffered == sizeof output->block)
             write_block(output);
     }
+}
+
+int tar_output_write(struct tar_output *output, struct slice bytes)
+{
+    if (tar_output_position(output) == 0)
+        append(output, buf_slice(&output->label));
+    append(output, bytes);
     return output->error;
+}
+
+bool tar_output_is_piped(const struct tar_output *output)
+{
+    struct stat st;
+    return fstat(output->fd, &st) != 0 || S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) ||
+           isatty(output->fd);
 }
 
 uint64_t tar_output_position(const struct tar_output *output)
@@ -179,7 +193,10 @@ int sync_directory_of(const char *file)
 int tar_output_end(struct tar_output *output)
 {
     static const uint8_t zeros[TAR_OUTPUT_BLOCK];
-    tar_output_write(output, slice_of(zeros, 2 * 512)); /* the end-of-archive marker */
+    output->is_empty = tar_output_position(output) == 0;
+    append(output, slice_of(zeros, 2 * 512)); /* the end-of-archive marker */
+    if (output->is_empty)
+        append(output, buf_slice(&output->label));
     if (output->buffered > 0)
         tar_output_write(output, slice_of(zeros, sizeof output->block - output->buffered));
     if (output->error == 0 && output->target)
@@ -192,8 +209,13 @@ int tar_output_end(struct tar_output *output)
 int tar_output_publish(struct tar_output *output, const char *suffix)
 {
     char *name;
+    if (output->target == NULL && output->fd > STDOUT_FILENO) {
+        /* A tape drive reports the errors of its last blocks only now. */
+        output->error = close(output->fd) == 0 ? 0 : -errno;
+        output->fd = -1;
+    }
     if (output->target == NULL)
-        return 0;
+        return output->error;
     if (asprintf(&name, "%s%s", output->target, suffix) < 0)
         abort();
     output->error = rename(output->temporary, name) == 0 ? 0 : -errno;
@@ -212,6 +234,7 @@ void tar_output_close(struct tar_output *output)
     unfinished = NULL;
     if (output->fd > STDOUT_FILENO)
         close(output->fd);
+    buf_free(&output->label);
     free(output->target);
     free(output->temporary);
     *output = (struct tar_output){.fd = -1};

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
 #define TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
 
-#include "base/base.h"
+#include "base/buf.h"
 
 enum { TAR_OUTPUT_BLOCK = 20 * 512 }; /* the default of tar(1) */
 
@@ -17,6 +17,8 @@ struct tar_output {
     char *temporary; /* the name until then */
     uint64_t blocks; /* written so far */
     size_t buffered;
+    struct buf label; /* a global header, which the caller may set before the first write */
+    bool is_empty;    /* after tar_output_end(): the archive has no members */
     uint8_t block[TAR_OUTPUT_BLOCK];
 };
 
@@ -28,6 +30,8 @@ uint64_t tar_output_position(const struct tar_output *output);
 bool tar_output_can_truncate(const struct tar_output *output);
 /* Discards everything that was written after `position`. Requires tar_output_can_truncate(). */
 void tar_output_truncate(struct tar_output *output, uint64_t position);
+/* Returns true if another program reads the output, and may lose it after the last write. */
+bool tar_output_is_piped(const struct tar_output *output);
 /* Writes the end-of-archive marker, pads the last block, and syncs the file. */
 int tar_output_end(struct tar_output *output);
 /* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */

@@ -6,9 +6,11 @@
 #include "cli/backup/owned.h"
 #include "cli/backup/pax_records.h"
 #include "cli/backup/paths.h"
+#include "cli/backup/tar_output.h"
 #include "cli/backup/tar_source.h"
 
 #include "store/acl.h"
+#include "transfer/pax.h"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -17,7 +19,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { LIBARCHIVE_XATTR_NAME_MAX = 128 };
+enum {
+    LIBARCHIVE_XATTR_NAME_MAX = 128,
+    TRAILER_SIZE = 24 * PAX_BLOCK /* the rest of the end marker, its padding, and one header */
+};
 
 enum reader_state {
     READER_READING,
@@ -33,7 +38,9 @@ struct tar_reader {
     struct tar_source source;
     struct pax_overrides global;
     struct progress *progress;
+    struct label label;
     enum reader_state state;
+    bool quiet;
     bool in_member;   /* a header has been read, and data may follow */
     bool lost_header; /* one was corrupt, or the end marker is missing */
     uint64_t members;
@@ -42,7 +49,8 @@ struct tar_reader {
 
 static void report(struct tar_reader *reader, const char *name, const char *why)
 {
-    report_path(name, why);
+    if (!reader->quiet)
+        report_path(name, why);
     reader->problems++;
 }
 
@@ -55,19 +63,21 @@ static void give_up(struct tar_reader *reader)
     reader->state = READER_BROKEN;
 }
 
-struct tar_reader *tar_reader_open(const char *file, struct progress *progress)
+static struct tar_reader *reader_open(const char *file, struct progress *progress, bool quiet)
 {
     bool is_stdin = strcmp(file, "-") == 0;
     int fd = is_stdin ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        report_path(file, strerror(errno));
+        if (!quiet)
+            report_path(file, strerror(errno));
         return NULL;
     }
     struct tar_reader *reader = base_alloc(sizeof *reader);
     *reader = (struct tar_reader){.file = is_stdin ? "standard input" : file,
                                   .fd = fd,
                                   .tar = archive_read_new(),
-                                  .progress = progress};
+                                  .progress = progress,
+                                  .quiet = quiet};
     archive_read_support_format_tar(reader->tar);
     archive_read_set_format_option(reader->tar, "tar", "hdrcharset", "BINARY");
     if (!tar_source_open(&reader->source, fd, reader->tar)) {
@@ -78,6 +88,28 @@ struct tar_reader *tar_reader_open(const char *file, struct progress *progress)
     if (progress)
         *progress = (struct progress){.verb = "restored", .total_bytes = reader->source.file_size};
     return reader;
+}
+
+struct tar_reader *tar_reader_open(const char *file, struct progress *progress)
+{
+    return reader_open(file, progress, false);
+}
+
+const struct label *tar_reader_label(const struct tar_reader *reader)
+{
+    return &reader->label;
+}
+
+bool tar_reader_peek(const char *file, struct label *ret)
+{
+    struct stat st;
+    bool is_file = stat(file, &st) == 0 && S_ISREG(st.st_mode);
+    struct tar_reader *reader = is_file ? reader_open(file, NULL, true) : NULL;
+    if (reader == NULL)
+        return false;
+    member_free(tar_reader_next(reader));
+    *ret = reader->label;
+    return tar_reader_close(reader) || ret->state != LABEL_NONE;
 }
 
 bool tar_reader_is_broken(const struct tar_reader *reader)
@@ -194,6 +226,11 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     const char *name = archive_entry_pathname(entry), *first = archive_entry_hardlink(entry);
     const char *symlink = archive_entry_symlink(entry), *why = NULL;
     member->number = reader->members++;
+    if (member->number == 0)
+        label_decode(records.global_comment, &reader->label);
+    member->has_settings = reader->label.has_settings;
+    if (member->has_settings && !directory_settings_decode(records.comment, &member->settings))
+        valid = member->has_settings = false;
     member->path = name ? path_clean(name) : NULL;
     if (first) {
         member->kind = MEMBER_HARD_LINK;
@@ -221,6 +258,29 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     return member;
 }
 
+/* Looks behind the end marker: for the label of an archive without members, and for a second
+ * backup, as `cat 1.tar 2.tar` makes, which would be ignored in silence. */
+static void read_trailer(struct tar_reader *reader)
+{
+    if (reader->members > 0 && reader->label.state == LABEL_NONE)
+        return;
+    struct slice rest = tar_source_trailer(&reader->source, reader->tar, TRAILER_SIZE);
+    uint64_t offset = reader->source.window_start + reader->source.window.size - rest.size;
+    bool is_own = reader->members == 0 && offset == 2 * PAX_BLOCK;
+    struct pax_records records;
+    if (rest.size < PAX_BLOCK || memcmp(rest.data, PAX_GLOBAL_NAME, sizeof PAX_GLOBAL_NAME) != 0)
+        return;
+    if (is_own) {
+        pax_records_read(rest, &reader->global, &records);
+        label_decode(records.global_comment, &reader->label);
+        xattrs_free(records.xattrs, records.xattr_count);
+    }
+    size_t next = TAR_OUTPUT_BLOCK - 2 * PAX_BLOCK; /* from the label to the end of the padding */
+    if (!is_own || (rest.size > next && rest.data[next] != '\0'))
+        report(reader, reader->file,
+               "another backup follows its end marker, and was not read; restore them one by one");
+}
+
 /* Marks the reader as ended, and reports a missing end marker or a corrupt rest of the compressed
  * stream. libarchive also reports the end of the archive when the file stops between two
  * members. */
@@ -228,6 +288,8 @@ static void reach_end(struct tar_reader *reader, struct slice end_marker)
 {
     reader->state = READER_ENDED;
     reader->lost_header |= end_marker.size == 0;
+    if (end_marker.size > 0)
+        read_trailer(reader);
     if (end_marker.size == 0)
         report(reader, reader->file,
                "has no end marker: it is truncated, and files may be missing");

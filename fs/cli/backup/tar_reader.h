@@ -4,6 +4,7 @@
 #define TOYSTORE_CLI_BACKUP_TAR_READER_H
 
 #include "base/buf.h"
+#include "cli/backup/label.h"
 #include "cli/backup/progress.h"
 #include "transfer/vfs.h"
 
@@ -23,7 +24,9 @@ struct member {
     size_t xattr_count;
     bool xattrs_are_complete; /* the writer is known to record all extended attributes */
     struct vfs_file *file;    /* borrowed: the data of a member that is not from an archive */
-    uint64_t number;          /* its position in the archive */
+    bool has_settings;        /* the archive says which quota and class a directory has */
+    struct directory_settings settings;
+    uint64_t number; /* its position in the archive */
 };
 
 struct tar_reader;
@@ -34,6 +37,11 @@ struct tar_reader *tar_reader_open(const char *file, struct progress *progress);
 /* Reads and returns the next member, which the caller frees; NULL at the end, or if the archive is
  * broken. A member that is unusable, such as one with ".." in its name, is reported and skipped. */
 struct member *tar_reader_next(struct tar_reader *reader);
+/* Returns the archive's label, which is known after the first tar_reader_next(). */
+const struct label *tar_reader_label(const struct tar_reader *reader);
+/* Reads only the label of `file`, and prints nothing. Returns false if the file is not a readable
+ * archive, or could not be read a second time. */
+bool tar_reader_peek(const char *file, struct label *ret);
 /* Reads the next range of the current member's data, which is borrowed until the next call. Returns
  * false after the last range, or if the archive is broken. */
 bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct slice *ret_data);

@@ -64,6 +64,7 @@ static la_ssize_t on_read(struct archive *tar, void *arg, const void **ret)
     size_t before = source->window.size;
     la_ssize_t size =
         source->decompressor ? append_decompressed(source, tar) : append_plain(source, tar);
+    source->failed |= size < 0;
     *ret = size > 0 ? source->window.blob->data + before : NULL;
     return size;
 }
@@ -129,14 +130,30 @@ struct slice tar_source_end_header(struct tar_source *source, struct archive *ta
     return from < to ? slice_of(window.data + from, to - from) : slice_of(NULL, 0);
 }
 
+struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size)
+{
+    static const uint8_t zeros[512];
+    const void *data;
+    tar_source_begin_header(source, tar);
+    while (source->window_start + source->window.size < source->header_start + size &&
+           !source->failed && on_read(tar, source, &data) > 0)
+        continue;
+    source->in_header = false;
+    struct slice rest = buf_slice(&source->window);
+    size_t from = (size_t)(source->header_start - source->window_start);
+    while (from + sizeof zeros <= rest.size && memcmp(rest.data + from, zeros, sizeof zeros) == 0)
+        from += sizeof zeros;
+    return from < rest.size ? slice_of(rest.data + from, rest.size - from) : slice_of(NULL, 0);
+}
+
 bool tar_source_finish(struct tar_source *source, struct archive *tar)
 {
-    la_ssize_t size = 0;
     const void *data;
-    if (source->decompressor && archive_filter_count(source->decompressor) > 1)
-        while ((size = on_read(tar, source, &data)) > 0)
-            continue;
-    return size == 0;
+    if (source->decompressor == NULL || archive_filter_count(source->decompressor) <= 1)
+        return true;
+    while (!source->failed && on_read(tar, source, &data) > 0)
+        continue;
+    return !source->failed;
 }
 
 uint64_t tar_source_progress(const struct tar_source *source)

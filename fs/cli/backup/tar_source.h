@@ -13,6 +13,7 @@ struct tar_source {
     struct archive *decompressor; /* NULL: an uncompressed regular file, which can be skipped in */
     struct buf window;            /* the last bytes that the tar reader was given */
     uint64_t window_start;        /* their position in the archive */
+    bool failed;                  /* a read has returned an error */
     bool in_header;
     uint64_t header_start;
 };
@@ -25,6 +26,9 @@ bool tar_source_open(struct tar_source *source, int fd, struct archive *tar);
  * Afterwards, tar_source_end_header() returns the blocks, which are valid until the next read. */
 void tar_source_begin_header(struct tar_source *source, struct archive *tar);
 struct slice tar_source_end_header(struct tar_source *source, struct archive *tar);
+/* After the end marker: returns what follows it, up to `size` bytes and without leading blocks of
+ * zeros. The bytes are valid until the next read. */
+struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size);
 /* Reads a compressed stream to its end. False: it is corrupt, see archive_error_string(tar). */
 bool tar_source_finish(struct tar_source *source, struct archive *tar);
 /* Returns how many bytes of the file have been read, before decompression. */

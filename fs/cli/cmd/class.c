@@ -11,13 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* For each setting, its name and the words of its values. */
-static const char *const words[CLASS_SETTINGS][3] = {
-    [CLASS_LAYOUT] = {"layout", [CLASS_COPIES] = "copies", [CLASS_CODED] = "coded"},
-    [CLASS_COMPRESSION] = {"compress", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
-    [CLASS_SNAPSHOTS] = {"snapshots", [CLASS_ON] = "on", [CLASS_OFF] = "off"},
-};
-
 struct stored_list {
     enum toystore_status status;
     struct toystore_op version; /* unset if there is no record */
@@ -59,11 +52,22 @@ static void list_free(struct stored_list *stored)
     blob_unref(&stored->value);
 }
 
-static int complain_no_class(const struct cli *cli)
+static int complain_no_class(const char *path)
 {
-    cli_complain(cli->argv[1], "this directory has no class of its own, and inherits from the "
-                               "directories above it; toystore class lists all classes");
+    cli_complain(path, "this directory has no class of its own, and inherits from the "
+                       "directories above it; toystore class lists all classes");
     return EXIT_NO;
+}
+
+bool classes_each(struct cli *cli, void (*each)(void *arg, const struct class_item *item),
+                  void *arg)
+{
+    struct stored_list stored;
+    bool known = list_read(cli, &stored);
+    for (size_t i = 0; i < stored.list.count; i++)
+        each(arg, &stored.list.items[i]);
+    list_free(&stored);
+    return known;
 }
 
 /* ---- showing ---- */
@@ -74,10 +78,10 @@ static json_t *item_json(const struct class_item *item, bool moved)
                             json_stringn_nocheck((const char *)item->path.data, item->path.size),
                             "moved", moved);
     for (size_t i = 0; i < CLASS_SETTINGS; i++)
-        json_object_set_new(one, words[i][0],
+        json_object_set_new(one, class_words[i][0],
                             item->settings[i] == CLASS_INHERITED
                                 ? json_pack("n") /* json_null() is also a function of base/json.h */
-                                : json_string(words[i][item->settings[i]]));
+                                : json_string(class_words[i][item->settings[i]]));
     return one;
 }
 
@@ -86,7 +90,7 @@ static void print_row(const struct class_item *item, bool moved)
 {
     for (size_t i = 0; i < CLASS_SETTINGS; i++) {
         unsigned value = item ? item->settings[i] : 0;
-        printf("%-9s ", item && value == CLASS_INHERITED ? "-" : words[i][value]);
+        printf("%-9s ", item && value == CLASS_INHERITED ? "-" : class_words[i][value]);
     }
     if (item == NULL)
         puts("directory");
@@ -128,12 +132,13 @@ static int show(struct cli *cli, const struct directory *directory)
     }
     json_decref(all);
     list_free(&stored);
-    return none && directory ? complain_no_class(cli) : EXIT_DONE;
+    return none && directory ? complain_no_class(cli->argv[1]) : EXIT_DONE;
 }
 
 /* ---- changing ---- */
 
 struct class_edit {
+    const char *path;
     const struct directory *directory;
     bool removes;
     uint8_t settings[CLASS_SETTINGS]; /* CLASS_INHERITED: leave it as it is */
@@ -153,18 +158,18 @@ static size_t find_item(const struct class_list *list, const struct class_edit *
 }
 
 /* Returns an exit status. */
-static int apply_edit(const struct cli *cli, struct class_list *list, const struct class_edit *edit)
+static int apply_edit(struct class_list *list, const struct class_edit *edit)
 {
-    struct slice path = slice_str(cli->argv[1]);
+    struct slice path = slice_str(edit->path);
     size_t at = find_item(list, edit, path);
     if (edit->removes && at == list->count)
-        return complain_no_class(cli);
+        return complain_no_class(edit->path);
     if (edit->removes) {
         memmove(&list->items[at], &list->items[at + 1], (--list->count - at) * sizeof *list->items);
         return EXIT_DONE;
     }
     if (at == CLASSES_MAX) {
-        cli_complain(cli->argv[1], "the limit of 1000 classes is reached; remove one first");
+        cli_complain(edit->path, "the limit of 1000 classes is reached; remove one first");
         return EXIT_NO;
     }
     if (at == list->count) {
@@ -184,7 +189,7 @@ static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_versio
 {
     struct stored_list stored;
     bool accepted =
-        list_read(cli, &stored) && (cli->exit_status = apply_edit(cli, &stored.list, arg)) == 0;
+        list_read(cli, &stored) && (cli->exit_status = apply_edit(&stored.list, arg)) == 0;
     if (accepted)
         class_list_encode(ret_value, &stored.list);
     *ret_version = stored.version;
@@ -200,12 +205,12 @@ static int apply_snapshots(struct cli *cli, const struct class_edit *edit)
     if ((setting == CLASS_INHERITED && !edit->removes) || edit->directory->lookup.error != 0)
         return EXIT_DONE;
     int status = list_read(cli, &stored) ? EXIT_DONE : cli->exit_status;
-    size_t at = find_item(&stored.list, edit, slice_str(cli->argv[1]));
+    size_t at = find_item(&stored.list, edit, slice_str(edit->path));
     bool was_set = at < stored.list.count &&
                    op_id_equal(&stored.list.items[at].file, &edit->directory->file) &&
                    stored.list.items[at].settings[CLASS_SNAPSHOTS] != CLASS_INHERITED;
     if (status == EXIT_DONE && (was_set || !edit->removes))
-        status = class_snapshots_apply(cli, cli->argv[1], &stored.list, setting);
+        status = class_snapshots_apply(cli, edit->path, &stored.list, setting);
     list_free(&stored);
     return status;
 }
@@ -217,8 +222,8 @@ static int change(struct cli *cli, struct class_edit *edit)
         if (!stripe_get(cli, &stripe))
             return cli->exit_status;
         if (stripe == 0) {
-            cli_complain(cli->argv[1], "the cluster has no stripe for erasure coding; set one with "
-                                       "toystore config stripe K");
+            cli_complain(edit->path, "the cluster has no stripe for erasure coding; set one with "
+                                     "toystore config stripe K");
             return EXIT_NO;
         }
     }
@@ -236,24 +241,41 @@ static int change(struct cli *cli, struct class_edit *edit)
                                                       : cli->exit_status;
 }
 
-/* ---- the command ---- */
-
-/* Returns CLASS_INHERITED if `word` is NULL or no value of the setting. */
-static uint8_t value_of(enum class_setting setting, const char *word)
+static bool cluster_has_classes(struct cli *cli)
 {
-    for (size_t value = 1; word && value < ARRAY_COUNT(words[setting]); value++)
-        if (strcmp(word, words[setting][value]) == 0)
-            return (uint8_t)value;
-    return CLASS_INHERITED;
+    struct store_face face = remote_face(cli->remote);
+    if (face.protocol(face.arg) >= PROTOCOL_FRAMES)
+        return true;
+    cli_complain("class",
+                 "a node or mount is too old for storage classes; upgrade the members that "
+                 "toystore status -v lists under protocol_waits_for");
+    return false;
 }
+
+int class_change(struct cli *cli, const char *path, const uint8_t *settings)
+{
+    struct directory directory;
+    struct class_edit edit = {.path = path, .directory = &directory, .removes = settings == NULL};
+    if (!cluster_has_classes(cli))
+        return EXIT_NO_QUORUM;
+    if (settings)
+        memcpy(edit.settings, settings, CLASS_SETTINGS);
+    bool found =
+        directory_find(cli, path, &directory) || (edit.removes && directory_is_gone(&directory));
+    int status = found ? change(cli, &edit) : lookup_fail(cli, path, &directory.lookup);
+    directory_free(&directory);
+    return status;
+}
+
+/* ---- the command ---- */
 
 static struct class_edit edit_of(const struct cli *cli)
 {
     const char *layout = cli->argc > 2 ? cli->argv[2] : NULL;
     return (struct class_edit){.removes = layout && strcmp(layout, "none") == 0,
-                               .settings = {value_of(CLASS_LAYOUT, layout),
-                                            value_of(CLASS_COMPRESSION, cli->compress),
-                                            value_of(CLASS_SNAPSHOTS, cli->snapshots)}};
+                               .settings = {class_value_of(CLASS_LAYOUT, layout),
+                                            class_value_of(CLASS_COMPRESSION, cli->compress),
+                                            class_value_of(CLASS_SNAPSHOTS, cli->snapshots)}};
 }
 
 const char *class_usage_problem(const struct cli *cli)
@@ -278,25 +300,22 @@ const char *class_usage_problem(const struct cli *cli)
 
 int run_class(struct cli *cli)
 {
-    struct store_face face = remote_face(cli->remote);
     struct class_edit edit = edit_of(cli);
     struct directory directory;
     if (cli->argc < 2)
         return show(cli, NULL);
     bool changes = cli->argc > 2 || cli->compress || cli->snapshots;
-    if ((changes || cli->rewrite) && face.protocol(face.arg) < PROTOCOL_FRAMES)
-        return cli_complain("class", "a node or mount is too old for storage classes; upgrade the "
-                                     "members that toystore status -v lists under "
-                                     "protocol_waits_for");
+    if (cli->rewrite && !cluster_has_classes(cli))
+        return EXIT_NO_QUORUM;
     int status = EXIT_DONE;
-    edit.directory = &directory;
-    if (!directory_find(cli, cli->argv[1], &directory) &&
-        !(edit.removes && !cli->rewrite && directory_is_gone(&directory)))
-        status = lookup_fail(cli, cli->argv[1], &directory.lookup);
-    else if (changes)
-        status = change(cli, &edit);
-    else if (!cli->rewrite)
-        status = show(cli, &directory);
-    directory_free(&directory);
+    if (changes) {
+        status = class_change(cli, cli->argv[1], edit.removes ? NULL : edit.settings);
+    } else {
+        if (!directory_find(cli, cli->argv[1], &directory))
+            status = lookup_fail(cli, cli->argv[1], &directory.lookup);
+        else if (!cli->rewrite)
+            status = show(cli, &directory);
+        directory_free(&directory);
+    }
     return status == EXIT_DONE && cli->rewrite ? rewrite_tree(cli, cli->argv[1]) : status;
 }

@@ -6,6 +6,17 @@
 
 #include <jansson.h>
 
+struct class_item;
+
+/* ---- class.c ---- */
+/* Calls `each` for every class. Returns false after printing the cause and setting
+ * cli->exit_status. */
+bool classes_each(struct cli *cli, void (*each)(void *arg, const struct class_item *item),
+                  void *arg);
+/* Changes those of the directory's CLASS_SETTINGS settings that are not CLASS_INHERITED in
+ * `settings`; NULL removes its class. Returns an exit status. */
+int class_change(struct cli *cli, const char *path, const uint8_t *settings);
+
 /* ---- stripe.c ---- */
 /* Gets the number of data shards; 0: no stripe is set. Returns false after printing the cause and
  * setting cli->exit_status. */

@@ -172,16 +172,28 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
     return file != NULL && shown == 0 ? EXIT_NO : EXIT_DONE;
 }
 
-json_t *quotas_read(struct cli *cli)
+bool quotas_each(struct cli *cli, void (*each)(void *arg, const struct quota_item *item), void *arg)
 {
     static struct list list;
-    if (!list_read(cli, &list))
-        return NULL;
-    json_t *all = json_array();
-    for (size_t i = 0; i < list.count; i++)
-        json_array_append_new(all, item_json(&list.items[i]));
+    bool known = list_read(cli, &list);
+    for (size_t i = 0; known && i < list.count; i++)
+        each(arg, &list.items[i]);
     blob_unref(&list.value);
-    return all;
+    return known;
+}
+
+static void append_json(void *arg, const struct quota_item *item)
+{
+    json_array_append_new(arg, item_json(item));
+}
+
+json_t *quotas_read(struct cli *cli)
+{
+    json_t *all = json_array();
+    if (quotas_each(cli, append_json, all))
+        return all;
+    json_decref(all);
+    return NULL;
 }
 
 /* ---- setting ---- */
@@ -224,19 +236,19 @@ static size_t find_item(const struct list *list, const struct directory *directo
 
 /* Adds, replaces or (if wanted->bytes is 0) removes the directory's quota in the list in memory.
  * Returns false after printing a refusal. */
-static bool change(struct cli *cli, struct list *list, const struct directory *directory,
-                   const struct quota_item *wanted)
+static bool change(struct cli *cli, const char *path, struct list *list,
+                   const struct directory *directory, const struct quota_item *wanted)
 {
     size_t at = find_item(list, directory, wanted);
     bool removes = wanted->bytes == 0;
     if (removes && at == list->count) {
         cli->exit_status = EXIT_NO;
-        cli_complain(cli->argv[1], "this directory has no quota");
+        cli_complain(path, "this directory has no quota");
         return false;
     }
     if (at == QUOTAS_MAX) {
         cli->exit_status = EXIT_NO;
-        cli_complain(cli->argv[1], "the limit of 1000 quotas is reached; remove one first");
+        cli_complain(path, "the limit of 1000 quotas is reached; remove one first");
         return false;
     }
     if (removes)
@@ -249,6 +261,7 @@ static bool change(struct cli *cli, struct list *list, const struct directory *d
 }
 
 struct quota_edit {
+    const char *path;
     const struct directory *directory;
     const struct quota_item *wanted;
 };
@@ -258,18 +271,13 @@ static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_versio
 {
     static struct list list;
     const struct quota_edit *edit = arg;
-    bool accepted = list_read(cli, &list) && change(cli, &list, edit->directory, edit->wanted);
+    bool accepted =
+        list_read(cli, &list) && change(cli, edit->path, &list, edit->directory, edit->wanted);
     if (accepted)
         list_encode(&list, ret_value);
     *ret_version = list.op;
     blob_unref(&list.value);
     return accepted;
-}
-
-static int set(struct cli *cli, const struct directory *directory, const struct quota_item *wanted)
-{
-    setting_update(cli, KEY_QUOTAS, edit_list, &(struct quota_edit){directory, wanted});
-    return cli->exit_status;
 }
 
 /* Returns true if the cluster's protocol version supports quotas. Otherwise prints that an upgrade
@@ -280,30 +288,44 @@ static bool cluster_has_quotas(struct cli *cli)
     if (face.protocol(face.arg) >= PROTOCOL_QUOTAS)
         return true;
     cli->exit_status = cli_complain(
-        cli->argv[0], "a node or mount is too old to enforce quotas; upgrade the members that "
-                      "toystore status -v lists under protocol_waits_for");
+        "quota", "a node or mount is too old to enforce quotas; upgrade the members that "
+                 "toystore status -v lists under protocol_waits_for");
     return false;
+}
+
+int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t files)
+{
+    struct directory directory;
+    if (!cluster_has_quotas(cli))
+        return cli->exit_status;
+    if (directory_find(cli, path, &directory) || (bytes == 0 && directory_is_gone(&directory))) {
+        struct quota_item wanted = {.file = directory.file,
+                                    .prefix = buf_slice(&directory.prefix),
+                                    .path = slice_str(path),
+                                    .bytes = bytes,
+                                    .files = files};
+        setting_update(cli, KEY_QUOTAS, edit_list, &(struct quota_edit){path, &directory, &wanted});
+    } else {
+        cli->exit_status = lookup_fail(cli, path, &directory.lookup);
+    }
+    directory_free(&directory);
+    return cli->exit_status;
 }
 
 int run_quota(struct cli *cli)
 {
     static struct list list;
     struct quota_item wanted = {.bytes = 0};
-    bool removes = cli->argc > 2 && strcmp(cli->argv[2], "none") == 0;
-    if (cli->argc > 2 && !read_limits(cli, &wanted))
-        return EXIT_USAGE;
+    const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    if (cli->argc > 2)
+        return read_limits(cli, &wanted) ? quota_change(cli, path, wanted.bytes, wanted.files)
+                                         : EXIT_USAGE;
     if (!cluster_has_quotas(cli))
         return cli->exit_status;
-    const char *path = cli->argc > 1 ? cli->argv[1] : "";
     struct directory directory;
     int status;
-    if (!directory_find(cli, path, &directory) && !(removes && directory_is_gone(&directory))) {
+    if (!directory_find(cli, path, &directory)) {
         status = lookup_fail(cli, path, &directory.lookup);
-    } else if (cli->argc > 2) {
-        wanted.file = directory.file;
-        wanted.prefix = buf_slice(&directory.prefix);
-        wanted.path = slice_str(path);
-        status = set(cli, &directory, &wanted);
     } else if (list_read(cli, &list)) {
         status = show(cli, &list, cli->argc > 1 ? &directory.file : NULL, path);
         blob_unref(&list.value);

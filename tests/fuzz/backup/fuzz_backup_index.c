@@ -36,6 +36,7 @@ static void check_round_trip(const char *directory, const struct index *index)
     encode(directory, index, &encoded);
     enum index_verdict verdict = decode(buf_slice(&encoded), &directory_again, &again);
     assert(verdict == INDEX_VALID && strcmp(directory, directory_again) == 0);
+    assert(memcmp(&again.next, &index->next, sizeof again.next) == 0);
     assert(again.stamps.count == index->stamps.count);
     MAP_EACH(entry, &index->stamps)
     {
@@ -62,7 +63,7 @@ void fuzz_one(struct slice bytes)
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static const char *const paths[] = {"", "a", "a/b", "two\nlines", "\377"};
-    struct index index = {0};
+    struct index index = {.next = {.chain = 7, .number = 2, .follows = {9}, .follows_count = 1}};
     for (uint64_t count = prng_below(prng, 5); count > 0; count--)
         index_put(&index, paths[prng_below(prng, ARRAY_COUNT(paths))],
                   (struct stamp){.inode = prng_next(prng),

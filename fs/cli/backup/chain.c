@@ -1,0 +1,109 @@
+/* The order of a chain of archives; see chain.h. */
+#include "cli/backup/chain.h"
+
+#include "cli/backup/tar_reader.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static bool continues(const struct chain_record *record, const struct chain_link *link)
+{
+    return record->chain == link->chain && record->id != 0 &&
+           (link->id == record->id || chain_link_follows(link, record->id));
+}
+
+/* Returns true if the first archive of a chain that this command restores may begin it. */
+static bool may_begin(const struct chain_position *position, const struct chain_link *link)
+{
+    const struct chain_record *record = &position->record;
+    if (chain_link_follows(link, FOLLOWS_NOTHING))
+        return true;
+    if (record->chain == link->chain)
+        return position->replays || link->id == record->begun_id ||
+               (position->after_unlabelled && chain_link_follows(link, FOLLOWS_UNLABELLED));
+    if (chain_link_follows(link, FOLLOWS_UNLABELLED))
+        return position->after_unlabelled || !position->is_directory;
+    return record->chain == 0 && !position->is_directory;
+}
+
+static void explain(const struct chain_position *position, const struct chain_link *link,
+                    const char *file)
+{
+    const struct chain_record *record = &position->record;
+    const char *before = position->file ? position->file : "the last restore into this directory";
+    fprintf(stderr, "toystore: %s: is archive %" PRIu64 " of chain %016" PRIx64 ", but ", file,
+            link->number, link->chain);
+    if (record->chain == 0)
+        fputs("the full backup that it builds on is missing or has a later name\n", stderr);
+    else if (record->chain != link->chain)
+        fprintf(stderr, "%s is from a different chain, %016" PRIx64 "\n", before, record->chain);
+    else if (record->id == 0)
+        fprintf(stderr, "%s did not complete; repeat it first\n", before);
+    else if (link->number < record->number)
+        fprintf(stderr, "%s is archive %" PRIu64 ": the order is wrong\n", before, record->number);
+    else if (link->number > record->number + 1)
+        fprintf(stderr, "%s is archive %" PRIu64 ": archive %" PRIu64 " is missing\n", before,
+                record->number, link->number - 1);
+    else
+        fprintf(stderr,
+                "it does not build on %s, which is archive %" PRIu64
+                ": one of them is from a failed backup or a copy of the index\n",
+                before, record->number);
+}
+
+bool chain_admits(const struct chain_position *position, const struct label *label,
+                  const char *file)
+{
+    const struct chain_link *link = &label->link;
+    if (label->state == LABEL_MALFORMED) {
+        fprintf(stderr, "toystore: %s: its label is corrupt, so its place in a chain is unknown\n",
+                file);
+        return false;
+    }
+    if (link->chain == 0 || continues(&position->record, link) ||
+        (position->file == NULL && may_begin(position, link)))
+        return true;
+    explain(position, link, file);
+    return false;
+}
+
+void chain_begin(struct chain_position *position, const struct label *label)
+{
+    if (label->link.chain == 0)
+        return;
+    if (!continues(&position->record, &label->link))
+        position->record = (struct chain_record){.chain = label->link.chain};
+    position->record.begun_id = label->link.id;
+}
+
+void chain_advance(struct chain_position *position, const struct label *label, const char *file)
+{
+    const struct chain_link *link = &label->link;
+    position->after_unlabelled |= label->state == LABEL_NONE;
+    if (link->chain == 0)
+        return;
+    position->record =
+        (struct chain_record){.chain = link->chain, .number = link->number, .id = link->id};
+    position->file = file;
+}
+
+/* An archive that cannot be read ends the check, because it also ends the restore. */
+bool chain_admits_all(struct chain_position *position, char *const *files)
+{
+    struct label *labels = NULL;
+    size_t count = 0;
+    for (struct label label; files[count] && tar_reader_peek(files[count], &label); count++) {
+        labels = base_realloc(labels, (count + 1) * sizeof *labels);
+        labels[count] = label;
+        position->replays |= label.link.chain != 0 && label.link.id == position->record.id;
+    }
+    struct chain_position ahead = *position;
+    bool admitted = true;
+    for (size_t i = 0; i < count; i++) {
+        admitted &= chain_admits(&ahead, &labels[i], files[i]);
+        chain_advance(&ahead, &labels[i], files[i]);
+    }
+    free(labels);
+    return admitted;
+}

@@ -1,0 +1,37 @@
+/* Decides whether an archive may be restored next, from its label and from what was restored
+ * before.
+ *
+ * Archives that belong to no chain are always admitted. So is a single archive that the user names,
+ * unless the target's record shows that it does not continue the last restore there. */
+#ifndef TOYSTORE_CLI_BACKUP_CHAIN_H
+#define TOYSTORE_CLI_BACKUP_CHAIN_H
+
+#include "cli/backup/label.h"
+
+/* What a target directory has of a chain. All zeros: nothing is known. */
+struct chain_record {
+    uint64_t chain;
+    uint64_t number, id; /* the last archive that was restored completely; 0: none */
+    uint64_t begun_id;   /* a later one that was not */
+};
+
+struct chain_position {
+    struct chain_record record;
+    const char *file; /* of record.id, if this command has restored it; borrowed */
+    bool after_unlabelled;
+    bool is_directory; /* the user has named a directory of archives */
+    bool replays;      /* and it has the archive record.id, so earlier ones do no harm */
+};
+
+/* Returns false, after printing the reason, if restoring the archive now may lose changes. */
+bool chain_admits(const struct chain_position *position, const struct label *label,
+                  const char *file);
+/* Update the position before the first change, and after a complete restore of the archive. */
+void chain_begin(struct chain_position *position, const struct label *label);
+void chain_advance(struct chain_position *position, const struct label *label, const char *file);
+
+/* Checks all `files`, which ends with NULL, as chain_admits() will when they are restored, and sets
+ * position->replays. Prints each gap. */
+bool chain_admits_all(struct chain_position *position, char *const *files);
+
+#endif

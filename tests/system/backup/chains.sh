@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# restore refuses a chain with a gap before it changes anything, and a pipe loses no changes.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+released=$(realpath "$(dirname "$0")/released")
+start_cluster 1
+start_mount m --seed "$(host 1)"
+m=$work/m
+cd "$work" || die "no scratch directory"
+exits() { # STATUS WORDS ARGUMENT...
+    ts 1 "${@:3}" 2>said
+    [ $? = "$1" ] || fail "${*:3}: the status is not $1: $(cat said)"
+    [ -z "$2" ] || grep -q -e "$2" said || fail "${*:3}: says: $(cat said)"
+}
+same() { diff -r "$m/t" "$m/$1" || fail "$1 is not the tree"; }
+chain_of() { # ARCHIVE...: the directory "picked" has them, in this order
+    local n=0 archive
+    rm -rf picked && mkdir picked
+    for archive; do cp "$archive" "picked/$((++n)).tar"; done
+}
+refused() { # WORDS ARCHIVE...
+    chain_of "${@:2}"
+    exits 1 "$1" restore picked refused
+    exits 1 "$1" restore picked refused --only 1
+    exits 1 "$1" restore --check picked
+    [ ! -e "$m/refused" ] || fail "a refused chain has created its target: ${*:2}"
+}
+
+mkdir a b "$m/t"
+for n in 1 2 3; do
+    echo "$n" >"$m/t/$n"
+    exits 0 "" backup "a/$n.tar" t --index a/index
+    [ "$n" = 3 ] || exits 0 "" backup "b/$n.tar" t --index b/index
+    [ "$n" != 1 ] || cp a/index copied
+    [ "$n" != 2 ] || exits 0 "" backup fork.tar t --index copied
+done
+exits 0 "" backup a/4.tar t --index a/index
+exits 0 "" backup single.tar t
+for archive in a/*.tar; do
+    [ -z "$(tar -tf "$archive" 2>&1 >/dev/null)" ] || fail "GNU tar complains about $archive"
+    python3 -m tarfile -t "$archive" || fail "Python cannot read $archive"
+done
+[ -z "$(tar -tf a/4.tar)" ] || fail "an archive without changes has members"
+
+# ---- a directory of archives
+refused "archive 2 is missing" a/{1,3}.tar
+refused "archive 3 is missing" a/{1,2,4}.tar
+refused "full backup" a/{2,3}.tar
+refused "order is wrong" a/{1,2,3,2}.tar
+refused "different chain" a/1.tar b/2.tar
+refused "copy of the index" a/1.tar fork.tar a/3.tar
+sed 's/"whole_store"/"whole_st0re"/' a/2.tar >corrupt.tar
+refused "label is corrupt" a/1.tar corrupt.tar
+chain_of a/{1,3}.tar
+exits 0 "archive 2 is missing" restore picked accepted --accept-loss
+[ "$(cd "$m/accepted" && echo *)" = "1 3" ] || fail "--accept-loss does not restore the archives"
+gzip <a/2.tar >2.gz
+chain_of a/1.tar 2.gz single.tar a/{3,4}.tar
+exits 0 "" restore --check picked
+exits 0 "" restore picked whole && same whole
+
+# ---- several commands and pipes
+exits 0 "" restore a/3.tar alone
+exits 0 "" restore a/1.tar steps
+exits 1 "archive 2 is missing" restore - steps <a/3.tar
+exits 1 "different chain" restore b/2.tar steps
+exits 1 "not restored" restore - steps < <(head -c 4096 a/2.tar)
+exits 1 "archive 2 is missing" restore a/3.tar steps
+[ ! -e "$m/steps/3" ] || fail "a refused archive was restored"
+chain_of a/{2,3}.tar
+exits 0 "" restore picked steps
+exits 0 "" restore picked steps && same steps
+exits 1 "order is wrong" restore a/2.tar steps
+exits 1 "another backup follows" restore - joined < <(cat a/{1,2}.tar)
+exits 1 "another backup follows" restore - steps < <(cat a/{4,3}.tar)
+
+# ---- a pipe whose reader fails after the last byte
+echo 5 >"$m/t/5" && rm "$m/t/1"
+exits 0 "--confirm a/index" backup - t --index a/index | cat >lost.tar
+echo 6 >"$m/t/6"
+exits 0 "" backup - t --index a/index | cat >a/6.tar
+exits 0 "" restore a without && same without
+cp lost.tar a/5.tar
+exits 0 "" restore a with && same with
+exits 0 "" backup --confirm a/index
+exits 1 "no complete backup" backup --confirm a/index
+echo 7 >"$m/t/7"
+exits 0 "" backup - t --index a/index >a/7.tar
+[ "$(tar -tf a/7.tar | xargs)" = "./ 7" ] || fail "after a confirmation: $(tar -tf a/7.tar | xargs)"
+[ ! -e a/index.pending ] || fail "a regular file needs a confirmation"
+
+# ---- an increment opens a directory only when the files that it protected are gone
+mkdir -m 700 c "$m/t/d" && echo secret >"$m/t/d/secret"
+exits 0 "" backup c/1.tar t --index c/index
+rm "$m/t/d/secret" && chmod 755 "$m/t/d" && head -c 100000 /dev/urandom >"$m/t/d/large"
+exits 0 "" backup c/2.tar t --index c/index
+exits 0 "" restore c/1.tar opened
+exits 1 "wider permissions" restore - opened < <(head -c 50000 c/2.tar)
+[ "$(stat -c %a "$m/opened/d")" = 700 ] || fail "a failed increment exposes a deleted file"
+exits 0 "" restore c/2.tar opened
+[ "$(stat -c %a "$m/opened/d")" = 755 ] || fail "the directory stays private"
+
+# ---- the archives and the index of a release without labels
+mkdir old && tar -C old -xf "$released/c23a1554.tar.xz" && rm -r "$m/t"
+exits 0 "" restore old t
+[ "$(cd "$m/t" && echo * d/* && cat link)" = $'d link same d/one d/two\ntwo' ] || fail "the old chain"
+rm "$m/t/same" && echo new >"$m/t/new"
+exits 0 "" backup old/3.tar t --index old/index
+exits 0 "" restore old continued && same continued
+exits 0 "" restore old/2.tar older-alone
+refused "full backup" old/3.tar
