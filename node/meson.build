@@ -60,6 +60,7 @@ rules_names = [
   'rules/shards.c',
   'rules/stripe.c',
   'rules/tally.c',
+  'rules/tolerance.c',
   'rules/version.c',
   ]
 rules_sources = files(rules_names)
@@ -223,6 +224,7 @@ core_names = [
   'core/repair/lead_compare.c',
   'core/repair/lead_handle.c',
   'core/repair/lead_seek.c',
+  'core/repair/survey_serve.c',
   'core/repair/sum_serve.c',
   'core/move/expect.c',
   'core/move/founding.c',
@@ -241,6 +243,10 @@ core_names = [
   'core/move/move_take.c',
   'core/move/move_tell.c',
   'core/move/move_wish.c',
+  'core/move/move_quorum.c',
+  'core/move/survey.c',
+  'core/move/survey_compare.c',
+  'core/move/survey_evidence.c',
   'core/collect/collect.c',
   'core/collect/collect_batch.c',
   'core/collect/collect_drop.c',
@@ -256,6 +262,7 @@ core_names = [
   'core/report/report_plan.c',
   'core/report/report_ring.c',
   'core/report/report_stat.c',
+  'core/report/report_tolerance.c',
   'core/boot.c',
   'core/core.c',
   ]

@@ -227,11 +227,12 @@ static void judge(struct health *health, const json_t *report)
                  name, number(report, "hints"), number(report, "hints") == 1 ? "" : "s");
 }
 
+/* With `ret_text`, the report is the one that is printed, and has the fault tolerance too. */
 static json_t *report_of(struct remote *remote, const char *what, bool *ret_alive, char **ret_text)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *body = NULL;
-    *ret_alive = remote_report(remote, what, slice_str(""), &status, &body);
+    *ret_alive = remote_report(remote, what, slice_str(ret_text ? "tolerance" : ""), &status, &body);
     json_t *root = *ret_alive && status == TOYSTORE_OK && body ? json_loads(body, 0, NULL) : NULL;
     if (ret_text)
         *ret_text = body;

@@ -25,6 +25,7 @@ struct health {
     size_t copies;          /* that the newest layout wants */
     char place[16], id[17]; /* of the node that was asked */
     char verdict[200];      /* "3 of 3 nodes, 3 copies, 41 % full, all is well" */
+    char tolerance[160];    /* how many more nodes can fail, in words; empty if unknown */
     char *status;           /* its report, malloc()ed */
 };
 

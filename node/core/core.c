@@ -22,6 +22,7 @@
 #include "core/repair/entropy.h"
 #include "core/repair/filler.h"
 #include "core/repair/sum_serve.h"
+#include "core/repair/survey_serve.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica.h"
@@ -72,6 +73,7 @@ struct core *core_new(const struct core_config *config)
     core->hints = hints_new(core);
     core->entropy = entropy_new();
     core->sum_serves = sum_serves_new();
+    core->survey_serves = survey_serves_new();
     core->counters = counters_new();
     core->lead = lead_new(core);
     leading_init(core->lead);
@@ -106,6 +108,7 @@ void core_free(struct core *core)
     lead_free(core->lead);
     counters_free(core->counters);
     sum_serves_free(core->sum_serves);
+    survey_serves_free(core->survey_serves);
     filler_free(core->filler);
     convert_free(core->convert);
     body_status_free(core->body_status);
@@ -445,7 +448,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_REPORT] = report_handle,
     [METHOD_ROUND] = entropy_round_handle,
     [METHOD_DRAIN] = report_drain_handle,
-    [METHOD_MISSING] = body_status_handle_missing,
+    [METHOD_MISSING] = survey_handle,
 };
 
 static void dispatch(struct core *core, const struct rpc_request *request)

@@ -193,7 +193,9 @@ static void nobody_drops_the_last_copies_unasked(void **state)
     cluster_run_ms(3000);
     assert_int_equal(remove_node(0, dead[0], false, false), TOYSTORE_CONFLICT);
     assert_int_equal(remove_node(0, 12345, false, false), TOYSTORE_NOT_FOUND);
-    assert_int_equal(remove_node(0, dead[0], true, false), TOYSTORE_OK);
+    cluster_run_ms(10000);
+    assert_int_equal(remove_node(0, dead[0], true, false), TOYSTORE_CONFLICT);
+    assert_int_equal(remove_node(0, dead[0], true, true), TOYSTORE_OK);
     assert_int_equal(remove_node(0, dead[1], true, false), TOYSTORE_CONFLICT);
     assert_int_equal(remove_node(0, dead[1], true, true), TOYSTORE_OK);
     run_until_settled(0, 1);

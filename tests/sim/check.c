@@ -273,7 +273,7 @@ static const char *node_unsettled(struct sim *sim, struct sim_node *node, uint32
     if (!node->storing) /* hears of a newer view when it asks */
         return NULL;
     char reason[200];
-    if (newest->stripe != 0 && !sim->reduced && !stripe_fits_layout(newest, reason, sizeof reason))
+    if (newest->stripe != 0 && !sim->was_reduced && !stripe_fits_layout(newest, reason, sizeof reason))
         sim_fail(sim, "layout %u weakens the stripe: %s", newest->number, reason);
     if (oldest->number != newest->number)
         return say(sim, "two layouts are live", node->index, newest->number);

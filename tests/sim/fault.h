@@ -36,6 +36,8 @@
     F(ALL_SECTORS, fault_all_sectors, "all-sectors")                                               \
     F(DISK, fault_disk, "disk")                                                                    \
     F(STRIPE, fault_stripe, "stripe")                                                              \
+    F(OUTAGE, fault_outage, "outage")                                                              \
+    F(REPLACE, fault_replace, "replace")                                                           \
     F(STALL, fault_stall, "stall")
 
 enum fault {

@@ -66,6 +66,7 @@ void sim_loop_until(struct sim *sim, uint64_t until_us)
 
 void sim_free(struct sim *sim)
 {
+    free(sim->guards);
     for (unsigned i = 0; i < sim->node_count; i++)
         node_free(&sim->nodes[i]);
     while (heap_first(&sim->queue) != NULL) {

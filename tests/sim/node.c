@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CALL_OF_CHANGE (1ull << 62)
+#define CALL_OF_CHANGE (1ull << 62) /* plus 1 + the index of a node that is removed by force */
 
 static void tick(struct sim *sim, struct sim_event *event);
 
@@ -97,6 +97,15 @@ void node_drift(struct sim *sim, struct sim_node *node, int64_t ppm)
 
 /* ---- actions ---- */
 
+static void change_on_reply(struct sim *sim, uint64_t member, const struct toystore_result *result)
+{
+    bool is_refused = result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_BUSY;
+    trace_say(sim, NULL, "the command ends with %s: %s", toystore_status_word(result->status),
+              result->message != NULL ? result->message : "");
+    if (member != 0 && is_refused && sim->nodes[member - 1].removals > 0)
+        sim->nodes[member - 1].removed = --sim->nodes[member - 1].removals > 0;
+}
+
 static void act(struct sim *sim, struct sim_node *node, struct action *action)
 {
     for (size_t i = 0; i < action->batch.count; i++)
@@ -119,8 +128,10 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
         store_act(sim, node, action);
         break;
     case ACTION_REPLY:
-        if (action->call == CALL_OF_CHANGE)
+        if (action->call >= CALL_OF_CHANGE && action->call <= CALL_OF_CHANGE + NODES_MAX) {
+            change_on_reply(sim, action->call - CALL_OF_CHANGE, &action->result->result);
             break;
+        }
         if (movers_is_call(action->call)) {
             movers_on_reply(sim, node, action);
             break;
@@ -227,6 +238,8 @@ static void step(struct sim *sim, struct sim_node *node, struct core_event *even
     check_queues(sim, node);
     retired_step(sim, node);
     versions_step(sim, node);
+    if (sim->on_step != NULL)
+        sim->on_step(sim, node);
     uint64_t life = node->life;
     act_all(sim, node, &out);
     if (node->state == NODE_UP && node->life == life)
@@ -303,6 +316,19 @@ void node_call(struct sim *sim, struct sim_node *node, uint64_t call,
 void node_change(struct sim *sim, struct sim_node *node, const struct core_change *change)
 {
     struct core_event event = {.type = EVENT_CHANGE, .call = CALL_OF_CHANGE, .change = change};
+    step(sim, node, &event);
+}
+
+void node_remove_by_force(struct sim *sim, struct sim_node *node, struct sim_node *member)
+{
+    char id[17];
+    snprintf(id, sizeof id, "%016llx", (unsigned long long)member->id);
+    struct core_change change = {.what = slice_str("remove"), .member = slice_str(id), .force = true};
+    struct core_event event = {
+        .type = EVENT_CHANGE, .call = CALL_OF_CHANGE + 1 + member->index, .change = &change};
+    trace_say(sim, node, "is told that %u is removed for good", member->index);
+    sim->members_have_left = sim->reduced = sim->was_reduced = member->removed = true;
+    member->removals++;
     step(sim, node, &event);
 }
 
@@ -408,6 +434,7 @@ void node_replace(struct sim *sim, struct sim_node *node)
     }
     node->state = NODE_NEW;
     node->removed = false;
+    node->removals = 0;
     node->forgot = false;
     node->id = 0;
     node->config.seed_count = 0; /* the founder too: it is one of many now */

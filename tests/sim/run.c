@@ -1,6 +1,7 @@
 /* run: one seed: a cluster stands up, works while things fail, is mended, and must then agree. */
 #include "sim/client.h"
 #include "sim/fault.h"
+#include "sim/guards.h"
 #include "sim/sim.h"
 
 /* The longest pause of an owner that was deposed, and some time to find that out. */
@@ -40,6 +41,7 @@ static const char *calls_open(struct sim *sim)
 static void safety_phase(struct sim *sim)
 {
     faults_start(sim);
+    guards_start(sim);
     if (sim->retired != NULL)
         retired_start(sim);
     if (sim->versions != NULL)
@@ -119,6 +121,7 @@ static void liveness_phase(struct sim *sim)
     /* Who leads begins anew when a collection has just raised the epoch. */
     sim_wait_for(sim, check_leaders, 10 * SECOND, "some seconds after the last fault");
     put_twice(sim);
+    guards_survey_at_rest(sim);
     /* The last one to be retired or repaired may take some dozen syncs, one after the other. */
     sim_wait_for(sim, check_queues_empty, 60 * SECOND + 60 * sim->plan.sync_max_us,
                  "when all is quiet");

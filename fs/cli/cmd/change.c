@@ -120,6 +120,8 @@ int change_status(struct remote *remote, const char *node, const struct change_o
         status = lost(node, remote);
     else
         say_all(&health);
+    if (status == NOT_WELL && health.tolerance[0] != 0)
+        fprintf(stderr, "toystore: %s\n", health.tolerance);
     health_free(&health);
     return status;
 }

@@ -28,9 +28,42 @@ static int percent_full(const json_t *members)
     return fullest;
 }
 
+/* Returns NULL if all data can be read. A node that has made no survey, such as an older one, does
+ * not say, so the stripe is then compared with the nodes that answer. */
+static const char *describe_failing_reads(const struct health *health, const json_t *own,
+                                          const json_t *layout, size_t absent)
+{
+    const char *reads = json_string_value(json_object_get(own, "reads"));
+    size_t members = json_array_size(json_object_get(layout, "members"));
+    size_t stripe = number(layout, "stripe");
+    if (reads == NULL && stripe != 0) {
+        size_t shards = min_size(stripe + number(layout, "replicas") - 1, members);
+        bool lacks = health->lacks_chunks || number(own, "chunks_missing") != 0;
+        reads = shards < stripe + absent ? "too_few_shards" : lacks ? "uncertain" : "ok";
+    }
+    if (reads == NULL || strcmp(reads, "ok") == 0)
+        return NULL;
+    if (strcmp(reads, "too_few_shards") == 0)
+        return "reads of coded data fail";
+    return strcmp(reads, "no_quorum") == 0 ? "some reads and writes fail" : "some reads may fail";
+}
+
+static void describe_tolerance(struct health *health, const json_t *own)
+{
+    size_t replicated = number(own, "can_lose_replicated");
+    char coded[60] = "";
+    if (json_object_get(own, "can_lose_replicated") == NULL)
+        return;
+    if (json_object_get(own, "can_lose_coded") != NULL)
+        snprintf(coded, sizeof coded, ", and coded data %zu", number(own, "can_lose_coded"));
+    snprintf(health->tolerance, sizeof health->tolerance,
+             "replicated data can lose %zu more node%s%s", replicated, replicated == 1 ? "" : "s",
+             coded);
+}
+
 /* Describes whether reads and writes succeed. Each key has `copies` replicas among the members. */
-static const char *describe_availability(const struct health *health, const json_t *layout,
-                                         size_t absent)
+static const char *describe_availability(const struct health *health, const json_t *own,
+                                         const json_t *layout, size_t absent)
 {
     size_t members = json_array_size(json_object_get(layout, "members"));
     size_t copies = min_size(number(layout, "replicas"), members);
@@ -47,6 +80,9 @@ static const char *describe_availability(const struct health *health, const json
     if (absent + wanted > copies)
         return copies == members || members - absent < wanted ? "reads and writes fail"
                                                               : "some reads and writes fail";
+    const char *failing_reads = describe_failing_reads(health, own, layout, absent);
+    if (failing_reads != NULL)
+        return failing_reads;
     if (absent + full + wanted > copies)
         return "some writes fail";
     return "reads and writes go on";
@@ -69,8 +105,9 @@ void verdict_make(struct health *health, const json_t *own, const json_t *ring,
     }
     if (full >= 0)
         snprintf(disks, sizeof disks, " %d %% full,", full);
+    describe_tolerance(health, own);
     bool well = health->why[0] == 0 && json_object_size(health->troubles) == 0;
     snprintf(health->verdict, sizeof health->verdict, "%zu of %zu node%s, %zu cop%s,%s %s",
              count - absent, count, count == 1 ? "" : "s", copies, copies == 1 ? "y" : "ies", disks,
-             well ? "all is well" : describe_availability(health, layout, absent));
+             well ? "all is well" : describe_availability(health, own, layout, absent));
 }

@@ -17,6 +17,7 @@ struct move *move_new(struct core *core)
     move_raises_init(move);
     move_changes_init(move);
     move_give_init(move);
+    move->surveys = surveys_new();
     return move;
 }
 
@@ -32,6 +33,7 @@ void move_free(struct move *move)
     free(move->removals);
     move_recover_free(move);
     move_give_free(move);
+    surveys_free(move->surveys);
     free(move);
 }
 

@@ -51,6 +51,8 @@ bool move_shrunk(const struct core *core);
 /* Returns true, with the reason, if a requested decommission, zone or replication factor is not
  * applied because the stripe would not fit. */
 bool move_is_postponed(const struct core *core, char *reason, size_t reason_size);
+/* The same for a change that would move partitions to members that are down. */
+bool move_waits_for_members(const struct core *core, char *reason, size_t reason_size);
 /* Is this member on its way out of the layout, as far as this node has heard? */
 bool move_unwanted(const struct core *core, node_id id);
 void move_on_member(struct core *core, const struct member *member);

@@ -11,6 +11,8 @@
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"
 
+enum { FORWARD_TIMEOUT_MS = 20000 }; /* longer than the survey before a forced removal */
+
 struct change_parked {
     bool of_call; /* EVENT_CHANGE, else CHANGE */
     uint64_t call;
@@ -160,57 +162,40 @@ static size_t staying(const struct core *core, node_id leaver)
     return count;
 }
 
-/* Partitions of a live layout whose acknowledged writes could all be on members that are gone, and
- * those that have fewer owners to take from than a move needs (PROTOCOL 1: F). */
-static void count_short(const struct core *core, node_id leaver, bool forced, uint32_t *ret_lost,
-                        uint32_t *ret_waiting)
+/* Counts the partitions in which fewer replicas answer than a catch-up needs (PROTOCOL 1: F). */
+static uint32_t count_stalled(const struct core *core)
 {
-    *ret_lost = *ret_waiting = 0;
-    for (uint32_t p = 0; p < view_partition_count(core); p++) {
-        struct electorate all;
-        view_electorate(core, p, 0, 0, &all);
-        bool lost = false, waits = false;
-        for (unsigned at = 0; at < all.layout_count; at++) {
-            const struct layout *layout = view_layout(core, all.layouts[at].number);
-            unsigned gone = 0, away = 0, n = all.layouts[at].n;
-            for (unsigned i = 0; i < all.member_count; i++) {
-                node_id id = all.members[i];
-                if ((all.layouts[at].mask >> i & 1) == 0)
-                    continue;
-                gone += gone_is(core, id) || (forced && id == leaver);
-                away += !rpc_reachable(core, id);
-            }
-            unsigned w = (unsigned)min_u64(layout->w, n), acks = w > n / 2 ? w : n / 2 + 1;
-            if (layout_is_coded(layout, p)) /* fewer than k of the acknowledged shards are left */
-                acks = layout_shard_quorum(layout) - layout->stripe + 1;
-            unsigned needed = all.layouts[at].f;
-            lost = lost || gone >= acks;
-            waits = waits || n - away < (needed < n - gone ? needed : n - gone);
-        }
-        *ret_lost += lost;
-        *ret_waiting += waits;
+    uint32_t stalled = 0;
+    for (uint32_t partition = 0; partition < view_partition_count(core); partition++) {
+        struct electorate electorate;
+        uint32_t reachable = 0;
+        view_electorate(core, partition, 0, 0, &electorate);
+        for (unsigned i = 0; i < electorate.member_count; i++)
+            reachable |= (uint32_t)rpc_reachable(core, electorate.members[i]) << i;
+        stalled += !electorate_has(&electorate, reachable, QUORUM_MEET);
     }
+    return stalled;
 }
 
-static bool check_copies(const struct core *core, node_id id, const struct core_change *in,
-                         struct refusal *refusal)
+static bool can_rebalance(const struct core *core, struct refusal *refusal)
 {
-    uint32_t lost, waiting;
-    count_short(core, id, in->force, &lost, &waiting);
-    if (in->accept_loss)
+    uint32_t stalled = count_stalled(core);
+    return stalled == 0 ||
+           refuse(refusal, TOYSTORE_CONFLICT,
+                  "cannot rebalance %u of %u partitions: too few replicas answer; start the members "
+                  "that are down, or use remove --force on those that will never return",
+                  stalled, view_partition_count(core));
+}
+
+static bool keeps_quorums(const struct core *core, node_id leaver, uint32_t copies,
+                          struct refusal *refusal)
+{
+    char reason[250];
+    if (move_quorum_allows(core, leaver, copies, reason, sizeof reason))
         return true;
-    if (in->force && lost != 0)
-        return refuse(refusal, TOYSTORE_CONFLICT,
-                      "%u of %u partitions could lose the last copy of acknowledged writes; if the "
-                      "members cannot be brought back, add --accept-loss",
-                      lost, view_partition_count(core));
-    if (!in->force && waiting != 0)
-        return refuse(
-            refusal, TOYSTORE_CONFLICT,
-            "cannot rebalance %u of %u partitions: too few replicas answer; start the members that "
-            "are down, or use remove --force on those that will never return",
-            waiting, view_partition_count(core));
-    return true;
+    if (copies != 0)
+        return refuse(refusal, TOYSTORE_CONFLICT, "cannot change copies to %u: %s", copies, reason);
+    return refuse(refusal, TOYSTORE_CONFLICT, "cannot take this member out of the ring: %s", reason);
 }
 
 static bool keeps_stripes(const struct core *core, node_id leaver, uint32_t copies,
@@ -236,7 +221,7 @@ static bool may_leave(struct core *core, struct refusal *refusal, char message[1
         return refuse(refusal, TOYSTORE_CONFLICT,
                       "the last member cannot leave or be removed, because its data would have "
                       "nowhere to go; add a node first");
-    return keeps_stripes(core, core->id, 0, refusal);
+    return keeps_stripes(core, core->id, 0, refusal) && keeps_quorums(core, core->id, 0, refusal);
 }
 
 /* With what it has: as an owner that is new it compares that with the others' before it counts. */
@@ -280,8 +265,10 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
         return refuse(refusal, TOYSTORE_CONFLICT,
                       "the last member cannot leave or be removed, because its data would have "
                       "nowhere to go; add a node first");
-    return (in->force || keeps_stripes(core, id, 0, refusal)) &&
-           check_copies(core, id, in, refusal);
+    if (in->force) /* a survey decides */
+        return true;
+    return keeps_stripes(core, id, 0, refusal) &&
+           (in->accept_loss || (can_rebalance(core, refusal) && keeps_quorums(core, id, 0, refusal)));
 }
 
 /* ---- the wish ---- */
@@ -406,7 +393,7 @@ static void forward(struct core *core, const struct change_parked *parked,
                                          .member = parked->stripes ? in->member : slice_str(id),
                                          .force = in->force,
                                          .accept_loss = in->accept_loss}),
-             PUT_DEADLINE_MS, forwarded, handle, 0);
+             FORWARD_TIMEOUT_MS, forwarded, handle, 0);
 }
 
 static bool judge(struct core *core, const struct core_change *in, struct change_parked *parked,
@@ -430,14 +417,8 @@ static bool judge(struct core *core, const struct core_change *in, struct change
                                                         parked->message, sizeof parked->message);
         if (status != TOYSTORE_OK)
             return refuse(refusal, status, "%s", parked->message);
-        if (!keeps_stripes(core, 0, parked->copies, refusal))
-            return false;
-        return move_copies_are_safe(core, parked->copies) ||
-               refuse(refusal, TOYSTORE_CONFLICT,
-                      "cannot change copies to %u while a member is down: some keys would lose "
-                      "their quorum, and the change could not be undone; start or remove the "
-                      "members that toystore status names first",
-                      parked->copies);
+        return keeps_stripes(core, 0, parked->copies, refusal) &&
+               keeps_quorums(core, 0, parked->copies, refusal);
     }
     if (!leave && !slice_equal(in->what, slice_str("remove")))
         return refuse(refusal, TOYSTORE_INVALID, "unknown membership change");
@@ -461,13 +442,11 @@ static bool judge(struct core *core, const struct core_change *in, struct change
 }
 
 /* The other conditions are checked again, since the member may have returned meanwhile. */
-static void force_on_answers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                             size_t count)
+static void force_on_surveyed(struct core *core, uint64_t handle, const struct survey_result *result)
 {
     struct change_parked *parked = pool_get(&core->move->changes, handle);
     struct refusal refusal;
-    refusal.status =
-        move_force_judge(core, answers, count, refusal.message, sizeof refusal.message);
+    refusal.status = move_force_judge(core, result, refusal.message, sizeof refusal.message);
     if (refusal.status == TOYSTORE_OK && may_remove(core, &(struct core_change){.force = true},
                                                     parked->node, &refusal, parked->message)) {
         if (carry_out(core, parked, resume_to(kept, handle, 0)))
@@ -492,12 +471,9 @@ static void change(struct core *core, struct change_parked parked, const struct 
             forward(core, &parked, in, handle);
             return;
         }
-        if (parked.forced && !in->accept_loss && !gone_is(core, parked.node) &&
-            protocol_allows(core, PROTOCOL_BODIES)) {
-            move_force_ask(core, force_on_answers, handle);
-            return;
-        }
-        if (carry_out(core, &parked, resume_to(kept, handle, 0)))
+        bool is_guarded = parked.forced && !in->accept_loss && !gone_is(core, parked.node);
+        if (is_guarded ? survey_start(core, SURVEY_THOROUGH, parked.node, force_on_surveyed, handle)
+                       : carry_out(core, &parked, resume_to(kept, handle, 0)))
             return;
         pool_delete(&core->move->changes, handle);
     }

@@ -139,24 +139,30 @@ struct draft move_draft(const struct core *core)
     return draft;
 }
 
-static struct layout *next_layout(const struct core *core)
+const struct layout_member *draft_find(const struct draft *draft, node_id id)
+{
+    for (size_t i = 0; i < draft->count; i++)
+        if (draft->members[i].id == id)
+            return &draft->members[i];
+    return NULL;
+}
+
+struct layout *move_layout_of(const struct core *core, const struct draft *draft)
 {
     const struct layout *now = view_newest(core);
-    struct draft draft = move_draft(core);
-    move_stripe_postpone(core, &draft, NULL, 0);
-    struct layout *next = layout_new(now->number + 1, now->cluster, now->partitions, draft.copies.n,
-                                     draft.copies.w, draft.copies.r, draft.members, draft.count);
-    uint32_t stripe = move_stripe_next(core, draft.members, draft.count, draft.copies.n);
+    struct copies copies = draft->copies;
+    struct layout *next = layout_new(now->number + 1, now->cluster, now->partitions, copies.n,
+                                     copies.w, copies.r, draft->members, draft->count);
+    uint32_t stripe = move_stripe_next(core, draft->members, draft->count, copies.n);
     if (stripe != 0)
         stripe_assign(next, now, stripe);
-    free(draft.members);
     return next;
 }
 
-static void propose(struct core *core)
+static void propose(struct core *core, const struct draft *draft)
 {
     struct move *move = core->move;
-    struct layout *next = next_layout(core);
+    struct layout *next = move_layout_of(core, draft);
     struct buf bytes = {0};
     char name[64];
     layout_encode(&bytes, next);
@@ -215,6 +221,17 @@ bool move_is_postponed(const struct core *core, char *reason, size_t reason_size
     return postponed;
 }
 
+bool move_waits_for_members(const struct core *core, char *reason, size_t reason_size)
+{
+    if (view_newest(core) == NULL)
+        return false;
+    struct draft draft = move_draft(core);
+    move_stripe_postpone(core, &draft, NULL, 0);
+    bool waits = !is_newest(core, &draft) && move_quorum_postpone(core, &draft, reason, reason_size);
+    free(draft.members);
+    return waits;
+}
+
 /* Members in gossip that know a newer layout are asked for it. */
 static void follow(struct core *core)
 {
@@ -251,5 +268,10 @@ void move_choose(struct core *core)
     if (core->now_us < move->propose_at_us)
         return;
     move->propose_at_us = 0;
-    propose(core);
+    struct draft draft = move_draft(core);
+    move_stripe_postpone(core, &draft, NULL, 0);
+    move_quorum_postpone(core, &draft, NULL, 0); /* costs a ring, so not at every step */
+    if (!is_newest(core, &draft))
+        propose(core, &draft);
+    free(draft.members);
 }

@@ -10,34 +10,6 @@
 
 #include <stdio.h>
 
-/* How many of a key's replicas can be down while a majority is left. */
-static size_t tolerated_failures(uint32_t copies, size_t member_count)
-{
-    uint32_t w, r;
-    size_t replicas = min_size(copies, member_count);
-    layout_majorities(copies, member_count, &w, &r);
-    return replicas - min_size(w, replicas);
-}
-
-/* Whether some keys would lose their quorum with `copies` replicas, while the members that fail
- * `is_up` are down. The next layout is one of those keys, so the change could not be undone. A
- * change that tolerates more failures than the present layout is always safe. */
-static bool endangers_quorum(const struct core *core, uint32_t copies,
-                             bool (*is_up)(const struct core *core, node_id id))
-{
-    const struct layout *now = view_newest(core);
-    size_t down = 0, tolerated = tolerated_failures(copies, now->member_count);
-    for (size_t i = 0; i < now->member_count; i++)
-        down += !is_up(core, now->members[i].id);
-    return min_size(copies, now->member_count) != layout_owner_count(now) && down > tolerated &&
-           tolerated <= tolerated_failures(now->n, now->member_count);
-}
-
-bool move_copies_are_safe(const struct core *core, uint32_t copies)
-{
-    return !endangers_quorum(core, copies, members_alive);
-}
-
 struct copies move_copies_next(const struct core *core, size_t member_count)
 {
     const struct move *move = core->move;
@@ -45,9 +17,6 @@ struct copies move_copies_next(const struct core *core, size_t member_count)
     struct copies next = {now->n, now->w, now->r};
     uint32_t w, r;
     if (move->copies == 0 || move->copies_layout != now->number)
-        return next;
-    /* A member may have failed since the change was accepted, or an older node accepted it. */
-    if (endangers_quorum(core, move->copies, rpc_reachable))
         return next;
     layout_majorities(move->copies, member_count, &w, &r);
     if (move->copies != now->n)

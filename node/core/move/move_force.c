@@ -1,60 +1,83 @@
-/* move_force: the check of chunk bodies before a forced removal (PROTOCOL 8). A replica that has
- * caught up on a partition has its heads, but the only body of a chunk may still be on the dead
- * member. The removal is therefore safe only if no remaining node lacks a body. */
+/* move_force: the verdict on a forced removal, from a survey of the other nodes (PROTOCOL 7,
+ * "Permanent removal"). The removal is safe only if they prove that they have all acknowledged
+ * data. If waiting cannot bring that proof, it is refused. */
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-static const char *name_of(const struct core *core, node_id id)
+#define OR_ACCEPT_LOSS "if that is impossible, add --accept-loss"
+
+static const char *name_of(const struct core *core, struct survey_finding finding)
 {
-    const struct member *member = members_find(core, id);
+    const struct member *member = members_find(core, finding.node);
     return member != NULL ? member->name : "a storage node";
 }
 
-enum toystore_status move_force_judge(const struct core *core, const struct rpc_answer *answers,
-                                      size_t count, char *message, size_t size)
+static void explain_refusal(const struct core *core, const struct survey_result *result,
+                            char *message, size_t size)
 {
-    enum toystore_status status = TOYSTORE_OK;
-    for (size_t i = 0; i < count && status != TOYSTORE_CONFLICT; i++) {
-        const char *name = name_of(core, answers[i].from);
-        struct missing_reply reply;
-        if (answers[i].status != TOYSTORE_OK || !missing_reply_decode(answers[i].result, &reply) ||
-            reply.status != TOYSTORE_OK) {
-            status = TOYSTORE_BUSY;
-            snprintf(message, size,
-                     "cannot check that %s has all its chunks, because it does not answer; repeat "
-                     "the command, or add --accept-loss",
-                     name);
-        } else if (reply.blocked > 0) {
-            status = TOYSTORE_CONFLICT;
-            snprintf(message, size,
-                     "%s cannot get %llu of its chunks from the running nodes, so this member may "
-                     "have their last copy; if it cannot be brought back, add --accept-loss",
-                     name, (unsigned long long)reply.blocked);
-        } else if (reply.untried > 0) {
-            status = TOYSTORE_BUSY;
-            snprintf(message, size,
-                     "%s has yet to fetch %llu chunks, and this member may have the last copy of "
-                     "some; wait until toystore disks shows none missing, or add --accept-loss",
-                     name, (unsigned long long)reply.untried);
-        }
-    }
-    return status;
+    const struct tolerance *best = &result->at_best;
+    uint32_t partitions = view_partition_count(core);
+    if (best->undecodable > 0)
+        snprintf(message, size,
+                 "erasure-coded data needs %u shards, and in %u of %u partitions fewer nodes "
+                 "answer; start this member, or others that are down; " OR_ACCEPT_LOSS,
+                 view_newest(core)->stripe, best->undecodable, view_ring_size(core));
+    else if (best->unanswered > 0 && result->recovering.node != 0)
+        snprintf(message, size,
+                 "%u of %u partitions could lose the last copy of acknowledged writes, because %s "
+                 "has lost state; start the members that are down, so that it can "
+                 "recover; " OR_ACCEPT_LOSS,
+                 best->unanswered, partitions, name_of(core, result->recovering));
+    else if (best->unanswered > 0 || result->stuck.node == 0)
+        snprintf(message, size,
+                 "%u of %u partitions could lose the last copy of acknowledged writes; if the "
+                 "members cannot be brought back, add --accept-loss",
+                 (unsigned)max_u64(best->unanswered, 1), partitions);
+    else
+        snprintf(message, size,
+                 "%s cannot get %llu of its chunks from the running nodes, so this member may "
+                 "have their last copy; if it cannot be brought back, add --accept-loss",
+                 name_of(core, result->stuck), (unsigned long long)result->stuck.chunks);
 }
 
-void move_force_ask(struct core *core, members_done_fn *done, uint64_t handle)
+/* Returns false if there is nothing to wait for. */
+static bool explain_wait(const struct core *core, const struct survey_result *result, char *message,
+                         size_t size)
 {
-    size_t count, alive = 0;
-    node_id *nodes = layout_ids(view_newest(core), &count);
-    nodes = base_realloc(nodes, (count + 1) * sizeof *nodes);
-    for (size_t i = 0; i < count; i++)
-        if (nodes[i] != core->id && members_alive(core, nodes[i]) && rpc_reachable(core, nodes[i]))
-            nodes[alive++] = nodes[i];
-    nodes[alive++] = core->id;
-    members_call(core, nodes, alive, METHOD_MISSING,
-                 RPC_PARAMS(missing_request, {.asker = core->id}), REPLICA_TIMEOUT_MS, done,
-                 handle);
-    free(nodes);
+    if (result->other_view.node != 0)
+        snprintf(message, size, "the layout changed during the check; repeat the command");
+    else if (result->silent.node != 0)
+        snprintf(message, size,
+                 "cannot check that %s has all its chunks, because it does not answer; repeat "
+                 "the command, or add --accept-loss",
+                 name_of(core, result->silent));
+    else if (result->fetching.node != 0)
+        snprintf(message, size,
+                 "%s has yet to fetch %llu chunks, and this member may have the last copy of "
+                 "some; wait until toystore disks shows none missing, or add --accept-loss",
+                 name_of(core, result->fetching), (unsigned long long)result->fetching.chunks);
+    else if (tolerance_keeps_all(&result->now))
+        return false;
+    else if (result->removed.node != 0)
+        snprintf(message, size,
+                 "another command may be removing %s, and the data does not survive the loss of "
+                 "both; repeat the command in 30 seconds",
+                 name_of(core, result->removed));
+    else
+        snprintf(message, size,
+                 "the other replicas differ, so this member may have the last copy of some "
+                 "writes; wait until they have caught up, or add --accept-loss");
+    return true;
+}
+
+enum toystore_status move_force_judge(const struct core *core, const struct survey_result *result,
+                                      char *message, size_t size)
+{
+    if (result->other_view.node == 0 && !tolerance_keeps_all(&result->at_best)) {
+        explain_refusal(core, result, message, size);
+        return TOYSTORE_CONFLICT;
+    }
+    return explain_wait(core, result, message, size) ? TOYSTORE_BUSY : TOYSTORE_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "core/coord/coord.h"
 #include "core/move/move.h"
+#include "core/move/survey.h"
 #include "core/state/state.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
@@ -101,6 +102,7 @@ struct move {
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     uint32_t stripe;    /* that this node was asked for; 0: none */
+    struct surveys *surveys; /* survey.c */
     /* move_give.c */
     struct gives *gives;
     struct hash128 *kept; /* a partition: its tree when all owners in reach had what it has */
@@ -126,6 +128,9 @@ struct draft {
 };
 /* Returns the layout that has every change that is requested. */
 struct draft move_draft(const struct core *core);
+const struct layout_member *draft_find(const struct draft *draft, node_id id); /* or NULL */
+/* Returns the successor of the newest layout that has the draft's members and quorums. */
+struct layout *move_layout_of(const struct core *core, const struct draft *draft);
 void move_choose(struct core *core);
 bool move_proposes_first(const struct core *core);
 /* move_stripe.c */
@@ -146,19 +151,24 @@ uint32_t move_stripe_next(const struct core *core, const struct layout_member *m
 /* move_copies.c */
 /* Those of the next layout, if it has so many members. */
 struct copies move_copies_next(const struct core *core, size_t member_count);
-/* False if a change to this replication factor would leave keys without a quorum, because members
- * are down. Needs a layout. */
-bool move_copies_are_safe(const struct core *core, uint32_t copies);
 void move_copies_look(struct core *core); /* asks how many are wanted, when that is due */
 void move_copies_put(struct core *core, uint32_t copies, ask_done_fn *done, uint64_t handle);
 /* move_change.c */
 void move_changes_init(struct move *move);
 /* move_force.c */
-/* Asks this node and all reachable storage nodes which chunk bodies they lack. */
-void move_force_ask(struct core *core, members_done_fn *done, uint64_t handle);
-/* Returns OK, CONFLICT if a forced removal could lose a chunk, or BUSY if that is not known yet. */
-enum toystore_status move_force_judge(const struct core *core, const struct rpc_answer *answers,
-                                      size_t count, char *message, size_t size);
+/* Returns OK, CONFLICT if the removal that was surveyed could lose data, or BUSY if that is not
+ * known yet. */
+enum toystore_status move_force_judge(const struct core *core, const struct survey_result *result,
+                                      char *message, size_t size);
+/* move_quorum.c */
+/* Returns false, with the reason, if some partition would lose its quorum without `leaver`, or with
+ * `copies` replicas, because members are down. Either may be 0. */
+bool move_quorum_allows(const struct core *core, node_id leaver, uint32_t copies, char *reason,
+                        size_t reason_size);
+/* Takes the changes out of `draft` with which some partition could lose its quorum. Returns true,
+ * with the reason, if there were any. */
+bool move_quorum_postpone(const struct core *core, struct draft *draft, char *reason,
+                          size_t reason_size);
 /* move_wish.c */
 void move_place_changed(struct core *core); /* after the layout, or at the start */
 void move_wishes_encode(struct core *core, struct buf *items, uint32_t *ret_count);

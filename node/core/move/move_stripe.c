@@ -87,14 +87,6 @@ static bool draft_fits(const struct core *core, const struct draft *draft, char 
                        error, error_size);
 }
 
-static const struct layout_member *draft_find(const struct draft *draft, node_id id)
-{
-    for (size_t i = 0; i < draft->count; i++)
-        if (draft->members[i].id == id)
-            return &draft->members[i];
-    return NULL;
-}
-
 /* Returns the changes of `wanted` that need no check: newcomers, weights and forced removals. */
 static struct draft unchecked_part(const struct core *core, const struct draft *wanted)
 {

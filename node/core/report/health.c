@@ -237,6 +237,14 @@ static void find_stripe_problems(const struct core *core, const struct health_si
                     reason);
 }
 
+static void find_waiting_change(const struct core *core, const struct health_sink *sink)
+{
+    char reason[250];
+    if (core->config.storing && move_waits_for_members(core, reason, sizeof reason))
+        health_emit(sink, HEALTH_change_waiting, &(struct member){.id = 0},
+                    "a change of members, weights, zones or copies waits: %s", reason);
+}
+
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct health_sink sink = {callback, arg};
@@ -251,6 +259,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
     find_outside(core, &sink);
     find_too_few_members(core, &sink);
     find_stripe_problems(core, &sink);
+    find_waiting_change(core, &sink);
 }
 
 /* ---- reports ---- */

@@ -41,6 +41,7 @@ struct reports *reports_new(void)
     pool_init(&reports->plans, report_plan_size, REPORTS_MAX);
     pool_init(&reports->samples, report_sample_size, REPORTS_MAX);
     pool_init(&reports->drains, sizeof(struct rpc_origin), REPORTS_MAX);
+    pool_init(&reports->surveys, sizeof(struct rpc_origin), REPORTS_MAX);
     return reports;
 }
 
@@ -60,6 +61,7 @@ void reports_free(struct reports *reports)
     clear(&reports->plans, report_plan_clear);
     clear(&reports->samples, report_sample_clear);
     pool_free(&reports->drains);
+    pool_free(&reports->surveys);
     free(reports);
 }
 
@@ -163,7 +165,7 @@ static void put_address(struct json *json, const char *name, const struct addres
     json_text(json, name, text);
 }
 
-static void report_status(struct core *core, struct json *json)
+static void report_status(struct core *core, struct json *json, const struct survey_result *survey)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
     struct partition_counts counts = count_partitions(core);
@@ -187,6 +189,8 @@ static void report_status(struct core *core, struct json *json)
     json_u64(json, "members_alive", members_alive_count(core));
     json_u64(json, "members", members_count(core));
     report_absent(core, json);
+    if (survey != NULL)
+        report_tolerance_fields(core, json, survey);
     rpc_refusal(core, refusal, sizeof refusal);
     json_text(json, "refused_by", refusal);
     put_clocks(core, json);
@@ -313,7 +317,7 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
     else if (slice_equal(what, slice_str("ring")))
         report_ring(core, &json);
     else if (slice_equal(what, slice_str("status")))
-        report_status(core, &json);
+        report_status(core, &json, NULL);
     else if (slice_equal(what, slice_str("metrics")))
         report_metrics(core, &json);
     else if (slice_equal(what, slice_str("disks")))
@@ -345,6 +349,28 @@ static void status_on_measured(struct core *core, const struct rpc_origin *origi
     if (event != NULL)
         health_on_disk_measured(core, event);
     reply(core, origin, slice_str("status"), slice_of(NULL, 0));
+}
+
+void report_reply_status(struct core *core, const struct rpc_origin *origin,
+                         const struct survey_result *result)
+{
+    struct buf out = {0};
+    if (result == NULL) {
+        reply(core, origin, slice_str("status"), slice_of(NULL, 0));
+        return;
+    }
+    report_status(core, &(struct json){.out = &out}, result);
+    buf_append(&out, "\n", 1);
+    RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
+    buf_free(&out);
+}
+
+static void tolerance_on_measured(struct core *core, const struct rpc_origin *origin,
+                                  const struct core_event *event)
+{
+    if (event != NULL)
+        health_on_disk_measured(core, event);
+    report_tolerance(core, origin);
 }
 
 static void disks_on_measured(struct core *core, const struct rpc_origin *origin,
@@ -391,7 +417,9 @@ void report_handle(struct core *core, const struct rpc_request *request)
     bool collects = slice_equal(ask.what, slice_str("collect"));
     if (collects)
         collect_asked(core);
-    if (collects || slice_equal(ask.what, slice_str("status")))
+    if (slice_equal(ask.what, slice_str("status")) && slice_equal(ask.argument, slice_str("tolerance")))
+        body_status_refresh(core, &request->origin, tolerance_on_measured);
+    else if (collects || slice_equal(ask.what, slice_str("status")))
         body_status_refresh(core, &request->origin, status_on_measured);
     else if (slice_equal(ask.what, slice_str("disks")))
         report_reply_disks(core, &request->origin);

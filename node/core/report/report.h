@@ -15,6 +15,7 @@ struct reports {
     struct health_checks *troubles;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */
+    struct pool surveys;               /* likewise (report_tolerance.c) */
 };
 struct reports *reports_new(void);
 void reports_free(struct reports *reports);
@@ -48,6 +49,14 @@ void report_why(const struct core *core, struct json *json, const struct layout 
 /* Parts of "status" (report_move.c): who does not answer; what moves, and who leaves. */
 void report_absent(const struct core *core, struct json *json);
 void report_movements(struct core *core, struct json *json);
+/* Answers with "status", which has the fields of a survey's result unless that is NULL. */
+struct survey_result;
+void report_reply_status(struct core *core, const struct rpc_origin *origin,
+                         const struct survey_result *result);
+/* report_tolerance.c: makes a survey and then calls report_reply_status(); and those fields. */
+void report_tolerance(struct core *core, const struct rpc_origin *origin);
+void report_tolerance_fields(const struct core *core, struct json *json,
+                             const struct survey_result *result);
 /* The report "disks", and its fields without the node's name, for "status". */
 void report_disks(const struct core *core, struct json *json);
 void report_disk_fields(const struct core *core, struct json *json);

@@ -121,6 +121,7 @@ struct core {
     struct filler *filler;
     struct convert *convert;
     struct body_status *body_status;
+    struct survey_serves *survey_serves;
     struct collect *collect;
     struct reports *reports;
     struct retire *retire;

@@ -19,6 +19,7 @@ destroy_machine 10.0.0.2
 destroy_machine 10.0.0.3
 reports_outage() { on 10.0.0.1 toystore status 2>&1 | grep "1 of 3 nodes.*reads and writes fail"; }
 wait_for 60 reports_outage || die "status does not report the outage"
+on 10.0.0.1 toystore remove 10.0.0.2 --force --no-wait 2>/dev/null && fail "a removal needs no --accept-loss"
 follow operations.md "Recover from a lost quorum"
 files_are_intact 10.0.0.1
 on 10.0.0.1 toystore put after yes || fail "the survivor takes no writes"

@@ -1,0 +1,13 @@
+/* survey_serve: a storage node's answer to a survey (core/move/survey.h). */
+#ifndef TOYSTORE_CORE_SURVEY_SERVE_H
+#define TOYSTORE_CORE_SURVEY_SERVE_H
+
+#include "core/rpc/rpc.h"
+
+struct survey_serves *survey_serves_new(void);
+void survey_serves_free(struct survey_serves *serves);
+
+/* Serves the RPC method Missing, in the form of any protocol version. */
+void survey_handle(struct core *core, const struct rpc_request *request);
+
+#endif
