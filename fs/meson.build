@@ -119,6 +119,7 @@ mount_sources = files(
   'mount/background.c',
   'mount/command_line.c',
   'mount/fuse/dentry_hooks.c',
+  'mount/open_files.c',
   'mount/fuse/ops.c',
   'mount/fuse/request.c',
   'mount/fuse/session.c',

@@ -122,6 +122,11 @@ bool fs_idle(const struct fs *fs)
     return fs->store.under_way == 0;
 }
 
+bool fs_has_file_open(struct fs *fs, const struct toystore_op *file)
+{
+    return content_shows(fs, file, UINT64_MAX);
+}
+
 static void end_drain(struct drain *drain)
 {
     drain->fs->chunks->finished = NULL;

@@ -20,6 +20,7 @@ void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name
 bool fs_idle(const struct fs *fs);      /* no store request is in flight */
 void fs_free(struct fs *fs);            /* requires that nothing is in flight */
 bool fs_has_open(const struct fs *fs);  /* a file or directory is open */
+bool fs_has_file_open(struct fs *fs, const struct toystore_op *file); /* by its FILEID */
 bool fs_forgotten(const struct fs *fs); /* the kernel has no inode and no open handle */
 
 /* Replies with the cluster's total capacity for files, and its free space. */

@@ -31,6 +31,7 @@
 #include "core/replica/tree.h"
 #include "core/report/report.h"
 #include "core/report/health.h"
+#include "core/retire/in_use.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
@@ -434,6 +435,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_HOLDING] = move_handle_holding,
     [METHOD_RETIRED] = retire_handle,
     [METHOD_ENDED] = retire_handle_ended,
+    [METHOD_IN_USE] = in_use_handle,
     [METHOD_PROTOCOL] = negotiate_handle,
     [METHOD_WANT] = negotiate_handle_want,
     [METHOD_SEAL] = history_handle_seal,
@@ -499,9 +501,10 @@ static void on_member(struct core *core, enum toystore_event_type type, const st
     }
 }
 
-static void on_session_over(struct core *core, const struct session *session, const char *name)
+static void on_session_over(struct core *core, const struct session *session, const char *name,
+                            enum session_end end)
 {
-    retire_due(core, session, name);
+    retire_due(core, session, name, end);
 }
 
 static void on_gone(struct core *core, node_id id)

@@ -5,6 +5,8 @@
  * callbacks. */
 #include "io/driver_priv.h"
 #include "io/lease_hook.h"
+#include "io/open_files_hook.h"
+#include "core/retire/in_use.h"
 
 #include "core/coord/coord_own.h"
 
@@ -105,6 +107,12 @@ static void refuse_calls(struct embed *embed)
         if (call != NULL)
             finish(embed, call->handle, &result);
     }
+}
+
+void open_files_hook_set(struct driver *driver,
+                         bool (*is_open)(void *arg, const struct toystore_op *file), void *arg)
+{
+    in_use_set_open_files(driver->core, is_open, arg);
 }
 
 /* ---- leases ---- */

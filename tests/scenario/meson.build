@@ -23,6 +23,7 @@ foreach name : [
   'level',
   'list',
   'move',
+  'orphans',
   'past',
   'put',
   'retire',

@@ -7,6 +7,7 @@
 
 #include "../file_bytes.h"
 #include "rules/key.h"
+#include "core/retire/in_use.h"
 #include "core/retire/retire_priv.h"
 #ifdef TOYSTORE_BREAKABLE
 #include "sim/broken.h"
@@ -99,6 +100,13 @@ static bool is_there(const struct part *part)
     struct toystore_request fetch = {
         .type = TOYSTORE_FETCH, .key = bytes_text(part->key), .deadline_ms = 1000};
     return cluster_call(0, &fetch)->status == TOYSTORE_OK;
+}
+
+static bool has_every_file_open(void *arg, const struct toystore_op *id)
+{
+    (void)arg;
+    (void)id;
+    return true;
 }
 
 static void start(unsigned count)
@@ -233,6 +241,7 @@ static void who_wakes_up_in_time_loses_nothing(void **state)
 {
     (void)state;
     start(3);
+    in_use_set_open_files(cluster_core(client), has_every_file_open, NULL);
     struct part old = store_chunk(client, &file);
     cluster_pause(client);
     cluster_run_ms(RETIRED_MS);
@@ -272,6 +281,7 @@ static void what_the_living_have_removed_stays(void **state)
     (void)state;
     start(3);
     unsigned other = cluster_join_client();
+    in_use_set_open_files(cluster_core(other), has_every_file_open, NULL);
     struct part chunk = store_chunk(client, &file);
     put_record(client, &chunk.op, NULL);
     cluster_end(client);
@@ -288,6 +298,15 @@ static void what_the_living_have_removed_stays(void **state)
     cluster_run_ms(SWEPT_MS);
     assert_false(is_there(&chunk));
     cluster_stop();
+}
+
+/* Older members cannot report their open files, so a running process may have any open. */
+static void older_members_count_as_having_files_open(void **state)
+{
+    cluster_speak(PROTOCOL_IN_USE - 1);
+    who_wakes_up_in_time_loses_nothing(state);
+    what_the_living_have_removed_stays(state);
+    cluster_speak(0);
 }
 
 /* Done once, it is not done again after a restart. */
@@ -353,6 +372,7 @@ int main(void)
 #endif
         cmocka_unit_test(who_wakes_up_in_time_loses_nothing),
         cmocka_unit_test(what_the_living_have_removed_stays),
+        cmocka_unit_test(older_members_count_as_having_files_open),
         cmocka_unit_test(it_is_remembered),
         cmocka_unit_test(a_storing_member_sweeps_what_it_left_itself),
     };

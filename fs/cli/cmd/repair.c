@@ -20,6 +20,7 @@ struct site {
     long long read_before, damaged_before, mended_before;
     long long done_before; /* what of it was done at the last look */
     time_t moved_s;        /* when that was more than before */
+    long long swept_before;
     long long passes_before; /* of the node's fetching of missing chunks */
     json_t *troubles;      /* lines that say what could not be repaired; NULL: nothing */
     bool done;
@@ -83,6 +84,7 @@ static void site_begin(struct round *round, struct site *site)
     site->read_before = number(site->progress, "read");
     site->damaged_before = number(site->progress, "damaged");
     site->mended_before = number(site->progress, "mended");
+    site->swept_before = number(site->progress, "chunks_swept");
     site->passes_before = number(site->progress, "fetch_passes");
 }
 
@@ -116,10 +118,13 @@ static void print_site(const struct site *site, bool json)
     long long still = number(p, "damaged_now"), damaged = found > still ? found : still;
     long long mended = number(p, "mended") - site->mended_before;
     long long left = number(p, "left"), compared = number(p, "partitions") - left;
+    long long freed = number(p, "chunks_swept") - site->swept_before;
     if (json)
         printf("{\"name\": \"%s\", \"compared\": %lld, \"left\": %lld, \"read\": %lld, "
-               "\"damaged\": %lld, \"mended\": %lld, \"chunks_missing\": %lld}\n",
-               text(p, "name"), compared, left, read, damaged, mended, number(p, "chunks_missing"));
+               "\"damaged\": %lld, \"mended\": %lld, \"chunks_missing\": %lld, "
+               "\"chunks_freed\": %lld, \"chunks_in_grace\": %lld}\n",
+               text(p, "name"), compared, left, read, damaged, mended, number(p, "chunks_missing"),
+               freed, number(p, "chunks_in_grace"));
     else
         printf(WORDING("%s: %lld partitions compared, %lld waiting for unreachable replicas, %lld "
                        "values scrubbed, %lld corrupt, %lld repaired\n",
@@ -127,6 +132,35 @@ static void print_site(const struct site *site, bool json)
                        "%lld copies read, %lld damaged, %lld mended\n"),
                text(p, "name"), compared, left, read, damaged, mended);
     fflush(stdout);
+    if (!json && freed > 0)
+        fprintf(stderr, "toystore: %s: freed %lld unreferenced chunk%s\n", text(p, "name"), freed,
+                freed == 1 ? "" : "s");
+}
+
+/* Explains the unreferenced chunks that remain. Returns false if the node could not check all. */
+static bool report_sweep(const json_t *p)
+{
+    long long waiting = number(p, "chunks_in_grace"), undecided = number(p, "chunks_undecided");
+    bool is_done = strcmp(text(p, "sweep"), "done") == 0;
+    if (!is_done && strcmp(text(p, "sweep"), "blocked") != 0 &&
+        strcmp(text(p, "sweep"), "running") != 0)
+        return true; /* before protocol version 6 */
+    if (!is_done)
+        fprintf(stderr,
+                "toystore: %s: unreferenced chunks were not freed, because a storage node is down "
+                "or data is being rebalanced; repeat the command after toystore status --wait\n",
+                text(p, "name"));
+    if (is_done && undecided > 0)
+        fprintf(stderr,
+                "toystore: %s: %lld chunks may be unreferenced, but a member does not answer or "
+                "their file records cannot be read; see toystore members, and repeat the command\n",
+                text(p, "name"), undecided);
+    if (is_done && waiting > 0)
+        fprintf(stderr,
+                "toystore: %s: %lld unreferenced chunks are kept for a mount that may still "
+                "return; repeat the command in %lld s to free them\n",
+                text(p, "name"), waiting, number(p, "grace_seconds"));
+    return is_done && undecided == 0;
 }
 
 /* What everybody still has to do, as one line that is written over. */
@@ -238,12 +272,13 @@ static bool is_mended(struct site *site, bool still)
 
 /* An owner that takes a damaged copy from the others recovers its partition, and is compared then.
  */
-static bool is_done(struct site *site)
+static bool is_done(const struct round *round, struct site *site)
 {
     const json_t *p = site->progress;
     bool still = stands_still(site);
     long long vain = number(p, "absent") + (still ? number(p, "recovering") : 0);
-    return number(p, "left") <= vain && !json_is_true(json_object_get(p, "reading")) &&
+    bool frees = round->unreached == 0 && strcmp(text(p, "sweep"), "running") == 0;
+    return !frees && number(p, "left") <= vain && !json_is_true(json_object_get(p, "reading")) &&
            has_fetched(site) && is_mended(site, still);
 }
 
@@ -258,7 +293,7 @@ static bool look(struct round *round, bool json, bool terminal)
         site_ask(round, site, false);
         if (site->done)
             continue;
-        site->done = is_done(site);
+        site->done = is_done(round, site);
         if (site->done && !terminal)
             print_site(site, json);
         more |= !site->done;
@@ -276,6 +311,7 @@ static int end(struct round *round, bool json, bool terminal)
         if (terminal && site->progress != NULL)
             print_site(site, json);
         status |= number(site->progress, "left") > 0 || json_array_size(site->troubles) > 0;
+        status |= !report_sweep(site->progress);
         long long recovering = number(site->progress, "recovering");
         if (recovering > 0)
             fprintf(stderr,

@@ -9,6 +9,7 @@
 #include "mount/mappings.h"
 #include "mount/mount_table.h"
 #include "mount/namespace.h"
+#include "mount/open_files.h"
 #include "mount/notify/notify.h"
 #include "mount/meminfo.h"
 #include "mount/fuse/ops.h"
@@ -394,6 +395,7 @@ static void begin_to_notify(void *arg)
 
 int session_serve(struct session *session)
 {
+    open_files_report(session->config.node, session->ops.fs);
     sweep(session);
     dentry_hooks_start(&session->dentry_hooks);
     if (!session->config.is_part)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/retire/commands.h"
 #include "rules/access_scope.h"
 #include "wire/client.h"
 
@@ -18,6 +19,7 @@ struct client {
     pool_handle handle;
     struct rpc_origin origin;
     enum wire_method method;
+    struct command_publication publication;
 };
 
 /* ---- the reply ---- */
@@ -106,6 +108,8 @@ static void reply(struct core *core, const struct client *client,
 static void done(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct client *client = pool_get(&core->asks->clients, handle);
+    if (result->status == TOYSTORE_OK)
+        commands_on_published(core, &client->publication);
     reply(core, client, result);
     pool_delete(&core->asks->clients, handle);
 }
@@ -239,6 +243,7 @@ void client_handle(struct core *core, const struct rpc_request *request)
         client->handle = handle;
         client->origin = request->origin;
         client->method = request->method;
+        client->publication = commands_on_request(core, request, &raw.request);
         if (!snapshot)
             ask_any(core, &raw.request, &request->session, done, handle);
         else if (ask_check(core, &raw.request, done, handle)) /* its holds end with the connection */

@@ -9,6 +9,7 @@
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/state/body_store.h"
+#include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"
 
 static void begin(struct core *core)
@@ -98,6 +99,7 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
     json_u64(&json, "chunks_to_fetch", bodies.to_fetch);
     json_u64(&json, "chunks_blocked", bodies.blocked);
     json_u64(&json, "fetch_passes", filler_status(core).passes);
+    sweep_repair_report(core, &json);
     json_close(&json, '}');
     RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
     buf_free(&out);

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "core/rpc/rpc.h"
+#include "core/state/state.h"
 #include "wire/record.h"
 
 struct retire;
@@ -51,14 +52,17 @@ void retire_handle_ended(struct core *core, const struct rpc_request *request);
 
 /* Nobody begins anything under it any more: a client has left, or has been dead for long enough; or
  * it was of an earlier process of this node. `name` is for the log. */
-void retire_due(struct core *core, const struct session *session, const char *name);
+void retire_due(struct core *core, const struct session *session, const char *name,
+                enum session_end end);
+/* Like retire_due() for a process that has ended, and of which only this member may know. */
+void retire_now(struct core *core, const struct session *session, const char *name);
 void retire_report(struct core *core, struct json *json);
 
 /* Reads back "swept" of TOYSTORE_META: the layout in which the sessions were that are marked. */
 bool retire_sweep_restore(struct core *core, struct slice value);
 #define META_SWEPT "swept"
-/* What every session that is retired has left is swept once more: also what a later one had
- * replaced and, when it was killed, not yet deleted (retire_sweep.c). */
+/* Sweeps the chunks of every session, for a repair. This also finds those that another process had
+ * replaced, and was killed before it deleted them. */
 void retire_sweep_again(struct core *core);
 
 /* ---- whose sessions they are (session.c) ---- */
@@ -67,6 +71,10 @@ void retire_sweep_again(struct core *core);
 void session_renew(struct core *core, const struct session *old);
 /* A chunk is going to be stored under this session, or a lock taken. */
 void session_stores(struct core *core, const struct session *session);
+/* Returns true if this process uses the session, or has used it earlier. */
+bool session_is_own(const struct core *core, const struct session *session);
+/* On a storage node, records the sessions that the next start must retire. */
+void session_save(struct core *core);
 /* Reads back "sessions" of TOYSTORE_META. */
 bool session_restore(struct core *core, struct slice value);
 /* Those of earlier processes: once the layout is known. */

@@ -4,6 +4,7 @@
 
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
+#include "rules/key.h"
 
 enum {
     RETIRE_STEP_MS = 100,         /* how often what is due is looked at, besides events */
@@ -19,9 +20,20 @@ enum {
     SWEEP_RETRY_DOUBLINGS = 6,    /* ... then after twice as long, so many times */
     SWEEP_AGAIN_PROBES = 3600,    /* for so long a session is swept again in a new layout */
     SWEEP_SCAN = 16,              /* keys read after one seek */
+    SWEEP_REPAIR_SCAN = 256,      /* the same in a repair, which needs every key */
+    SWEEP_RECENT_MS = 6000,       /* a writer frees the version that it replaced within this time */
     SWEEP_STEP_SCANS = 64,        /* seeks in one step */
     SWEEP_PIECES_MAX = 16384      /* chunks and pages being judged together */
 };
+
+enum { SESSION_KEY_SIZE = sizeof KEY_SESSIONS + 2 * SESSION_SIZE };
+/* The `extra` of a session's record, if the session was retired as SESSION_ENDED. */
+#define SESSION_ENDED_MARK "ended"
+
+static inline uint64_t retire_probes_us(const struct core *core, unsigned probes)
+{
+    return max_u64(core->config.probe_interval_ms, 10) * 1000 * probes;
+}
 
 /* Somebody waits for the end of a process that no living member is known to have. */
 struct retire_asked {
@@ -47,6 +59,7 @@ struct retiring {
     struct session session;
     char name[NAME_SIZE_MAX + 1]; /* of its member, for the log */
     uint64_t at_us;               /* this node's turn */
+    enum session_end end;
     uint64_t handle;
     bool asked; /* the put is under way */
 };
@@ -59,6 +72,7 @@ struct sweep_piece {
 
 /* A session of this pass. */
 struct sweeping {
+    bool due;   /* see sweep_is_due() */
     bool again; /* it was swept before */
     bool left;  /* something of it could not be judged */
 };
@@ -67,9 +81,32 @@ struct sweeping {
 struct sweep_verdict {
     bool known;
     bool absent;               /* there is no record, not even of its deletion */
-    bool living;               /* who put its version is not retired: it may have it open */
+    struct op_id op;           /* of its version or tombstone */
+    uint64_t time_us;          /* likewise */
     const struct op_id *named; /* chunks and pages, sorted by op_id_compare */
     size_t count;
+};
+
+/* Why a pass has kept a piece to which its file record does not refer. */
+enum sweep_reason {
+    KEPT_IN_USE,       /* its writer is running, or its file is open */
+    KEPT_RECENT,       /* its file has just changed */
+    KEPT_FOR_RETURN,   /* a silent mount may return and need it */
+    KEPT_UNTIL_FENCED, /* not every storage node has fenced its writer yet */
+    KEPT_UNKNOWN,      /* a member did not answer, or the file record could not be judged */
+    KEPT_REASONS
+};
+
+enum sweep_repair_state { REPAIR_NONE, REPAIR_WANTED, REPAIR_RUNNING, REPAIR_BLOCKED, REPAIR_DONE };
+
+/* sweep/sweep_repair.c */
+struct sweep_repair {
+    enum sweep_repair_state state;
+    uint64_t not_before_us;
+    unsigned passes;
+    size_t examined;             /* of the list: the sessions whose records have been read */
+    struct map ended;            /* the set of those with SESSION_ENDED_MARK */
+    uint64_t kept[KEPT_REASONS]; /* by its last pass */
 };
 
 /* One pass over the keys of this node. */
@@ -94,6 +131,11 @@ struct sweep {
     size_t count, capacity;
     size_t first, last; /* those of the file being judged */
     struct sweep_file *file;
+    struct file_sweep *current;
+    bool repairs;     /* this pass looks at all sessions */
+    size_t returning; /* sessions of this pass that are not due */
+    uint64_t kept[KEPT_REASONS];
+    struct sweep_repair repair;
     uint64_t files;   /* judged so far: names of answers */
     uint64_t deleted; /* chunks and pages, since the start */
 };
@@ -107,6 +149,11 @@ struct retire {
     size_t count, capacity;
     struct hash128 digest;
     struct sweep sweep;
+    uint64_t started_us;
+    struct map commands;         /* session -> struct command; commands.c */
+    struct map earlier_sessions; /* of this process, as a set; session.c */
+    bool (*is_open)(void *arg, const struct toystore_op *file); /* in_use.h */
+    void *is_open_arg;
     /* retire_tell.c */
     struct map tellers; /* node_id -> struct teller */
     struct pool served;
@@ -133,6 +180,7 @@ void retire_tell_free(struct retire *retire);
 void retire_tell(struct core *core);
 void retire_propose_free(struct retire *retire);
 void retire_propose(struct core *core);
+void retire_key(char name[SESSION_KEY_SIZE], const struct session *session);
 void retire_wake(struct core *core); /* looks at what is due, soon */
 /* So many of the list every member of the live layouts has noted. */
 size_t retire_complete(const struct core *core);
@@ -143,6 +191,8 @@ void retire_sweep_free(struct retire *retire);
  * (never from inside) with what is known. */
 typedef void sweep_judged_fn(struct core *core, const struct sweep_verdict *verdict);
 void retire_judge(struct core *core, const struct op_id *file, sweep_judged_fn *done);
+/* Like retire_judge(), but asks one replica, so that the verdict proves nothing. */
+void retire_read(struct core *core, const struct op_id *file, sweep_judged_fn *done);
 void retire_judge_free(struct sweep *sweep);
 
 #endif

@@ -315,6 +315,6 @@ bool retire_learned(const struct core *core, node_id from)
 
 void retire_wake(struct core *core)
 {
-    if (core->started && core->config.storing)
+    if (core->started)
         timer_set(core, &core->retire->due_timer, core->now_us, core->retire->step);
 }

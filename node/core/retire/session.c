@@ -12,6 +12,7 @@
  * was refused), retire_tell.c (somebody says so), coord_store.c and boot; leaves to
  * retire_propose.c. */
 #include "core/retire/retire.h"
+#include "core/retire/retire_priv.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 
@@ -23,11 +24,16 @@ enum {
     PAST_MAX = 256
 }; /* sessions that wait to be retired; of older ones chunks may stay behind */
 
-static void save(struct core *core)
+void session_save(struct core *core)
 {
+    const struct map *commands = &core->retire->commands;
     struct batch batch = {0};
     struct buf out = {0};
-    pack_array(&out, (uint32_t)core->past_count + core->session_stored);
+    if (!core->config.storing)
+        return;
+    pack_array(&out, (uint32_t)(commands->count + core->past_count) + core->session_stored);
+    MAP_EACH(entry, commands)
+    pack_bytes(&out, map_key(entry));
     for (size_t i = 0; i < core->past_count; i++)
         pack_bytes(&out, slice_of(core->past[i].bytes, SESSION_SIZE));
     if (core->session_stored)
@@ -52,10 +58,17 @@ void session_renew(struct core *core, const struct session *old)
              "starting a new session: the old one expired or left an unresolved conflict");
     if (core->session_stored)
         add_past(core, &core->session);
+    map_put(&core->retire->earlier_sessions, slice_of(old->bytes, SESSION_SIZE), core->retire);
     core->session_stored = false;
     prng_bytes(&core->prng, core->session.bytes, SESSION_SIZE);
     core->self.session = core->session;
     swim_update_self(core);
+}
+
+bool session_is_own(const struct core *core, const struct session *session)
+{
+    return session_compare(&core->session, session) == 0 ||
+           map_get(&core->retire->earlier_sessions, slice_of(session->bytes, SESSION_SIZE));
 }
 
 /* The note is on its way to the disk before any chunk or lock is. */
@@ -65,7 +78,7 @@ void session_stores(struct core *core, const struct session *session)
         session_compare(&core->session, session) != 0)
         return;
     core->session_stored = true;
-    save(core);
+    session_save(core);
 }
 
 bool session_restore(struct core *core, struct slice value)
@@ -91,11 +104,11 @@ void session_retire_past(struct core *core)
     for (size_t i = 0; i < core->past_count; i++) {
         if (retire_noted(core, &core->past[i]))
             continue;
-        core->hooks->session_over(core, &core->past[i], core->config.name);
+        core->hooks->session_over(core, &core->past[i], core->config.name, SESSION_ENDED);
         core->past[kept++] = core->past[i];
     }
     bool changed = kept != core->past_count;
     core->past_count = kept;
     if (changed)
-        save(core);
+        session_save(core);
 }

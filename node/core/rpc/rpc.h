@@ -87,6 +87,8 @@ struct rpc_request {
 
 /* Returns true if the inbound connection of an rpc_origin is still open. */
 bool rpc_conn_is_open(const struct core *core, uint64_t conn);
+/* Returns true if an open inbound connection has named this session in its Hello. */
+bool rpc_session_is_connected(const struct core *core, const struct session *session);
 
 /* Exactly one of these per request. rpc_reply takes the buf's contents. */
 void rpc_reply(struct core *core, const struct rpc_origin *origin, struct buf *result);

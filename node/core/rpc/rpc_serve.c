@@ -221,3 +221,14 @@ bool rpc_conn_is_open(const struct core *core, uint64_t conn)
 {
     return map_get(&core->rpc->inbounds, slice_u64(&conn)) != NULL;
 }
+
+bool rpc_session_is_connected(const struct core *core, const struct session *session)
+{
+    MAP_EACH(entry, &core->rpc->inbounds)
+    {
+        const struct inbound *inbound = entry->value;
+        if (inbound->greeted && session_compare(&inbound->session, session) == 0)
+            return true;
+    }
+    return false;
+}

@@ -14,6 +14,9 @@
 
 struct rpc_request;
 
+/* Why a session is retired. A silent process may only be asleep, and gets time to return. */
+enum session_end { SESSION_SILENT, SESSION_ENDED };
+
 /* What a room tells those above it, which it does not know: core.c says who hears it. */
 struct core_hooks {
     /* A member's request, new or parked: to the handler of its method. */
@@ -21,7 +24,8 @@ struct core_hooks {
     /* Gossip says something new of a member. */
     void (*member)(struct core *core, enum toystore_event_type type, const struct member *member);
     /* A process has ended: nobody goes on under its session. `name`: of its member. */
-    void (*session_over)(struct core *core, const struct session *session, const char *name);
+    void (*session_over)(struct core *core, const struct session *session, const char *name,
+                         enum session_end end);
     /* A member will never come back: nobody waits for it; that is being noted; some were. */
     void (*gone)(struct core *core, node_id id);
     void (*gone_noted)(struct core *core, node_id id);

@@ -29,7 +29,7 @@ struct sweep_file {
     struct view view;
     node_id *members;
     size_t member_count;
-    unsigned round;
+    unsigned round; /* 0 in retire_read() */
     bool shown;
     struct blob *record; /* that the owners show */
     struct arena arena;
@@ -124,6 +124,10 @@ static void synced(struct core *core, uint64_t handle, const struct toystore_res
 
 static void make_durable(struct core *core, struct sweep_file *file)
 {
+    if (file->round == 0) {
+        end(core, file, true);
+        return;
+    }
     struct toystore_bytes key = {file->key, strlen(file->key)};
     struct toystore_request request = {
         .type = TOYSTORE_SYNC, .key = key, .keys = &key, .key_count = 1};
@@ -159,26 +163,34 @@ static void next_page(struct core *core, struct sweep_file *file)
     ask(core, &request, NULL, page_read, file->handle);
 }
 
-static void read_record(struct core *core, struct sweep_file *file)
+/* `value` must last as long as `file`. */
+static void read_value(struct core *core, struct sweep_file *file, struct slice value)
+{
+    if (file_pieces_open(value, &file->pieces) == 0 &&
+        name_all(file, file->pieces.extents, file->pieces.patches.size))
+        next_page(core, file);
+    else
+        end(core, file, false); /* of a newer format, perhaps */
+}
+
+static void read_record(struct core *core, struct sweep_file *file, struct slice bytes)
 {
     struct record record = {0};
-    struct slice bytes = blob_slice(file->record);
-    if (bytes.size > 0 && record_decode(&file->arena, bytes, &record) != 0) {
+    if (bytes.size > 0 &&
+        (record_decode(&file->arena, bytes, &record) != 0 || record.sloppy_count > 0)) {
         end(core, file, false);
         return;
     }
     const struct version *version = &record.reg.version;
     file->verdict.absent = !record.has_register;
-    file->verdict.living = record.has_register && !retire_noted(core, &version->op.session);
-    if (!record.has_register || version->kind == TOYSTORE_TOMBSTONE) {
+    file->verdict.op = version->op;
+    file->verdict.time_us = version->time_us;
+    if (!record.has_register || version->kind == TOYSTORE_TOMBSTONE)
         make_durable(core, file); /* there is no file, or no more */
-    } else if (record.sloppy_count == 0 && version->kind == TOYSTORE_INTERNAL &&
-               file_pieces_open(version->value, &file->pieces) == 0 &&
-               name_all(file, file->pieces.extents, file->pieces.patches.size)) {
-        next_page(core, file);
-    } else {
-        end(core, file, false); /* of a newer format, perhaps */
-    }
+    else if (version->kind == TOYSTORE_INTERNAL)
+        read_value(core, file, version->value);
+    else
+        end(core, file, false);
 }
 
 /* ---- what everybody shows ---- */
@@ -233,7 +245,7 @@ static void answered(struct core *core, uint64_t handle, const struct rpc_answer
     if (!fits_all(core, file, answers, count) || !file->shown || !same_layout(core, file))
         end(core, file, false);
     else if (file->round == JUDGE_ROUNDS)
-        read_record(core, file);
+        read_record(core, file, blob_slice(file->record));
     else if (file->round > JUDGE_ROUNDS)
         end(core, file, true);
     else
@@ -249,7 +261,7 @@ static void ask_round(struct core *core, struct sweep_file *file)
                  REPLICA_TIMEOUT_MS, answered, file->handle);
 }
 
-void retire_judge(struct core *core, const struct op_id *id, sweep_judged_fn *done)
+static struct sweep_file *file_new(struct core *core, const struct op_id *id, sweep_judged_fn *done)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct sweep_file *file = base_alloc(sizeof *file);
@@ -261,9 +273,49 @@ void retire_judge(struct core *core, const struct op_id *id, sweep_judged_fn *do
     key_part(file->key, KEY_FILES, id, NULL);
     file->partition = view_partition_of(core, slice_str(file->key));
     file->view = view_of(core, file->partition);
+    return file;
+}
+
+void retire_judge(struct core *core, const struct op_id *id, sweep_judged_fn *done)
+{
+    struct sweep_file *file = file_new(core, id, done);
     file->members = view_everybody(core, &file->member_count);
     if (same_layout(core, file) && file->member_count > 0)
         ask_round(core, file);
     else
         end(core, file, false);
+}
+
+/* ---- what one replica shows ---- */
+
+static void read_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                          const struct rpc_answer *answer)
+{
+    (void)index;
+    struct sweep_file *file = file_of(core, handle);
+    struct replica_reply reply = {.status = TOYSTORE_UNAVAILABLE};
+    if (!file)
+        return;
+    if (answer->status != TOYSTORE_OK || !replica_reply_decode(answer->result, &reply))
+        reply.status = TOYSTORE_UNAVAILABLE;
+    if (reply.status == TOYSTORE_STALE) /* the next pass knows */
+        view_adopt(core, file->partition, &reply.view, answer->from, REPLICA_TIMEOUT_MS, NULL, 0);
+    if (reply.status == TOYSTORE_OK)
+        read_record(core, file, arena_copy(&file->arena, reply.record));
+    else
+        end(core, file, false);
+}
+
+void retire_read(struct core *core, const struct op_id *id, sweep_judged_fn *done)
+{
+    struct sweep_file *file = file_new(core, id, done);
+    node_id replicas[REPLICAS_MAX];
+    size_t count = layout_owners(view_newest(core), file->partition, replicas);
+    if (count == 0) {
+        end(core, file, false);
+        return;
+    }
+    rpc_call(core, view_owner(core, file->partition, core->id) ? core->id : replicas[0], METHOD_GET,
+             RPC_PARAMS(get_request, {.view = file->view, .key = slice_str(file->key)}),
+             REPLICA_TIMEOUT_MS, read_on_reply, file->handle, 0);
 }

@@ -12,9 +12,7 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 
-enum { SESSION_KEY_SIZE = sizeof KEY_SESSIONS + 2 * SESSION_SIZE };
-
-static void key_of(char name[SESSION_KEY_SIZE], const struct session *session)
+void retire_key(char name[SESSION_KEY_SIZE], const struct session *session)
 {
     static const char digits[] = "0123456789abcdef";
     char *at = name + sizeof KEY_SESSIONS - 1;
@@ -59,17 +57,12 @@ void retire_propose_free(struct retire *retire)
         free(container_of(link, struct retiring, link));
 }
 
-static uint64_t probes_us(const struct core *core, unsigned probes)
-{
-    return max_u64(core->config.probe_interval_ms, 10) * 1000 * probes;
-}
-
 /* How many that are alive stand before this node in the rank of the session's key. */
 static unsigned turn(const struct core *core, const struct session *session)
 {
     char name[SESSION_KEY_SIZE];
     node_id ranked[MEMBERS_MAX];
-    key_of(name, session);
+    retire_key(name, session);
     const struct layout *layout = view_newest(core);
     size_t count =
         layout_rank(layout, view_partition_of(core, slice_str(name)), ranked, ARRAY_COUNT(ranked));
@@ -79,20 +72,33 @@ static unsigned turn(const struct core *core, const struct session *session)
     return before;
 }
 
-void retire_due(struct core *core, const struct session *session, const char *name)
+static void add_due(struct core *core, const struct session *session, const char *name,
+                    enum session_end end, unsigned probes)
 {
     struct retire *retire = core->retire;
-    if (!core->config.storing || !view_newest(core) || retire->due_count >= RETIRE_DUE_MAX ||
-        retire_noted(core, session) || waits(core, session))
+    if (retire->due_count >= RETIRE_DUE_MAX || retire_noted(core, session) || waits(core, session))
         return;
     struct retiring *retiring = base_alloc(sizeof *retiring);
     retiring->session = *session;
     snprintf(retiring->name, sizeof retiring->name, "%s", name);
+    retiring->end = end;
     retiring->handle = ++retire->handles;
-    retiring->at_us = core->now_us + probes_us(core, RETIRE_TAKEOVER_PROBES) * turn(core, session);
+    retiring->at_us = core->now_us + retire_probes_us(core, probes);
     list_push_back(&retire->due, &retiring->link);
     retire->due_count++;
     retire_wake(core);
+}
+
+void retire_due(struct core *core, const struct session *session, const char *name,
+                enum session_end end)
+{
+    if (core->config.storing && view_newest(core))
+        add_due(core, session, name, end, RETIRE_TAKEOVER_PROBES * turn(core, session));
+}
+
+void retire_now(struct core *core, const struct session *session, const char *name)
+{
+    add_due(core, session, name, SESSION_ENDED, 0);
 }
 
 /* ---- the put ---- */
@@ -104,18 +110,21 @@ static void put_done(struct core *core, uint64_t handle, const struct toystore_r
     if (!retiring)
         return;
     retiring->asked = false;
-    retiring->at_us = core->now_us + probes_us(core, RETIRE_RETRY_PROBES);
+    retiring->at_us = core->now_us + retire_probes_us(core, RETIRE_RETRY_PROBES);
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_CONFLICT)
         return;
     core_log(core, LOG_INFO, "the session of %s has expired and is fenced", retiring->name);
-    retire_record(core, &retiring->session);
+    if (core->config.storing)
+        retire_record(core, &retiring->session);
+    else
+        retire_note(core, &retiring->session);
     forget(core, retiring);
 }
 
 static void put(struct core *core, struct retiring *retiring)
 {
     char name[SESSION_KEY_SIZE];
-    key_of(name, &retiring->session);
+    retire_key(name, &retiring->session);
     struct toystore_request request = {
         .type = TOYSTORE_PUT,
         .key = {name, strlen(name)},
@@ -123,6 +132,7 @@ static void put(struct core *core, struct retiring *retiring)
         .change = TOYSTORE_SET,
         .kind = TOYSTORE_INTERNAL,
         .value = {retiring->name, strlen(retiring->name)},
+        .extra = slice_to_public(slice_str(retiring->end == SESSION_ENDED ? SESSION_ENDED_MARK : "")),
         .durable = true,
         .exclusive = true,
         .strict = 1,

@@ -3,17 +3,18 @@
  *
  * A pass starts some time after every member has noted the retirement, so that a client that was
  * only asleep can store its data again. Each node handles the partitions of which it is the first
- * replica, and retire_judge.c decides for each file. Keys sort by file and then by session, so a
+ * replica, and sweep_file.c decides for each file. Keys sort by file and then by session, so a
  * pass seeks past the chunks of other sessions: it costs a seek per large file, not a read per key.
  *
  * A pass that cannot judge a file is repeated later. A new layout has other first replicas, so
- * recently swept sessions are swept again. */
+ * recently swept sessions are swept again. The passes of a repair (sweep_repair.c) read every key. */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/ask/ask.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
+#include "core/sweep/sweep_file.h"
+#include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"
 #include "rules/key.h"
 
@@ -21,6 +22,8 @@ void retire_sweep_free(struct retire *retire)
 {
     struct sweep *sweep = &retire->sweep;
     retire_judge_free(sweep);
+    sweep_file_free(sweep);
+    map_free(&sweep->repair.ended);
     map_free(&sweep->sessions);
     free(sweep->sweeping);
     free(sweep->sorted);
@@ -70,11 +73,6 @@ static bool read_piece(struct slice key, struct sweep_piece *ret)
 
 /* ---- the pass ---- */
 
-static uint64_t probes_us(const struct core *core, unsigned probes)
-{
-    return max_u64(core->config.probe_interval_ms, 10) * 1000 * probes;
-}
-
 bool retire_sweep_restore(struct core *core, struct slice value)
 {
     struct cursor cursor = cursor_of(value);
@@ -95,7 +93,7 @@ static void wait_for_next(struct core *core)
     unsigned doublings = (unsigned)min_u64(sweep->retries, SWEEP_RETRY_DOUBLINGS);
     sweep->retries = sweep->left ? sweep->retries + 1 : 0;
     sweep->retry_us =
-        sweep->left ? core->now_us + (probes_us(core, SWEEP_RETRY_PROBES) << doublings) : 0;
+        sweep->left ? core->now_us + (retire_probes_us(core, SWEEP_RETRY_PROBES) << doublings) : 0;
 }
 
 static struct sweeping *sweeping(const struct sweep *sweep, const struct session *session)
@@ -123,6 +121,8 @@ static void pass_end(struct core *core)
     if (!sweep->left)
         note_layout(core, &batch);
     wait_for_next(core);
+    if (sweep->repairs)
+        sweep_repair_on_pass(core, !sweep->failed);
     core_log(core, LOG_DEBUG, "collected the orphaned chunks of %zu sessions in layout %u%s",
              sweep->sessions.count, sweep->layout, sweep->left ? "; some remain" : "");
     if (batch.count > 0)
@@ -136,93 +136,44 @@ static void pass_end(struct core *core)
     sweep->sorted = NULL;
 }
 
-static void next_file(struct core *core);
-
-static bool in_list(const struct op_id *named, size_t count, const struct op_id *op)
+bool sweep_is_due(const struct core *core, const struct session *session)
 {
-    size_t low = 0, high = count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = op_id_compare(op, &named[middle]);
-        if (order == 0)
-            return true;
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return false;
+    const struct sweeping *found = sweeping(&core->retire->sweep, session);
+    return found != NULL && found->due;
 }
 
-/* Of this piece's session not all is swept. */
-static void leave(struct sweep *sweep, const struct sweep_piece *piece)
+bool sweep_is_in_grace(const struct core *core, const struct session *session)
 {
-    sweeping(sweep, &piece->op.session)->left = true;
-    sweep->left = true;
+    const struct sweeping *found = sweeping(&core->retire->sweep, session);
+    return found != NULL && !found->due;
 }
 
-/* ---- deleting ---- */
-
-static void delete_next(struct core *core);
-
-static void deleted(struct core *core, uint64_t handle, const struct toystore_result *result)
+bool sweep_is_newly_fenced(const struct core *core, const struct session *session)
 {
-    struct sweep *sweep = &core->retire->sweep;
-    (void)handle;
-    if (result->status == TOYSTORE_OK)
-        sweep->deleted++;
-    else
-        leave(sweep, &sweep->pieces[sweep->first]);
-    sweep->first++;
-    delete_next(core);
+    const struct sweep *sweep = &core->retire->sweep;
+    return sweep->repairs && sweeping(sweep, session) == NULL && retire_noted(core, session);
 }
 
-static void delete_next(struct core *core)
+bool sweep_any_in_grace(const struct core *core)
+{
+    return core->retire->sweep.returning > 0;
+}
+
+bool sweep_was_swept(const struct core *core, const struct session *session)
+{
+    return sweeping(&core->retire->sweep, session)->again;
+}
+
+void sweep_keep(struct core *core, const struct sweep_piece *piece, enum sweep_reason reason)
 {
     struct sweep *sweep = &core->retire->sweep;
-    char text[PART_KEY_SIZE_MAX];
-    if (sweep->first == sweep->last || core->stopping) {
-        next_file(core);
-        return;
-    }
-    const struct sweep_piece *piece = &sweep->pieces[sweep->first];
-    struct toystore_request request = {
-        .type = TOYSTORE_STORE,
-        .key = key_part(text, piece->page ? KEY_PAGES : KEY_CHUNKS, &piece->file, &piece->op),
-        .change = TOYSTORE_DELETE,
-        .exclusive = true,
-        .kind = TOYSTORE_INTERNAL};
-    ask(core, &request, NULL, deleted, 0);
+    struct sweeping *session = sweeping(sweep, &piece->op.session);
+    sweep->kept[reason]++;
+    if (session != NULL)
+        session->left = sweep->left = true;
 }
 
-/* ---- a file ---- */
-
-/* May a piece go that no version names? One that lives frees itself what it has replaced or
- * removed, once it has let go of it. Of what was swept before and has no record now nothing is
- * known: its deletion may have been collected while the mount that made it still reads the file. */
-static bool is_garbage(struct sweep *sweep, const struct sweep_verdict *verdict,
-                       const struct sweep_piece *piece)
-{
-    if (!verdict->known || verdict->living)
-        leave(sweep, piece);
-    bool again = verdict->absent && sweeping(sweep, &piece->op.session)->again;
-    return verdict->known && !verdict->living && !again;
-}
-
-/* What is named stays; the rest of [first, last) moves together, to be deleted. */
-static void judged(struct core *core, const struct sweep_verdict *verdict)
-{
-    struct sweep *sweep = &core->retire->sweep;
-    size_t keep = sweep->last;
-    for (size_t i = sweep->last; i-- > sweep->first;) {
-        const struct sweep_piece piece = sweep->pieces[i];
-        bool named = verdict->known && in_list(verdict->named, verdict->count, &piece.op);
-        if (!named && is_garbage(sweep, verdict, &piece))
-            sweep->pieces[--keep] = piece;
-    }
-    sweep->first = keep;
-    delete_next(core);
-}
+/* ---- the files ---- */
 
 static void next_file(struct core *core)
 {
@@ -238,8 +189,7 @@ static void next_file(struct core *core)
     while (sweep->last < sweep->count &&
            op_id_equal(&sweep->pieces[sweep->last].file, &sweep->pieces[sweep->first].file))
         sweep->last++;
-    struct op_id file = sweep->pieces[sweep->first].file;
-    retire_judge(core, &file, judged);
+    sweep_file(core, &sweep->pieces[sweep->first], sweep->last - sweep->first, next_file);
 }
 
 static int by_file(const void *a, const void *b)
@@ -261,8 +211,7 @@ static void take_key(struct core *core, struct slice key)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct sweep_piece piece;
-    if (!read_piece(key, &piece) ||
-        !map_get(&sweep->sessions, slice_of(piece.op.session.bytes, SESSION_SIZE)) ||
+    if (!read_piece(key, &piece) || (!sweep->repairs && !sweeping(sweep, &piece.op.session)) ||
         !is_first(core, key))
         return;
     if (sweep->count == sweep->capacity) {
@@ -297,7 +246,7 @@ static struct blob *next_wanted(const struct sweep *sweep, struct slice key)
     struct buf next = {0};
     struct sweep_piece piece;
     const struct session *wanted = &piece.op.session;
-    if (read_piece(key, &piece))
+    if (read_piece(key, &piece) && !sweep->repairs)
         wanted = session_from(sweep, &piece.op.session);
     if (wanted != NULL && by_session(wanted, &piece.op.session) == 0) {
         buf_append(&next, key.data, key.size);
@@ -349,7 +298,7 @@ static void scan(struct core *core)
     disk_scan_keys(
         core, TOYSTORE_RECORDS, from,
         slice_str(key_has_prefix(from, KEY_CHUNKS) ? KEY_CHUNKS "\xff" : KEY_PAGES "\xff"),
-        SWEEP_SCAN, resume_to(scanned, 0, 0));
+        sweep->repairs ? SWEEP_REPAIR_SCAN : SWEEP_SCAN, resume_to(scanned, 0, 0));
 }
 
 /* ---- when ---- */
@@ -371,6 +320,7 @@ void retire_sweep_again(struct core *core)
     }
     retire->sweep.retries = 0;
     retire->sweep.retry_us = 0;
+    sweep_repair_request(core);
 }
 
 /* What was swept long ago, nobody has left to whoever is the first owner now. */
@@ -382,7 +332,7 @@ static void enter_layout(struct core *core)
     bool again = false, any = false;
     sweep->layout = view_newest(core)->number;
     for (size_t i = 0; i < retire->count; i++) {
-        bool recent = retire->swept_us[i] + probes_us(core, SWEEP_AGAIN_PROBES) > core->now_us;
+        bool recent = retire->swept_us[i] + retire_probes_us(core, SWEEP_AGAIN_PROBES) > core->now_us;
         again = again || (retire->swept[i] && recent);
         any = any || retire->swept[i];
         retire->swept[i] = retire->swept[i] && !recent;
@@ -393,17 +343,24 @@ static void enter_layout(struct core *core)
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
-static void begin(struct core *core)
+static void begin(struct core *core, bool repairs)
 {
     struct retire *retire = core->retire;
     struct sweep *sweep = &retire->sweep;
+    size_t count = repairs ? retire_complete(core) : sweep->upto;
     sweep->running = true;
+    sweep->repairs = repairs;
     sweep->failed = sweep->left = false;
-    sweep->sweeping = base_alloc(sweep->upto * sizeof *sweep->sweeping);
-    sweep->sorted = base_alloc(sweep->upto * sizeof *sweep->sorted);
-    for (size_t i = 0; i < sweep->upto; i++) {
-        sweep->sweeping[i] = (struct sweeping){.again = retire->again[i]};
-        if (retire->swept[i])
+    sweep->returning = 0;
+    memset(sweep->kept, 0, sizeof sweep->kept);
+    sweep->sweeping = base_alloc((count + 1) * sizeof *sweep->sweeping);
+    sweep->sorted = base_alloc((count + 1) * sizeof *sweep->sorted);
+    for (size_t i = 0; i < count; i++) {
+        bool has_waited = i < sweep->upto || retire->again[i];
+        bool due = has_waited || sweep_repair_has_ended(core, &retire->list[i]);
+        sweep->sweeping[i] = (struct sweeping){.due = due, .again = retire->again[i]};
+        sweep->returning += !due;
+        if (retire->swept[i] && !repairs)
             continue;
         sweep->sorted[sweep->sessions.count] = retire->list[i];
         map_put(&sweep->sessions, slice_of(retire->list[i].bytes, SESSION_SIZE),
@@ -443,7 +400,7 @@ static void age(struct core *core, size_t complete)
     }
     if (sweep->aged_us == 0 && complete > sweep->upto) {
         sweep->aging = complete;
-        sweep->aged_us = core->now_us + probes_us(core, SWEEP_PROBES);
+        sweep->aged_us = core->now_us + retire_probes_us(core, SWEEP_PROBES);
     }
 }
 
@@ -458,13 +415,18 @@ void retire_sweep(struct core *core)
         scan(core);
         return;
     }
-    if (view_oldest(core) != view_newest(core))
+    if (view_oldest(core) != view_newest(core)) {
+        sweep_repair_step(core, false);
         return;
+    }
     if (view_newest(core)->number != sweep->layout)
         enter_layout(core);
     size_t complete = retire_complete(core);
     age(core, complete);
-    if (sweep->retry_us <= core->now_us && complete >= sweep->upto &&
-        any_unswept(retire, sweep->upto) && sees_all(core))
-        begin(core);
+    bool is_wanted = sweep->repair.state == REPAIR_WANTED;
+    if (is_wanted && sweep_repair_step(core, complete >= sweep->upto && sees_all(core)))
+        begin(core, true);
+    else if (!is_wanted && sweep->retry_us <= core->now_us && complete >= sweep->upto &&
+             any_unswept(retire, sweep->upto) && sees_all(core))
+        begin(core, false);
 }

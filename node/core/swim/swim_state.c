@@ -49,7 +49,7 @@ static void set_state(struct core *core, struct member_entry *m, enum toystore_m
 static void forget_client(struct core *core, struct timer *timer)
 {
     struct member_entry *m = container_of(timer, struct member_entry, forget);
-    core->hooks->session_over(core, &m->own.session, m->own.name);
+    core->hooks->session_over(core, &m->own.session, m->own.name, SESSION_SILENT);
     members_forget(core, m);
 }
 
@@ -64,7 +64,7 @@ static void now_gone(struct core *core, struct member_entry *m, enum toystore_me
         timer_set(core, &m->forget, core->now_us + CLIENT_FORGET_PROBES * swim_interval_us(core),
                   forget_client);
     if (!m->own.storing && state == TOYSTORE_LEFT)
-        core->hooks->session_over(core, &m->own.session, m->own.name);
+        core->hooks->session_over(core, &m->own.session, m->own.name, SESSION_ENDED);
     gossip_queue(core, m);
     if (was_alive)
         swim_event(core, TOYSTORE_LEAVE, m);
@@ -78,7 +78,7 @@ void swim_answers(struct core *core, const struct member_entry *m)
             continue;
         if (state_is_alive(other->own.state))
             now_gone(core, other, TOYSTORE_DEAD, core->id);
-        core->hooks->session_over(core, &other->own.session, other->own.name);
+        core->hooks->session_over(core, &other->own.session, other->own.name, SESSION_SILENT);
     }
 }
 

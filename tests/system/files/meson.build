@@ -1,6 +1,7 @@
 files_tests = [
   'counter',
   'deep_paths',
+  'killed_command',
   'killed_mount',
   'leases',
   'many_links',
@@ -13,7 +14,7 @@ files_tests = [
 ]
 foreach name : files_tests
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
-       priority: name in ['killed_mount'] ? 1 : 0, env: system_env)
+       priority: name in ['killed_command', 'killed_mount'] ? 1 : 0, env: system_env)
 endforeach
 
 # A mount beside a plain directory: the same calls, the same results.

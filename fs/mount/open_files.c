@@ -1,0 +1,17 @@
+/* open_files: see open_files.h. */
+#include "mount/open_files.h"
+
+#include "requests/fs.h"
+
+#include "io/open_files_hook.h"
+#include "node_thread.h"
+
+static bool is_open(void *arg, const struct toystore_op *file)
+{
+    return fs_has_file_open(arg, file);
+}
+
+void open_files_report(struct toystore *node, struct fs *fs)
+{
+    open_files_hook_set(node->driver, is_open, fs);
+}

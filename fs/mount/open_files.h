@@ -1,0 +1,11 @@
+/* open_files: reports a mount's open files to its node, so that a sweep keeps their chunks. */
+#ifndef TOYSTORE_FS_MOUNT_OPEN_FILES_H
+#define TOYSTORE_FS_MOUNT_OPEN_FILES_H
+
+struct fs;
+struct toystore;
+
+/* Call this on the node's thread. `fs` must outlive the node. */
+void open_files_report(struct toystore *node, struct fs *fs);
+
+#endif

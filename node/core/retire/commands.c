@@ -1,0 +1,131 @@
+/* commands: tracks which files of each command have chunks that no file record has followed yet;
+ * see commands.h. session.c stores the list of commands, so that a restart retires them. */
+#include "core/retire/commands.h"
+
+#include "core/retire/retire.h"
+#include "core/retire/retire_priv.h"
+#include "rules/key.h"
+
+#include <stdlib.h>
+
+/* Beyond this many files with unpublished chunks, a command is retired in any case. */
+enum { COMMAND_FILES_MAX = 4096 };
+
+struct command {
+    uint64_t conn;
+    uint64_t stores;        /* chunks and pages so far */
+    struct map unpublished; /* FILEID -> the value of `stores` after the file's last one */
+    bool overflowed;
+};
+
+static struct slice session_key(const struct session *session)
+{
+    return slice_of(session->bytes, SESSION_SIZE);
+}
+
+static struct slice file_key(char text[OP_TEXT_SIZE + 1], const struct op_id *file)
+{
+    op_text(text, file);
+    return slice_of(text, OP_TEXT_SIZE);
+}
+
+static void command_free(struct command *command)
+{
+    MAP_EACH(entry, &command->unpublished)
+    {
+        free(entry->value);
+    }
+    map_free(&command->unpublished);
+    free(command);
+}
+
+static void note_store(struct core *core, const struct rpc_request *origin,
+                       const struct op_id *file)
+{
+    char text[OP_TEXT_SIZE + 1];
+    struct command *command = map_get(&core->retire->commands, session_key(&origin->session));
+    if (command == NULL) {
+        command = base_alloc(sizeof *command);
+        map_put(&core->retire->commands, session_key(&origin->session), command);
+        session_save(core);
+        retire_wake(core);
+    }
+    command->conn = origin->origin.conn;
+    command->stores++;
+    uint64_t *last = map_get(&command->unpublished, file_key(text, file));
+    if (last == NULL && command->unpublished.count == COMMAND_FILES_MAX) {
+        command->overflowed = true;
+        return;
+    }
+    if (last == NULL) {
+        last = base_alloc(sizeof *last);
+        map_put(&command->unpublished, file_key(text, file), last);
+    }
+    *last = command->stores;
+}
+
+struct command_publication commands_on_request(struct core *core, const struct rpc_request *origin,
+                                               const struct toystore_request *request)
+{
+    struct command_publication publication = {.session = origin->session};
+    bool stores = request->type == TOYSTORE_LINK ||
+                  (request->type == TOYSTORE_STORE && request->change != TOYSTORE_DELETE);
+    if (origin->from != 0 || session_compare(&origin->session, &core->session) == 0)
+        return publication;
+    publication.file = key_file(slice_public(request->key));
+    if (stores)
+        note_store(core, origin, &publication.file);
+    const struct command *command = map_get(&core->retire->commands, session_key(&origin->session));
+    if (command != NULL && request->type == TOYSTORE_PUT && request->change == TOYSTORE_SET &&
+        key_has_prefix(slice_public(request->key), KEY_FILES))
+        publication.stores = command->stores;
+    return publication;
+}
+
+void commands_on_published(struct core *core, const struct command_publication *publication)
+{
+    char text[OP_TEXT_SIZE + 1];
+    if (publication->stores == 0)
+        return;
+    struct command *command = map_get(&core->retire->commands, session_key(&publication->session));
+    struct slice key = file_key(text, &publication->file);
+    const uint64_t *last = command != NULL ? map_get(&command->unpublished, key) : NULL;
+    if (last != NULL && *last <= publication->stores)
+        free(map_remove(&command->unpublished, key));
+}
+
+bool commands_check(struct core *core,
+                    void (*abandoned)(struct core *core, const struct session *session))
+{
+    struct map *commands = &core->retire->commands;
+    struct session *over = base_alloc((commands->count + 1) * sizeof *over);
+    size_t count = 0;
+    MAP_EACH(entry, commands)
+    {
+        const struct command *command = entry->value;
+        struct session *session = &over[count];
+        memcpy(session->bytes, entry->key, SESSION_SIZE);
+        if (rpc_conn_is_open(core, command->conn) || rpc_session_is_connected(core, session))
+            continue;
+        bool leaves_chunks = command->overflowed || command->unpublished.count > 0;
+        if (leaves_chunks && !retire_noted(core, session))
+            abandoned(core, session);
+        else
+            count++;
+    }
+    for (size_t i = 0; i < count; i++)
+        command_free(map_remove(commands, session_key(&over[i])));
+    if (count > 0)
+        session_save(core);
+    free(over);
+    return commands->count > 0;
+}
+
+void commands_free(struct retire *retire)
+{
+    MAP_EACH(entry, &retire->commands)
+    {
+        command_free(entry->value);
+    }
+    map_free(&retire->commands);
+}

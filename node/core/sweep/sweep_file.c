@@ -1,0 +1,330 @@
+/* sweep_file: decides which of one file's chunks and extent pages are orphans, and deletes them
+ * (PROTOCOL 8, "Orphaned chunks"). Each step only removes pieces from the candidates, and the cheap
+ * steps come first, so a file without orphans costs one get. Any failure keeps the pieces. */
+#include "core/sweep/sweep_file.h"
+
+#include "core/ask/ask.h"
+#include "core/members/protocol.h"
+#include "core/replica/replica.h"
+#include "core/retire/in_use.h"
+#include "core/retire/retire.h"
+#include "core/state/operation.h"
+#include "rules/chunk.h"
+#include "rules/key.h"
+
+#include <stdlib.h>
+
+#define STATE(name) SWEEP_##name
+#define TO(name)    (1u << SWEEP_##name)
+#define SWEEP_STATES(S)                                                                            \
+    S(NEW, NULL, TO(READ))                                                                         \
+    /* Reads the file record, and drops the pieces that it refers to. */                           \
+    S(READ, sweep_read, TO(LOAD) | TO(END))                                                        \
+    /* Drops the pieces that are already deleted. */                                               \
+    S(LOAD, sweep_load, TO(ASK) | TO(JUDGE) | TO(END))                                             \
+    /* Drops the pieces that a process may still use, and fences unknown writers. */               \
+    S(ASK, sweep_ask, TO(JUDGE) | TO(END))                                                         \
+    /* Proves that the version which was read is the only one, and makes it durable. */            \
+    S(JUDGE, sweep_judge, TO(DELETE) | TO(END))                                                    \
+    S(DELETE, sweep_delete, TO(END))                                                               \
+    S(END, sweep_end, 0)
+enum { SWEEP_STATES(OPERATION_ENUM) };
+
+struct file_sweep {
+    struct operation op;
+    struct sweep_piece *pieces; /* the candidates; borrowed from the pass */
+    size_t count;
+    size_t next;               /* in LOAD and DELETE */
+    struct sweep_verdict read; /* without `named` */
+    struct session unfenced[IN_USE_SESSIONS_MAX];
+    size_t unfenced_count;
+    void (*done)(struct core *core);
+};
+
+static operation_enter_fn sweep_read, sweep_load, sweep_ask, sweep_judge, sweep_delete, sweep_end;
+
+static struct file_sweep *file_sweep_of(struct operation *operation)
+{
+    return container_of(operation, struct file_sweep, op);
+}
+
+static bool sweep_invariant(struct operation *operation)
+{
+    return operation->state == SWEEP_END || file_sweep_of(operation)->count > 0;
+}
+
+OPERATION_TABLE_THAT(sweep_table, "sweep", SWEEP_STATES, sweep_invariant)
+
+static struct file_sweep *current(const struct core *core)
+{
+    assert(core->retire->sweep.current != NULL);
+    return core->retire->sweep.current;
+}
+
+static void go_on(struct core *core, struct file_sweep *file, unsigned state)
+{
+    file->next = 0;
+    operation_move(core, &file->op, file->count > 0 && !core->stopping ? state : SWEEP_END);
+}
+
+static void drop(struct file_sweep *file, size_t index)
+{
+    file->pieces[index] = file->pieces[--file->count];
+}
+
+static void keep(struct core *core, struct file_sweep *file, size_t index, enum sweep_reason reason)
+{
+    sweep_keep(core, &file->pieces[index], reason);
+    drop(file, index);
+}
+
+static void keep_all(struct core *core, struct file_sweep *file, enum sweep_reason reason)
+{
+    while (file->count > 0)
+        keep(core, file, 0, reason);
+}
+
+static struct toystore_bytes piece_key(char text[PART_KEY_SIZE_MAX],
+                                       const struct sweep_piece *piece)
+{
+    return key_part(text, piece->page ? KEY_PAGES : KEY_CHUNKS, &piece->file, &piece->op);
+}
+
+/* ---- READ ---- */
+
+static int by_op(const void *a, const void *b)
+{
+    return op_id_compare(a, b);
+}
+
+static bool is_named(const struct sweep_verdict *verdict, const struct sweep_piece *piece)
+{
+    return verdict->count > 0 &&
+           bsearch(&piece->op, verdict->named, verdict->count, sizeof piece->op, by_op) != NULL;
+}
+
+static void drop_named(struct file_sweep *file, const struct sweep_verdict *verdict)
+{
+    for (size_t i = file->count; i-- > 0;)
+        if (is_named(verdict, &file->pieces[i]))
+            drop(file, i);
+}
+
+static void sweep_on_read(struct core *core, const struct sweep_verdict *verdict)
+{
+    struct file_sweep *file = current(core);
+    if (verdict->known)
+        drop_named(file, verdict);
+    file->read = *verdict;
+    file->read.named = NULL;
+    go_on(core, file, SWEEP_LOAD);
+}
+
+static void sweep_read(struct core *core, struct operation *operation)
+{
+    retire_read(core, &file_sweep_of(operation)->pieces[0].file, sweep_on_read);
+}
+
+/* ---- LOAD ---- */
+
+static void load_work(struct core *core, struct replica_work *work)
+{
+    (void)core;
+    (void)work;
+}
+
+static void sweep_on_loaded(struct core *core, struct replica_work *work)
+{
+    struct file_sweep *file = current(core);
+    const struct record *record =
+        work->status == 0 ? chunk_decode(&work->arena, work->entry.record) : NULL;
+    if (record != NULL &&
+        (record->reg.version.kind == TOYSTORE_TOMBSTONE || record->chunk.deleted_us != 0))
+        drop(file, file->next);
+    else
+        file->next++;
+    if (file->next < file->count && !core->stopping) {
+        sweep_load(core, &file->op);
+        return;
+    }
+    if (!file->read.known)
+        keep_all(core, file, KEPT_UNKNOWN);
+    go_on(core, file, protocol_allows(core, PROTOCOL_IN_USE) ? SWEEP_ASK : SWEEP_JUDGE);
+}
+
+static void sweep_load(struct core *core, struct operation *operation)
+{
+    struct file_sweep *file = file_sweep_of(operation);
+    char text[PART_KEY_SIZE_MAX];
+    replica_run_immutable(core, slice_public(piece_key(text, &file->pieces[file->next])),
+                          &(struct replica_incoming){.record = {0}}, load_work, sweep_on_loaded, 0,
+                          0);
+}
+
+/* ---- ASK ---- */
+
+static size_t find_unfenced(const struct file_sweep *file, const struct session *session)
+{
+    size_t at = 0;
+    while (at < file->unfenced_count && session_compare(&file->unfenced[at], session) != 0)
+        at++;
+    return at;
+}
+
+/* The writer of a new version frees the old one itself, after a pause for readers. */
+static bool is_recent(const struct core *core, const struct sweep_verdict *read)
+{
+    uint64_t now_us = core_cluster_us(core);
+    uint64_t apart_us = now_us > read->time_us ? now_us - read->time_us : read->time_us - now_us;
+    return !read->absent && apart_us < SWEEP_RECENT_MS * UINT64_C(1000);
+}
+
+/* A mount that has removed the file and then fell silent may return with the file open. */
+static bool remover_may_return(const struct core *core, const struct sweep_verdict *read)
+{
+    return read->absent ? sweep_any_in_grace(core) : sweep_is_in_grace(core, &read->op.session);
+}
+
+/* Keeps the pieces of every writer that is not fenced yet, or has not been for long enough. */
+static void check_writers(struct core *core, struct file_sweep *file, uint64_t alive)
+{
+    for (size_t i = file->count; i-- > 0;) {
+        const struct session session = file->pieces[i].op.session;
+        size_t at = find_unfenced(file, &session);
+        if (sweep_is_due(core, &session))
+            continue;
+        if (sweep_is_in_grace(core, &session)) {
+            keep(core, file, i, KEPT_FOR_RETURN);
+        } else if (at < file->unfenced_count && (alive >> at & 1) != 0) {
+            keep(core, file, i, KEPT_IN_USE);
+        } else {
+            if (at < file->unfenced_count)
+                retire_now(core, &session, "an unknown writer");
+            keep(core, file, i, KEPT_UNTIL_FENCED);
+        }
+    }
+}
+
+static void sweep_on_answers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                             size_t count)
+{
+    (void)handle;
+    struct file_sweep *file = current(core);
+    struct in_use use = in_use_evaluate(answers, count);
+    if (use.open)
+        keep_all(core, file, KEPT_IN_USE);
+    else if (!use.answered)
+        keep_all(core, file, KEPT_UNKNOWN);
+    else if (is_recent(core, &file->read))
+        keep_all(core, file, KEPT_RECENT);
+    else if (!use.knows_mounts || remover_may_return(core, &file->read))
+        keep_all(core, file, KEPT_FOR_RETURN);
+    else if (sweep_is_newly_fenced(core, &file->read.op.session))
+        keep_all(core, file, KEPT_UNTIL_FENCED);
+    else
+        check_writers(core, file, use.alive);
+    go_on(core, file, SWEEP_JUDGE);
+}
+
+static void sweep_ask(struct core *core, struct operation *operation)
+{
+    struct file_sweep *file = file_sweep_of(operation);
+    for (size_t i = 0; i < file->count && file->unfenced_count < IN_USE_SESSIONS_MAX; i++) {
+        const struct session *session = &file->pieces[i].op.session;
+        if (!retire_noted(core, session) && find_unfenced(file, session) == file->unfenced_count)
+            file->unfenced[file->unfenced_count++] = *session;
+    }
+    in_use_ask(core, &file->pieces[0].file, file->unfenced, file->unfenced_count, sweep_on_answers,
+               0);
+}
+
+/* ---- JUDGE ---- */
+
+/* Older members cannot be asked for their open files. A running process may have a version open
+ * that it has replaced. A session that was swept before may have had its file removed by any
+ * process, of which no trace is left once the tombstone is collected. */
+static void keep_for_older_members(struct core *core, struct file_sweep *file)
+{
+    const struct sweep_verdict *read = &file->read;
+    if (!read->absent && !retire_noted(core, &read->op.session))
+        keep_all(core, file, KEPT_IN_USE);
+    for (size_t i = file->count; read->absent && i-- > 0;)
+        if (sweep_was_swept(core, &file->pieces[i].op.session))
+            drop(file, i);
+}
+
+static void sweep_on_judged(struct core *core, const struct sweep_verdict *verdict)
+{
+    struct file_sweep *file = current(core);
+    if (!verdict->known)
+        keep_all(core, file, KEPT_UNKNOWN);
+    else if (!op_id_equal(&verdict->op, &file->read.op))
+        keep_all(core, file, KEPT_RECENT); /* the answers about open files are outdated */
+    else
+        drop_named(file, verdict);
+    go_on(core, file, SWEEP_DELETE);
+}
+
+static void sweep_judge(struct core *core, struct operation *operation)
+{
+    struct file_sweep *file = file_sweep_of(operation);
+    if (!protocol_allows(core, PROTOCOL_IN_USE))
+        keep_for_older_members(core, file);
+    if (file->count > 0)
+        retire_judge(core, &file->pieces[0].file, sweep_on_judged);
+    else
+        go_on(core, file, SWEEP_END);
+}
+
+/* ---- DELETE and END ---- */
+
+static void sweep_on_deleted(struct core *core, uint64_t handle,
+                             const struct toystore_result *result)
+{
+    (void)handle;
+    struct file_sweep *file = current(core);
+    if (result->status == TOYSTORE_OK)
+        core->retire->sweep.deleted++;
+    else
+        sweep_keep(core, &file->pieces[file->next], KEPT_UNKNOWN);
+    if (++file->next < file->count && !core->stopping)
+        sweep_delete(core, &file->op);
+    else
+        go_on(core, file, SWEEP_END);
+}
+
+static void sweep_delete(struct core *core, struct operation *operation)
+{
+    struct file_sweep *file = file_sweep_of(operation);
+    char text[PART_KEY_SIZE_MAX];
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = piece_key(text, &file->pieces[file->next]),
+                                       .change = TOYSTORE_DELETE,
+                                       .exclusive = true,
+                                       .kind = TOYSTORE_INTERNAL};
+    ask(core, &request, NULL, sweep_on_deleted, 0);
+}
+
+static void sweep_end(struct core *core, struct operation *operation)
+{
+    void (*done)(struct core * core) = file_sweep_of(operation)->done;
+    sweep_file_free(&core->retire->sweep);
+    done(core);
+}
+
+void sweep_file(struct core *core, struct sweep_piece *pieces, size_t count,
+                void (*done)(struct core *core))
+{
+    struct file_sweep *file = base_alloc(sizeof *file);
+    assert(core->retire->sweep.current == NULL);
+    *file = (struct file_sweep){
+        .op.table = &sweep_table, .pieces = pieces, .count = count, .done = done};
+    core->retire->sweep.current = file;
+    operation_move(core, &file->op, SWEEP_READ);
+}
+
+void sweep_file_free(struct sweep *sweep)
+{
+    free(sweep->current);
+    sweep->current = NULL;
+}

@@ -1,0 +1,114 @@
+/* sweep_repair: see sweep_repair.h. The first pass frees the orphans of fenced writers, and fences
+ * the writers that no member knows. A further pass frees their chunks, and those of files that had
+ * just changed. Before each pass, the records of the lately retired sessions are read, to tell the
+ * processes that have ended from the mounts that may return. */
+#include "core/sweep/sweep_repair.h"
+
+#include "core/ask/ask.h"
+#include "core/members/protocol.h"
+#include "core/retire/retire.h"
+#include "core/retire/retire_priv.h"
+
+enum {
+    REPAIR_PASSES_MAX = 3,
+    REPAIR_WAIT_MS = 15000 /* for a fence, or for a member that has just returned */
+};
+
+static void set_state(struct core *core, enum sweep_repair_state state, unsigned pause_ms)
+{
+    struct sweep_repair *repair = &core->retire->sweep.repair;
+    repair->state = state;
+    repair->not_before_us = core->now_us + pause_ms * UINT64_C(1000);
+}
+
+void sweep_repair_request(struct core *core)
+{
+    if (!protocol_allows(core, PROTOCOL_IN_USE))
+        return;
+    core->retire->sweep.repair.passes = 0;
+    set_state(core, REPAIR_WANTED, 0);
+}
+
+bool sweep_repair_has_ended(const struct core *core, const struct session *session)
+{
+    return map_get(&core->retire->sweep.repair.ended, slice_of(session->bytes, SESSION_SIZE));
+}
+
+static void repair_on_session_read(struct core *core, uint64_t index,
+                                   const struct toystore_result *result)
+{
+    struct retire *retire = core->retire;
+    if (result->status == TOYSTORE_OK && result->version_count == 1 &&
+        slice_equal(slice_public(result->versions[0].extra), slice_str(SESSION_ENDED_MARK)))
+        map_put(&retire->sweep.repair.ended, slice_of(retire->list[index].bytes, SESSION_SIZE),
+                retire);
+    retire->sweep.busy = false;
+    retire_wake(core);
+}
+
+/* Returns false if there is no session left to read. */
+static bool read_next_session(struct core *core)
+{
+    struct retire *retire = core->retire;
+    struct sweep_repair *repair = &retire->sweep.repair;
+    char key[SESSION_KEY_SIZE];
+    repair->examined = max_size(repair->examined, retire->sweep.upto);
+    if (repair->examined >= retire->count)
+        return false;
+    retire_key(key, &retire->list[repair->examined]);
+    retire->sweep.busy = true;
+    ask(core,
+        &(struct toystore_request){.type = TOYSTORE_GET, .key = {key, strlen(key)}, .strict = 1},
+        NULL, repair_on_session_read, repair->examined++);
+    return true;
+}
+
+bool sweep_repair_step(struct core *core, bool can_run)
+{
+    struct retire *retire = core->retire;
+    struct sweep_repair *repair = &retire->sweep.repair;
+    if (repair->state != REPAIR_WANTED || core->now_us < repair->not_before_us)
+        return false;
+    bool is_fencing = retire->due_count > 0 || retire_complete(core) < retire->count;
+    bool has_waited = core->now_us - repair->not_before_us >= REPAIR_WAIT_MS * UINT64_C(1000);
+    if (!can_run && has_waited)
+        set_state(core, REPAIR_BLOCKED, 0);
+    if (!can_run || (is_fencing && !has_waited) || read_next_session(core))
+        return false;
+    set_state(core, REPAIR_RUNNING, 0);
+    return true;
+}
+
+void sweep_repair_on_pass(struct core *core, bool complete)
+{
+    struct sweep *sweep = &core->retire->sweep;
+    struct sweep_repair *repair = &sweep->repair;
+    if (repair->state != REPAIR_RUNNING)
+        return; /* it was requested anew */
+    const uint64_t *kept = sweep->kept;
+    memcpy(repair->kept, kept, sizeof repair->kept);
+    repair->examined = 0;
+    bool can_do_more =
+        !complete || kept[KEPT_UNTIL_FENCED] + kept[KEPT_RECENT] + kept[KEPT_UNKNOWN];
+    if (can_do_more && ++repair->passes < REPAIR_PASSES_MAX)
+        set_state(core, REPAIR_WANTED,
+                  kept[KEPT_RECENT] + kept[KEPT_UNKNOWN] ? SWEEP_RECENT_MS : 0);
+    else
+        set_state(core, complete ? REPAIR_DONE : REPAIR_BLOCKED, 0);
+}
+
+void sweep_repair_report(struct core *core, struct json *json)
+{
+    static const char *const words[] = {[REPAIR_NONE] = "unsupported",
+                                        [REPAIR_WANTED] = "running",
+                                        [REPAIR_RUNNING] = "running",
+                                        [REPAIR_BLOCKED] = "blocked",
+                                        [REPAIR_DONE] = "done"};
+    const struct sweep *sweep = &core->retire->sweep;
+    const uint64_t *kept = sweep->repair.kept;
+    json_text(json, "sweep", words[sweep->repair.state]);
+    json_u64(json, "chunks_swept", sweep->deleted);
+    json_u64(json, "chunks_in_grace", kept[KEPT_FOR_RETURN]);
+    json_u64(json, "chunks_undecided", kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED]);
+    json_u64(json, "grace_seconds", retire_probes_us(core, 2 * SWEEP_PROBES) / 1000000);
+}

@@ -1,0 +1,23 @@
+/* sweep_repair: the passes of the sweep that `toystore repair` asks for. They look at the chunks of
+ * every session, not only of those that are known to be retired. */
+#ifndef TOYSTORE_CORE_SWEEP_SWEEP_REPAIR_H
+#define TOYSTORE_CORE_SWEEP_SWEEP_REPAIR_H
+
+#include "core/state/state.h"
+
+struct json;
+
+/* Starts a repair's passes, or starts them anew. Does nothing before protocol version 6. */
+void sweep_repair_request(struct core *core);
+/* Adds the progress and the result of the last request to the reply to Round. */
+void sweep_repair_report(struct core *core, struct json *json);
+
+/* Advances the repair between two passes. `can_run` says that every storage node answers and no
+ * layout changes. Returns true if a pass over all sessions must begin now. */
+bool sweep_repair_step(struct core *core, bool can_run);
+/* Call this when that pass has ended; `complete` says that it saw every key. */
+void sweep_repair_on_pass(struct core *core, bool complete);
+/* Returns true if the session's process is known to have ended, so that it cannot return. */
+bool sweep_repair_has_ended(const struct core *core, const struct session *session);
+
+#endif

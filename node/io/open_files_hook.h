@@ -1,0 +1,14 @@
+/* open_files_hook: lets the node ask a file layer in its process whether a file is open, so that
+ * other nodes keep the chunks of open unlinked files. loop.c implements it. */
+#ifndef TOYSTORE_IO_OPEN_FILES_HOOK_H
+#define TOYSTORE_IO_OPEN_FILES_HOOK_H
+
+#include <toystore/toystore.h>
+
+struct driver;
+
+/* Call this on the node's thread, where `is_open` runs too. It must not call into the node. */
+void open_files_hook_set(struct driver *driver,
+                         bool (*is_open)(void *arg, const struct toystore_op *file), void *arg);
+
+#endif

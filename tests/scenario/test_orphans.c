@@ -1,0 +1,240 @@
+/* What a repair frees and what it keeps (PROTOCOL 8, "Orphaned chunks"). Each story returns whether
+ * a chunk that is still needed has survived, and then checks that it goes once it is not. */
+#include "cluster.h"
+
+#include "../file_bytes.h"
+#include "core/retire/in_use.h"
+#include "core/retire/retire_priv.h"
+#include "rules/key.h"
+#ifdef TOYSTORE_BREAKABLE
+#include "sim/broken.h"
+#endif
+
+enum { NODES = 3, RETIRED_MS = 9000, GRACE_MS = 65000, REPAIR_MS = 60000 };
+
+static const char CONTENT[] = "ten bytes.";
+static unsigned mount;
+static bool is_open;
+/* Ops of a session that no member knows, like that of a command which has ended. */
+static const struct op_id file = {{{7}}, 1}, unknown_chunk = {{{7}}, 2}, unknown_put = {{{7}}, 3};
+
+static bool file_is_open(void *arg, const struct toystore_op *asked)
+{
+    (void)arg;
+    struct op_id id = op_from_public(*asked);
+    return is_open && op_id_equal(&id, &file);
+}
+
+static void start(void)
+{
+    cluster_start(NODES);
+    mount = cluster_join_client();
+    is_open = false;
+    in_use_set_open_files(cluster_core(mount), file_is_open, NULL);
+}
+
+static enum toystore_status call_chunk(enum toystore_request_type type, const struct op_id *chunk)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct toystore_request request = {.type = type,
+                                       .key = key_part(key, KEY_CHUNKS, &file, chunk),
+                                       .kind = TOYSTORE_INTERNAL,
+                                       .value = bytes_text(CONTENT)};
+    return cluster_call(0, &request)->status;
+}
+
+static void store(const struct op_id *chunk)
+{
+    assert_int_equal(call_chunk(TOYSTORE_STORE, chunk), TOYSTORE_OK);
+}
+
+static bool exists(const struct op_id *chunk)
+{
+    return call_chunk(TOYSTORE_FETCH, chunk) == TOYSTORE_OK;
+}
+
+static enum toystore_status publish_unknown_chunk(void)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct buf bytes = {0};
+    file_put_head(&bytes, 1, 0);
+    file_put_extent(&bytes, 0, &unknown_chunk, slice_str(CONTENT));
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = key_part(key, KEY_FILES, &file, NULL),
+                                   .op = op_to_public(unknown_put),
+                                   .exclusive = true,
+                                   .kind = TOYSTORE_INTERNAL,
+                                   .value = slice_to_public(buf_slice(&bytes))};
+    enum toystore_status status = cluster_call(0, &put)->status;
+    buf_free(&bytes);
+    return status;
+}
+
+static bool is_repairing(unsigned node)
+{
+    enum sweep_repair_state state = cluster_core(node)->retire->sweep.repair.state;
+    return state == REPAIR_WANTED || state == REPAIR_RUNNING;
+}
+
+static void repair(void)
+{
+    for (unsigned node = 0; node < NODES; node++)
+        retire_sweep_again(cluster_core(node));
+    for (unsigned node = 0, ms = 0; node < NODES; node++)
+        for (; is_repairing(node); ms += 10) {
+            assert_true(ms < REPAIR_MS);
+            cluster_run_ms(10);
+        }
+}
+
+/* The mount removes a file that a command has written, and keeps it open. */
+static void start_with_unlinked_file(void)
+{
+    char key[PART_KEY_SIZE_MAX];
+    start();
+    store(&unknown_chunk);
+    assert_int_equal(publish_unknown_chunk(), TOYSTORE_OK);
+    repair();
+    assert_true(exists(&unknown_chunk));
+    assert_false(retire_noted(cluster_core(0), &unknown_chunk.session));
+    is_open = true;
+    struct toystore_request remove = {.type = TOYSTORE_PUT,
+                                      .key = key_part(key, KEY_FILES, &file, NULL),
+                                      .change = TOYSTORE_DELETE};
+    assert_int_equal(cluster_call(mount, &remove)->status, TOYSTORE_OK);
+    cluster_run_ms(SWEEP_RECENT_MS);
+}
+
+static bool survives_until_closed(void)
+{
+    repair();
+    bool survived = exists(&unknown_chunk);
+    is_open = false;
+    cluster_continue(mount);
+    cluster_run_ms(GRACE_MS);
+    repair();
+    assert_false(exists(&unknown_chunk));
+    cluster_stop();
+    return survived;
+}
+
+static bool open_unlinked_file(void)
+{
+    start_with_unlinked_file();
+    return survives_until_closed();
+}
+
+static bool open_in_a_mount_that_does_not_answer(void)
+{
+    start_with_unlinked_file();
+    cluster_lose(METHOD_IN_USE, true);
+    repair();
+    cluster_lose(METHOD_IN_USE, false);
+    return survives_until_closed();
+}
+
+static bool open_in_a_mount_that_was_just_retired(void)
+{
+    start_with_unlinked_file();
+    cluster_pause(mount);
+    cluster_run_ms(RETIRED_MS);
+    return survives_until_closed();
+}
+
+static bool open_in_a_mount_that_restarted_nodes_do_not_know(void)
+{
+    start_with_unlinked_file();
+    cluster_pause(mount);
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_kill(node);
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_restart(node);
+    cluster_run_ms(3000);
+    return survives_until_closed();
+}
+
+/* Returns true if no file record can refer to the freed chunk afterwards. */
+static bool unknown_writer_publishes_late(void)
+{
+    start();
+    store(&unknown_chunk);
+    repair();
+    assert_false(exists(&unknown_chunk));
+    bool refused = publish_unknown_chunk() != TOYSTORE_OK;
+    cluster_stop();
+    return refused;
+}
+
+/* A running process has stored the chunk under a session that it has since replaced. */
+static bool earlier_session_of_a_running_writer(void)
+{
+    start();
+    struct op_id chunk = core_op_new(cluster_core(mount));
+    store(&chunk);
+    session_renew(cluster_core(mount), &chunk.session);
+    cluster_run_ms(1000);
+    repair();
+    bool survived = exists(&chunk);
+    cluster_end(mount);
+    repair();
+    assert_false(exists(&chunk));
+    cluster_stop();
+    return survived;
+}
+
+#ifdef TOYSTORE_BREAKABLE
+#define STORY(story, rule)                                                                         \
+    static void test_##story(void **state)                                                         \
+    {                                                                                              \
+        (void)state;                                                                               \
+        broken_rule = 1 + BROKEN_##rule;                                                           \
+        assert_false(story());                                                                     \
+    }
+#else
+#define STORY(story, rule)                                                                         \
+    static void test_##story(void **state)                                                         \
+    {                                                                                              \
+        (void)state;                                                                               \
+        assert_true(story());                                                                      \
+    }
+#endif
+
+STORY(open_unlinked_file, sweep_open)
+STORY(open_in_a_mount_that_does_not_answer, sweep_silent_mount)
+STORY(open_in_a_mount_that_was_just_retired, sweep_remover)
+STORY(open_in_a_mount_that_restarted_nodes_do_not_know, sweep_after_restart)
+STORY(unknown_writer_publishes_late, sweep_unfenced)
+STORY(earlier_session_of_a_running_writer, sweep_alive)
+
+static void a_silent_writer_has_time_to_return(void **state)
+{
+    (void)state;
+#ifdef TOYSTORE_BREAKABLE
+    broken_rule = 0;
+#endif
+    start();
+    struct op_id chunk = core_op_new(cluster_core(mount));
+    store(&chunk);
+    cluster_pause(mount);
+    cluster_run_ms(RETIRED_MS);
+    repair();
+    assert_true(retire_noted(cluster_core(0), &chunk.session));
+    assert_true(exists(&chunk));
+    cluster_run_ms(GRACE_MS);
+    assert_false(exists(&chunk));
+    cluster_stop();
+}
+
+int main(void)
+{
+    cluster_keeps_past(false); /* snapshots would keep the chunks that these tests expect to go */
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_open_unlinked_file),
+        cmocka_unit_test(test_open_in_a_mount_that_does_not_answer),
+        cmocka_unit_test(test_open_in_a_mount_that_was_just_retired),
+        cmocka_unit_test(test_open_in_a_mount_that_restarted_nodes_do_not_know),
+        cmocka_unit_test(test_unknown_writer_publishes_late),
+        cmocka_unit_test(test_earlier_session_of_a_running_writer),
+        cmocka_unit_test(a_silent_writer_has_time_to_return)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
