@@ -35,7 +35,16 @@ void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_S
              state_words[name->state]);
 }
 
-bool mirror_name_parse(const char *text, struct mirror_name *ret)
+void mirror_part_format(const struct mirror_name *name, uint32_t receiver,
+                        char ret[SNAPSHOT_NAME_SIZE_MAX + 1])
+{
+    snprintf(ret, SNAPSHOT_NAME_SIZE_MAX + 1,
+             PREFIX "%s-%08" PRIx32 "-%08" PRIx32 "-%08" PRIx32 "-%08" PRIx32 ".part", name->label,
+             name->path, name->mirror, name->cut, receiver);
+}
+
+/* Reads the label and the four numbers. The caller checks the text by formatting the result. */
+static bool read_fields(const char *text, struct mirror_name *ret)
 {
     *ret = (struct mirror_name){0};
     if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
@@ -48,11 +57,29 @@ bool mirror_name_parse(const char *text, struct mirror_name *ret)
     ret->mirror = (uint32_t)strtoul(numbers + NUMBER_SIZE + 1, NULL, 16);
     ret->cut = (uint32_t)strtoul(numbers + 2 * NUMBER_SIZE + 1, NULL, 16);
     ret->epoch = (uint32_t)strtoul(numbers + NUMBERS_SIZE + 1, NULL, 16);
+    return ret->mirror != 0 && ret->cut != 0;
+}
+
+bool mirror_part_parse(const char *text, struct mirror_name *ret, uint32_t *ret_receiver)
+{
+    char again[SNAPSHOT_NAME_SIZE_MAX + 1];
+    if (!read_fields(text, ret))
+        return false;
+    *ret_receiver = ret->epoch;
+    ret->epoch = 0;
+    mirror_part_format(ret, *ret_receiver, again);
+    return strcmp(again, text) == 0;
+}
+
+bool mirror_name_parse(const char *text, struct mirror_name *ret)
+{
+    if (!read_fields(text, ret))
+        return false;
     for (ret->state = CUT_SENDING; ret->state <= CUT_RECEIVED; ret->state++) {
         char again[SNAPSHOT_NAME_SIZE_MAX + 1];
         mirror_name_format(ret, again);
         if (strcmp(again, text) == 0)
-            return ret->mirror != 0 && ret->cut != 0;
+            return true;
     }
     return false;
 }

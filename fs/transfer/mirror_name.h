@@ -31,4 +31,12 @@ void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_S
 /* Returns false if `text` is not the name of a mirror's snapshot. */
 bool mirror_name_parse(const char *text, struct mirror_name *ret);
 
+/* A *part* is a second name for a receiver's cut, which keeps that snapshot while a cut of another
+ * mirror is read from it: mirror-LABEL-PATH-MIRROR-CUT-RECEIVER.part. `receiver` is the hash of the
+ * receiver's path. The name has no epoch and no state. */
+void mirror_part_format(const struct mirror_name *name, uint32_t receiver,
+                        char ret[SNAPSHOT_NAME_SIZE_MAX + 1]);
+/* Returns false if `text` is not the name of a part. */
+bool mirror_part_parse(const char *text, struct mirror_name *ret, uint32_t *ret_receiver);
+
 #endif

@@ -9,6 +9,16 @@
 
 #include <sys/xattr.h>
 
+struct vfs *vfs_of(const struct vfs_node *node)
+{
+    return node->vfs;
+}
+
+bool vfs_is_staging(const struct vfs_node *directory)
+{
+    return transient_setting(vfs_inode(directory)) == SNAPSHOTS_STAGING;
+}
+
 bool vfs_snapshots_are_off(const struct vfs_node *directory)
 {
     return transient_setting(vfs_inode(directory)) == SNAPSHOTS_OFF;

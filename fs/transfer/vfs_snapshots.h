@@ -5,9 +5,13 @@
 
 #include "transfer/vfs.h"
 
-/* Both use the version of the directory that was last read, by vfs_stat() or vfs_list() of it. */
+/* Returns the vfs that a node belongs to, for a caller that reads several snapshots. */
+struct vfs *vfs_of(const struct vfs_node *node);
+
+/* These use the version of the directory that was last read, by vfs_stat() or vfs_list() of it. */
 bool vfs_snapshots_are_off(const struct vfs_node *directory);
 bool vfs_may_have_transient_files(const struct vfs_node *directory);
+bool vfs_is_staging(const struct vfs_node *directory); /* see vfs_set_staging() */
 
 /* Turns automatic snapshots on or off for new files in one directory, and in the directories that
  * are created in it afterwards. Needs protocol version 5. */

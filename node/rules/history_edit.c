@@ -407,6 +407,13 @@ static void add_hold(struct history_settings *settings, const struct session *ho
         (struct snapshot_hold){*holder, at_us, history_hold_minutes(settings)};
 }
 
+static void add_name(struct history_settings *settings, const char *text, uint64_t at_us)
+{
+    struct snapshot_name *name = &settings->names[settings->name_count++];
+    snprintf(name->text, sizeof name->text, "%s", text);
+    name->at_us = at_us;
+}
+
 enum history_refusal history_add(struct history_settings *settings,
                                  const struct snapshot_owner *owner, struct snapshot snapshot)
 {
@@ -426,9 +433,7 @@ enum history_refusal history_add(struct history_settings *settings,
         add_hold(settings, &owner->holder, snapshot.at_us);
         return HISTORY_DONE;
     }
-    struct snapshot_name *name = &settings->names[settings->name_count++];
-    snprintf(name->text, sizeof name->text, "%s", owner->name);
-    name->at_us = snapshot.at_us;
+    add_name(settings, owner->name, snapshot.at_us);
     return HISTORY_DONE;
 }
 
@@ -441,14 +446,37 @@ enum history_refusal history_seal(struct history_settings *settings, uint64_t at
     return HISTORY_DONE;
 }
 
+enum history_refusal history_add_name(struct history_settings *settings, const char *name,
+                                      uint64_t time_us)
+{
+    const struct snapshot *snapshot = history_find_time(settings, time_us);
+    if (snapshot == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    enum history_refusal refusal =
+        history_check_add(settings, &(struct snapshot_owner){.name = name});
+    if (refusal == HISTORY_DONE)
+        add_name(settings, name, snapshot->at_us);
+    return refusal;
+}
+
+enum history_refusal history_unname(struct history_settings *settings, const char *name)
+{
+    const struct snapshot_name *found = history_find_name(settings, name);
+    if (found == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    settings->names[found - settings->names] = settings->names[settings->name_count - 1];
+    settings->name_count--;
+    prune(settings);
+    return HISTORY_DONE;
+}
+
 enum history_refusal history_release(struct history_settings *settings, const char *name)
 {
     const struct snapshot_name *found = history_find_name(settings, name);
     if (found == NULL)
         return HISTORY_NO_SUCH_SNAPSHOT;
     uint64_t at_us = found->at_us;
-    settings->names[found - settings->names] = settings->names[settings->name_count - 1];
-    settings->name_count--;
+    history_unname(settings, name);
     if (!history_is_named(settings, at_us))
         remove_holds(settings, NULL, at_us);
     prune(settings);

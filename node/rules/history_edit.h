@@ -91,6 +91,11 @@ void history_remove(struct history_settings *settings, uint64_t at_us);
 /* Removes a snapshot name. With its last name, a snapshot loses its holds too, and is removed
  * unless it is automatic. */
 enum history_refusal history_release(struct history_settings *settings, const char *name);
+/* Like history_release(), but the snapshot keeps its holds, and stays until they end. */
+enum history_refusal history_unname(struct history_settings *settings, const char *name);
+/* Gives the sealed snapshot with the label `time_us` one more name. */
+enum history_refusal history_add_name(struct history_settings *settings, const char *name,
+                                      uint64_t time_us);
 
 /* Adds or renews the hold of `holder` on the snapshot at `at_us`, which keeps it from expiring. */
 enum history_refusal history_hold(struct history_settings *settings, const struct session *holder,

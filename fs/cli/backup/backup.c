@@ -7,6 +7,7 @@
 #include "cli/backup/passes.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
+#include "cli/mirror/overlay.h"
 
 #include "rules/key.h"
 #include "transfer/pax.h"
@@ -18,16 +19,18 @@
 
 /* ---- the archive ---- */
 
-static int open_top(struct store_io *io, const char *directory, struct reply *top)
+/* Finds the directory, and gives `io` an overlay (cli/mirror/overlay.h) unless that fails. */
+static int open_top(const struct cli *cli, struct store_io *io, const char *directory,
+                    struct reply *top)
 {
-    vfs_stat(io->vfs, (struct vfs_path){.text = directory}, reply_store, top);
+    overlay_open_top(io, directory, cli->at ? remote_at_us(cli->remote) : 0, top);
     int error = store_io_wait(io, top);
     if (error == 0 && !S_ISDIR(top->attr.st_mode))
         error = -ENOTDIR;
     if (error < 0)
         report_path(*directory ? directory : "/",
                     error == -ENOENT || top->why == NULL ? strerror(-error) : top->why);
-    return cli_exit_of_errno(error);
+    return error == -EBUSY ? EXIT_NO : cli_exit_of_errno(error);
 }
 
 /* Returns true unless the backup was read from a snapshot that has expired meanwhile; otherwise
@@ -114,8 +117,9 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
                             .index = request->index,
                             .progress.verb = "written"};
     store_io_open(&io, cli->remote);
-    int status = open_top(&io, request->directory, &top);
+    int status = open_top(cli, &io, request->directory, &top);
     if (status == EXIT_DONE) {
+        overlay_announce(&io);
         prepare_label(cli, request, &copier, top.node, &settings);
         passes_run(&copier, top.node);
     }
@@ -136,7 +140,7 @@ static int require_directory(struct cli *cli, const char *directory)
     struct store_io io;
     struct reply top = {0};
     store_io_open(&io, cli->remote);
-    int status = open_top(&io, directory, &top);
+    int status = open_top(cli, &io, directory, &top);
     reply_clear(&top);
     store_io_close(&io);
     return status;

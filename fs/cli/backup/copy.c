@@ -3,8 +3,10 @@
 
 #include "cli/backup/acl_text.h"
 #include "cli/backup/format.h"
+#include "cli/mirror/overlay.h"
 
 #include "transfer/pax.h"
+#include "transfer/vfs_snapshots.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -21,7 +23,7 @@ struct pass {
     struct copier *copier;
     struct store_io *io;
     struct scan *scan;
-    struct map links; /* inode number -> struct first_link */
+    struct map links; /* inode number and part -> struct first_link */
     uint8_t *buffer;
     /* The next files are looked up ahead, or each small file would cost a round trip. */
     struct reply prefetched[PREFETCH];
@@ -150,7 +152,7 @@ static int copy_contents(struct pass *pass, struct vfs_file *file, struct pax_en
 
 static int add_xattrs(struct pass *pass, struct vfs_path file, struct buf *records)
 {
-    vfs_xattrs(pass->io->vfs, file, reply_store, next_call(pass));
+    vfs_xattrs(vfs_of(file.at), file, reply_store, next_call(pass));
     int error = wait_for_call(pass);
     for (size_t i = 0; error == 0 && i < pass->call.count; i++) {
         const struct vfs_xattr *xattr = &pass->call.xattrs[i];
@@ -173,7 +175,7 @@ static char *member_name(const char *path)
 static int copy_member(struct pass *pass, const char *path, struct vfs_node *node,
                        const struct stat *attr)
 {
-    struct vfs *vfs = pass->io->vfs;
+    struct vfs *vfs = vfs_of(node);
     struct vfs_path self = {.at = node};
     char *name = member_name(path);
     struct pax_entry member = {.path = name, .attr = *attr};
@@ -207,7 +209,8 @@ static int copy_member(struct pass *pass, const char *path, struct vfs_node *nod
  * this pass has already copied the file under another name. Returns 0 or a negative errno. */
 static int copy_file_once(struct pass *pass, struct scan_entry *entry, const struct reply *found)
 {
-    struct slice inode = slice_of(&found->attr.st_ino, sizeof found->attr.st_ino);
+    uint64_t numbers[] = {found->attr.st_ino, overlay_part_of(pass->io, found->node)};
+    struct slice inode = slice_of(numbers, sizeof numbers);
     bool has_links = found->attr.st_nlink > 1;
     const struct first_link *first = has_links ? map_get(&pass->links, inode) : NULL;
     if (first) {
@@ -233,7 +236,7 @@ static void look_up(struct pass *pass, const struct scan_entry *entry, struct re
 {
     struct vfs_path path = {.at = pass->scan->entries[entry->parent].directory->node,
                             .text = scan_entry_name(entry)};
-    vfs_stat(pass->io->vfs, path, reply_store, reply);
+    vfs_stat(vfs_of(path.at), path, reply_store, reply);
 }
 
 static void copy_failed(struct pass *pass, const char *path, const char *why)

@@ -24,9 +24,11 @@ static bool snapshot_is_complete(struct remote *remote, uint64_t time_us)
     return complete;
 }
 
+/* The cut of a mirror's receiver is a named snapshot, and has all files. */
 static bool may_lack_files(const struct scan_entry *entry, const char *only)
 {
-    return entry->directory != NULL && path_is_within(entry->path, only) &&
+    return entry->directory != NULL && !entry->directory->is_in_cut &&
+           path_is_within(entry->path, only) &&
            vfs_may_have_transient_files(entry->directory->node);
 }
 

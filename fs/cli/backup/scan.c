@@ -1,7 +1,9 @@
 /* One walk over a directory tree; see scan.h. */
 #include "cli/backup/scan.h"
 
+#include "cli/mirror/overlay.h"
 #include "store/fs_priv.h"
+#include "transfer/vfs_snapshots.h"
 
 #include <stdlib.h>
 
@@ -50,7 +52,7 @@ static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry 
     /* An entry that could not be read is read again, which also yields the cause in words. */
     if (listed->error < 0 || (S_ISDIR(attr->st_mode) && node == NULL)) {
         struct vfs_path at = {.at = scan->entries[parent].directory->node, .text = listed->name};
-        vfs_stat(walk->io->vfs, at, reply_store, &reply);
+        vfs_stat(vfs_of(at.at), at, reply_store, &reply);
         error = store_io_wait(walk->io, &reply);
         attr = error == 0 ? &reply.attr : attr;
         node = reply.node;
@@ -89,6 +91,7 @@ static void walk_directory(struct walk *walk, size_t position)
     const char *path = walk->scan->entries[position].path;
     assert(walk->scan->entries[position].directory != NULL);
     struct vfs_path at = {.at = walk->scan->entries[position].directory->node};
+    walk->scan->entries[position].directory->is_in_cut = overlay_part_of(io, at.at) != 0;
     if (!path_is_within(path, walk->only)) {
         walk_towards_only(walk, position);
         return;
@@ -96,8 +99,10 @@ static void walk_directory(struct walk *walk, size_t position)
     uint64_t after = 0;
     do {
         struct reply page = {0};
-        vfs_list(io->vfs, at, after, walk->scan->detail, reply_store, &page);
-        int error = store_io_wait(io, &page);
+        vfs_list(vfs_of(at.at), at, after, walk->scan->detail, reply_store, &page);
+        store_io_wait(io, &page);
+        overlay_edit_page(io, at.at, path, &page);
+        int error = page.error;
         if (error == 0)
             store_io_note_progress(io);
         else if (error != -ENOENT) /* a directory that has been removed is empty */
@@ -117,7 +122,7 @@ void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, con
     struct walk walk = {scan, io, only, report_sockets};
     struct reply reply = {0};
     *scan = (struct scan){.detail = detail};
-    vfs_stat(io->vfs, (struct vfs_path){.at = top}, reply_store, &reply);
+    vfs_stat(top ? vfs_of(top) : io->vfs, (struct vfs_path){.at = top}, reply_store, &reply);
     if (store_io_wait(io, &reply) < 0) {
         walk_failed(&walk, "", reply.why);
     } else {

@@ -11,6 +11,7 @@
 struct scan_directory {
     struct vfs_node *node;
     struct stat attr; /* read before the directory was listed */
+    bool is_in_cut;   /* it is read from a receiver's cut (cli/mirror/overlay.h) */
 };
 
 enum scan_mark {
@@ -37,7 +38,8 @@ struct scan {
 
 /* Walks the tree below `top` depth first, and records its entries in `scan`. If `only` is not "",
  * the scan is limited to that path, the directories above it and the files below it. Sockets are
- * left out, with a message for each if `report_sockets` is set. */
+ * left out, with a message for each if `report_sockets` is set. If `io` has an overlay, the
+ * nodes of the scan may belong to several vfs; see vfs_of(). */
 void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
                enum vfs_list_detail detail, bool report_sockets);
 const char *scan_entry_name(const struct scan_entry *entry);

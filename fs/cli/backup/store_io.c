@@ -2,6 +2,7 @@
 #include "cli/backup/store_io.h"
 
 #include "cli/cli.h"
+#include "cli/mirror/overlay.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@ void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us
 bool store_io_close(struct store_io *io)
 {
     bool freed = false;
+    overlay_close(io);
     if (io->state != STORE_IO_DISCONNECTED)
         vfs_free(io->vfs, set_flag, &freed);
     return run_until(io, &freed);
@@ -102,6 +104,13 @@ void reply_clear(struct reply *reply)
     free(reply->text);
     free(reply->why);
     *reply = (struct reply){0};
+}
+
+bool reply_is_outage(const struct reply *reply)
+{
+    return reply->error == -ETIMEDOUT ||
+           (reply->status != TOYSTORE_OK && reply->status != TOYSTORE_IO &&
+            reply->status != TOYSTORE_NO_SPACE);
 }
 
 /* Blocks until `reply` is complete, and returns its error. Marks the store as failed after

@@ -23,6 +23,7 @@ struct store_io {
     struct remote *remote;
     struct vfs *vfs;
     struct backend_snapshot snapshot; /* of store_io_open_at() */
+    struct overlay *overlay;          /* NULL, or see cli/mirror/overlay.h */
     enum store_io_state state;
     unsigned timeouts; /* since the last store_io_note_progress() */
 };
@@ -50,8 +51,8 @@ struct reply {
 void store_io_open(struct store_io *io, struct remote *remote);
 /* Reads a snapshot while the remote shows the present. `io` must not be moved. */
 void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us);
-/* Closes `io`: waits for its background work, and frees its vfs. No call may be in progress.
- * Returns false if the connection is lost. */
+/* Closes `io`: waits for its background work, and frees its vfs and its overlay. No call may be in
+ * progress. Returns false if the connection is lost. */
 bool store_io_close(struct store_io *io);
 
 vfs_done_fn reply_store;
@@ -60,6 +61,10 @@ vfs_done_fn reply_store;
 int store_io_wait(struct store_io *io, struct reply *reply);
 /* Frees the reply and zeroes it for the next call. */
 void reply_clear(struct reply *reply);
+
+/* Returns true if a call has failed because the cluster does not answer or the snapshot is gone,
+ * and not because of the file. */
+bool reply_is_outage(const struct reply *reply);
 
 /* Resets the count of timeouts. Call this when a whole file has been handled, which shows that
  * earlier timeouts were not an outage. */

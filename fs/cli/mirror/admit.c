@@ -152,7 +152,8 @@ void admit_sender(struct replica *replica, const struct hello *hello)
             require_demotion(replica, hello);
     }
     bool has_cut = replica->cut.name.cut != 0;
-    uint32_t own = has_cut ? replica->cut.name.mirror : find_first_run(replica, hello, known.mirror);
+    uint32_t own =
+        has_cut ? replica->cut.name.mirror : find_first_run(replica, hello, known.mirror);
     uint32_t mirror = own != 0 && hello_may_continue(hello, own) ? own : hello->mirror;
     run->name.mirror = own;
     run->name.epoch = (uint32_t)max_u64(replica->cut.name.epoch, hello_epoch(hello, mirror));

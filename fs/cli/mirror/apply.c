@@ -187,14 +187,19 @@ static void attach(struct applier *applier, bool directories)
 
 /* ---- attributes ---- */
 
-/* Returns the path of an object of the plan. A file must have been attached. */
-static struct vfs_path object_path(const struct applier *applier, uint32_t object)
+/* Returns the path of an object of the plan. `attached` says whether the slots have been emptied.
+ */
+static struct vfs_path object_path(const struct applier *applier, uint32_t object, bool attached,
+                                   struct short_name *slot)
 {
     const struct tree_entry *entry = &applier->plan->tree.entries[object];
     const uint32_t *instances = applier->audit->instances;
-    return S_ISDIR(entry->attr.mode)
-               ? view_path(applier->view, instances[object])
-               : view_child(applier->view, instances[entry->parent], entry->name);
+    if (S_ISDIR(entry->attr.mode))
+        return view_path(applier->view, instances[object]);
+    if (attached || applier->audit->present[object])
+        return view_child(applier->view, instances[entry->parent], entry->name);
+    *slot = staging_slot(object);
+    return in_staging(applier, slot);
 }
 
 static bool is_updated(const struct applier *applier, uint32_t object)
@@ -202,31 +207,40 @@ static bool is_updated(const struct applier *applier, uint32_t object)
     return applier->plan->items[object].described && !plan_creates(applier->plan, object);
 }
 
-static void set_attributes(struct applier *applier, uint32_t object)
+static void set_attributes(struct applier *applier, uint32_t object, bool attached)
 {
+    struct short_name slot;
     struct arena arena = {0};
     struct vfs_attributes attributes = {
         .set = VFS_SET_ATIME | VFS_SET_MTIME,
         .attr = tree_attributes_to_stat(&applier->plan->tree.entries[object].attr)};
-    if (is_updated(applier, object))
+    if (!attached)
         attributes = plan_attributes(applier->plan, object, &arena);
-    vfs_set(applier->vfs, object_path(applier, object), &attributes, reply_store,
+    vfs_set(applier->vfs, object_path(applier, object, attached, &slot), &attributes, reply_store,
             window_add(&applier->window, &applier->plan->tree, object));
     arena_free(&arena);
 }
 
-/* Changes the owners and modes of directories before new files appear in them. */
-static void restrict_directories(struct applier *applier)
+/* Sets the new attributes of the objects that stay, before anything gets a new name. Children come
+ * before their directories, so a directory never opens while something in it is still too open. */
+static void update_attributes(struct applier *applier)
 {
     const struct tree *wanted = &applier->plan->tree;
-    for (uint32_t i = 0; i < wanted->count; i++) {
+    for (uint32_t i = 0; i < wanted->count; i++)
+        if (wanted->entries[i].primary == i && is_updated(applier, i) &&
+            !tree_is_directory(wanted, i))
+            set_attributes(applier, i, false);
+    window_drain(&applier->window);
+    uint32_t level = TREE_NONE; /* the last entry that is the parent of one in progress */
+    for (uint32_t i = wanted->count; i-- > 0;) {
+        if (i == level) {
+            window_drain(&applier->window);
+            level = TREE_NONE;
+        }
         if (!tree_is_directory(wanted, i) || !is_updated(applier, i))
             continue;
-        const struct tree_attributes *new = &wanted->entries[i].attr;
-        const struct tree_attributes *old =
-            &applier->view->tree.entries[applier->audit->instances[i]].attr;
-        if (new->mode != old->mode || new->uid != old->uid || new->gid != old->gid)
-            set_attributes(applier, i);
+        set_attributes(applier, i, false);
+        level = level == TREE_NONE ? wanted->entries[i].parent : level;
     }
     window_drain(&applier->window);
 }
@@ -242,12 +256,12 @@ static void finish(struct applier *applier)
     bool has_base = audit->goal->base->tree.entries[TREE_TOP].node != NULL;
     for (uint32_t i = has_base || is_updated(applier, TREE_TOP) ? 0 : 1; i < wanted->count; i++) {
         const struct tree_entry *entry = &wanted->entries[i];
-        if (entry->primary != i)
+        if (entry->primary != i || (is_updated(applier, i) && !tree_is_directory(wanted, i)))
             continue;
         const struct tree_attributes *old = &found->entries[audit->instances[i]].attr;
         if (is_updated(applier, i) || applier->touched[audit->instances[i]] ||
             old->mtime_ns != entry->attr.mtime_ns || old->atime_ns != entry->attr.atime_ns)
-            set_attributes(applier, i);
+            set_attributes(applier, i, true);
     }
     window_drain(&applier->window);
 }
@@ -270,10 +284,10 @@ void apply_plan(const struct audit *audit)
             run_stop(EXIT_NO, tree_path(wanted, i, audit->found->path),
                      "was changed on the receiver during the run; stop the writer, and try again");
     }
-    restrict_directories(&applier);
     gather(&applier);
     remove_surplus(&applier, false);
     remove_surplus(&applier, true);
+    update_attributes(&applier);
     attach(&applier, true);
     attach(&applier, false);
     finish(&applier);

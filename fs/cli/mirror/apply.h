@@ -2,8 +2,9 @@
  *
  *   gather   brings each object that lacks one of its names into the slot for that name
  *   remove   removes the entries that the plan's tree does not have
+ *   update   sets the new attributes of the objects that stay
  *   attach   renames each slot to its name, parents first
- *   finish   removes the staging directory, and sets attributes and times
+ *   finish   removes the staging directory, and sets times
  *
  * Every move passes through a slot, so swaps, cycles and a directory that moves into its former
  * child need no special order. No step drops the last name of an object that the plan needs, so

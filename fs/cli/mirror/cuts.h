@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_CLI_MIRROR_CUTS_H
 #define TOYSTORE_CLI_MIRROR_CUTS_H
 
+#include "cli/mirror/receivers.h"
 #include "cli/mirror/run.h"
 
 struct cut {
@@ -21,8 +22,12 @@ void cuts_fetch(const struct run *run, struct cuts *ret);
 struct cut cuts_find(const struct cuts *cuts, uint32_t mirror, enum cut_state state);
 
 /* Takes the snapshot for a cut that is CUT_SENDING or CUT_RECEIVING. First releases the mirror's
- * snapshots in that state, so that there are never more than two. */
-struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state);
+ * snapshots in that state, so that there are never more than two. `parts` (or NULL) are the
+ * receivers' cuts that belong to the new cut; they are kept until that is released. */
+struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state,
+                    const struct received_cuts *parts);
+/* Lists the parts of a cut. */
+void cut_fetch_parts(const struct run *run, const struct cut *cut, struct received_cuts *ret);
 /* Puts a cut into another state and into the run's epoch, and releases the mirror's other snapshots
  * in the same durable step. */
 void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state);

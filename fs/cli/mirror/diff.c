@@ -170,7 +170,8 @@ static struct slice read_target(struct tree_view *view, uint32_t entry,
                                 const struct reply *inspected, struct arena *arena)
 {
     struct reply reply = {0};
-    vfs_readlink(view->io.vfs, (struct vfs_path){.at = inspected->node}, reply_store, &reply);
+    vfs_readlink(vfs_of(inspected->node), (struct vfs_path){.at = inspected->node}, reply_store,
+                 &reply);
     view_wait(view, &reply, &view->tree, entry);
     struct slice target = arena_copy(arena, slice_str(reply.text));
     reply_clear(&reply);

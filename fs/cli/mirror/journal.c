@@ -39,14 +39,27 @@ void journal_encode(const struct journal *journal, struct buf *out)
     buf_append(out, journal->plan.data, journal->plan.size);
 }
 
+static bool take_head(struct cursor *cursor, struct journal *ret)
+{
+    *ret = (struct journal){0};
+    if (take_number(cursor, UINT64_MAX) != FORMAT)
+        return false;
+    ret->mirror = take_u32(cursor);
+    ret->base_cut = take_u32(cursor);
+    return !cursor->bad && ret->mirror != 0;
+}
+
+bool journal_decode_head(struct slice bytes, struct journal *ret)
+{
+    struct cursor cursor = cursor_of(bytes);
+    return take_head(&cursor, ret);
+}
+
 bool journal_decode(struct slice bytes, struct journal *ret)
 {
     struct cursor cursor = cursor_of(bytes);
-    *ret = (struct journal){0};
-    if (take_number(&cursor, UINT64_MAX) != FORMAT)
+    if (!take_head(&cursor, ret))
         return false;
-    ret->mirror = take_u32(&cursor);
-    ret->base_cut = take_u32(&cursor);
     ret->cut = take_u32(&cursor);
     ret->staged_count = take_number(&cursor, bytes.size / STAGED_SIZE_MIN);
     ret->staged = base_alloc((ret->staged_count + 1) * sizeof *ret->staged);
@@ -57,5 +70,5 @@ bool journal_decode(struct slice bytes, struct journal *ret)
         ret->staged[i].fingerprint = take_number(&cursor, UINT64_MAX);
     }
     ret->plan = slice_of(cursor.at, (size_t)(cursor.end - cursor.at));
-    return !cursor.bad && ret->mirror != 0 && ret->cut != 0;
+    return !cursor.bad && ret->cut != 0;
 }

@@ -14,7 +14,8 @@ struct staged {
 };
 
 struct journal {
-    uint32_t mirror, base_cut, cut;
+    uint32_t mirror, base_cut;
+    uint32_t cut;      /* 0: only marks a return to base_cut, and journal_decode() rejects it */
     struct slice plan; /* encoded; borrowed */
     struct staged *staged;
     size_t staged_count;
@@ -23,5 +24,7 @@ struct journal {
 void journal_encode(const struct journal *journal, struct buf *out);
 /* Returns false if the bytes are malformed. The caller frees ret->staged whatever the result. */
 bool journal_decode(struct slice bytes, struct journal *ret);
+/* Decodes only `mirror` and `base_cut`, from the beginning of a journal or a mark. */
+bool journal_decode_head(struct slice bytes, struct journal *ret);
 
 #endif

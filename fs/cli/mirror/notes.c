@@ -6,6 +6,7 @@
 #include "transfer/vfs_install.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { PIECE_SIZE = 1 << 20 };
 
@@ -14,6 +15,14 @@ struct note {
     char name[64];
     struct reply reply;
 };
+
+bool note_name_parse(const char *name, const char *kind, uint32_t *ret_path)
+{
+    const char *dash = strchr(name, '-');
+    char *end = NULL;
+    *ret_path = dash ? (uint32_t)strtoul(dash + 1, &end, 16) : 0;
+    return end != NULL && *end == '.' && strcmp(end + 1, kind) == 0;
+}
 
 /* Returns false if the hidden directory does not exist. The caller ends the note in either case. */
 static bool note_begin(struct note *note, const struct run *run, const char *kind,
@@ -25,7 +34,7 @@ static bool note_begin(struct note *note, const struct run *run, const char *kin
              kind);
     lease_require(run->lease);
     view_open_live(view, run, VFS_QUOTAS_COUNT);
-    vfs_hidden(view->io.vfs, "mirror", missing, reply_store, &note->reply);
+    vfs_hidden(view->io.vfs, NOTES_DIRECTORY, missing, reply_store, &note->reply);
     if (view_try(view, &note->reply) == -ENOENT && missing == VFS_MISSING_FAILS)
         return false;
     view_wait(view, &note->reply, &view->tree, TREE_TOP);

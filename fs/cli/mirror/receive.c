@@ -4,6 +4,7 @@
 #include "cli/mirror/admit.h"
 #include "cli/mirror/lease.h"
 #include "cli/mirror/link.h"
+#include "cli/mirror/notes.h"
 #include "cli/mirror/overwrite.h"
 #include "cli/mirror/stage.h"
 #include "store/keys.h"
@@ -160,6 +161,7 @@ static void promote(struct replica *replica)
         replica_recover(replica, false);
     else
         replica_require_cut(replica, true);
+    note_remove(run, NOTE_JOURNAL); /* of a run that was killed just after its confirmation */
     run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
     cut_confirm(run, &replica->cut, CUT_SENT);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",

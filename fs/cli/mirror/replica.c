@@ -107,7 +107,7 @@ static void confirm(struct replica *replica, struct cut cut, const struct tree *
 
 static struct cut take_and_scan(struct replica *replica, uint32_t id, struct tree_view *ret)
 {
-    struct cut cut = cut_take(&replica->run, id, CUT_RECEIVING);
+    struct cut cut = cut_take(&replica->run, id, CUT_RECEIVING, NULL);
     view_open_snapshot(ret, &replica->run, cut.time_us, DAMAGE_STOPS);
     if (view_find(ret, replica->run.directory))
         view_scan(ret, NULL);
@@ -212,19 +212,24 @@ static void inspect_staged(struct replica *replica, struct goal *goal, struct in
     audit_run(goal, &ret->view, AUDIT_UNDER_WAY, &ret->audit);
 }
 
+static void write_journal(const struct replica *replica, struct journal *journal)
+{
+    struct buf bytes = {0};
+    journal->mirror = replica->run.name.mirror;
+    journal->base_cut = replica->cut.name.cut;
+    journal_encode(journal, &bytes);
+    note_write(&replica->run, NOTE_JOURNAL, buf_slice(&bytes));
+    buf_free(&bytes);
+}
+
 void replica_advance(struct replica *replica, struct goal *goal)
 {
     struct inspection live;
-    struct buf bytes = {0};
     inspect_staged(replica, goal, &live);
     if (live.audit.change_count > 0)
         stop_for_changes(replica, &live.audit);
-    goal->journal.mirror = replica->run.name.mirror;
-    goal->journal.base_cut = replica->cut.name.cut;
     goal->journal.plan = blob_slice(goal->plan.encoded);
-    journal_encode(&goal->journal, &bytes);
-    note_write(&replica->run, NOTE_JOURNAL, buf_slice(&bytes));
-    buf_free(&bytes);
+    write_journal(replica, &goal->journal);
     apply_and_confirm(replica, goal, &live);
 }
 
@@ -257,14 +262,14 @@ static void plan_repairs(struct replica *replica, struct goal *ret)
 }
 
 /* Restores the directory from its snapshot, and replaces that with a snapshot of the result, in
- * which restored files have new FILEIDs. This has no journal: if it is killed, what it has done
- * counts as local changes, and discarding them continues the work. */
+ * which restored files have new FILEIDs. Its journal only warns readers (overlay.h): if it is
+ * killed, what it has done counts as local changes, and discarding them continues the work. */
 static void roll_back(struct replica *replica)
 {
     struct goal goal;
     struct stage stage;
     struct inspection live;
-    note_remove(&replica->run, NOTE_JOURNAL);
+    write_journal(replica, &(struct journal){.plan = slice_str("")});
     staging_remove(&replica->run);
     staging_create(&replica->run);
     plan_repairs(replica, &goal);
@@ -278,6 +283,8 @@ static void roll_back(struct replica *replica)
     stage_close(&stage);
     inspect_staged(replica, &goal, &live);
     apply_and_confirm(replica, &goal, &live);
+    if (replica->cut.name.cut == 0) /* nothing was confirmed */
+        note_remove(&replica->run, NOTE_JOURNAL);
     goal_free(&goal);
 }
 

@@ -59,10 +59,24 @@ static uint64_t find_directory(struct tree_view *view)
                : 0;
 }
 
+/* Opens a view of one of the source's cuts, which may be none. A cut that is only compared with
+ * needs no more than its parts: where it differs from the receiver's, files are sent again. */
+static void open_cut(struct tree_view *view, const struct run *run, const struct cut *cut,
+                     enum view_damage damage)
+{
+    struct received_cuts parts = {0};
+    view_open_snapshot(view, run, cut->time_us, damage);
+    if (cut->name.cut != 0)
+        cut_fetch_parts(run, cut, &parts);
+    if (parts.count > 0 || damage == DAMAGE_RELEASES)
+        view_overlay(view, &parts);
+}
+
 static void identify_source(struct sender *sender)
 {
     struct tree_view live;
     view_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
+    view_overlay(&live, NULL);
     snprintf(sender->source.cluster, sizeof sender->source.cluster, "%s", sender->run.cluster);
     sender->source.directory = find_directory(&live);
     view_close(&live);
@@ -80,7 +94,7 @@ static void require_same_directory(const struct sender *sender, const struct cut
         cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENDING);
     if (cut.name.cut == 0)
         return;
-    view_open_snapshot(&then, &sender->run, cut.time_us, DAMAGE_STOPS);
+    open_cut(&then, &sender->run, &cut, DAMAGE_STOPS);
     if (find_directory(&then) != sender->source.directory)
         run_stop(EXIT_NO, sender->run.directory,
                  "another directory has replaced the mirrored one; the mirror is left as it is. "
@@ -153,6 +167,7 @@ static struct cut connect_to_receiver(struct sender *sender)
     read_rate(run->cli, &rate);
     cuts_fetch(run, &cuts);
     forget_foreign_first_run(sender, &cuts);
+    run->name.mirror = sender->file.state.mirror;
     make_hello(sender, &cuts, &hello);
     require_same_directory(sender, &cuts);
     sender->link = link_open_as_sender(run, run->cli->argv + 2, rate);
@@ -193,7 +208,7 @@ static void open_base(struct sender *sender)
 {
     if (sender->old.run != NULL)
         return;
-    view_open_snapshot(&sender->old, &sender->run, sender->base.time_us, DAMAGE_HIDES);
+    open_cut(&sender->old, &sender->run, &sender->base, DAMAGE_HIDES);
     if (sender->base.name.cut != 0 && view_find(&sender->old, sender->run.directory))
         view_scan(&sender->old, NULL);
 }
@@ -234,11 +249,12 @@ static void send_changes(struct sender *sender, struct tree_view *new, uint64_t 
 static void send_cut(struct sender *sender, struct cut cut)
 {
     struct tree_view new;
-    view_open_snapshot(&new, &sender->run, cut.time_us, DAMAGE_RELEASES);
+    open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
     if (find_directory(&new) != sender->source.directory) {
         cuts_release(&sender->run, CUT_SENDING);
-        run_stop(EXIT_NO, sender->run.directory,
-                 "the directory was removed or replaced during the run; the mirror is left as it is");
+        run_stop(
+            EXIT_NO, sender->run.directory,
+            "the directory was removed or replaced during the run; the mirror is left as it is");
     }
     view_scan(&new, NULL);
     uint64_t digest = tree_version_digest(&new.tree);
@@ -262,6 +278,18 @@ static void send_cut(struct sender *sender, struct cut cut)
     state_file_save(&sender->file);
 }
 
+static struct cut take_cut(const struct run *run)
+{
+    struct tree_view live;
+    struct received_cuts parts;
+    view_open_live(&live, run, VFS_QUOTAS_COUNT);
+    view_overlay(&live, NULL);
+    overlay_list_cuts(&live.io, &parts);
+    struct cut cut = cut_take(run, run_random_id(), CUT_SENDING, &parts);
+    view_close(&live);
+    return cut;
+}
+
 int run_mirror(struct cli *cli)
 {
     struct sender sender = {0};
@@ -274,7 +302,7 @@ int run_mirror(struct cli *cli)
     if (pending.name.cut != 0) /* it lacks what was written since, so another cut follows */
         send_cut(&sender, pending);
     run_sleep(&sender.run, (unsigned)(settled_ms - min_u64(settled_ms, run_now_ms())));
-    send_cut(&sender, cut_take(&sender.run, run_random_id(), CUT_SENDING));
+    send_cut(&sender, take_cut(&sender.run));
     link_send(sender.link, (struct message){.type = MESSAGE_BYE});
     link_close(sender.link);
     close(sender.file.fd);

@@ -33,6 +33,21 @@ char *staging_path(const struct run *run)
     return path_join(run->directory, staging_name(run->name.mirror).text);
 }
 
+/* Creates the mirrored directory if it is missing. It gets the source's attributes with the cut. */
+static void create_top(const struct run *run, const struct vfs_attributes *private)
+{
+    struct tree_view view;
+    struct window window = {.view = &view};
+    struct vfs_path path = {.text = run->directory, .flags = VFS_MAKE_PARENTS};
+    view_open_live(&view, run, VFS_QUOTAS_COUNT);
+    if (!view_find(&view, run->directory)) {
+        vfs_make(view.io.vfs, path, private, NULL, VFS_EXCLUSIVE, reply_store,
+                 window_add(&window, &view.tree, TREE_TOP));
+        window_drain(&window);
+    }
+    view_close(&view);
+}
+
 void staging_create(const struct run *run)
 {
     struct tree_view view;
@@ -43,8 +58,9 @@ void staging_create(const struct run *run)
                                      .attr.st_mode = S_IFDIR | 0700};
     view_open_live(&view, run, VFS_QUOTAS_COUNT);
     if (!view_find(&view, path)) {
-        vfs_make(view.io.vfs, (struct vfs_path){.text = path, .flags = VFS_MAKE_PARENTS}, &private,
-                 NULL, VFS_EXCLUSIVE, reply_store, window_add(&window, &view.tree, TREE_TOP));
+        create_top(run, &private);
+        vfs_make(view.io.vfs, (struct vfs_path){.text = path}, &private, NULL, VFS_EXCLUSIVE,
+                 reply_store, window_add(&window, &view.tree, TREE_TOP));
         window_drain(&window);
     }
     vfs_set_staging(view.io.vfs, (struct vfs_path){.text = path}, reply_store,

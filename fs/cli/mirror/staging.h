@@ -23,7 +23,8 @@ struct short_name staging_part(uint32_t entry);
 /* Returns the key of the staging directory. The caller frees it. */
 char *staging_path(const struct run *run);
 
-/* Creates the mirrored directory and its staging directory, where they are missing. */
+/* Creates the mirrored directory and its staging directory, where they are missing, for root alone.
+ */
 void staging_create(const struct run *run);
 /* Removes the staging directory with everything in it, if it exists. */
 void staging_remove(const struct run *run);

@@ -66,10 +66,14 @@ void tree_join_links(struct tree *tree)
     struct map primaries = {0};
     for (uint32_t i = 0; i < tree->count; i++) {
         struct tree_entry *entry = &tree->entries[i];
-        struct op_key room;
+        struct {
+            struct op_key file;
+            uint8_t part;
+        } room = {.part = entry->part};
         if (!entry->identity.has_record)
             continue;
-        struct slice key = op_key_of(&room, &entry->identity.file);
+        op_key_of(&room.file, &entry->identity.file);
+        struct slice key = slice_of(&room, sizeof room);
         const struct tree_entry *primary = map_get(&primaries, key);
         if (primary)
             entry->primary = primary->primary;

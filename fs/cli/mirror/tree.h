@@ -31,6 +31,7 @@ struct tree_entry {
     /* Only in a tree that was read from a store. */
     struct vfs_identity identity;
     struct vfs_node *node; /* of a directory */
+    uint8_t part;          /* see overlay_part_of() */
 };
 
 struct tree {
@@ -48,7 +49,7 @@ uint32_t tree_add(struct tree *tree, uint32_t parent, struct slice name,
                   struct tree_attributes attr);
 /* Sorts the entries of the directory that was filled last, and makes each its own primary. */
 void tree_sort_children(struct tree *tree, uint32_t directory);
-/* Gives the entries that share a file record one primary. */
+/* Gives the entries that share a file record and a part one primary. */
 void tree_join_links(struct tree *tree);
 
 /* Returns the entry `name` of `directory`, or TREE_NONE. `directory` may be TREE_NONE. */

@@ -23,6 +23,18 @@ void view_open_live(struct tree_view *view, const struct run *run, enum vfs_quot
     tree_init(&view->tree);
 }
 
+void view_overlay(struct tree_view *view, const struct received_cuts *cuts)
+{
+    if (cuts == NULL)
+        overlay_open(&view->io, view->path, 0);
+    else
+        overlay_open_with(&view->io, view->path, cuts);
+    const struct reply *outage = overlay_outage(&view->io);
+    if (outage != NULL)
+        run_stop(EXIT_NO_QUORUM, view->path, "cannot look for receivers' directories: %s",
+                 outage->why);
+}
+
 void view_close(struct tree_view *view)
 {
     if (view->run == NULL)
@@ -44,13 +56,6 @@ struct vfs_path view_path(const struct tree_view *view, uint32_t entry)
 
 /* ---- errors ---- */
 
-static bool is_outage(const struct reply *reply)
-{
-    return reply->error == -ETIMEDOUT ||
-           (reply->status != TOYSTORE_OK && reply->status != TOYSTORE_IO &&
-            reply->status != TOYSTORE_NO_SPACE);
-}
-
 static int wait_for(struct tree_view *view, struct reply *reply, const struct tree *tree,
                     uint32_t entry)
 {
@@ -59,7 +64,7 @@ static int wait_for(struct tree_view *view, struct reply *reply, const struct tr
         run_stop_disconnected(view->run);
     if (error < 0 && reply->status == TOYSTORE_EXPIRED)
         run_stop(EXIT_NO, view->path, "a snapshot of the mirror was released during the run");
-    if (error < 0 && is_outage(reply))
+    if (error < 0 && reply_is_outage(reply))
         run_stop(EXIT_NO_QUORUM, tree_path(tree, entry, view->path), "%s", reply->why);
     return error;
 }
@@ -82,8 +87,9 @@ void view_wait(struct tree_view *view, struct reply *reply, const struct tree *t
                  strerror(-reply->xattr_error));
     if (view->damage == DAMAGE_RELEASES) {
         cuts_release(view->run, CUT_SENDING);
-        run_stop(EXIT_NO, path, "%s; the mirror cannot advance until you restore or delete this",
-                 reply->why);
+        run_stop(EXIT_NO, path, "%s%s", reply->why,
+                 error == -EBUSY ? ""
+                                 : "; the mirror cannot advance until you restore or delete this");
     }
     bool full = error == -ENOSPC || error == -EDQUOT;
     run_stop(EXIT_NO, path, "%s%s", reply->why,
@@ -102,7 +108,10 @@ bool view_find(struct tree_view *view, const char *path)
     struct reply reply = {0};
     struct tree_entry *top = &view->tree.entries[TREE_TOP];
     view->path = path;
-    vfs_stat(view->io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    if (view->io.overlay != NULL)
+        overlay_stat_top(&view->io, &reply);
+    else
+        vfs_stat(view->io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     bool exists = view_try(view, &reply) != -ENOENT;
     if (exists) {
         view_wait(view, &reply, &view->tree, TREE_TOP);

@@ -3,8 +3,10 @@
 #define TOYSTORE_CLI_MIRROR_VIEW_H
 
 #include "cli/backup/store_io.h"
+#include "cli/mirror/overlay.h"
 #include "cli/mirror/run.h"
 #include "cli/mirror/tree.h"
+#include "transfer/vfs_snapshots.h"
 
 /* What happens to a file that cannot be read although the cluster answers. */
 enum view_damage {
@@ -27,10 +29,14 @@ struct tree_view {
 void view_open_snapshot(struct tree_view *view, const struct run *run, uint64_t time_us,
                         enum view_damage damage);
 void view_open_live(struct tree_view *view, const struct run *run, enum vfs_quotas quotas);
+/* Makes an open view of the source show receivers' directories as in `cuts` (overlay.h). NULL
+ * stands for the cuts that are confirmed now. */
+void view_overlay(struct tree_view *view, const struct received_cuts *cuts);
 /* Waits for background work, and frees the view. Accepts a zeroed or closed view. */
 void view_close(struct tree_view *view);
 
-/* Makes the directory `path` the top. Returns false if nothing has that name. */
+/* Makes the directory `path` the top. Returns false if nothing has that name. With an overlay,
+ * `path` must be the mirrored directory. */
 bool view_find(struct tree_view *view, const char *path);
 /* Reads the tree below the top. `skipped` (or NULL) is a name in the top that is left out. Returns
  * true if that name exists. */
@@ -42,6 +48,13 @@ static inline struct vfs_path view_child(const struct tree_view *view, uint32_t 
                                          const char *name)
 {
     return (struct vfs_path){.at = view->tree.entries[entry].node, .text = name};
+}
+
+/* Returns the vfs for view_path() of an entry. */
+static inline struct vfs *view_vfs(const struct tree_view *view, uint32_t entry)
+{
+    const struct vfs_node *at = view_path(view, entry).at;
+    return at ? vfs_of(at) : view->io.vfs;
 }
 
 /* Waits for a call, and returns its error. Stops the run if the cluster does not answer. */

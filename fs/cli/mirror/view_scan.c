@@ -2,6 +2,8 @@
  * ahead, or each small directory would cost a round trip. */
 #include "cli/mirror/view.h"
 
+#include <stdlib.h>
+
 enum { AHEAD = 16 };
 
 struct scanner {
@@ -15,7 +17,8 @@ struct scanner {
 
 static void list(struct tree_view *view, uint32_t directory, uint64_t after, struct reply *page)
 {
-    vfs_list(view->io.vfs, view_path(view, directory), after, VFS_LIST_BRIEF, reply_store, page);
+    vfs_list(view_vfs(view, directory), view_path(view, directory), after, VFS_LIST_BRIEF,
+             reply_store, page);
 }
 
 static struct reply *take_first_page(struct scanner *scanner)
@@ -35,7 +38,14 @@ static uint32_t add_entry(struct tree_view *view, uint32_t directory,
                                tree_attributes_of(&listed->attr));
     struct tree_entry *entry = &view->tree.entries[number];
     entry->identity = listed->identity;
+    entry->part = overlay_part_of(&view->io, view->tree.entries[directory].node);
     entry->node = S_ISDIR(listed->attr.st_mode) ? vfs_node_ref(listed->node) : NULL;
+    if (listed->siblings && view->damage == DAMAGE_RELEASES) { /* the cut that is being sent */
+        char *path = tree_path(&view->tree, number, view->path);
+        report_path(path, "has siblings, and only the visible version is mirrored; see \"Resolve "
+                          "conflicts\" in the operations guide");
+        free(path);
+    }
     return number;
 }
 
@@ -43,7 +53,8 @@ static uint32_t add_entry(struct tree_view *view, uint32_t directory,
 static void add_unread_entry(struct tree_view *view, uint32_t directory, struct vfs_entry listed)
 {
     struct reply reply = {0};
-    vfs_stat(view->io.vfs, view_child(view, directory, listed.name), reply_store, &reply);
+    vfs_stat(view_vfs(view, directory), view_child(view, directory, listed.name), reply_store,
+             &reply);
     int error = view_try(view, &reply);
     if (error == 0) {
         listed.attr = reply.attr;
@@ -56,15 +67,25 @@ static void add_unread_entry(struct tree_view *view, uint32_t directory, struct 
     reply_clear(&reply);
 }
 
+static void wait_for_page(struct tree_view *view, uint32_t directory, struct reply *page)
+{
+    if (view->io.overlay != NULL && store_io_wait(&view->io, page) == 0) {
+        char *path = tree_path(&view->tree, directory, "");
+        overlay_edit_page(&view->io, view->tree.entries[directory].node, path, page);
+        free(path);
+    }
+    if (view->damage == DAMAGE_HIDES)
+        view_try(view, page);
+    else
+        view_wait(view, page, &view->tree, directory);
+}
+
 static void scan_directory(struct scanner *scanner, uint32_t directory)
 {
     struct tree_view *view = scanner->view;
     struct reply *page = take_first_page(scanner);
     for (;;) {
-        if (view->damage == DAMAGE_HIDES)
-            view_try(view, page);
-        else
-            view_wait(view, page, &view->tree, directory);
+        wait_for_page(view, directory, page);
         for (size_t i = 0; i < page->count; i++) {
             const struct vfs_entry *listed = &page->entries[i];
             if (directory == TREE_TOP && scanner->skipped &&

@@ -50,8 +50,9 @@ struct reply *inspector_next(struct inspector *inspector)
     assert(inspector->taken < entries->count);
     for (; inspector->started < min_size(entries->count, inspector->taken + WINDOW_SIZE);
          inspector->started++)
-        vfs_inspect_open(view->io.vfs, view_path(view, entries->items[inspector->started]),
-                         reply_store, &inspector->replies[inspector->started % WINDOW_SIZE]);
+        vfs_inspect_open(view_vfs(view, entries->items[inspector->started]),
+                         view_path(view, entries->items[inspector->started]), reply_store,
+                         &inspector->replies[inspector->started % WINDOW_SIZE]);
     struct reply *reply = &inspector->replies[inspector->taken % WINDOW_SIZE];
     if (view->damage == DAMAGE_HIDES)
         view_try(view, reply);

@@ -306,7 +306,7 @@ void history_ask(struct core *core, const struct toystore_request *request, uint
     else if (in.action == SNAPSHOT_TAKE)
         take_snapshot(core, call, in.name, conn);
     else if (in.action == SNAPSHOT_HOLD)
-        holds_add(core, call, conn);
+        holds_add(core, call, conn, in.name.size > 0);
     else if (in.action == SNAPSHOT_UNHOLD)
         holds_remove(core, call, conn);
     else

@@ -141,6 +141,7 @@ struct local_hold {
     pool_handle handle;
     uint64_t conn, at_us; /* at_us 0: its snapshot is not known yet */
     uint64_t time_us;     /* by which it was asked for; 0: it came with its snapshot */
+    bool outlasts_names;  /* it is stored although the snapshot is named */
     enum history_refusal refusal;
 };
 
@@ -149,7 +150,7 @@ struct holds {
     bool syncing;
 };
 
-void holds_add(struct core *core, struct history_call *call, uint64_t conn);
+void holds_add(struct core *core, struct history_call *call, uint64_t conn, bool outlasts_names);
 void holds_remove(struct core *core, struct history_call *call, uint64_t conn);
 /* Renews this node's holds in the settings, and removes those that have ended. */
 void holds_tick(struct core *core);

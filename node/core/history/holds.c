@@ -3,7 +3,8 @@
  * A local hold belongs to a client's connection, or to this process. The settings have one hold per
  * node and snapshot, which this node renews while any local one remains. If the node dies, the
  * keeper counts that hold down. A named snapshot needs none: only --release ends it, and holds
- * yield to that. */
+ * yield to that. The exception is a mirror's cut, whose name the receiver removes at its next run.
+ */
 #include "core/history/history_priv.h"
 
 static const struct snapshot_hold *
@@ -34,7 +35,7 @@ static bool needs_renewal(const struct core *core, const struct history_settings
     if (stored != NULL)
         return stored->minutes_left <= history_hold_minutes(settings) * 2 / 3;
     return hold->refusal == HISTORY_DONE && history_find_at(settings, hold->at_us) != NULL &&
-           !history_is_named(settings, hold->at_us);
+           (hold->outlasts_names || !history_is_named(settings, hold->at_us));
 }
 
 /* Returns a hold of this node in the settings that no reader uses any more, or NULL. */
@@ -135,7 +136,7 @@ static void add_on_updated(struct core *core, uint64_t handle, enum toystore_sta
             history_refusal_text(refusal));
 }
 
-void holds_add(struct core *core, struct history_call *call, uint64_t conn)
+void holds_add(struct core *core, struct history_call *call, uint64_t conn, bool outlasts_names)
 {
     struct local_hold *hold = pool_new(&core->history->holds.local, &call->hold);
     if (hold == NULL) {
@@ -143,7 +144,8 @@ void holds_add(struct core *core, struct history_call *call, uint64_t conn)
         history_call_free(core, call);
         return;
     }
-    *hold = (struct local_hold){.handle = call->hold, .conn = conn};
+    *hold =
+        (struct local_hold){.handle = call->hold, .conn = conn, .outlasts_names = outlasts_names};
     settings_update(core, add_edit, add_on_updated, call->handle);
 }
 

@@ -25,6 +25,8 @@ static void check_journal(struct slice bytes)
     struct journal journal, again = {0};
     struct buf encoded = {0};
     if (journal_decode(bytes, &journal)) {
+        bool has_head = journal_decode_head(bytes, &again);
+        assert(has_head && again.mirror == journal.mirror && again.base_cut == journal.base_cut);
         journal_encode(&journal, &encoded);
         bool valid = journal_decode(buf_slice(&encoded), &again);
         assert(valid && again.cut == journal.cut && again.staged_count == journal.staged_count &&
@@ -53,9 +55,14 @@ static void check_name(struct slice bytes)
 {
     char *text = base_string(bytes), again[SNAPSHOT_NAME_SIZE_MAX + 1];
     struct mirror_name name;
+    uint32_t receiver;
     if (mirror_name_parse(text, &name)) {
         mirror_name_format(&name, again);
         assert(strcmp(text, again) == 0 && strpbrk(name.label, "\"\\\n") == NULL);
+    }
+    if (mirror_part_parse(text, &name, &receiver)) {
+        mirror_part_format(&name, receiver, again);
+        assert(strcmp(text, again) == 0 && !mirror_name_parse(text, &name));
     }
     free(text);
 }
@@ -79,7 +86,10 @@ void fuzz_example(struct prng *prng, struct buf *out)
     uint64_t kind = prng_below(prng, 4);
     state.digest = prng_next(prng);
     name.mirror = name.cut = (uint32_t)prng_next(prng);
-    mirror_name_format(&name, text);
+    if (prng_below(prng, 2) == 0)
+        mirror_name_format(&name, text);
+    else
+        mirror_part_format(&name, (uint32_t)prng_next(prng), text);
     if (kind == 0)
         state_encode(&state, out);
     else if (kind == 1)

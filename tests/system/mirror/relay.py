@@ -5,10 +5,11 @@ victim=WHO      the fault kills the sender, the receiver or the link, corrupts a
                 or sends SIGTERM to the receiver and leaves the link open ("term"). It comes
 bytes=N         when the sender has sent N bytes, or
 requests=N      when the receiver has written N times to its node after it has begun to write its journal, or
+name=NAME       when the receiver, after that beginning, first asks its node for an entry of this name, or
 confirm=1       when the receiver confirms a cut, before the sender learns of it.
 
 Faults are placed by counting, not by time, so that they reach every step on machines of any speed. The
-receiver's cluster must have no secret for `requests`."""
+receiver's cluster must have no secret for `requests` and `name`."""
 import contextlib
 import os
 import signal
@@ -87,7 +88,7 @@ def to_node(data):
         requests = 0
     if requests is not None:
         requests += 1
-        if requests == int(settings['requests']):
+        if f'/{settings["name"]}'.encode() in data if 'name' in settings else requests == int(settings['requests']):
             strike()
     return data
 
@@ -105,7 +106,7 @@ def serve_node(listener, node):
         copy(client.fileno(), server.fileno(), to_node)
 
 
-if 'requests' in settings:
+if 'requests' in settings or 'name' in settings:
     proxy, place = socket.create_server(('127.0.0.1', 0)), command.index('--node') + 1
     start(serve_node, proxy, command[place])
     command[place] = f'127.0.0.1:{proxy.getsockname()[1]}'
