@@ -28,6 +28,18 @@ static int percent_full(const json_t *members)
     return fullest;
 }
 
+static size_t count_warnings(const struct health *health, const char *prefix)
+{
+    size_t count = 0;
+    const char *what;
+    const json_t *line;
+    json_object_foreach(health->troubles, what, line)
+    {
+        count += strncmp(what, prefix, strlen(prefix)) == 0;
+    }
+    return count;
+}
+
 /* Returns NULL if all data can be read. A node that has made no survey, such as an older one, does
  * not say, so the stripe is then compared with the nodes that answer. */
 static const char *describe_failing_reads(const struct health *health, const json_t *own,
@@ -38,11 +50,13 @@ static const char *describe_failing_reads(const struct health *health, const jso
     size_t stripe = number(layout, "stripe");
     if (reads == NULL && stripe != 0) {
         size_t shards = min_size(stripe + number(layout, "replicas") - 1, members);
-        bool lacks = health->lacks_chunks || number(own, "chunks_missing") != 0;
-        reads = shards < stripe + absent ? "too_few_shards" : lacks ? "uncertain" : "ok";
+        if (shards < stripe + absent)
+            reads = "too_few_shards";
+        else if (health->lacks_chunks || count_warnings(health, "disk_absent ") > 0)
+            reads = "uncertain";
     }
     if (reads == NULL || strcmp(reads, "ok") == 0)
-        return NULL;
+        return count_warnings(health, "copies_damaged ") > 0 ? "some reads may fail" : NULL;
     if (strcmp(reads, "too_few_shards") == 0)
         return "reads of coded data fail";
     return strcmp(reads, "no_quorum") == 0 ? "some reads and writes fail" : "some reads may fail";
@@ -72,11 +86,7 @@ static const char *describe_availability(const struct health *health, const json
         reads = copies + 1 - min_size(writes, copies);
     size_t quorum = max_size(writes, reads);
     size_t wanted = min_size(max_size(copies / 2 + 1, quorum), copies);
-    size_t full = 0;
-    const char *what;
-    const json_t *line;
-    json_object_foreach(health->troubles, what, line) full +=
-        strncmp(what, "disk_full ", strlen("disk_full ")) == 0;
+    size_t full = count_warnings(health, "disk_full ");
     if (absent + wanted > copies)
         return copies == members || members - absent < wanted ? "reads and writes fail"
                                                               : "some reads and writes fail";

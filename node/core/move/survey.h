@@ -25,6 +25,7 @@ struct survey_result {
     struct survey_finding recovering;
     struct survey_finding stuck;    /* lacks chunks that it cannot get now */
     struct survey_finding fetching; /* lacks chunks that it has yet to ask for */
+    struct survey_finding older;    /* of those: may have them on an absent disk instead */
     struct survey_finding removed;  /* does not count, because it may be removed too */
 };
 

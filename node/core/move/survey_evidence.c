@@ -217,6 +217,7 @@ struct survey_result survey_evaluate(const struct core *core, const struct surve
         find(&result.other_view, node->answer == ANSWER_OTHER_VIEW, node->id, 0);
         find(&result.stuck, node->stuck > 0, node->id, node->stuck);
         find(&result.fetching, node->untried > 0, node->id, node->untried);
+        find(&result.older, node->answer == ANSWER_COUNTS && node->untried > 0, node->id, 0);
         find(&result.removed, has_answered(node) && node->may_be_removed, node->id, 0);
     }
     find_recovering(core, survey, &result.recovering);

@@ -11,13 +11,14 @@
  * node is missing or a fetch has already failed. */
 static const char *describe_reads(const struct survey_result *result)
 {
-    bool has_trouble =
-        result->down.node != 0 || result->silent.node != 0 || result->stuck.node != 0;
-    if (result->now.unreadable > 0)
+    bool has_trouble = result->down.node != 0 || result->silent.node != 0 ||
+                       result->stuck.node != 0 || result->older.node != 0;
+    if (result->at_best.unreadable > 0)
         return "no_quorum";
-    if (result->now.undecodable > 0)
+    if (result->at_best.undecodable > 0)
         return "too_few_shards";
-    return tolerance_keeps_all(&result->now) || !has_trouble ? "ok" : "uncertain";
+    bool is_certain = tolerance_keeps_all(&result->now) || !has_trouble;
+    return is_certain && result->now.unreadable == 0 ? "ok" : "uncertain";
 }
 
 void report_tolerance_fields(const struct core *core, struct json *json,

@@ -1,4 +1,4 @@
-/* No change of members or copies makes data unreadable (PROTOCOL 7). Each story in `guarded`
+/* No change of members or copies makes data unreadable (PROTOCOL 7). Each GUARDED story
  * returns whether its guard held. The breakable build runs it again without the rule. */
 #include "chunk_load.h"
 
