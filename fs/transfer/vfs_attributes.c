@@ -261,11 +261,10 @@ void vfs_set(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes 
 
 /* ---- vfs_set_default_access() ---- */
 
-static void default_on_prepared(struct vfs_call *call)
+void vfs_attributes_default(struct vfs_call *call, const struct vfs_node *dir, mode_t mode)
 {
     struct blob *xattrs = NULL;
-    struct toystore_attributes fresh =
-        fresh_attributes(vfs_inode(call->dir), S_IFDIR | 0777, vfs_caller, &xattrs);
+    struct toystore_attributes fresh = fresh_attributes(vfs_inode(dir), mode, vfs_caller, &xattrs);
     vfs_describe_xattrs(call, blob_slice(xattrs));
     blob_unref(&xattrs);
     vfs_attributes_copy(
@@ -275,6 +274,11 @@ static void default_on_prepared(struct vfs_call *call)
                   .xattrs = call->result.xattrs,
                   .xattr_count = call->result.count,
                   .xattr_prefix = "system.posix_acl_"});
+}
+
+static void default_on_prepared(struct vfs_call *call)
+{
+    vfs_attributes_default(call, call->dir, S_IFDIR | 0777);
     set_on_walked(call);
 }
 

@@ -72,6 +72,7 @@ struct vfs_file {
     uint64_t written, allowance; /* bytes so far; most that quotas allow */
     int error;                   /* of a write */
     struct blob *withheld;       /* see vfs_limit_access() */
+    bool is_blind;               /* private, because its name could not be read */
     bool owns_record;            /* staged: it has a file record to which no entry can refer */
     struct vfs_marks marks;
     enum { DESTINATION_KNOWN, DESTINATION_UNRESOLVED } destination; /* in `at` and `text` */
@@ -109,6 +110,7 @@ struct vfs_call {
     char *name;            /* the last component */
     struct vfs_node *node; /* NULL: nothing has that name */
     struct slice key;      /* see vfs_find_key() */
+    bool is_blind;         /* no replica of the name has answered; see VFS_WALK_BLIND */
     vfs_step_fn *walked;
     vfs_step_fn *on_corrupt; /* runs instead if the only copy of the last name is corrupt */
 
@@ -260,6 +262,9 @@ void vfs_attributes_copy(struct vfs_call *call, const struct vfs_attributes *att
 /* Returns true if `attributes`, as from vfs_attributes_copy(), replace the extended attribute
  * `name`: they set extended attributes, and `name` has their prefix. */
 bool vfs_attributes_replace(const struct vfs_attributes *attributes, const char *name);
+/* Sets call->attributes to the owner, mode and ACLs of an entry that is created in `dir` with
+ * `mode`. */
+void vfs_attributes_default(struct vfs_call *call, const struct vfs_node *dir, mode_t mode);
 /* Applies call->attributes to call->made. Calls `next` with call->result.error set or 0. */
 void vfs_attributes_apply(struct vfs_call *call, vfs_step_fn *next);
 

@@ -168,6 +168,7 @@ static void walk_on_lookup(void *arg, const struct fs_answer *answer)
     unsigned flags = call->path.flags;
     bool blind = (flags & VFS_WALK_BLIND) && vfs_cause(call, error) == TOYSTORE_UNAVAILABLE;
     bool makes = (flags & VFS_MAKE_PARENTS) && strlen(call->rest) < call->unmade_size;
+    call->is_blind = blind;
     if (error == 0)
         walk_found(call, vfs_node_new(call->dir, answer->node));
     else if (at_last(call) ? error == -ENOENT || blind

@@ -80,6 +80,7 @@ static void create_on_opened(void *arg, const struct fs_answer *answer)
     file->condition = call->condition;
     file->allowance = call->allowance;
     file->marks = call->marks;
+    file->is_blind = call->is_blind;
 
     handle->written = true; /* no bytes make an empty file */
     struct toystore_op only_over =
@@ -100,8 +101,8 @@ static void create_open(struct vfs_call *call)
     call->allowance =
         vfs_quota_allowance(call, call->node ? inode_stored(vfs_inode(call->node)) : 0);
     if (overwrites && call->node == NULL)
-        fs_create(fs, call->dir->id, call->name, 0666, O_WRONLY | O_TRUNC, vfs_caller,
-                  create_on_opened, call);
+        fs_create(fs, call->dir->id, call->name, call->is_blind ? 0600 : 0666, O_WRONLY | O_TRUNC,
+                  vfs_caller, create_on_opened, call);
     else if (overwrites && vfs_kind(call->node) == S_IFREG)
         fs_open(fs, call->node->id, O_WRONLY | O_TRUNC | FS_OPEN_WHOLE, vfs_caller,
                 create_on_opened, call);
@@ -126,7 +127,8 @@ static void create_on_walked(struct vfs_call *call)
 
 /* Starts vfs_create() by resolving the path. An unconditional overwrite continues even if the name
  * cannot be read: the put of a new file is conditional on finding nothing, and becomes a sibling if
- * it goes to fallback nodes. */
+ * it goes to fallback nodes. The unread file may be private, so the new one is too, until a quorum
+ * has confirmed that there was none. */
 static void create_start(struct vfs_call *call)
 {
     bool blind = call->existing == VFS_OVERWRITE && !vfs_is_conditional(&call->condition);
@@ -271,10 +273,12 @@ static void commit_sync(struct vfs_call *call, int error)
         commit_end(call, error);
 }
 
+static void commit_on_applied(struct vfs_call *call);
+
 static void commit_on_published(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    const struct vfs_file *file = call->file;
+    struct vfs_file *file = call->file;
     const struct content *content = vfs_content(file);
     int error = answer->error;
     /* A mount would let the writer of a removed file go on. An upload that nobody can read must not
@@ -286,6 +290,11 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
     /* A file that another client created at the same time keeps that client's FILEID. */
     call->result.created = error == 0 && op_equal(&file->id, &content->file) &&
                            call->vfs->marks.sloppy_puts == call->marks.sloppy_puts;
+    if (call->result.created && file->is_blind && call->attributes.set == 0) {
+        vfs_attributes_default(call, file->dir, S_IFREG | 0666);
+        vfs_attributes_apply(call, commit_on_applied);
+        return;
+    }
     commit_sync(call, error);
 }
 

@@ -66,6 +66,31 @@ static void snapshots_wait_for_a_sloppy_put_after_a_restart(void **state)
     cluster_stop();
 }
 
+static uint32_t mode_after_sloppy_put(unsigned dead_replicas)
+{
+    struct side side = five_nodes();
+    for (unsigned i = 0; i < dead_replicas; i++)
+        cluster_kill(side.owners[i]);
+    cluster_run_ms(10000);
+    struct toystore_request put = put_request_of("k", "1");
+    put.change = TOYSTORE_SET_VALUE;
+    put.simple = true;
+    assert_int_equal(cluster_call(side.fallbacks[0], &put)->status, TOYSTORE_OK);
+    const struct toystore_result *result = cluster_get(side.fallbacks[0], "k");
+    assert_true(result->sloppy && shows(result, "1"));
+    uint32_t mode = result->versions[0].attributes.mode & 0777;
+    cluster_stop();
+    return mode;
+}
+
+/* The file that it replaces may have been private. */
+static void a_put_that_no_replica_answers_is_private(void **state)
+{
+    (void)state;
+    assert_int_equal(mode_after_sloppy_put(2), 0644);
+    assert_int_equal(mode_after_sloppy_put(3), 0600);
+}
+
 static void an_exclusive_put_is_never_sloppy(void **state)
 {
     (void)state;
@@ -761,6 +786,7 @@ int main(void)
         cmocka_unit_test(two_owners_dead_still_takes_puts),
         cmocka_unit_test(a_cut_off_put_is_asked_for_until_a_majority_knows),
         cmocka_unit_test(snapshots_wait_for_a_sloppy_put_after_a_restart),
+        cmocka_unit_test(a_put_that_no_replica_answers_is_private),
         cmocka_unit_test(an_exclusive_put_is_never_sloppy),
         cmocka_unit_test(a_directory_that_cannot_be_made_is_named),
         cmocka_unit_test(a_split_heals_into_siblings),

@@ -335,6 +335,26 @@ static void a_failed_read_is_not_an_absent_file(void **state)
     assert_true(holds("a/b", slice_str("old")));
 }
 
+/* Its put shows whether the name was free. Until then it may replace a private file. */
+static void a_file_whose_name_was_not_read_starts_private(void **state)
+{
+    (void)state;
+    store.get_fails = TOYSTORE_UNAVAILABLE;
+    vfs_create(vfs, path("f", 0), VFS_OVERWRITE, NULL, keep, NULL);
+    assert_int_equal(ended(), 0);
+    struct vfs_file *file = last.result.file;
+    store.get_fails = TOYSTORE_OK;
+    assert_int_equal(look("f", 0), 0);
+    assert_int_equal(last.result.attr.st_mode, S_IFREG | 0600);
+    vfs_commit(file, NULL, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_true(last.result.created);
+    vfs_end();
+    vfs_begin();
+    assert_int_equal(look("f", 0), 0);
+    assert_int_equal(last.result.attr.st_mode, S_IFREG | 0644);
+}
+
 /* Returns false once `number` is beyond the last request. */
 static bool fail_one_request(size_t number, bool applied, enum vfs_existing existing,
                              struct slice old, struct slice new)
@@ -378,6 +398,7 @@ int main(void)
         TEST(closing_without_a_commit_changes_nothing),
         TEST(a_listing_has_pages),
         TEST(a_failed_read_is_not_an_absent_file),
+        TEST(a_file_whose_name_was_not_read_starts_private),
         cmocka_unit_test(any_failure_leaves_the_old_or_the_new_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

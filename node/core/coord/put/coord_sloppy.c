@@ -6,6 +6,8 @@
  * Enters from: ask_put.c. Leaves to: GET and HINT_PUT (replica_request.c). */
 #include "core/coord/coord_own.h"
 
+#include <sys/stat.h>
+
 struct coord_sloppy {
     struct quorum_call call;            /* its members are the storing members that take the put: */
     node_id stands_for[ELECTORATE_MAX]; /* an owner, for which one keeps a hint; 0: it is one */
@@ -278,6 +280,17 @@ static bool was_replaced(const struct coord_sloppy *put)
     return covered;
 }
 
+/* Returns true if the put knows nothing of the file that it may replace: no replica has answered,
+ * and no fallback node has a version. */
+static bool is_blind(const struct coord_sloppy *put)
+{
+    const struct tally *tally = &put->call.tally;
+    for (unsigned i = 0; i < tally->electorate.member_count; i++)
+        if (put->stands_for[i] == 0 && (tally->shown >> i & 1))
+            return false;
+    return !tally->base.has_register && tally->base.sloppy_count == 0;
+}
+
 /* OK: put->record is the sibling alone. */
 static enum toystore_status make_sibling(struct core *core, struct coord_sloppy *put)
 {
@@ -293,6 +306,8 @@ static enum toystore_status make_sibling(struct core *core, struct coord_sloppy 
     enum toystore_status status = judge_change(&put->call.tally.base, &words, &sloppy.version);
     if (status != TOYSTORE_OK)
         return status;
+    if (words.change == TOYSTORE_SET_VALUE && is_blind(put)) /* that file may be private */
+        sloppy.version.attributes.mode &= ~(uint32_t)(S_IRWXG | S_IRWXO);
     if (too_many(put))
         return TOYSTORE_CONFLICT;
     if (overtaken(put) || judge_own_sibling(&put->call.tally.base, &words) ||
