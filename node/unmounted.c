@@ -10,6 +10,7 @@
 #include "unmounted.h"
 
 #include "base/hash.h"
+#include "state_directory.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -19,27 +20,12 @@
 
 /* ---- where the notes are ---- */
 
-static bool notes_directory(char *to, size_t size)
-{
-    const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
-    int length;
-    if (state != NULL && state[0] == '/')
-        length = snprintf(to, size, "%s/toystore", state);
-    else if (geteuid() == 0)
-        length = snprintf(to, size, "/var/lib/toystore");
-    else if (home != NULL && home[0] == '/')
-        length = snprintf(to, size, "%s/.local/state/toystore", home);
-    else
-        return false;
-    return length > 0 && (size_t)length < size;
-}
-
 /* By the path as it was given, made absolute: where a symbolic link leads to may be what is
  * missing. */
 static bool note_path(const char *data, char *to, size_t size)
 {
     char directory[PATH_MAX], path[2 * PATH_MAX] = "";
-    if (!notes_directory(directory, sizeof directory) ||
+    if (!state_directory(directory, sizeof directory) ||
         (data[0] != '/' && getcwd(path, PATH_MAX) == NULL))
         return false;
     snprintf(path + strlen(path), PATH_MAX, "/%s", data);
@@ -50,18 +36,6 @@ static bool note_path(const char *data, char *to, size_t size)
     for (size_t i = 0; i < sizeof hash.bytes && length > 0 && (size_t)length + 3 < size; i++)
         length += snprintf(to + length, size - (size_t)length, "%02x", hash.bytes[i]);
     return length > 0 && (size_t)length + 3 < size;
-}
-
-/* Like mkdir -p of what stands before the last slash. */
-static void make_parents(char *path)
-{
-    for (char *at = path + 1; *at != '\0'; at++) {
-        if (*at != '/')
-            continue;
-        *at = '\0';
-        mkdir(path, 0755);
-        *at = '/';
-    }
 }
 
 /* ---- mount points ---- */
@@ -144,7 +118,7 @@ void unmounted_note(const char *data)
     }
     if (known && strcmp(was, path) == 0)
         return;
-    make_parents(note);
+    state_make_parents(note);
     snprintf(draft, sizeof draft, "%s.%ld", note, (long)getpid());
     FILE *file = fopen(draft, "we");
     if (file == NULL)

@@ -171,6 +171,10 @@ static void firm_synced(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_INDETERMINATE) {
         struct slice first = firm->keys[firm->synced].text;
         fs_log(firm->fs, 1, "%.*s: %s", (int)first.size, (const char *)first.data, result->message);
+        for (size_t i = 0; i < result->entry_count; i++)
+            firm->fs->lost(firm->fs, LOSS_VANISHED, slice_from(result->entries[i].name),
+                           "its last version is on no replica; they probably all lost power before "
+                           "it was synced");
         firm_end(firm, -EIO);
         return;
     }

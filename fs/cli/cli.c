@@ -103,6 +103,15 @@ json_t *cli_report(struct cli *cli, const char *what, const char *argument)
     return report;
 }
 
+bool cli_cluster_id(struct cli *cli, char *ret, size_t size)
+{
+    json_t *report = cli_report(cli, "status", "");
+    const char *id = json_string_value(json_object_get(report, "cluster"));
+    snprintf(ret, size, "%s", id ? id : "");
+    json_decref(report);
+    return report != NULL;
+}
+
 bool cli_is_ready(struct cli *cli)
 {
     json_t *report = cli_report(cli, "status", "");

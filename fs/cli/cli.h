@@ -30,7 +30,7 @@ struct cli {
     const char *at;   /* a moment of the past */
     bool release;     /* a snapshot */
     bool forget;      /* history: takes it out of all moments */
-    bool acknowledge; /* history --acknowledge */
+    bool acknowledge; /* history and losses --acknowledge */
     bool live;        /* backup --live */
     bool confirm;     /* backup --confirm */
     bool check, settings; /* restore */
@@ -78,6 +78,8 @@ int cli_finish(struct cli *cli, bool alive);
 int cli_finish_put(struct cli *cli, bool alive);
 /* Returns false, after printing the cause, if the node is not known to be in a cluster. */
 bool cli_is_ready(struct cli *cli);
+/* Writes the id of the node's cluster to `ret`. Returns false like cli_report(). */
+bool cli_cluster_id(struct cli *cli, char *ret, size_t size);
 /* One of the node's reports. Returns NULL after printing the cause and setting cli->exit_status. */
 struct json_t *cli_report(struct cli *cli, const char *what, const char *argument);
 
@@ -95,6 +97,9 @@ int run_disks(struct cli *cli);
 int run_du(struct cli *cli);
 /* du_physical.c: */
 int du_physical(struct cli *cli, const char *directory);
+/* losses.c: */
+int run_losses(struct cli *cli);
+const char *losses_usage_problem(const struct cli *cli); /* or NULL */
 /* quota.c: */
 int run_quota(struct cli *cli);
 /* class.c: */

@@ -159,6 +159,8 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return "--live and --at exclude each other";
     if (cli->forget && !has_operand)
         return "--forget needs a KEY";
+    if (command->run == run_losses)
+        return losses_usage_problem(cli);
     if (cli->acknowledge && has_operand)
         return "--acknowledge takes no KEY";
     if (command->run == run_ring && cli->plan != has_operand)

@@ -302,6 +302,7 @@ static void ask_delegating_mounts(struct remote *remote, struct health *health, 
 void health_ask(struct remote *remote, struct health *ret)
 {
     *ret = (struct health){0};
+    bool has_losses_read = status_losses_refresh(remote);
     json_t *own = report_of(remote, "status", &ret->alive, &ret->status), *member;
     if (!own) {
         not_well(ret, "%s", "the node returned no status report");
@@ -320,6 +321,7 @@ void health_ask(struct remote *remote, struct health *ret)
             ask_member(ret, member);
     }
     ask_delegating_mounts(remote, ret, members);
+    status_losses_judge(remote, ret, own, has_losses_read);
     json_t *ring = report_of(remote, "ring", &ret->alive, NULL);
     if (members == NULL || ring == NULL)
         not_well(ret, "%s", "the node returned no report of its members or its ring");

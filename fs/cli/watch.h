@@ -36,6 +36,14 @@ void health_free(struct health *health);
 void verdict_make(struct health *health, const json_t *own, const json_t *ring,
                   const json_t *members);
 
+/* Has the node read the record of losses, so that its next report is current. Returns false if that
+ * fails (status_losses.c). */
+bool status_losses_refresh(struct remote *remote);
+/* Delivers this machine's losses, and replaces the nodes' warning about the record with a current
+ * one. `own` is the node's status report, and `was_readable` the result of the refresh. */
+void status_losses_judge(struct remote *remote, struct health *health, const json_t *own,
+                         bool was_readable);
+
 struct watch {
     bool terminal;
     unsigned lines;   /* drawn last, to be drawn over */

@@ -149,6 +149,19 @@ void content_note_changer(struct content *content, uint32_t thread)
         changers->threads[changers->count++] = thread;
 }
 
+bool content_changed_by(const struct content *content, uint32_t thread)
+{
+    for (size_t i = 0; i < content->changers.count; i++)
+        if (content->changers.threads[i] == thread)
+            return true;
+    return false;
+}
+
+void content_note_unwatched(struct content *content)
+{
+    content->unwatched = content->logged;
+}
+
 bool content_dirty(const struct content *content)
 {
     if (content_nameless(content))
@@ -408,6 +421,8 @@ void content_lose(struct content *content, int error)
 {
     content->failures++;
     content->failure = error;
+    if (content->published < content->unwatched && content_dirty(content))
+        content_report_loss(content, error);
     content->lock_lost = content->as_record = false;
     if (content_nameless(content)) /* the view is kept */
         content_drop_log(content, 0);

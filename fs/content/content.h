@@ -90,6 +90,7 @@ struct content {
     size_t frozen;              /* leading log entries that are being published */
     uint64_t logged, published; /* changes so far; those that no longer await publication */
     uint64_t lost_from, lost;   /* the changes in (lost_from, lost] were the last to be lost */
+    uint64_t unwatched;         /* no program would learn of the loss of the changes up to this */
     struct changers changers;
     uint64_t had_bytes;   /* its largest stored size before a local truncation */
     bool replacing;       /* the log begins by truncating a non-empty file */
@@ -242,6 +243,11 @@ void content_set_lock_session(struct content *content, struct toystore_op sessio
 /* Discards the unpublished changes with -EIO, because this mount has lost the file's locks. A
  * publication in progress is marked to fail instead. */
 void content_lose_locks(struct content *content);
+/* Notes that no program will learn whether the changes so far are published, so that their loss
+ * must be reported with content_report_loss(). */
+void content_note_unwatched(struct content *content);
+/* Returns true if `thread` is known to have made one of the unpublished changes. */
+bool content_changed_by(const struct content *content, uint32_t thread);
 /* Discards all unpublished changes. */
 void content_drop_all(struct content *content);
 /* Discards all unpublished changes, and records `error` to be reported to the writers. A nameless
@@ -300,6 +306,8 @@ void content_hold(struct content *content, struct toystore_op only_over);
  * extended attribute `name`, which must outlive the content. */
 void content_require_xattr(struct content *content, const char *name);
 void content_publish_later(struct content *content, unsigned ms);
+/* Reports to the cluster's record of losses that acknowledged changes were dropped with `error`. */
+void content_report_loss(struct content *content, int error);
 /* Returns true if the file is open here with a version read before `before_ns`, so that it may
  * still use that version's data. */
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);

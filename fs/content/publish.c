@@ -154,6 +154,34 @@ static const char *cause_of(int error)
     }
 }
 
+static const char *past_cause_of(int error)
+{
+    switch (error) {
+    case -ENOSPC:
+        return "a disk was full";
+    case -ETIMEDOUT:
+        return "the replicas did not answer in time";
+    case -EIO:
+        return "too few replicas answered, a lock was lost, or another mount removed the file";
+    case -EEXIST:
+    case -EISDIR:
+    case -ESTALE:
+        return "another mount has taken its name";
+    default:
+        return strerror(-error);
+    }
+}
+
+void content_report_loss(struct content *content, int error)
+{
+    char reason[LOSS_REASON_SIZE];
+    if (content_nameless(content))
+        return;
+    snprintf(reason, sizeof reason, "its last changes %s published: %s",
+             error == -ETIMEDOUT ? "may not have been" : "were not", past_cause_of(error));
+    content->fs->lost(content->fs, LOSS_UNPUBLISHED, content->key, reason);
+}
+
 /* Logs a failed publication, at most once in 10 s, because a full disk fails thousands of files. */
 static void log_loss(struct content *content, const char *why)
 {
@@ -206,6 +234,8 @@ static void give_up(struct publication *publication, int error)
     struct content *content = publication->content;
     content->failures++;
     content->failure = error;
+    if (content->published < content->unwatched)
+        content_report_loss(content, error);
     if (!content->base.born && content->log.count == content->frozen)
         content->origin = ORIGIN_ABANDONED; /* the writer gets an error, so it must not appear */
     content->lost_from = content->published;

@@ -2,6 +2,8 @@
  * monitoring programs. */
 #include "http/exchange.h"
 
+#include "rules/loss_list.h"
+
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +28,27 @@ static void reply_well(struct exchange *exchange)
     buf_free(&out);
     json_decref(status);
     free(text);
+}
+
+static void reply_report(struct exchange *exchange)
+{
+    char *text = toystore_report(http_node(exchange->http), exchange->path + strlen(".toystore/"));
+    if (text)
+        reply_text(exchange, 200, "application/json", slice_str(text));
+    else
+        reply_problem(exchange, 503, "the node is still starting");
+    free(text);
+}
+
+/* The node notes the record of losses as it reads it. After a failure it reports the last one. */
+static void status_on_losses_read(void *arg, const struct toystore_result *result)
+{
+    struct exchange *exchange = arg;
+    (void)result;
+    exchange_submit_done(exchange);
+    if (!exchange->gone)
+        reply_report(exchange);
+    exchange_wake(exchange);
 }
 
 static void health_on_get(void *arg, const struct toystore_result *result)
@@ -77,9 +100,9 @@ static void serve_health(struct exchange *exchange)
 
 void control_serve(struct exchange *exchange)
 {
-    static const char *const reports[] = {"members", "ring", "status"};
+    const struct toystore_request losses = {
+        .type = TOYSTORE_GET, .key = {KEY_LOSSES, sizeof KEY_LOSSES - 1}, .deadline_ms = 1000};
     const char *name = exchange->path + strlen(".toystore/");
-    char *text = NULL;
     if (exchange->method != HTTP_GET && exchange->method != HTTP_HEAD) {
         reply_error(exchange, -EPERM);
         return;
@@ -92,13 +115,11 @@ void control_serve(struct exchange *exchange)
         serve_health(exchange);
         return;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(reports); i++)
-        if (strcmp(name, reports[i]) == 0)
-            text = toystore_report(http_node(exchange->http), name);
-    if (text)
-        reply_text(exchange, 200, "application/json", slice_str(text));
+    if (strcmp(name, "status") == 0)
+        exchange_submit(exchange, &losses, status_on_losses_read);
+    else if (strcmp(name, "members") == 0 || strcmp(name, "ring") == 0)
+        reply_report(exchange);
     else
         reply_problem(exchange, 404,
                       "no such report; try members, ring, status, metrics or health");
-    free(text);
 }

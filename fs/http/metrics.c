@@ -5,6 +5,7 @@
 #include "http/exchange.h"
 #include "http/headers.h"
 #include "rules/key.h"
+#include "rules/loss_list.h"
 #include "store/keys.h"
 #include "transfer/mirror_name.h"
 
@@ -414,6 +415,15 @@ static void scrape_on_history_read(void *arg, const struct toystore_result *resu
     scrape_end(arg, value_of(result));
 }
 
+/* The node notes the record of losses as it reads it. */
+static void scrape_on_losses_read(void *arg, const struct toystore_result *result)
+{
+    struct scrape *scrape = arg;
+    (void)result;
+    if (scrape->exchange->gone || !scrape_read(scrape, KEY_HISTORY, scrape_on_history_read))
+        scrape_end(scrape, slice_str(""));
+}
+
 static void scrape_on_backup_read(void *arg, const struct toystore_result *result)
 {
     struct scrape *scrape = arg;
@@ -421,12 +431,13 @@ static void scrape_on_backup_read(void *arg, const struct toystore_result *resul
     if (value_of(result).size > 0)
         number_read(value_of(result), &scrape->backup_s);
     if (!answers || scrape->exchange->gone ||
-        !scrape_read(scrape, KEY_HISTORY, scrape_on_history_read))
+        !scrape_read(scrape, KEY_LOSSES, scrape_on_losses_read))
         scrape_end(scrape, slice_str(""));
 }
 
-/* Serves the metrics page, after reading the times of the latest backup and of the mirrors from the
- * cluster. All other metrics are local, and are reported even if the cluster does not answer. */
+/* Serves the metrics page, after reading the losses and the times of the latest backup and of the
+ * mirrors from the cluster. All other metrics are local, and are reported even if the cluster does
+ * not answer. */
 void metrics_serve(struct exchange *exchange)
 {
     struct scrape *scrape = base_copy(&(struct scrape){.exchange = exchange}, sizeof *scrape);

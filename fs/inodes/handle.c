@@ -66,3 +66,15 @@ int handle_failure(const struct handle *handle)
         return -EIO;
     return handle_result(handle, content_lose_failed(handle->content), false);
 }
+
+void handle_leave_changes(struct handle *handle)
+{
+    struct content *content = handle->content;
+    if (!handle->unconfirmed)
+        return;
+    handle->unconfirmed = false;
+    if (handle->failures_told != content->failures)
+        content_report_loss(content, content->failure);
+    if (content_dirty(content))
+        content_note_unwatched(content);
+}

@@ -255,8 +255,9 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
                       void *arg);
 /* Invalidates the kernel's attributes and a range of its pages after a request that changes data
  * has failed: the kernel keeps the bytes of a refused write, and skips its own invalidation after
- * a failed copy. Calls `done` like inode_drop_pages(), but after `wait_ms` at the latest unless that
- * is 0: if the request holds the lock of a page, the invalidation can end only after the reply. */
+ * a failed copy. Calls `done` like inode_drop_pages(), but after `wait_ms` at the latest unless
+ * that is 0: if the request holds the lock of a page, the invalidation can end only after the
+ * reply. */
 void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsigned wait_ms,
                        void (*done)(void *arg), void *arg);
 /* Calls `done` when all earlier page invalidations have completed, possibly synchronously. */
@@ -400,6 +401,7 @@ struct handle {
     int flags;
     bool redirection; /* a FLUSH before the first WRITE: a shell's > */
     bool written, flushed, made, truncates, direct;
+    bool unconfirmed;       /* no program has seen a result for its acknowledged changes yet */
     bool reading;           /* has started reading, and has not reached the end */
     bool lock_lost;         /* another mount may have taken its lock */
     uint32_t pid;           /* the thread that opened it */
@@ -438,6 +440,10 @@ int handle_failure(const struct handle *handle);
  * Call it for a write or fsync, but not for FLUSH: a child process closes its inherited descriptors
  * at exec and exit without checking the result. */
 int handle_mark_reported(struct handle *handle, int error);
+
+/* Call it when the handle ends. If no program has learned what has become of its changes, reports
+ * their loss, now or when it happens. */
+void handle_leave_changes(struct handle *handle);
 
 /* Returns true if the handle's FLUSH or RELEASE must publish the file's content. */
 bool handle_close_publishes(const struct handle *handle);

@@ -90,6 +90,14 @@ static char *thread_file_read(uint32_t thread, const char *name)
     return NULL;
 }
 
+bool caller_is_exiting(uint32_t thread)
+{
+    char *status = thread_file_read(thread, "status");
+    bool has_no_files = status != NULL && strstr(status, "\nFDSize:\t0\n") != NULL;
+    free(status);
+    return has_no_files;
+}
+
 bool caller_has_resumed(struct caller_progress *caller)
 {
     enum { PROGRESS_NS = 1000000 }; /* far more than the kernel needs to process a reply */

@@ -7,6 +7,7 @@
 #include "s3/server.h"
 #include "mount/background.h"
 #include "mount/command_line.h"
+#include "mount/losses.h"
 #include "mount/watchdog.h"
 #include "mount/mount_table.h"
 #include "mount/namespace.h"
@@ -39,6 +40,7 @@ struct mount {
     int namespace;
     struct toystore *node;
     struct session *session;
+    struct mount_losses *losses;
     struct http *http;
     struct s3_server *s3;
 };
@@ -241,6 +243,12 @@ static void ended(void *arg)
     kill(getpid(), SIGUSR1);
 }
 
+static void lost(void *arg, enum loss_cause cause, struct slice path, const char *reason)
+{
+    const struct mount *mount = arg;
+    mount_losses_add(mount->losses, cause, path, reason);
+}
+
 static void serve(void *arg)
 {
     struct mount *mount = arg;
@@ -281,11 +289,14 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
                                     .deaf = mount->options.deaf,
                                     .is_part = mount->options.root != NULL,
                                     .log = log_line,
+                                    .lost = lost,
                                     .ended = ended,
                                     .arg = mount};
     struct view view = {.namespace = mount->namespace,
                         .mountpoint = mount->mountpoint,
                         .directory = mount->options.root};
+    mount->losses = mount_losses_new(mount->node);
+    mount_losses_update(mount->losses);
     int result = view.directory ? subdir_begin(&view, error, error_size) : 0;
     if (result < 0)
         return result;
@@ -326,6 +337,7 @@ static void wait_for_end(struct mount *mount, const sigset_t *signals)
         }
         if (toystore_stop_reason(mount->node)[0] || (ending && ++waited_s > limit_s))
             return;
+        mount_losses_update(mount->losses);
     }
 }
 
@@ -349,7 +361,8 @@ static int run(struct mount *mount)
     } else {
         background_ready(&mount->background);
         wait_for_end(mount, &signals);
-        status = toystore_stop_reason(mount->node)[0] ? EXIT_FAILED : 0;
+        bool has_lost = mount_losses_end(mount->losses, mount->session);
+        status = has_lost || toystore_stop_reason(mount->node)[0] ? EXIT_FAILED : 0;
     }
     if (mount->session)
         session_close(mount->session);
@@ -358,6 +371,7 @@ static int run(struct mount *mount)
     http_free(mount->http);
     if (mount->session)
         session_free(mount->session);
+    mount_losses_free(mount->losses);
     return status;
 }
 

@@ -160,7 +160,7 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
     struct attr_op *op = attr_op_new(inode, done, arg);
     struct handle *handle = handle_id ? handle_get(fs, handle_id) : NULL;
     if (handle && handle->content && truncates)
-        handle->written = true;
+        handle->written = handle->unconfirmed = true;
     struct change changes[2] = {{.type = CHANGE_TRUNCATE, .offset = (uint64_t)attr->st_size},
                                 change_of(fs, attr, set, caller)};
     /* Nothing to set is a change, too: chown(path, -1, -1), seen in st_ctime and by set-id bits. */

@@ -113,7 +113,10 @@ static void change_on_loaded(void *arg, int error)
     bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
     bool deferred = content->writers > 0 && content_dirty(content) && !content->publication;
     bool awaited = !deferred && !(op->by_handle && replaces);
+    bool is_stranger = !awaited && !op->by_handle && !content_changed_by(content, op->thread);
     log_changes(op, awaited);
+    if (is_stranger) /* it will not close the file */
+        content_note_unwatched(content);
     if (awaited) {
         content_publish(content, change_on_published, op);
         return;

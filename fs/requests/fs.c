@@ -85,6 +85,7 @@ struct fs *fs_new(const struct fs_config *config)
     fs->parent_check = parent_check;
     fs->shows = content_shows;
     fs->deleted = record_deleted;
+    fs->lost = lost_report;
     list_init(&fs->store.ahead);
     list_init(&fs->decided);
     list_init(&fs->dirs);
@@ -176,7 +177,7 @@ static void drain_on_published(void *arg, const struct toystore_result *result)
 {
     struct drain *drain = arg;
     struct fs *fs = drain->fs;
-    (void)result; /* the node has logged a backlog that it could not publish */
+    (void)result; /* the mount reports a backlog that remains, when it ends */
     if (waits_in_vain(fs)) {
         end_drain(drain);
         return;
@@ -190,7 +191,7 @@ static void drain_on_published(void *arg, const struct toystore_result *result)
 static void drained_one(void *arg, int error)
 {
     struct drain *drain = arg;
-    (void)error; /* it was logged where it happened */
+    (void)error; /* see fs_report_unpublished() */
     if (--drain->pending > 0)
         return;
     if (fs_delegates(drain->fs))

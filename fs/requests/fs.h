@@ -14,6 +14,9 @@ struct fs *fs_new(const struct fs_config *config);
  * that ends its session waits for the background work only while nodes answer, so some of it may
  * still be in flight. */
 void fs_drain(struct fs *fs, void (*done)(void *arg), void *arg);
+/* Reports as lost the changes that are still unpublished when the file system ends. It sends no
+ * request, so the store may have stopped. */
+void fs_report_unpublished(struct fs *fs);
 /* Reports that a request which bypassed this layer has removed `name` from a chunked file. Deletes
  * the file if that was its last name. */
 void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name);

@@ -154,8 +154,11 @@ static void file_synced(void *arg, int error)
     fsync->error = handle_mark_reported(handle, handle_result(handle, error, true));
     if (handle && fsync->error == 0)
         fsync->error = handle->owed;
-    if (handle)
+    if (handle) {
         handle->owed = 0;
+        handle->unconfirmed =
+            handle->unconfirmed && fsync->error == 0 && content_dirty(handle->content);
+    }
     if (handle && fsync->error < 0) /* the caller must not read discarded changes afterwards */
         inode_wait_dropped(handle->inode, fsync_end, fsync);
     else
@@ -184,6 +187,7 @@ void fs_fsync(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
     int failed = handle_writable(handle) ? handle_failure(handle) : 0;
     if (failed < 0) {
         handle->owed = 0;
+        handle->unconfirmed = false;
         answer_error(handle_mark_reported(handle, failed), done, arg);
         return;
     }

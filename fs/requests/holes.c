@@ -53,7 +53,7 @@ static void allocate(const struct allocate_op *op)
     if (!(op->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
         content_truncate(content, end);
     content_lose_privileges(content, op->clears_set_id);
-    handle->written = true;
+    handle->written = handle->unconfirmed = true;
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     answer_ok(op->done, op->arg);
 }

@@ -13,6 +13,7 @@ struct lock_op {
     struct fs_lock lock;
     bool waits;
     struct fs_answer closed; /* the result of a close, while its locks are being released */
+    uint32_t closer;         /* the thread of a FLUSH */
     fs_done_fn *done;
     void *arg;
 };
@@ -206,7 +207,7 @@ static void close_on_published(void *arg, int error)
 {
     struct lock_op *op = arg;
     (void)error; /* the handle keeps the error */
-    fs_flush(op->inode->fs, op->lock.handle, close_on_flushed, op);
+    handle_flush(op->inode->fs, op->lock.handle, op->closer, close_on_flushed, op);
 }
 
 /* Flushes a handle that is being closed, and releases the locks of `owner` on its file. Closing the
@@ -217,11 +218,12 @@ void fs_flush_by(struct fs *fs, uint64_t id, uint64_t owner, uint32_t thread, fs
 {
     const struct handle *handle = handle_get(fs, id);
     if (handle == NULL || handle->inode->locked == NULL) {
-        fs_flush(fs, id, done, arg);
+        handle_flush(fs, id, thread, done, arg);
         return;
     }
     struct fs_lock all = {.type = FS_UNLOCK, .owner = owner, .last = UINT64_MAX, .handle = id};
     struct lock_op *op = lock_op_new(handle->inode, LOCK_OP_UNLOCK, all, done, arg);
+    op->closer = thread;
     content_unlock(handle->content);
     if (locks_held(handle->inode, owner, id)) {
         const struct fs_lock lock = {

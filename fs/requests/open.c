@@ -102,6 +102,7 @@ static void answer_open(struct opening *opening)
     handle->made = opening->made;
     handle->truncates = (opening->flags & O_TRUNC) != 0;
     handle->truncated = content->logged;
+    handle->unconfirmed = (handle->made || handle->truncates) && content_dirty(content);
     content_count_handles(content, handle_writable(handle), 0);
     if (opening->made)
         inode_count_lookup(inode);
@@ -417,7 +418,7 @@ struct releasing {
 static void released(void *arg, int error)
 {
     struct releasing *releasing = arg;
-    (void)error; /* close(2) has returned; the error was logged */
+    (void)error; /* close(2) has returned; see handle_leave_changes() */
     content_unref(releasing->content);
     reclaim_unnamed(releasing->fs);
     answer_ok(releasing->done, releasing->arg);
@@ -440,8 +441,9 @@ void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
     bool closes = handle_close_publishes(handle);
     struct releasing *releasing = base_alloc(sizeof *releasing);
     *releasing = (struct releasing){fs, content_ref(content), done, arg};
+    handle_leave_changes(handle);
     handle_free(fs, handle);
-    content_lose_failed(content); /* its last FLUSH has said so */
+    content_lose_failed(content);
     if (closes)
         content_publish(content, released, releasing);
     else

@@ -37,4 +37,10 @@ void export_record_delete(struct inode *inode); /* deletes the handle record of 
 void export_gc_start(struct fs *fs);
 void export_gc_stop(struct fs *fs); /* call before draining; a request may still be in flight */
 
+/* Like fs_flush(), for a close by `thread`, which is 0 if it is unknown. */
+void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done, void *arg);
+
+/* Passes the loss of the file, directory, file record or chunk at `key` to fs_config.lost. */
+void lost_report(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
+
 #endif

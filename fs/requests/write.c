@@ -47,14 +47,28 @@ static void write_reply(void *arg)
     free(writing);
 }
 
+/* Notes what the writer learns from the result. A refusal for a quota says nothing about earlier
+ * writes. No program need see the result of a write-back, whose pages the kernel then forgets. */
+static void note_result(const struct writing *writing, struct handle *handle, int error)
+{
+    if (error == 0)
+        handle->unconfirmed = content_dirty(handle->content);
+    else if (writing->writes_back)
+        content_report_loss(handle->content, error);
+    else if (error != -EDQUOT)
+        handle->unconfirmed = false;
+}
+
 /* Replies to a write, after dropping the kernel's pages of its range if they may differ from the
  * file: a direct write has bypassed them, and a failed write has left its bytes in them. The pieces
  * of a copy leave that to requests/copy_range.c. */
 static void write_end(struct writing *writing, int error)
 {
-    const struct handle *handle = handle_get(writing->fs, writing->handle);
+    struct handle *handle = handle_get(writing->fs, writing->handle);
     uint64_t offset = writing->offset, size = writing->size;
     writing->error = error;
+    if (handle != NULL)
+        note_result(writing, handle, error);
     if (handle == NULL || writing->source != SOURCE_BYTES || (error == 0 && !handle->direct)) {
         write_reply(writing);
     } else if (handle->direct) {
@@ -357,21 +371,36 @@ void fs_change_unacknowledged(struct fs *fs, uint64_t node)
 struct flushing {
     struct fs *fs;
     uint64_t handle;
+    uint32_t thread;
     fs_done_fn *done;
     void *arg;
 };
+
+/* Replies to a FLUSH. Its error reaches no program if a shell closes a redirection, or if the
+ * kernel closes the files of a process that has ended. */
+static void flush_reply(struct flushing *flushing, int error)
+{
+    const struct fs_config *config = &flushing->fs->config;
+    struct handle *handle = handle_get(flushing->fs, flushing->handle);
+    if (handle != NULL && handle->unconfirmed && error == 0)
+        handle->unconfirmed = /* a handle that has not written gets no earlier failure */
+            content_dirty(handle->content) || handle_result(handle, 0, true) < 0;
+    else if (handle != NULL && handle->unconfirmed)
+        handle->unconfirmed =
+            handle->redirection || (config->is_exiting && config->is_exiting(flushing->thread));
+    flushing->done(flushing->arg, &(struct fs_answer){.error = error});
+    free(flushing);
+}
 
 static void write_flushed(void *arg, int error)
 {
     struct flushing *flushing = arg;
     const struct handle *handle = handle_get(flushing->fs, flushing->handle);
     error = handle_result(handle, error, false);
-    struct fs_answer answer = {.error = error == 0 && handle ? handle->owed : error};
-    flushing->done(flushing->arg, &answer);
-    free(flushing);
+    flush_reply(flushing, error == 0 && handle ? handle->owed : error);
 }
 
-void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
+void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done, void *arg)
 {
     struct handle *handle = handle_get(fs, id);
     if (handle == NULL) {
@@ -388,12 +417,16 @@ void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         answer_ok(done, arg);
         return;
     }
-    int failed = handle_failure(handle);
-    if (failed < 0) {
-        answer_error(failed, done, arg);
-        return;
-    }
     struct flushing *flushing = base_alloc(sizeof *flushing);
-    *flushing = (struct flushing){fs, id, done, arg};
-    content_publish(content, write_flushed, flushing);
+    *flushing = (struct flushing){fs, id, thread, done, arg};
+    int failed = handle_failure(handle);
+    if (failed < 0)
+        flush_reply(flushing, failed);
+    else
+        content_publish(content, write_flushed, flushing);
+}
+
+void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
+{
+    handle_flush(fs, id, 0, done, arg);
 }

@@ -18,6 +18,9 @@ groups:
       - alert: ToystoreTrouble
         expr: max by (what, text) (toystore_trouble) > 0
         annotations: {summary: "{{ $labels.text }}"}
+      - alert: ToystoreDataLost
+        expr: max(toystore_losses) > 0
+        annotations: {summary: "acknowledged data was lost; run toystore losses"}
       - alert: ToystoreDiskFills
         expr: toystore_disk_free_bytes < 0.15 * toystore_disk_bytes
         for: 15m

@@ -59,6 +59,10 @@ _toystore_snapshots() { # WORD FIELD: 1 for times and names, 2 for names only
     done < <(_toystore_ask history | awk -v first="$2" '{ for (i = first; i <= NF; i++) print $i }')
 }
 
+_toystore_losses() { # WORD
+    mapfile -t COMPREPLY < <(compgen -W "$(_toystore_ask losses | grep -oE '^[0-9]+')" -- "$1")
+}
+
 _toystore_files() {
     mapfile -t COMPREPLY < <(compgen -f -- "$1")
     compopt -o filenames 2>/dev/null
@@ -69,6 +73,7 @@ _toystore_arguments() { # WORD
     -* | help-0) mapfile -t COMPREPLY < <(compgen -W "$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<<"$help")" -- "$1") ;;
     get-0 | put-0 | rm-0 | ls-0 | du-0 | quota-0 | class-0 | stat-0 | locate-0) _toystore_keys "$1" ;;
     history-0 | undelete-0 | backup-1 | restore-1 | mirror-0 | receive-0) _toystore_keys "$1" ;;
+    losses-0) [[ " ${typed[*]} " != *" --acknowledge "* ]] || _toystore_losses "$1" ;;
     snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;
     backup-0 | restore-0) _toystore_files "$1" ;;
     mirror-1) mapfile -t COMPREPLY < <(compgen -c -- "$1") ;;
@@ -118,6 +123,7 @@ _toystore() {
         _toystore_keys "$word"
         return 0
         ;;
+    --acknowledge) ;; # the NUMBER of losses is an operand
     --data | --client)
         mapfile -t COMPREPLY < <(compgen -d -- "$word")
         compopt -o filenames 2>/dev/null

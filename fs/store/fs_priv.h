@@ -119,6 +119,7 @@ struct fs {
     void (*parent_check)(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
     void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
+    void (*lost)(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
     struct inode *root;
 
     /* Each module has its own state. */

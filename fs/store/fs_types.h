@@ -8,6 +8,7 @@
 #include "store/store_face.h"
 
 #include "base/base.h"
+#include "rules/loss_list.h"
 
 struct fs;
 
@@ -15,6 +16,9 @@ enum { FS_ROOT = 1, FS_TIMEOUT_MS = 30000, FS_KNOWN_MAX = 1 << 17 };
 
 /* The scope of locks: all mounts; this mount only, handled by the kernel; or locks are refused. */
 enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
+
+/* Reports that acknowledged data of `path` is lost, and that no program may know of it. */
+typedef void fs_lost_fn(void *arg, enum loss_cause cause, struct slice path, const char *reason);
 
 struct fs_config {
     struct store_face face;
@@ -47,6 +51,9 @@ struct fs_config {
     /* Both or neither; NULL: processes do not inherit open files. The parent is 0 if unknown. */
     uint32_t (*process_parent)(uint32_t process);
     bool (*process_has_ended)(uint32_t process);
+    /* Returns true if the thread closes its files because it ends. NULL: it never does. */
+    bool (*is_exiting)(uint32_t thread);
+    fs_lost_fn *lost; /* NULL: every caller gets the errors of its own changes */
     /* Asks the kernel to drop a dentry, asynchronously. NULL: there is no dentry cache. */
     void (*forget)(void *arg, uint64_t parent, const char *name);
     /* Returns true if there may be a mount point at or below an entry with this name. NULL:

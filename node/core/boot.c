@@ -9,6 +9,7 @@
 #include "core/coord/lead.h"
 #include "core/core.h"
 #include "core/lease/grant.h"
+#include "core/losses/losses.h"
 #include "core/version/negotiate.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
@@ -20,6 +21,7 @@
 #include "core/replica/retained.h"
 #include "core/replica/tree.h"
 #include "core/report/health.h"
+#include "core/report/lost_data.h"
 #include "core/retire/retire.h"
 #include "core/state/body_store.h"
 #include "core/state/state.h"
@@ -336,6 +338,10 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         return session_restore(core, value);
     else if (slice_equal(key, slice_str(META_GRANTS)))
         grants_restore(core);
+    else if (slice_equal(key, slice_str(META_LOSSES)))
+        losses_restore(core, value);
+    else if (slice_equal(key, slice_str(META_LOST_DATA)))
+        lost_data_restore(core, value);
     else if (slice_equal(key, slice_str(META_CONVERT)))
         convert_restore(core, value);
     else if (slice_equal(key, slice_str("scrub")))

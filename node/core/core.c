@@ -11,6 +11,7 @@
 #include "core/lease/grant.h"
 #include "core/lease/key_cache.h"
 #include "core/lease/dir_cache.h"
+#include "core/losses/losses.h"
 #include "core/version/negotiate.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
@@ -31,6 +32,7 @@
 #include "core/replica/tree.h"
 #include "core/report/report.h"
 #include "core/report/health.h"
+#include "core/report/lost_data.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
@@ -70,6 +72,7 @@ struct core *core_new(const struct core_config *config)
     core->syncs = syncs_new();
     core->coord = coord_new(core);
     core->asks = asks_new();
+    core->losses = losses_new();
     core->delegations = delegations_new();
     core->hints = hints_new(core);
     core->entropy = entropy_new();
@@ -117,6 +120,7 @@ void core_free(struct core *core)
     hints_end(core->hints);
     hints_free(core->hints);
     delegations_free(core->delegations);
+    losses_free(core->losses);
     asks_free(core->asks);
     coord_free(core->coord);
     syncs_free(core->syncs);
@@ -530,6 +534,12 @@ static void on_damaged(struct core *core, struct slice key)
     health_check_soon(core);
 }
 
+static void on_lost(struct core *core, struct slice key)
+{
+    lost_data_add(core, key);
+    health_check_soon(core);
+}
+
 static void on_body_wanted(struct core *core, struct slice key)
 {
     if (key.size > 0)
@@ -556,9 +566,11 @@ static const struct core_hooks hooks = {
     .view_changed = on_view_changed,
     .collected = collect_heard,
     .damaged = on_damaged,
+    .lost = on_lost,
     .body_wanted = on_body_wanted,
     .outdated = on_outdated,
     .snapshot = history_ask,
+    .read_losses = losses_read,
     .end_delegation = delegate_end,
 };
 

@@ -14,6 +14,7 @@ fuzz_targets = {
   'http_headers': [http_text_lib],
   'layout': [rules_lib],
   'lock_record': [fs_lib],
+  'loss_list': [rules_lib],
   'messages': [wire_lib],
   'options': [options_lib],
   'fuse_wire': [kernel_lib, wire_lib],

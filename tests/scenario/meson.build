@@ -42,7 +42,7 @@ foreach name : [
        suite: 'scenario', timeout: 120)
 endforeach
 # With the file layer on top.
-foreach name : ['bury', 'renamed', 'round_trips', 'sum', 'quota']
+foreach name : ['bury', 'losses', 'renamed', 'round_trips', 'sum', 'quota']
   test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
                                       include_directories: include, link_with: scenario_lib,
                                       dependencies: [cmocka, rocksdb, threads]),

@@ -384,6 +384,8 @@ static void a_sync_of_what_a_power_loss_took_is_not_ok(void **state)
     lost.sequence++;
     assert_int_equal(sync_of_one(0, "k", &lost), TOYSTORE_INDETERMINATE);
     assert_int_equal(sync_of_one(0, "nothing", &lost), TOYSTORE_INDETERMINATE);
+    assert_int_equal(cluster_answer()->entry_count, 1);
+    assert_memory_equal(cluster_answer()->entries[0].name.data, "nothing", strlen("nothing"));
     assert_int_equal(sync_of_one(1, "k", &lost), TOYSTORE_OK);
     assert_int_equal(sync_of_one(1, "nothing", &lost), TOYSTORE_OK);
     assert_int_equal(sync_of_one(0, "k", NULL), TOYSTORE_OK);

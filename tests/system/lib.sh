@@ -143,6 +143,14 @@ start_cluster() {
     done
 }
 
+# lists_loss I PATTERN: `toystore losses` at node I exits with 1, and has a line that matches.
+lists_loss() {
+    local list
+    list=$(ts "$1" losses)
+    [ $? = 1 ] && grep -qE -- "$2" <<<"$list"
+}
+acknowledge_losses() { ts "$1" losses --acknowledge "$(ts "$1" losses --json | json_number last)"; }
+
 # keep_no_snapshots ADDRESS: for a test that waits for deleted data to go. A new cluster takes a
 # snapshot at its first full minute, which would keep that data.
 keep_no_snapshots() { toystore --node "$1" config history off >/dev/null || die "history stays on"; }

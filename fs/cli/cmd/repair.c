@@ -22,6 +22,7 @@ struct site {
     time_t moved_s;        /* when that was more than before */
     long long swept_before;
     long long passes_before; /* of the node's fetching of missing chunks */
+    long long lost_before;   /* files that the node had found lost */
     json_t *troubles;      /* lines that say what could not be repaired; NULL: nothing */
     bool done;
 };
@@ -70,6 +71,17 @@ static void site_ask(struct round *round, struct site *site, bool begin)
     free(told);
 }
 
+/* Returns the node's status report, or NULL if it does not answer. */
+static json_t *site_status(const struct site *site)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *body = NULL;
+    bool alive = remote_report(site->remote, "status", slice_str(""), &status, &body);
+    json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    free(body);
+    return report;
+}
+
 static void site_begin(struct round *round, struct site *site)
 {
     char error[ADDRESS_SIZE];
@@ -80,6 +92,9 @@ static void site_begin(struct round *round, struct site *site)
         round->unreached++;
         return;
     }
+    json_t *report = site_status(site);
+    site->lost_before = number(report, "lost_files_found");
+    json_decref(report);
     site_ask(round, site, true);
     site->read_before = number(site->progress, "read");
     site->damaged_before = number(site->progress, "damaged");
@@ -235,16 +250,13 @@ static void add_lost_files(struct site *site, const json_t *report)
  * not be; site->troubles then says why. */
 static bool is_mended(struct site *site, bool still)
 {
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
     long long missing = number(site->progress, "chunks_missing");
-    char *body = NULL;
     bool ends = true;
     json_decref(site->troubles);
     site->troubles = json_array();
     if (number(site->progress, "damaged_now") == 0 && missing == 0)
         return true;
-    bool alive = remote_report(site->remote, "status", slice_str(""), &status, &body);
-    json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    json_t *report = site_status(site);
     const json_t *troubles = json_object_get(report, "troubles");
     if (report == NULL)
         json_array_append_new(
@@ -266,8 +278,27 @@ static bool is_mended(struct site *site, bool still)
                                            text(site->progress, "name"), missing));
     bool is_naming = json_is_null(json_object_get(report, "lost_files"));
     json_decref(report);
-    free(body);
     return (!ends && !is_naming) || still;
+}
+
+/* Returns true once the node has recorded the losses that it has found. Some are not corrupt copies
+ * any more: a record that all replicas have given up, and a chunk that only snapshots contain. */
+static bool has_recorded_losses(struct site *site, bool still)
+{
+    json_t *report = site_status(site);
+    bool is_checking = json_is_true(json_object_get(report, "lost_files_checking"));
+    if (report == NULL)
+        json_array_append_new(site->troubles,
+                              json_sprintf("%s returned no status, so its losses are unknown; see "
+                                           "toystore losses",
+                                           site->address));
+    else if (is_checking || number(report, "lost_files_found") > site->lost_before)
+        json_array_append_new(site->troubles,
+                              json_sprintf("%s has found data that no node can read; toystore "
+                                           "losses lists the files",
+                                           text(report, "name")));
+    json_decref(report);
+    return !is_checking || still;
 }
 
 /* An owner that takes a damaged copy from the others recovers its partition, and is compared then.
@@ -279,7 +310,7 @@ static bool is_done(const struct round *round, struct site *site)
     long long vain = number(p, "absent") + (still ? number(p, "recovering") : 0);
     bool frees = round->unreached == 0 && strcmp(text(p, "sweep"), "running") == 0;
     return !frees && number(p, "left") <= vain && !json_is_true(json_object_get(p, "reading")) &&
-           has_fetched(site) && is_mended(site, still);
+           has_fetched(site) && is_mended(site, still) && has_recorded_losses(site, still);
 }
 
 /* One look at everybody. False: nothing is left to wait for. */

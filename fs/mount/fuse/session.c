@@ -188,6 +188,13 @@ static void log_line(void *arg, int level, const char *line)
     session->config.log(session->config.arg, level, line);
 }
 
+static void report_loss(void *arg, enum loss_cause cause, struct slice path, const char *reason)
+{
+    struct session *session = arg;
+    if (session->node != NULL)
+        session->config.lost(session->config.arg, cause, path, reason);
+}
+
 /* Returns a random generation for this mount's nodes. It is never 0, which is the root's. */
 static uint32_t generation_now(void)
 {
@@ -219,6 +226,8 @@ static void make_fs(struct session *session)
                                .process_of = process_of,
                                .process_parent = process_parent,
                                .process_has_ended = process_has_ended,
+                               .is_exiting = caller_is_exiting,
+                               .lost = report_loss,
                                .forget = forget,
                                .mounted = mounted,
                                .trace = session->config.debug,
@@ -476,6 +485,11 @@ void session_end(struct session *session)
         return;
     begin_to_end(session);
     fs_drain(session->ops.fs, drained, session);
+}
+
+void session_report_unpublished(struct session *session)
+{
+    fs_report_unpublished(session->ops.fs);
 }
 
 void session_close(struct session *session)

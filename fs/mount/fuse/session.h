@@ -26,6 +26,7 @@ struct session_config {
     bool deaf;              /* -o notify=off */
     bool is_part;           /* one directory of the store will be shown: session_moved */
     void (*log)(void *arg, int level, const char *line);
+    fs_lost_fn *lost;
     /* On the node's thread: the device has ended, and all that was open is published. */
     void (*ended)(void *arg);
     void *arg;
@@ -39,6 +40,8 @@ int session_serve(struct session *session); /* on the node's thread, or before i
 void session_moved(struct session *session, int namespace);
 /* On the node's thread: publishes all, unmounts, and tells `ended`. */
 void session_end(struct session *session);
+/* On the node's thread, or after it has ended: see fs_report_unpublished(). */
+void session_report_unpublished(struct session *session);
 void session_close(struct session *session); /* the node is about to be freed */
 void session_free(struct session *session);  /* the node has been freed */
 

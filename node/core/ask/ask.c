@@ -6,6 +6,7 @@
 #include "core/members/protocol.h"
 #include "core/ask/ask_priv.h"
 #include "core/view/view.h"
+#include "rules/loss_list.h"
 
 #include <stdio.h>
 
@@ -105,7 +106,10 @@ void ask(struct core *core, const struct toystore_request *request, const struct
     case TOYSTORE_GET:
     case TOYSTORE_STAT:
     case TOYSTORE_WATCH:
-        if (key_is_internal(slice_public(request->key)))
+        if (request->type == TOYSTORE_GET &&
+            slice_equal(slice_public(request->key), slice_str(KEY_LOSSES)))
+            core->hooks->read_losses(core, request, done, handle);
+        else if (key_is_internal(slice_public(request->key)))
             coord_get(core, request, done, handle);
         else
             ask_gate(core, request, done, handle);

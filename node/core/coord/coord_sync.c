@@ -8,7 +8,8 @@
  *
  * Of an op that this process has made since the last collection nobody has forgotten anything. When
  * a get does not show it, and the owners do not have it afterwards, it is lost: to a power loss of
- * all that had it, before it was durable. That is INDETERMINATE, at the deadline, never OK.
+ * all that had it, before it was durable. That is INDETERMINATE, at the deadline, never OK. The
+ * result's entries then have the lost keys as their names.
  *
  * Enters from: ask.c. Leaves to: coord_get.c, SYNC (replica_transfer.c). */
 #include "core/coord/coord_priv.h"
@@ -42,6 +43,7 @@ struct coord_sync {
     struct sync_key *keys;
     size_t read;                 /* the key that a get is under way for */
     bool missed;                 /* an owner has not what it should have */
+    bool was_missed; /* in any round; otherwise the replicas may only have been silent */
     struct sync_member *members; /* at most one for each member of the live layouts */
     size_t member_count;
     uint32_t questions;
@@ -118,8 +120,14 @@ static void finish(struct core *core, struct coord_sync *sync, enum toystore_sta
     struct toystore_result result = {
         .status = status,
         .message = lost ? "what was put last is not there, nor anything that replaced it" : ""};
+    struct toystore_entry *entries = base_alloc((sync->request.key_count + 1) * sizeof *entries);
+    for (size_t k = 0; lost && sync->was_missed && k < sync->request.key_count; k++)
+        if (sync->keys[k].unseen)
+            entries[result.entry_count++].name = sync->request.keys[k];
+    result.entries = entries;
     operation_answer(core, &sync->op, toystore_status_word(status));
     sync->done(core, sync->done_handle, &result);
+    free(entries);
     operation_move(core, &sync->op, SYNC_DONE);
 }
 
@@ -267,6 +275,7 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
     member->open = false;
     member->synced = good && reply.status == TOYSTORE_OK;
     sync->missed = sync->missed || (good && reply.status == TOYSTORE_UNKNOWN);
+    sync->was_missed = sync->was_missed || sync->missed;
     if (all_synced(core, sync))
         finish(core, sync, TOYSTORE_OK);
     else if (sync->op.state == SYNC_PAUSE)

@@ -273,6 +273,39 @@ static void batch_on_due(struct core *core, struct timer *timer)
     wave_begin(core);
 }
 
+/* ---- a backlog that is stuck ---- */
+
+/* Returns true if the replicas lack more of the name than the times of a directory. */
+static bool is_unpublished(const struct held_name *name)
+{
+    if (name->publication != NULL && !name->publication->only_touched)
+        return true;
+    bool was_never_stored = name->now.shown.kind == TOYSTORE_TOMBSTONE &&
+                            name->stored_file.sequence == 0 && name->publication == NULL;
+    return list_linked(&name->dirty) && !name->only_touched && !was_never_stored;
+}
+
+void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, void *arg)
+{
+    static const char *const reasons[2][2] = {
+        {"it was still in a delegated backlog at the unmount, because too few replicas answered",
+         "its deletion was still in a delegated backlog at the unmount, because too few replicas "
+         "answered"},
+        {"it was still in a delegated backlog at the unmount, because a disk was full",
+         "its deletion was still in a delegated backlog at the unmount, because a disk was full"}};
+    const struct delegations *all = core->delegations;
+    MAP_EACH(entry, &all->names)
+    {
+        const struct held_name *name = entry->value;
+        if (!is_unpublished(name))
+            continue;
+        struct blob *path = table_whole_path(name->dir, table_stored_key(name));
+        each(arg, blob_slice(path),
+             reasons[all->backlog.full][name->now.shown.kind == TOYSTORE_TOMBSTONE]);
+        blob_unref(&path);
+    }
+}
+
 bool delegate_describe_stall(const struct core *core, char *text, size_t size)
 {
     const struct backlog *backlog = &core->delegations->backlog;

@@ -37,12 +37,6 @@ static void call_refuse(struct core *core, const struct held_call *call,
 static void call_on_deadline(struct core *core, struct timer *timer)
 {
     struct held_call *call = container_of(timer, struct held_call, deadline);
-    const struct backlog *backlog = &core->delegations->backlog;
-    if (is_unmount(call) && backlog_barrier(backlog) > backlog->published)
-        core_log(core, LOG_ERROR,
-                 "%zu changes in delegated directories are lost: %s at the unmount",
-                 backlog->names + backlog->publications.count,
-                 backlog->full ? "a disk was full" : "too few replicas answered");
     call_refuse(core, call,
                 call->request.type == TOYSTORE_PUT ? TOYSTORE_NOT_APPLIED : TOYSTORE_UNAVAILABLE,
                 "the backlog of a delegated directory could not be published in time");
@@ -155,6 +149,7 @@ void delegate_handle_recall(struct core *core, const struct rpc_request *request
         call.barrier = tree->barrier;
     } else if (slice_equal(recall.key, slice_str(KEY_DELEGATORS))) {
         call.barrier = backlog_barrier(&all->backlog);
+        call.is_flush = true;
     }
     call_begin(core, &call, LEASE_TERM_MS);
 }

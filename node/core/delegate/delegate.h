@@ -24,6 +24,11 @@ bool delegate_end(struct core *core, struct slice key);
  * publish within a lease term. Only one flush may run at a time. */
 void delegate_flush_all(struct core *core, ask_done_fn *done, uint64_t handle);
 
+/* Calls `each` with the path of every change that the mount has reported as done, and that is not
+ * known to be published. Causes no action, and so may also be called after the last step. */
+typedef void delegate_path_fn(void *arg, struct slice path, const char *reason);
+void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, void *arg);
+
 /* Adds the number of delegations and of unpublished changes to the status report. */
 struct json;
 void delegate_report(const struct core *core, struct json *json);

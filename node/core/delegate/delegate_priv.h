@@ -139,6 +139,7 @@ struct held_call {
     ask_done_fn *done; /* NULL for a Recall */
     uint64_t done_handle;
     struct rpc_request recall;
+    bool is_flush;                 /* the Recall is that of a snapshot, and a full disk fails it */
     struct toystore_result result; /* of an applied put */
     bool has_barrier;
     uint64_t barrier;
@@ -223,6 +224,8 @@ bool table_is_exposed(const struct held_name *name, struct toystore_op file);
 struct slice table_stored_key(const struct held_name *name);
 /* Writes the path of the entry `key` of `dir` to `text`. A long path loses its beginning. */
 void table_path(const struct held_dir *dir, struct slice key, char text[PATH_TEXT_SIZE]);
+/* Returns the whole path of the entry `key` of `dir`, which the caller frees. */
+struct blob *table_whole_path(const struct held_dir *dir, struct slice key);
 
 /* ---- tree.c ---- */
 

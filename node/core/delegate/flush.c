@@ -17,6 +17,7 @@ struct delegator {
     node_id id;
     struct toystore_op op; /* of its registration */
     int64_t renewed_ns;
+    bool lacks_space; /* it has answered that a full disk refuses its backlog */
 };
 
 struct flush {
@@ -43,14 +44,22 @@ static void flush_end(struct core *core, enum toystore_status status, const char
     flush_free(flush);
 }
 
-static void flush_fail(struct core *core, node_id id)
+static void flush_fail(struct core *core, const struct delegator *delegator)
 {
-    const struct member *member = members_find(core, id);
+    const struct member *member = members_find(core, delegator->id);
+    const char *name = member ? member->name : "of unknown name";
+    unsigned long long id = delegator->id;
     char message[200];
-    snprintf(message, sizeof message,
-             "the mount %.40s (%016llx) did not publish its delegated directories within 2 s; "
-             "resume it, or wait 60 s if it has died",
-             member ? member->name : "of unknown name", (unsigned long long)id);
+    if (delegator->lacks_space)
+        snprintf(message, sizeof message,
+                 "the mount %.40s (%016llx) cannot publish its delegated directories: a disk is "
+                 "full; free space first",
+                 name, id);
+    else
+        snprintf(message, sizeof message,
+                 "the mount %.40s (%016llx) did not publish its delegated directories within 2 s; "
+                 "resume it, or wait 60 s if it has died",
+                 name, id);
     flush_end(core, STATUS_UNPUBLISHED, message);
 }
 
@@ -92,6 +101,7 @@ static void flush_on_replies(struct core *core, uint64_t handle, const struct rp
         struct delegator delegator = flush->pending[i];
         if (answers[i].status == TOYSTORE_OK)
             continue;
+        delegator.lacks_space = delegator.lacks_space || answers[i].status == TOYSTORE_NO_SPACE;
         if (has_ended(core, &delegator))
             unregister(core, &delegator);
         else
@@ -99,7 +109,7 @@ static void flush_on_replies(struct core *core, uint64_t handle, const struct rp
     }
     /* A mount that has just joined, or whose connection has broken, may answer a second request. */
     if (flush->count > 0 && core->now_us + FLUSH_PAUSE_MS * 1000ULL >= flush->deadline_us)
-        flush_fail(core, flush->pending[0].id);
+        flush_fail(core, &flush->pending[0]);
     else
         timer_set_after_ms(core, &flush->pause, flush->count ? FLUSH_PAUSE_MS : 0, flush_recall);
 }
@@ -139,7 +149,7 @@ static void flush_on_listed(struct core *core, uint64_t handle,
         node_id id = strtoull(text, NULL, 16);
         if (id != 0)
             flush->pending[flush->count++] =
-                (struct delegator){id, entry->op, entry->attributes.mtime_ns};
+                (struct delegator){id, entry->op, entry->attributes.mtime_ns, false};
         flush->after = result->more ? entry->cookie : 0;
     }
     flush->deadline_us = core->now_us + LEASE_TERM_MS * 1000ULL;

@@ -5,6 +5,7 @@
  * The condition fails only if the holder was late and a visitor has changed the name. The visitor's
  * version then stays, and the holder's becomes a conflict file. A late delete is dropped. */
 #include "core/delegate/delegate_priv.h"
+#include "core/losses/losses.h"
 #include "rules/retention.h"
 #include "wire/file_names.h"
 
@@ -45,6 +46,17 @@ OPERATION_TABLE_THAT(publication_table, "publication", PUBLICATION_STATES, publi
 static struct publication *publication_find(struct core *core, uint64_t handle)
 {
     return pool_get(&core->delegations->backlog.publications, handle);
+}
+
+static void report_loss(struct core *core, const struct publication *publication,
+                        const char *change)
+{
+    const struct held_name *name = publication->name;
+    struct blob *path = table_whole_path(name->dir, table_stored_key(name));
+    losses_add(core, LOSS_OVERRIDDEN, blob_slice(path),
+               "%s was not applied: another client changed it while this mount was stalled",
+               change);
+    blob_unref(&path);
 }
 
 static void pause_on_timer(struct core *core, struct timer *timer)
@@ -107,6 +119,8 @@ static void record_on_read(struct core *core, uint64_t handle, const struct toys
         ask_put(core, &put, NULL, record_on_put, handle);
         buf_free(&value);
     } else {
+        if (result->status == TOYSTORE_NOT_FOUND) /* the other client has deleted the file */
+            report_loss(core, publication, "the new name");
         backlog_on_published(core, publication, false);
     }
     arena_free(&arena);
@@ -196,12 +210,8 @@ void publication_start(struct core *core, struct publication *publication)
 
 static void drop_change(struct core *core, struct publication *publication, const char *change)
 {
-    char path[PATH_TEXT_SIZE];
-    table_path(publication->name->dir, table_stored_key(publication->name), path);
     if (!publication->only_touched)
-        core_log(core, LOG_WARNING,
-                 "%s: %s was not applied: another client changed it while this mount was stalled",
-                 path, change);
+        report_loss(core, publication, change);
     backlog_on_published(core, publication, false);
 }
 

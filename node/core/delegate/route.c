@@ -307,7 +307,7 @@ enum route route_call(struct core *core, struct held_call *call)
         return route_applied(core, call);
     if (call->done == NULL) {
         if (!backlog_passed(core, call->barrier))
-            return ROUTE_WAIT;
+            return call->is_flush ? ROUTE_WAIT_BACKLOG : ROUTE_WAIT;
         key_cache_handle_recall(core, &call->recall);
         return ROUTE_DONE;
     }

@@ -2,6 +2,7 @@
  * and only this mount changes it, so a name that is not in the table does not exist. */
 #include "core/delegate/delegate_priv.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* ---- versions ---- */
@@ -183,27 +184,37 @@ struct slice table_stored_key(const struct held_name *name)
     return blob_slice(name->conflict_key ? name->conflict_key : name->key);
 }
 
+static struct slice dir_key(const struct held_dir *dir)
+{
+    return dir->name ? table_stored_key(dir->name) : blob_slice(dir->key);
+}
+
+struct blob *table_whole_path(const struct held_dir *dir, struct slice key)
+{
+    size_t at = key_name(key).size;
+    for (const struct held_dir *above = dir; above != NULL; above = above->parent)
+        at += key_name(dir_key(above)).size + 1;
+    struct blob *path = blob_new(at);
+    for (;; dir = dir->parent) {
+        struct slice name = key_name(key);
+        at -= name.size;
+        memcpy(path->data + at, name.data, name.size);
+        if (dir == NULL)
+            return path;
+        path->data[--at] = '/';
+        key = dir_key(dir);
+    }
+}
+
 void table_path(const struct held_dir *dir, struct slice key, char text[PATH_TEXT_SIZE])
 {
     static const char cut[] = "...";
-    size_t at = PATH_TEXT_SIZE - 1;
-    text[at] = '\0';
-    for (;; dir = dir->parent) {
-        struct slice name = key_name(key);
-        size_t size = min_size(name.size, at - sizeof cut);
-        at -= size;
-        memcpy(text + at, name.data + name.size - size, size);
-        if (dir == NULL && size == name.size)
-            break;
-        if (dir == NULL || at == sizeof cut) {
-            at -= sizeof cut - 1;
-            memcpy(text + at, cut, sizeof cut - 1);
-            break;
-        }
-        text[--at] = '/';
-        key = dir->name ? table_stored_key(dir->name) : blob_slice(dir->key);
-    }
-    memmove(text, text + at, PATH_TEXT_SIZE - at);
+    struct blob *path = table_whole_path(dir, key);
+    bool fits = path->size < PATH_TEXT_SIZE;
+    size_t size = fits ? path->size : PATH_TEXT_SIZE - sizeof cut;
+    snprintf(text, PATH_TEXT_SIZE, "%s%.*s", fits ? "" : cut, (int)size,
+             (const char *)path->data + path->size - size);
+    blob_unref(&path);
 }
 
 /* ---- reading ---- */

@@ -42,6 +42,8 @@ struct fill {
 struct lost_keys {
     struct blob *keys[FILLER_LOST_MAX];
     size_t count;
+    struct blob **unreadable; /* see filler_unreadable_key(); NULL while there are none */
+    size_t unreadable_count;
 };
 
 struct filler {
@@ -74,6 +76,20 @@ static void lost_clear(struct lost_keys *lost)
 {
     while (lost->count > 0)
         blob_unref(&lost->keys[--lost->count]);
+    while (lost->unreadable_count > 0)
+        blob_unref(&lost->unreadable[--lost->unreadable_count]);
+    free(lost->unreadable);
+    lost->unreadable = NULL;
+}
+
+static void note_unreadable(struct filler *filler, struct blob *key)
+{
+    struct lost_keys *lost = &filler->pass_lost;
+    if (filler->state == PASS_IDLE || lost->unreadable_count == FILLER_UNREADABLE_MAX)
+        return;
+    if (lost->unreadable == NULL)
+        lost->unreadable = base_alloc(FILLER_UNREADABLE_MAX * sizeof(struct blob *));
+    lost->unreadable[lost->unreadable_count++] = blob_ref(key);
 }
 
 static void fill_clear(struct fill *fill)
@@ -138,6 +154,8 @@ static void fill_fail(struct core *core, struct fill *fill)
     if (!fill->unanswered && !fill->on_absent_disk && key_is_coded(blob_slice(fill->key)) &&
         is_only_in_snapshots(fill))
         replica_note_undecodable(core, blob_slice(fill->key));
+    if (!fill->unanswered && !fill->on_absent_disk)
+        note_unreadable(filler, fill->key);
     if (filler->state == PASS_IDLE)
         filler_wake(core);
     else if (fill->unanswered)
@@ -308,6 +326,8 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     if (!lacks || electorate_index(&replicas, core->id) < 0 ||
         replica_is_undecodable(core, work->key)) {
         core->filler->pass.skipped += lacks;
+        if (lacks && replica_is_undecodable(core, work->key))
+            note_unreadable(core->filler, fill->key);
         fill_end(core, fill);
         return;
     }
@@ -386,7 +406,7 @@ static void pass_end(struct core *core)
     filler->status.passes++;
     lost_clear(&filler->lost);
     filler->lost = filler->pass_lost;
-    filler->pass_lost.count = 0;
+    filler->pass_lost = (struct lost_keys){.count = 0};
     filler->state = PASS_IDLE;
     filler->retry_ms =
         failed ? (unsigned)min_u64(max_u64(2ull * filler->retry_ms, RETRY_MIN_MS), RETRY_MAX_MS)
@@ -499,4 +519,14 @@ struct slice filler_lost_key(const struct core *core, size_t index)
 {
     const struct lost_keys *lost = &core->filler->lost;
     return index < lost->count ? blob_slice(lost->keys[index]) : slice_of(NULL, 0);
+}
+
+size_t filler_unreadable_count(const struct core *core)
+{
+    return core->filler->lost.unreadable_count;
+}
+
+struct slice filler_unreadable_key(const struct core *core, size_t index)
+{
+    return blob_slice(core->filler->lost.unreadable[index]);
 }

@@ -5,7 +5,7 @@
 
 #include "core/state/state.h"
 
-enum { FILLER_LOST_MAX = 1024 };
+enum { FILLER_LOST_MAX = 1024, FILLER_UNREADABLE_MAX = 16384 };
 
 struct filler_status {
     uint64_t filled;      /* bodies fetched since the node started */
@@ -34,5 +34,9 @@ struct filler_status filler_status(const struct core *core);
 /* Returns the key of one of the first FILLER_LOST_MAX bodies that filler_status.lost counts, or an
  * empty slice after the last. The slice is valid until the next event. */
 struct slice filler_lost_key(const struct core *core, size_t index);
+/* The same for the bodies that no node had in the last pass, even on an absent disk, including
+ * those of deleted chunks. At most FILLER_UNREADABLE_MAX are listed. */
+size_t filler_unreadable_count(const struct core *core);
+struct slice filler_unreadable_key(const struct core *core, size_t index);
 
 #endif

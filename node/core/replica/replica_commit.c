@@ -7,6 +7,7 @@
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
+#include "rules/loss_list.h"
 #include "rules/key.h"
 #include "rules/listing.h"
 #include "rules/old_versions.h"
@@ -137,7 +138,8 @@ static void collect_grave(struct core *core, struct replica_op *op, const struct
 static enum batch_need need_of(const struct replica_op *op, struct slice record)
 {
     const struct version *version = &op->work.record.reg.version;
-    if (slice_equal(op->work.key, slice_str(KEY_HISTORY)))
+    if (slice_equal(op->work.key, slice_str(KEY_HISTORY)) ||
+        slice_equal(op->work.key, slice_str(KEY_LOSSES)))
         return BATCH_ESSENTIAL;
     if (op->depth != REPLICA_DECODED)
         return op->before.size > 0 && record.size <= op->before.size + REWRITE_GROWTH_MAX

@@ -157,7 +157,8 @@ static void resolve_next(struct core *core)
         return;
     }
     if (damage->at == damage->count) {
-        paths_find(core, damage->found.names, damage->found.count, publish_on_paths);
+        paths_find(core, PATHS_OF_CORRUPT, damage->found.names, damage->found.count,
+                   publish_on_paths);
         return;
     }
     const struct hash128 *token = &damage->tokens[damage->at++];

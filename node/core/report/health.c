@@ -9,6 +9,7 @@
 #include "core/move/move.h"
 #include "core/repair/body_status.h"
 #include "core/report/corrupt_files.h"
+#include "core/report/lost_data.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"
 #include "rules/stripe.h"
@@ -320,6 +321,7 @@ static void log_all(struct core *core)
 void health_on_disk_measured(struct core *core, const struct core_event *event)
 {
     corrupt_files_update(core);
+    lost_data_update(core);
     if (event->status == 0 && core->config.on_disk)
         condition_heard(&core->condition, &(struct condition){.disk_size = event->room_size,
                                                               .disk_free = event->room_free});
@@ -354,10 +356,12 @@ static void check(struct core *core, struct timer *timer)
         note_late(core->reports->troubles, core->now_us - timer->node.at);
     timer_set(core, timer, core->now_us + CHECK_INTERVAL_PROBES * swim_interval_us(core), check);
     corrupt_files_update(core);
-    if (core->config.on_disk || body_status_can_measure(core))
+    if (core->config.on_disk || body_status_can_measure(core)) {
         disk_room(core, resume_to(check_on_disk_result, 0, 0));
-    else
-        log_all(core);
+        return;
+    }
+    lost_data_update(core);
+    log_all(core);
 }
 
 void health_check_soon(struct core *core)

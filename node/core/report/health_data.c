@@ -1,5 +1,6 @@
 /* health_data: the health checks of this node's disks and of the data on them. A node reports each
  * kind of warning once, with all the disks or the first files that it concerns. */
+#include "core/losses/losses.h"
 #include "core/members/members.h"
 #include "core/repair/body_status.h"
 #include "core/repair/convert.h"
@@ -188,8 +189,24 @@ static void find_missing_chunks(const struct core *core, const struct health_sin
                     self->name);
 }
 
+/* The warning about the record concerns no member, so that `status` shows it only once. */
+static void find_losses(const struct core *core, const struct health_sink *sink)
+{
+    const struct loss_list *recorded = losses_recorded(core), *pending = losses_pending(core);
+    char text[LOSS_TEXT_SIZE];
+    if (recorded != NULL && recorded->count > 0) {
+        loss_list_describe(recorded, NULL, text);
+        health_emit(sink, HEALTH_data_lost, &(struct member){.id = 0}, "%s", text);
+    }
+    if (pending->count > 0) {
+        loss_list_describe(pending, core->self.name, text);
+        health_emit(sink, HEALTH_data_lost, &core->self, "%s", text);
+    }
+}
+
 void health_check_data(const struct core *core, const struct health_sink *sink)
 {
+    find_losses(core, sink);
     find_corrupt_files(core, sink);
     find_bad_disks(core, sink);
     find_missing_chunks(core, sink);

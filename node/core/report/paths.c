@@ -24,7 +24,7 @@ struct paths {
 
 struct paths *paths_new(void)
 {
-    return base_alloc(sizeof(struct paths));
+    return base_alloc(PATHS_USERS * sizeof(struct paths));
 }
 
 static void search_clear(struct paths *paths)
@@ -37,7 +37,8 @@ static void search_clear(struct paths *paths)
 
 void paths_free(struct paths *paths)
 {
-    search_clear(paths);
+    for (size_t user = 0; user < PATHS_USERS; user++)
+        search_clear(&paths[user]);
     free(paths);
 }
 
@@ -81,14 +82,12 @@ static void queue_directory(struct paths *paths, char *path)
     paths->directories[paths->count++] = path;
 }
 
-static void list_next(struct core *core);
+static void list_next(struct core *core, uint64_t user);
 
-static void search_on_listed(struct core *core, uint64_t handle,
-                             const struct toystore_result *result)
+static void search_on_listed(struct core *core, uint64_t user, const struct toystore_result *result)
 {
-    struct paths *paths = core->reports->paths;
+    struct paths *paths = &core->reports->paths[user];
     const char *directory = paths->directories[paths->first];
-    (void)handle;
     for (size_t i = 0; i < result->entry_count; i++) {
         const struct toystore_entry *entry = &result->entries[i];
         paths->after = entry->cookie;
@@ -103,12 +102,12 @@ static void search_on_listed(struct core *core, uint64_t handle,
         free(paths->directories[paths->first++]);
         paths->after = 0;
     }
-    list_next(core);
+    list_next(core, user);
 }
 
-static void list_next(struct core *core)
+static void list_next(struct core *core, uint64_t user)
 {
-    struct paths *paths = core->reports->paths;
+    struct paths *paths = &core->reports->paths[user];
     bool unresolved = false;
     for (size_t i = 0; i < paths->key_count; i++)
         unresolved = unresolved || is_unresolved(paths->keys[i]);
@@ -123,14 +122,15 @@ static void list_next(struct core *core)
                                        .simple = true,
                                        .key = {directory, strlen(directory)},
                                        .after = paths->after};
-    ask_any(core, &request, &(struct session){{0}}, search_on_listed, 0);
+    ask_any(core, &request, &(struct session){{0}}, search_on_listed, user);
 }
 
-void paths_find(struct core *core, char **keys, size_t count, void (*done)(struct core *core))
+void paths_find(struct core *core, enum paths_user user, char **keys, size_t count,
+                void (*done)(struct core *core))
 {
-    struct paths *paths = core->reports->paths;
+    struct paths *paths = &core->reports->paths[user];
     assert(paths->done == NULL);
     *paths = (struct paths){.keys = keys, .key_count = count, .done = done};
     queue_directory(paths, base_string(slice_str("")));
-    list_next(core);
+    list_next(core, user);
 }

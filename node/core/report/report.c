@@ -7,13 +7,16 @@
 #include "core/history/history.h"
 #include "core/lease/grant.h"
 #include "core/lease/key_cache.h"
+#include "core/losses/losses.h"
 #include "core/version/negotiate.h"
 #include "core/move/move.h"
 #include "core/repair/body_status.h"
 #include "core/repair/entropy.h"
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"
+#include "core/report/chunk_use.h"
 #include "core/report/corrupt_files.h"
+#include "core/report/lost_data.h"
 #include "core/report/paths.h"
 #include "core/delegate/delegate.h"
 #include "core/report/health.h"
@@ -36,6 +39,8 @@ struct reports *reports_new(void)
     struct reports *reports = base_alloc(sizeof *reports);
     reports->damage = corrupt_files_new();
     reports->paths = paths_new();
+    reports->lost = lost_data_new();
+    reports->use = chunk_use_new();
     reports->troubles = health_checks_new();
     pool_init(&reports->stats, report_stat_size, REPORTS_MAX);
     pool_init(&reports->plans, report_plan_size, REPORTS_MAX);
@@ -55,6 +60,8 @@ static void clear(struct pool *pool, void (*clear_one)(void *object))
 void reports_free(struct reports *reports)
 {
     paths_free(reports->paths);
+    chunk_use_free(reports->use);
+    lost_data_free(reports->lost);
     corrupt_files_free(reports->damage);
     health_checks_free(reports->troubles);
     clear(&reports->stats, report_stat_clear);
@@ -219,6 +226,8 @@ static void report_status(struct core *core, struct json *json, const struct sur
     collect_report(core, json);
     retire_report(core, json);
     delegate_report(core, json);
+    losses_report(core, json);
+    lost_data_report(core, json);
     health_report(core, json);
     json_close(json, '}');
 }

@@ -11,7 +11,9 @@ struct paths;
 struct health_checks;
 struct reports {
     struct corrupt_files *damage;
-    struct paths *paths;
+    struct paths *paths; /* one for each enum paths_user */
+    struct lost_data *lost;
+    struct chunk_use *use;
     struct health_checks *troubles;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */

@@ -40,6 +40,8 @@ struct core_hooks {
     void (*collected)(struct core *core, uint32_t partition, struct era era);
     /* The stored copy of the key was found damaged. */
     void (*damaged)(struct core *core, struct slice key);
+    /* The copy was corrupt, and no replica has the key: its data is lost. */
+    void (*lost)(struct core *core, struct slice key);
     /* A commit has listed a body as missing. If `key` is not empty, an fsync waits for that one. */
     void (*body_wanted)(struct core *core, struct slice key);
     /* The data directory is of a time before that start of this node, which is over. */
@@ -49,6 +51,11 @@ struct core_hooks {
                      void (*done)(struct core *core, uint64_t handle,
                                   const struct toystore_result *result),
                      uint64_t handle);
+    /* A get of the record of losses: see losses_read(). */
+    void (*read_losses)(struct core *core, const struct toystore_request *request,
+                        void (*done)(struct core *core, uint64_t handle,
+                                     const struct toystore_result *result),
+                        uint64_t handle);
     /* Ends this node's own delegation of the directory at `key`. Returns true if it has one. */
     bool (*end_delegation)(struct core *core, struct slice key);
 };
@@ -116,6 +123,7 @@ struct core {
     struct syncs *syncs;
     struct coord *coord;
     struct asks *asks;
+    struct losses *losses;
     struct hints *hints;
     struct entropy *entropy;
     struct lead *lead;

@@ -1,4 +1,4 @@
-foreach name : ['features', 'full_disk', 'older_member', 'stalls', 'visitors']
+foreach name : ['features', 'full_disk', 'lost_backlog', 'older_member', 'stalls', 'visitors']
   test('delegate_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 # Only tests/run --long runs this suite.

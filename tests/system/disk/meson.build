@@ -12,6 +12,7 @@ disk_tests = [
   'disk_rot',
   'leave_absent_disk',
   'outdated_disk',
+  'lost_in_snapshot',
   'power_loss',
   'repair',
   'several_disks',

@@ -7,6 +7,7 @@
 url=http://127.0.0.1:8001/.toystore
 start_node 1 --http 8001 --partitions 16
 wait_for 20 settled 1 1 || die "node 1 does not come up"
+keep_no_snapshots "$(host 1)" # each new node would report the loss again
 start_mount m --seed "$(host 1)"
 head -c 5000000 /dev/urandom >"$work/value"
 mkdir "$work/m/dir"
@@ -32,12 +33,17 @@ repairs_none() {
     says one status || fail "status does not say it: $(cat "$work/err")"
 }
 repairs_none
+for name in "dir/in parts" one; do
+    wait_for 20 lists_loss 1 "^    $name\$" || fail "the loss of $name is not recorded"
+done
+acknowledge_losses 1
 curl -sf $url/health | grep -q "n1 has the only copy of .*corrupt" || fail "health does not say it"
 wait_for 10 grep -q "warning: n1 has the only copy of" "$work/n1.log" || fail "the log has no warning"
 stop_node 1
 start_node 1 --http 8001
 wait_for 20 says one status || fail "after a restart nobody knows it: $(cat "$work/err")"
 repairs_none
+ts 1 losses || fail "the restart reports an acknowledged loss again"
 
 wait_for 20 rm "$work/m/dir/in parts" || fail "a damaged file cannot be removed"
 ts 1 rm one || fail "rm: status $?"

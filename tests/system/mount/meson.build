@@ -19,6 +19,7 @@ mount_tests = [
   'installed',
   'killed',
   'locks',
+  'losses',
   'notify',
   'notify_cut',
   'options',

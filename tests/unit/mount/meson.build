@@ -6,3 +6,5 @@ test('waiting', executable('test_waiting', 'test_waiting.c', include_directories
                            link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
 test('dentry_cache', executable('test_dentry_cache', 'test_dentry_cache.c', include_directories: include,
                                 link_with: kernel_lib, dependencies: cmocka), suite: 'unit', timeout: 60)
+test('losses', executable('test_losses', 'test_losses.c', include_directories: [include, '..'],
+                          link_with: [fs_lib, rules_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)

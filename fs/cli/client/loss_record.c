@@ -1,0 +1,124 @@
+/* loss_record: see loss_record.h. A change is a read and a conditional put, which are repeated
+ * after a conflict. */
+#include "cli/client/loss_record.h"
+
+#include "loss_spool.h"
+#include "rules/delegation.h"
+
+#include <stdlib.h>
+
+enum { TRIES_MAX = 50 };
+
+struct record_call {
+    struct remote *remote;
+    unsigned deadline_ms;
+    struct loss_list *list;
+    struct toystore_op version; /* zero: there is no record */
+    enum toystore_status status;
+};
+
+static void call_on_result(void *arg, const struct toystore_result *result)
+{
+    ((struct record_call *)arg)->status = result->status;
+}
+
+static void call_on_read(void *arg, const struct toystore_result *result)
+{
+    struct record_call *call = arg;
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    call->status = result->status == TOYSTORE_NOT_FOUND ? TOYSTORE_OK : result->status;
+    call->version = exists ? result->versions[0].op : (struct toystore_op){0};
+    loss_list_clear(call->list);
+    if (exists)
+        loss_list_decode(slice_public(result->versions[0].value), call->list);
+}
+
+static void call_run(struct record_call *call, struct toystore_request request,
+                     toystore_done_fn *done)
+{
+    request.key = slice_to_public(slice_str(KEY_LOSSES));
+    request.deadline_ms = call->deadline_ms;
+    if (!remote_call(call->remote, &request, done, call))
+        call->status = TOYSTORE_STOPPING;
+}
+
+/* If the only copy of the record is corrupt, its version is still known, but not its value. It then
+ * reads as one loss, whose acknowledgement replaces it. */
+static bool call_read(struct record_call *call)
+{
+    call_run(call, (struct toystore_request){.type = TOYSTORE_GET, .strict = 1}, call_on_read);
+    if (call->status == TOYSTORE_IO)
+        call_run(call, (struct toystore_request){.type = TOYSTORE_STAT, .strict = 1}, call_on_read);
+    return call->status == TOYSTORE_OK;
+}
+
+static void call_write(struct record_call *call)
+{
+    struct buf value = {0};
+    loss_list_encode(call->list, &value);
+    struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
+                                       .value = slice_to_public(buf_slice(&value))};
+    struct toystore_request put = put_of_version(
+        slice_str(KEY_LOSSES), &version, call->version.sequence != 0 ? &call->version : NULL);
+    put.durable = true;
+    call_run(call, put, call_on_result);
+    buf_free(&value);
+}
+
+enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
+                                      struct loss_list *list)
+{
+    struct record_call call = {.remote = remote, .deadline_ms = deadline_ms, .list = list};
+    call_read(&call);
+    return call.status;
+}
+
+enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
+                                             struct loss_list *list)
+{
+    struct record_call call = {.remote = remote, .list = list, .status = TOYSTORE_CONFLICT};
+    for (unsigned i = 0; i < TRIES_MAX && call.status == TOYSTORE_CONFLICT && call_read(&call);
+         i++) {
+        if (number > list->last_number)
+            return TOYSTORE_NOT_FOUND;
+        if (loss_list_acknowledge(list, number) > 0)
+            call_write(&call);
+    }
+    return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
+}
+
+struct delivery {
+    struct record_call call;
+    struct loss_list spooled, record;
+    struct loss_list *undelivered;
+};
+
+static bool deliver_file(void *arg, struct slice bytes)
+{
+    struct delivery *delivery = arg;
+    struct record_call *call = &delivery->call;
+    loss_list_decode(bytes, &delivery->spooled);
+    if (call->status == TOYSTORE_OK) /* after one failure, the other files wait too */
+        call->status = TOYSTORE_CONFLICT;
+    for (unsigned i = 0; i < TRIES_MAX && call->status == TOYSTORE_CONFLICT && call_read(call);
+         i++) {
+        loss_list_merge(call->list, &delivery->spooled);
+        call_write(call);
+    }
+    if (call->status != TOYSTORE_OK)
+        loss_list_merge(delivery->undelivered, &delivery->spooled);
+    return call->status == TOYSTORE_OK;
+}
+
+void loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
+                         struct loss_list *undelivered)
+{
+    struct delivery *delivery = base_alloc(sizeof *delivery);
+    delivery->call = (struct record_call){
+        .remote = remote, .deadline_ms = deadline_ms, .list = &delivery->record};
+    delivery->undelivered = undelivered;
+    loss_spool_take_all(cluster, deliver_file, delivery);
+    loss_list_clear(&delivery->spooled);
+    loss_list_clear(&delivery->record);
+    free(delivery);
+}

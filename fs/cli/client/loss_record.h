@@ -1,0 +1,24 @@
+/* loss_record: the cluster's record of losses, as a command reads and changes it (PROTOCOL 18). It
+ * needs only gets and puts, so it works through a node of an earlier release too. */
+#ifndef TOYSTORE_CLI_CLIENT_LOSS_RECORD_H
+#define TOYSTORE_CLI_CLIENT_LOSS_RECORD_H
+
+#include "cli/client/remote.h"
+#include "rules/loss_list.h"
+
+/* Each returns TOYSTORE_STOPPING if the connection is lost. `deadline_ms` is for each request, and
+ * may be 0. */
+
+/* Replaces *list with the record. Returns OK also if there is none. */
+enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
+                                      struct loss_list *list);
+/* Removes the losses up to `number`, durably, and replaces *list with those that remain. Returns
+ * NOT_FOUND if no loss has had that number yet. */
+enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
+                                             struct loss_list *list);
+/* Delivers the losses that mounts of the cluster with this id have left on this machine. Adds those
+ * that it cannot deliver to *undelivered. */
+void loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
+                         struct loss_list *undelivered);
+
+#endif

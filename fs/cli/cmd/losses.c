@@ -1,0 +1,181 @@
+/* toystore losses: lists the losses of acknowledged data, or acknowledges those up to a number. A
+ * loss that arrives or grows after a listing has a higher number than any in that listing. */
+#include "cli/cli.h"
+#include "cli/client/loss_record.h"
+
+#include "base/json.h"
+#include "base/utc.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { CLUSTER_TEXT_SIZE = 65, DEADLINE_MS = 10000 };
+
+static bool parse_number(const char *text, uint64_t *ret)
+{
+    char *end;
+    errno = 0;
+    *ret = strtoull(text, &end, 10);
+    return text[0] >= '1' && text[0] <= '9' && *end == '\0' && errno == 0;
+}
+
+const char *losses_usage_problem(const struct cli *cli)
+{
+    uint64_t number;
+    if (cli->acknowledge != (cli->argc > 1))
+        return cli->acknowledge
+                   ? "--acknowledge needs the NUMBER of the last loss that you have seen"
+                   : "a NUMBER needs --acknowledge";
+    if (cli->acknowledge && !parse_number(cli->argv[1], &number))
+        return "NUMBER must be the number of a loss, as toystore losses lists it";
+    return NULL;
+}
+
+static uint64_t count_unlisted(const struct loss *loss)
+{
+    uint64_t listed = 0;
+    for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;)
+        listed++;
+    return loss->count - min_u64(listed, loss->count);
+}
+
+/* Prints a line in which names from other machines can neither begin a line nor control the
+ * terminal. */
+static void print_line(const char *indent, const char *text)
+{
+    fputs(indent, stdout);
+    for (; *text != '\0'; text++)
+        putchar((unsigned char)*text < ' ' || *text == '\x7f' ? '?' : *text);
+    putchar('\n');
+}
+
+static void print_text(const struct loss_list *list)
+{
+    char time[UTC_TEXT_SIZE];
+    char line[LOSS_TEXT_SIZE];
+    for (size_t i = 0; i < list->count; i++) {
+        const struct loss *loss = &list->items[i];
+        utc_text(loss->time_us, true, time);
+        snprintf(line, sizeof line, "%llu  %s  %s  %s: %s", (unsigned long long)loss->number, time,
+                 loss->member[0] ? loss->member : "-", loss->cause, loss->reason);
+        print_line("", line);
+        for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;)
+            print_line("    ", path);
+        if (count_unlisted(loss) > (loss->paths.size == 0 ? 1 : 0))
+            printf("    (%llu reports in all; the log has each of them)\n",
+                   (unsigned long long)loss->count);
+    }
+}
+
+static void add_json(struct json *json, const char *name, const struct loss_list *list,
+                     bool has_numbers)
+{
+    char time[UTC_TEXT_SIZE];
+    json_open(json, name, '[');
+    for (size_t i = 0; i < list->count; i++) {
+        const struct loss *loss = &list->items[i];
+        utc_text(loss->time_us, true, time);
+        json_open(json, NULL, '{');
+        if (has_numbers)
+            json_u64(json, "number", loss->number);
+        json_text(json, "time", time);
+        json_u64(json, "us", loss->time_us);
+        json_text(json, "member", loss->member);
+        json_text(json, "cause", loss->cause);
+        json_text(json, "reason", loss->reason);
+        json_u64(json, "count", loss->count);
+        json_open(json, "paths", '[');
+        for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;)
+            json_text(json, NULL, path);
+        json_close(json, ']');
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}
+
+static void print_json(const struct loss_list *record, const struct loss_list *undelivered)
+{
+    struct buf out = {0};
+    struct json json = {.out = &out};
+    json_open(&json, NULL, '{');
+    json_u64(&json, "last", record->last_number);
+    add_json(&json, "losses", record, true);
+    add_json(&json, "undelivered", undelivered, false);
+    json_close(&json, '}');
+    printf("%.*s\n", (int)out.size, (const char *)buf_slice(&out).data);
+    buf_free(&out);
+}
+
+static void warn_of_undelivered(const struct loss_list *undelivered)
+{
+    char text[LOSS_TEXT_SIZE];
+    if (undelivered->count == 0)
+        return;
+    loss_list_describe(undelivered, "this machine", text);
+    fprintf(stderr, "toystore: %s\n", text);
+}
+
+static int fail(struct cli *cli, const char *what, enum toystore_status status)
+{
+    if (status == TOYSTORE_STOPPING)
+        return cli->acknowledge ? cli_finish_put(cli, false) : cli_finish(cli, false);
+    fprintf(stderr, "toystore: cannot %s the record of losses: %s; see toystore status\n", what,
+            toystore_status_meaning(status));
+    return cli_exit_of(status);
+}
+
+static int list_losses(struct cli *cli, struct loss_list *record, struct loss_list *undelivered)
+{
+    char cluster[CLUSTER_TEXT_SIZE];
+    if (!cli_cluster_id(cli, cluster, sizeof cluster))
+        return cli->exit_status;
+    loss_record_deliver(cli->remote, DEADLINE_MS, cluster, undelivered);
+    warn_of_undelivered(undelivered);
+    enum toystore_status status = loss_record_read(cli->remote, DEADLINE_MS, record);
+    if (status != TOYSTORE_OK)
+        return fail(cli, "read", status);
+    if (cli->json)
+        print_json(record, undelivered);
+    else
+        print_text(record);
+    fflush(stdout);
+    if (!cli->json && record->count > 0)
+        fprintf(stderr,
+                "toystore: restore or write these files again, then run: toystore losses "
+                "--acknowledge %llu\n",
+                (unsigned long long)record->last_number);
+    return record->count + undelivered->count > 0 ? EXIT_NO : EXIT_DONE;
+}
+
+static int acknowledge_losses(struct cli *cli, struct loss_list *record,
+                              const struct loss_list *undelivered)
+{
+    uint64_t number = 0;
+    parse_number(cli->argv[1], &number);
+    enum toystore_status status = loss_record_acknowledge(cli->remote, number, record);
+    if (status == TOYSTORE_NOT_FOUND) {
+        fprintf(stderr, "toystore: there is no loss %s; list them with toystore losses\n",
+                cli->argv[1]);
+        return EXIT_NO;
+    }
+    if (status != TOYSTORE_OK)
+        return fail(cli, "change", status);
+    if (cli->json)
+        print_json(record, undelivered);
+    else if (record->count > 0)
+        fprintf(stderr, "toystore: later losses remain; list them with toystore losses\n");
+    return EXIT_DONE;
+}
+
+int run_losses(struct cli *cli)
+{
+    struct loss_list *record = base_alloc(sizeof *record);
+    struct loss_list *undelivered = base_alloc(sizeof *undelivered);
+    int status = cli->acknowledge ? acknowledge_losses(cli, record, undelivered)
+                                  : list_losses(cli, record, undelivered);
+    loss_list_clear(record);
+    loss_list_clear(undelivered);
+    free(record);
+    free(undelivered);
+    return status;
+}

@@ -1,0 +1,324 @@
+/* losses: see losses.h. A delivery reads the record, merges the pending losses into it, and puts it
+ * durably, conditional on the version that it read. It is repeated until nothing is pending. The
+ * ids of the losses make a repetition after an unknown outcome harmless.
+ *
+ * Nothing is sent while there is no loss, and no report is requested. */
+#include "core/losses/losses.h"
+
+#include "base/json.h"
+#include "core/ask/ask_priv.h"
+#include "core/members/members.h"
+#include "core/view/view.h"
+#include "rules/delegation.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    GATHER_MS = 20, /* before a delivery, so that the losses of one event are listed together */
+    RETRY_MS = 500, /* and up to as long again, because replicas report the same loss at once */
+    DEADLINE_MS = 5000,
+    FRESH_MS = 1000,
+    READS_MAX = 256
+};
+
+struct record_read {
+    ask_done_fn *done;
+    uint64_t handle;
+    uint64_t serial;
+};
+
+struct losses {
+    struct loss_list pending;
+    struct loss_list sent; /* `pending` when the running put was made */
+    bool is_saved;         /* the store has `pending`, or is being given it */
+    uint64_t made;         /* losses of this process, for their ids */
+    uint64_t of_mount;
+    enum { DELIVERY_IDLE, DELIVERY_WAITING, DELIVERY_RUNNING } delivery;
+    struct timer timer, save;
+
+    struct loss_list recorded;
+    uint64_t reads_begun, recorded_serial; /* 0: `recorded` is unknown */
+    uint64_t refreshed_us;
+    struct timer refresh;
+    struct pool reads;
+};
+
+struct losses *losses_new(void)
+{
+    struct losses *losses = base_alloc(sizeof *losses);
+    pool_init(&losses->reads, sizeof(struct record_read), READS_MAX);
+    return losses;
+}
+
+void losses_free(struct losses *losses)
+{
+    loss_list_clear(&losses->pending);
+    loss_list_clear(&losses->sent);
+    loss_list_clear(&losses->recorded);
+    pool_free(&losses->reads);
+    free(losses);
+}
+
+const struct loss_list *losses_pending(const struct core *core)
+{
+    return &core->losses->pending;
+}
+
+const struct loss_list *losses_recorded(const struct core *core)
+{
+    return core->losses->recorded_serial != 0 ? &core->losses->recorded : NULL;
+}
+
+uint64_t losses_of_mount(const struct core *core)
+{
+    return core->losses->of_mount;
+}
+
+/* ---- reading the record ---- */
+
+bool losses_have_quorum(const struct core *core)
+{
+    struct electorate replicas;
+    uint32_t alive = 0;
+    if (!core->ready || core->stopping || view_partition_count(core) == 0)
+        return false;
+    view_electorate_key(core, slice_str(KEY_LOSSES), 0, 0, &replicas);
+    for (unsigned i = 0; i < replicas.member_count; i++)
+        alive |= (uint32_t)members_alive(core, replicas.members[i]) << i;
+    return electorate_has(&replicas, alive, QUORUM_READ);
+}
+
+/* Decodes the record from the result of a get. Returns false if the get has failed. */
+static bool list_of_result(const struct toystore_result *result, struct loss_list *list)
+{
+    if (result->status == TOYSTORE_NOT_FOUND)
+        loss_list_clear(list);
+    else if (result->status == TOYSTORE_OK) /* all its puts are exclusive, so it has no siblings */
+        loss_list_decode(slice_public(result->versions[0].value), list);
+    else if (result->status == TOYSTORE_IO) /* its only copy is corrupt */
+        loss_list_decode(slice_of(NULL, 0), list);
+    else
+        return false;
+    return true;
+}
+
+static void read_on_result(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct losses *losses = core->losses;
+    const struct record_read read = *(struct record_read *)pool_get(&losses->reads, handle);
+    pool_delete(&losses->reads, handle);
+    if (read.serial > losses->recorded_serial && list_of_result(result, &losses->recorded))
+        losses->recorded_serial = read.serial;
+    if (read.done != NULL)
+        read.done(core, read.handle, result);
+}
+
+void losses_read(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+                 uint64_t handle)
+{
+    struct losses *losses = core->losses;
+    struct toystore_request get = *request;
+    pool_handle own;
+    struct record_read *read = pool_new(&losses->reads, &own);
+    if (read == NULL) {
+        if (done != NULL)
+            ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
+        return;
+    }
+    *read = (struct record_read){done, handle, ++losses->reads_begun};
+    losses->refreshed_us = core->now_us;
+    get.strict = 1;
+    if (losses_have_quorum(core))
+        coord_get(core, &get, read_on_result, own);
+    else
+        ask_refuse(core, read_on_result, own, TOYSTORE_UNAVAILABLE,
+                   "too few replicas answer; see toystore status");
+}
+
+static void read_record(struct core *core, ask_done_fn *done)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET,
+                                   .key = slice_to_public(slice_str(KEY_LOSSES)),
+                                   .deadline_ms = DEADLINE_MS};
+    losses_read(core, &get, done, 0);
+}
+
+static void refresh_on_timer(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    read_record(core, NULL);
+}
+
+void losses_report(struct core *core, struct json *json)
+{
+    struct losses *losses = core->losses;
+    json_u64(json, "losses", losses->recorded.count + losses->pending.count);
+    json_bool(json, "losses_known", losses->recorded_serial != 0);
+    if (losses->reads.count == 0 &&
+        (losses->reads_begun == 0 || core->now_us - losses->refreshed_us >= FRESH_MS * 1000ULL))
+        timer_set(core, &losses->refresh, core->now_us, refresh_on_timer);
+}
+
+/* ---- the pending losses in the store ---- */
+
+static void save_on_committed(struct core *core, const struct core_event *event,
+                              struct resume resume)
+{
+    (void)resume;
+    if (event->status < 0)
+        core->losses->is_saved = false; /* the next delivery tries again */
+}
+
+void losses_save(struct core *core)
+{
+    struct losses *losses = core->losses;
+    struct batch batch = {0};
+    struct buf value = {0};
+    if (losses->is_saved || !core->config.storing || !core->started || core->clean_marked)
+        return;
+    losses->is_saved = true;
+    if (losses->pending.count == 0) {
+        batch_remove(&batch, TOYSTORE_META, slice_str(META_LOSSES));
+    } else {
+        loss_list_encode(&losses->pending, &value);
+        batch_put_blob(&batch, TOYSTORE_META, slice_str(META_LOSSES), buf_take(&value));
+    }
+    disk_commit(core, &batch, true, resume_to(save_on_committed, 0, 0));
+}
+
+static void save_on_timer(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    losses_save(core);
+}
+
+/* ---- delivery ---- */
+
+static void delivery_on_timer(struct core *core, struct timer *timer);
+
+static void deliver_after(struct core *core, uint64_t ms)
+{
+    core->losses->delivery = DELIVERY_WAITING;
+    timer_set_after_ms(core, &core->losses->timer, ms, delivery_on_timer);
+}
+
+static void delivery_end(struct core *core, bool is_delivered)
+{
+    struct losses *losses = core->losses;
+    if (is_delivered) {
+        loss_list_subtract(&losses->pending, &losses->sent);
+        losses->is_saved = false;
+        losses_save(core);
+    }
+    losses->delivery = DELIVERY_IDLE;
+    if (losses->pending.count > 0)
+        deliver_after(core, RETRY_MS + prng_below(&core->prng, RETRY_MS));
+}
+
+/* The losses stop being pending only now, so that this node warns of them without a gap. */
+static void delivery_on_reread(struct core *core, uint64_t handle,
+                               const struct toystore_result *result)
+{
+    (void)handle;
+    delivery_end(core, result->status == TOYSTORE_OK);
+}
+
+static void delivery_on_put(struct core *core, uint64_t handle,
+                            const struct toystore_result *result)
+{
+    (void)handle;
+    if (result->status == TOYSTORE_OK)
+        read_record(core, delivery_on_reread);
+    else
+        delivery_end(core, false);
+}
+
+/* Puts the record even if it has the losses already, because it may not be durable yet. */
+static void delivery_on_read(struct core *core, uint64_t handle,
+                             const struct toystore_result *result)
+{
+    struct losses *losses = core->losses;
+    struct buf value = {0};
+    (void)handle;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        delivery_end(core, false);
+        return;
+    }
+    struct loss_list *record = base_alloc(sizeof *record);
+    list_of_result(result, record);
+    loss_list_merge(record, &losses->pending);
+    loss_list_encode(record, &value);
+    loss_list_clear(record);
+    free(record);
+    struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
+                                       .value = slice_to_public(buf_slice(&value))};
+    struct toystore_request put =
+        put_of_version(slice_str(KEY_LOSSES), &version,
+                       result->status == TOYSTORE_OK ? &result->versions->op : NULL);
+    put.durable = true;
+    put.deadline_ms = DEADLINE_MS;
+    loss_list_clear(&losses->sent);
+    loss_list_merge(&losses->sent, &losses->pending);
+    ask_put(core, &put, NULL, delivery_on_put, 0);
+    buf_free(&value);
+}
+
+static void delivery_on_timer(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    losses_save(core);
+    core->losses->delivery = DELIVERY_RUNNING;
+    read_record(core, delivery_on_read);
+}
+
+static void note_pending(struct core *core)
+{
+    struct losses *losses = core->losses;
+    losses->is_saved = false;
+    timer_set(core, &losses->save, core->now_us, save_on_timer);
+    if (losses->delivery == DELIVERY_IDLE)
+        deliver_after(core, GATHER_MS);
+}
+
+/* ---- new losses ---- */
+
+void losses_keep(struct core *core, enum loss_cause cause, struct slice path, const char *reason)
+{
+    struct losses *losses = core->losses;
+    struct loss like = {
+        .id = hash64_seeded(slice_of(core->session.bytes, SESSION_SIZE), ++losses->made),
+        .time_us = core_cluster_us(core)};
+    snprintf(like.cause, sizeof like.cause, "%s", loss_cause_word(cause));
+    snprintf(like.member, sizeof like.member, "%s", core->self.name);
+    snprintf(like.reason, sizeof like.reason, "%s", reason);
+    loss_list_add(&losses->pending, &like, path);
+    losses->of_mount += loss_is_of_mount(cause);
+    note_pending(core);
+}
+
+void losses_add(struct core *core, enum loss_cause cause, struct slice path, const char *format,
+                ...)
+{
+    char reason[LOSS_REASON_SIZE];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(reason, sizeof reason, format, args);
+    va_end(args);
+    core_log(core, LOG_ERROR, LOSS_LOG_FORMAT, (int)path.size,
+             path.size > 0 ? (const char *)path.data : "", path.size > 0 ? ": " : "", reason);
+    losses_keep(core, cause, path, reason);
+}
+
+void losses_adopt(struct core *core, const struct loss_list *list)
+{
+    if (loss_list_merge(&core->losses->pending, list))
+        note_pending(core);
+}
+
+void losses_restore(struct core *core, struct slice value)
+{
+    loss_list_decode(value, &core->losses->pending);
+    note_pending(core);
+}

@@ -1,0 +1,321 @@
+/* lost_data: see lost_data.h. A *finding* is the key of a body that the filler can get from no
+ * node, of a corrupt record that has no other replica, or of a record that a recovery has given up.
+ *
+ * A round takes the findings that are not yet reported, sorted so that those of a file are
+ * adjacent. A chunk counts only if the file or a snapshot of it uses the chunk (chunk_use.h): a
+ * writer that was killed leaves chunks that nobody needs. The round ends by translating the files'
+ * keys to paths. */
+#include "core/report/lost_data.h"
+
+#include "base/json.h"
+#include "core/losses/losses.h"
+#include "core/repair/body_status.h"
+#include "core/repair/filler.h"
+#include "core/replica/tree.h"
+#include "core/report/chunk_use.h"
+#include "core/report/paths.h"
+#include "core/view/view.h"
+#include "rules/delegation.h"
+#include "rules/key.h"
+
+#include <stdlib.h>
+
+enum {
+    MARKS_MAX = 4096,
+    DROPPED_MAX = 4096, /* further ones are reported at once, by key */
+    REPORTED_MAX = 2 * (FILLER_UNREADABLE_MAX + MARKS_MAX),
+    FILES_MAX = 256,         /* of one round */
+    RETRY_MS = 5000,         /* after a round that could not decide a finding */
+    UNUSED_TERM_MS = 600000, /* then an unused chunk is examined again, since it may be published */
+    ID_SIZE = sizeof(uint64_t) /* a finding is known by this much of its key's token */
+};
+
+struct lost_data {
+    struct map reported, unused; /* sets of ids */
+    uint64_t unused_until_us;
+    struct map dropped; /* keys from lost_data_add() that are not yet reported */
+    uint64_t files;     /* reported since the start */
+    uint64_t retry_us;  /* no round begins earlier */
+
+    /* The running round. */
+    bool is_running;
+    struct hash128 *marks; /* whose keys are still to be loaded */
+    size_t mark_count;
+    struct blob **keys;
+    size_t count, at, end; /* [at, end) are being examined */
+    struct map found;      /* the ids that this round will have reported */
+    char *names[FILES_MAX];
+    enum loss_cause causes[FILES_MAX];
+    size_t name_count;
+};
+
+struct lost_data *lost_data_new(void)
+{
+    return base_alloc(sizeof(struct lost_data));
+}
+
+static void set_clear(struct map *set)
+{
+    map_free(set);
+    *set = (struct map){0};
+}
+
+static void round_clear(struct lost_data *lost)
+{
+    while (lost->count > 0)
+        blob_unref(&lost->keys[--lost->count]);
+    while (lost->name_count > 0)
+        free(lost->names[--lost->name_count]);
+    free(lost->keys);
+    free(lost->marks);
+    set_clear(&lost->found);
+    lost->keys = NULL;
+    lost->marks = NULL;
+    lost->mark_count = lost->at = lost->end = 0;
+    lost->is_running = false;
+}
+
+void lost_data_free(struct lost_data *lost)
+{
+    round_clear(lost);
+    map_free(&lost->reported);
+    map_free(&lost->unused);
+    map_free(&lost->dropped);
+    free(lost);
+}
+
+void lost_data_report(const struct core *core, struct json *json)
+{
+    json_u64(json, "lost_files_found", core->reports->lost->files);
+    json_bool(json, "lost_files_checking", core->reports->lost->is_running);
+}
+
+/* ---- what has been reported ---- */
+
+static struct slice id_of(const struct hash128 *token)
+{
+    return slice_of(token->bytes + sizeof token->bytes - ID_SIZE, ID_SIZE);
+}
+
+static void set_add(struct map *set, struct slice id)
+{
+    map_put(set, id, set); /* any value but NULL */
+}
+
+void lost_data_restore(struct core *core, struct slice value)
+{
+    for (size_t at = 0; at + ID_SIZE <= value.size; at += ID_SIZE)
+        set_add(&core->reports->lost->reported, slice_of(value.data + at, ID_SIZE));
+}
+
+/* If this commit is lost, the findings are only reported again. */
+static void save_reported(struct core *core)
+{
+    struct batch batch = {0};
+    struct buf value = {0};
+    MAP_EACH(entry, &core->reports->lost->reported)
+    {
+        buf_append(&value, entry->key, ID_SIZE);
+    }
+    batch_put_blob(&batch, TOYSTORE_META, slice_str(META_LOST_DATA), buf_take(&value));
+    disk_commit(core, &batch, false, (struct resume){0});
+}
+
+/* ---- the end of a round ---- */
+
+static void round_on_paths(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    for (size_t i = 0; i < lost->name_count; i++)
+        losses_add(core, lost->causes[i], slice_str(lost->names[i]), "%s",
+                   lost->causes[i] == LOSS_SNAPSHOT
+                       ? "no node has a readable copy of a part that only snapshots contain"
+                       : "no node has a readable copy of it, or of a part of it");
+    lost->files += lost->name_count;
+    if (lost->reported.count + lost->found.count > REPORTED_MAX)
+        set_clear(&lost->reported);
+    MAP_EACH(entry, &lost->found)
+    {
+        set_add(&lost->reported, map_key(entry));
+    }
+    if (lost->found.count > 0) {
+        losses_save(core); /* first, so that a crash cannot keep only the note */
+        save_reported(core);
+    }
+    bool has_more = lost->at < lost->count;
+    round_clear(lost);
+    if (has_more)
+        lost_data_update(core);
+}
+
+/* ---- examining one file at a time ---- */
+
+/* Notes the findings [at, end) in `set`, and goes on to the next ones. */
+static void settle(struct lost_data *lost, struct map *set)
+{
+    for (; lost->at < lost->end; lost->at++) {
+        struct hash128 token = key_token(blob_slice(lost->keys[lost->at]));
+        set_add(set, id_of(&token));
+        map_remove(&lost->dropped, blob_slice(lost->keys[lost->at]));
+    }
+}
+
+static void add_file(struct lost_data *lost, enum loss_cause cause, struct slice name)
+{
+    lost->causes[lost->name_count] = cause;
+    lost->names[lost->name_count++] = base_string(name);
+    settle(lost, &lost->found);
+}
+
+static void examine_next(struct core *core);
+
+static void examine_on_use(struct core *core, enum chunk_user user, struct slice name)
+{
+    struct lost_data *lost = core->reports->lost;
+    if (user == USER_UNKNOWN) {
+        lost->at = lost->end;
+        lost->retry_us = core->now_us + RETRY_MS * 1000ULL;
+    } else if (user == USER_NONE) {
+        settle(lost, &lost->unused);
+    } else {
+        add_file(lost, user == USER_FILE ? LOSS_UNREADABLE : LOSS_SNAPSHOT, name);
+    }
+    examine_next(core);
+}
+
+static bool is_of_same_file(struct slice part, struct slice other)
+{
+    return slice_equal(key_parent(part), key_parent(other));
+}
+
+/* Locks and registrations of mounts hold no data, and the record of losses reports itself. */
+static bool holds_data(struct slice key)
+{
+    return !key_has_prefix(key, KEY_LOCKS) && !key_has_prefix(key, KEY_DELEGATORS) &&
+           !key_has_prefix(key, KEY_LAYOUTS) && !slice_equal(key, slice_str(KEY_LOSSES));
+}
+
+static void examine_next(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    while (lost->at < lost->count && lost->name_count < FILES_MAX) {
+        struct slice key = blob_slice(lost->keys[lost->at]);
+        lost->end = lost->at + 1;
+        if (key_is_immutable(key)) {
+            while (lost->end < lost->count &&
+                   is_of_same_file(key, blob_slice(lost->keys[lost->end])))
+                lost->end++;
+            chunk_use_find(core, lost->keys + lost->at, lost->end - lost->at, examine_on_use);
+            return;
+        }
+        if (holds_data(key))
+            add_file(lost, LOSS_UNREADABLE, key);
+        else
+            settle(lost, &lost->unused);
+    }
+    paths_find(core, PATHS_OF_LOST, lost->names, lost->name_count, round_on_paths);
+}
+
+/* ---- the beginning of a round ---- */
+
+static int compare_keys(const void *a, const void *b)
+{
+    return slice_compare(blob_slice(*(struct blob *const *)a),
+                         blob_slice(*(struct blob *const *)b));
+}
+
+static void load_marks(struct core *core);
+
+static void mark_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct lost_data *lost = core->reports->lost;
+    struct hash128 digest;
+    struct slice key;
+    (void)resume;
+    if (event->status == 0 && token_decode(blob_slice(event->bytes), &digest, &key))
+        lost->keys[lost->count++] = blob_copy(key);
+    load_marks(core);
+}
+
+static void load_marks(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    if (lost->mark_count > 0) {
+        const struct hash128 *token = &lost->marks[--lost->mark_count];
+        disk_load(core, TOYSTORE_TOKENS, slice_of(token->bytes, sizeof token->bytes),
+                  resume_to(mark_on_loaded, 0, 0));
+        return;
+    }
+    qsort(lost->keys, lost->count, sizeof(struct blob *), compare_keys);
+    examine_next(core);
+}
+
+/* Returns true if the finding has yet to be examined. Adds it to `current` if it was reported. */
+static bool is_new(const struct lost_data *lost, const struct hash128 *token, struct map *current)
+{
+    if (map_get(&lost->reported, id_of(token)) == NULL)
+        return map_get(&lost->unused, id_of(token)) == NULL;
+    set_add(current, id_of(token));
+    return false;
+}
+
+/* Collects the new findings. If `is_complete`, forgets those that have ended, so that a chunk which
+ * has returned with its disk is reported when it is lost again. */
+static void collect(struct core *core, size_t marks, bool is_complete)
+{
+    struct lost_data *lost = core->reports->lost;
+    size_t bodies = filler_unreadable_count(core);
+    struct map current = {0};
+    lost->marks = base_alloc((marks + 1) * sizeof *lost->marks);
+    lost->keys = base_alloc((marks + bodies + lost->dropped.count + 1) * sizeof(struct blob *));
+    marks = tree_marks(core, lost->marks, marks);
+    for (size_t i = 0; i < marks; i++)
+        if (is_new(lost, &lost->marks[i], &current))
+            lost->marks[lost->mark_count++] = lost->marks[i];
+    for (size_t i = 0; i < bodies && body_status_report(core)->missing > 0; i++) {
+        struct hash128 token = key_token(filler_unreadable_key(core, i));
+        if (is_new(lost, &token, &current))
+            lost->keys[lost->count++] = blob_copy(filler_unreadable_key(core, i));
+    }
+    MAP_EACH(entry, &lost->dropped)
+    {
+        lost->keys[lost->count++] = blob_copy(map_key(entry));
+    }
+    if (is_complete && current.count < lost->reported.count) {
+        map_free(&lost->reported);
+        lost->reported = current;
+        save_reported(core);
+    } else {
+        map_free(&current);
+    }
+}
+
+void lost_data_update(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    if (lost->is_running || !core->ready || core->stopping || core->now_us < lost->retry_us ||
+        view_newest(core) == NULL)
+        return;
+    /* A recovery repairs or gives up a corrupt record that has other replicas. */
+    size_t marks = layout_owner_count(view_newest(core)) == 1 ? tree_marked_count(core) : 0;
+    size_t bodies = filler_unreadable_count(core);
+    uint64_t missing = body_status_report(core)->missing;
+    if (marks + bodies + lost->dropped.count + lost->reported.count == 0)
+        return;
+    if (core->now_us >= lost->unused_until_us) {
+        set_clear(&lost->unused);
+        lost->unused_until_us = core->now_us + UNUSED_TERM_MS * 1000ULL;
+    }
+    collect(core, min_size(marks, MARKS_MAX), marks <= MARKS_MAX && missing <= bodies);
+    lost->is_running = true;
+    load_marks(core);
+}
+
+void lost_data_add(struct core *core, struct slice key)
+{
+    struct lost_data *lost = core->reports->lost;
+    if (lost->dropped.count < DROPPED_MAX)
+        set_add(&lost->dropped, key);
+    else
+        losses_add(core, LOSS_UNREADABLE, key, "no node has a readable copy of it");
+}

@@ -1,0 +1,22 @@
+/* lost_data: adds to the record of losses the files of which this node has found a chunk or a
+ * record on no replica (PROTOCOL 18). Each finding is reported once, also across restarts. */
+#ifndef TOYSTORE_CORE_REPORT_LOST_DATA_H
+#define TOYSTORE_CORE_REPORT_LOST_DATA_H
+
+#include "core/report/report.h"
+
+#define META_LOST_DATA "lost_data"
+
+struct lost_data *lost_data_new(void);
+void lost_data_free(struct lost_data *lost);
+/* Restores, from the value of META_LOST_DATA, which findings have been reported. */
+void lost_data_restore(struct core *core, struct slice value);
+
+/* Starts to examine the new findings, if there are any. Call it after each report of the disks. */
+void lost_data_update(struct core *core);
+/* Notes a finding that will not be made again: `key` was corrupt, and no replica has it. */
+void lost_data_add(struct core *core, struct slice key);
+/* Adds to the status report how many files were found lost, and whether more are being examined. */
+void lost_data_report(const struct core *core, struct json *json);
+
+#endif

@@ -1,0 +1,78 @@
+/* loss_list: a bounded list of losses of acknowledged data (PROTOCOL 18). Pure.
+ *
+ * The cluster's record of losses is such a list, and so are the losses that a process has yet to
+ * deliver to it. A list that outgrows its bounds first forgets the paths of its oldest losses, and
+ * then folds those losses into one. Only an acknowledgement removes a loss. */
+#ifndef TOYSTORE_RULES_LOSS_LIST_H
+#define TOYSTORE_RULES_LOSS_LIST_H
+
+#include "base/buf.h"
+
+#define KEY_LOSSES ".toystore/config/losses"
+
+/* The format of the log line of one lost path: the path as "%.*s", then the reason. */
+#define LOSS_LOG_FORMAT "data lost: %.*s%s%s; see toystore losses"
+
+enum loss_cause {
+#define LOSS(constant, word, finder) LOSS_##constant,
+#include "rules/losses.def"
+#undef LOSS
+};
+
+enum {
+    LOSSES_MAX = 32,
+    LOSS_PATH_BYTES_MAX = 8 << 10,       /* of one loss */
+    LOSS_LIST_PATH_BYTES_MAX = 16 << 10, /* of all, so that the record stays below 32 KiB */
+    LOSS_WORD_SIZE = 24,
+    LOSS_MEMBER_SIZE = 65,
+    LOSS_REASON_SIZE = 200,
+    LOSS_TEXT_SIZE = 500
+};
+
+/* The paths that one process has lost for one reason. */
+struct loss {
+    uint64_t id;      /* makes a repeated delivery harmless */
+    uint64_t number;  /* its position in the list's history; a changed loss gets a new one */
+    uint64_t time_us; /* when its first path was found */
+    uint64_t count;   /* of paths, including those that are not listed; only grows */
+    char cause[LOSS_WORD_SIZE];
+    char member[LOSS_MEMBER_SIZE];
+    char reason[LOSS_REASON_SIZE];
+    struct buf paths; /* each ends with a NUL */
+};
+
+/* A zeroed list is empty. */
+struct loss_list {
+    uint64_t last_number;
+    size_t count;
+    struct loss items[LOSSES_MAX + 1]; /* by ascending number; the last is spare */
+};
+
+const char *loss_cause_word(enum loss_cause cause);
+/* Returns true if the mount that reports this cause has lost the data itself. */
+bool loss_is_of_mount(enum loss_cause cause);
+/* Returns the path after `path`, the first one if that is NULL, or NULL after the last one. */
+const char *loss_next_path(const struct loss *loss, const char *path);
+
+void loss_list_clear(struct loss_list *list);
+/* Adds `path`, which may be empty, to the loss that has the cause, member and reason of `like`. If
+ * there is none, it begins as a copy of `like`, whose paths and count are ignored. */
+void loss_list_add(struct loss_list *list, const struct loss *like, struct slice path);
+/* Adds the losses of `from` that `list` lacks, with new numbers. A loss replaces its own earlier
+ * state, and an equal report of another process. Returns true if the list has changed. */
+bool loss_list_merge(struct loss_list *list, const struct loss_list *from);
+/* Removes the losses that `delivered` has in their present state. */
+void loss_list_subtract(struct loss_list *list, const struct loss_list *delivered);
+/* Removes the losses up to `number`, and returns how many those were. */
+size_t loss_list_acknowledge(struct loss_list *list, uint64_t number);
+
+void loss_list_encode(const struct loss_list *list, struct buf *out);
+/* Replaces *list with the list in `bytes`, and ignores fields that a later version has added.
+ * Malformed bytes may have held losses, so they give false and a list of one loss that says so. */
+bool loss_list_decode(struct slice bytes, struct loss_list *list);
+
+/* Describes a list that is not empty, for a health warning. `holder` is the process that has not
+ * delivered it yet, or NULL for the cluster's record. */
+void loss_list_describe(const struct loss_list *list, const char *holder, char ret[LOSS_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,157 @@
+/* Losses of acknowledged data (PROTOCOL 18): which findings are recorded, and that the record gets
+ * them whatever fails meanwhile. */
+#include "mounted.h"
+
+#include "../sim/body_model.h"
+#include "core/losses/losses.h"
+#include "rules/key.h"
+
+enum { SETTLE_MS = 20000 };
+
+static struct loss_list record;
+
+static int stop(void **state)
+{
+    (void)state;
+    loss_list_clear(&record);
+    cluster_stop();
+    return 0;
+}
+
+static size_t count_recorded(unsigned node)
+{
+    const struct toystore_result *result = cluster_get(node, KEY_LOSSES);
+    loss_list_clear(&record);
+    if (result->status == TOYSTORE_NOT_FOUND)
+        return 0;
+    assert_int_equal(result->status, TOYSTORE_OK);
+    assert_true(loss_list_decode(slice_public(result->versions[0].value), &record));
+    return record.count;
+}
+
+static void assert_recorded(unsigned node, const char *cause, const char *path)
+{
+    assert_int_equal(count_recorded(node), 1);
+    assert_string_equal(record.items[0].cause, cause);
+    assert_string_equal(loss_next_path(&record.items[0], NULL), path);
+    assert_true(cluster_says(node, "status", "\"what\": \"data_lost\""));
+}
+
+static void a_loss_without_a_quorum_outlasts_the_restart_of_its_node(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    cluster_kill(1);
+    cluster_kill(2);
+    losses_keep(cluster_core(0), LOSS_UNREADABLE, slice_str("f"), "a reason");
+    cluster_run_ms(SETTLE_MS);
+    cluster_kill(0);
+    cluster_restart(0);
+    cluster_run_ms(SETTLE_MS);
+    assert_true(cluster_says(0, "status", "has yet to record"));
+    cluster_restart(1);
+    cluster_run_ms(SETTLE_MS);
+    assert_recorded(1, "unreadable", "f");
+    assert_false(cluster_says(0, "status", "has yet to record"));
+}
+
+static void concurrent_losses_are_all_recorded(void **state)
+{
+    static const char *const paths[] = {"a", "b", "c"};
+    (void)state;
+    cluster_start(3);
+    for (unsigned node = 0; node < 3; node++)
+        losses_keep(cluster_core(node), LOSS_UNREADABLE, slice_str(paths[node]), "a reason");
+    cluster_run_ms(SETTLE_MS);
+    assert_int_equal(count_recorded(0), 3);
+}
+
+static void write_file(struct mounted *mount, const char *path)
+{
+    uint64_t handle;
+    assert_int_equal(mounted_open(mount, path, O_WRONLY | O_CREAT | O_TRUNC, &handle), 0);
+    assert_int_equal(mounted_write(mount, handle, path), 0);
+    assert_int_equal(mounted_close(mount, handle), 0);
+}
+
+static void a_record_is_lost_only_if_every_copy_is_corrupt(void **state)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = bytes_text("f"), .r = 3};
+    (void)state;
+    cluster_start(3);
+    assert_int_equal(cluster_put(0, "f", "text"), TOYSTORE_OK);
+    cluster_run_ms(1000);
+    for (unsigned corrupt = 2; corrupt <= 3; corrupt++) {
+        assert_int_equal(count_recorded(0), 0);
+        for (unsigned node = 0; node < corrupt; node++)
+            cluster_corrupt(node, "f");
+        cluster_call(0, &get);
+        cluster_run_ms(SETTLE_MS);
+    }
+    assert_recorded(0, "unreadable", "f");
+}
+
+static void small_bodies(unsigned node, struct core_config *config)
+{
+    (void)node;
+    config->body_min = 1;
+}
+
+static void a_chunk_that_no_file_uses_is_no_loss(void **state)
+{
+    char key[PART_KEY_SIZE_MAX];
+    (void)state;
+    cluster_configure(small_bodies);
+    cluster_start(3);
+    struct op_id file = core_op_new(cluster_core(0));
+    struct op_id chunk = core_op_new(cluster_core(0));
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = key_part(key, KEY_CHUNKS, &file, &chunk),
+                                       .value = bytes_text("bytes")};
+    assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
+    cluster_run_ms(100);
+    for (unsigned node = 0; node < 3; node++) {
+        cluster_report_bodies(node);
+        cluster_body(node, key)->state = MODEL_BAD_UNNOTICED;
+    }
+    request = (struct toystore_request){.type = TOYSTORE_FETCH, .key = request.key};
+    assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_IO);
+    cluster_run_ms(SETTLE_MS);
+    assert_true(cluster_says(0, "disks", "\"chunks_lost\": 1"));
+    assert_int_equal(count_recorded(0), 0);
+}
+
+static void a_late_deletion_that_is_dropped_is_recorded(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    unsigned node = cluster_join_client();
+    mounted_delegate(true);
+    struct mounted *holder = mounted_new(node);
+    mounted_delegate(false);
+    struct mounted *visitor = mounted_new(cluster_join_client());
+    cluster_run_ms(10000);
+    assert_int_equal(mounted_mkdir(holder, "d"), 0);
+    write_file(holder, "d/f");
+    cluster_run_ms(100);
+    assert_int_equal(mounted_unlink(holder, "d/f"), 0);
+    cluster_pause(node);
+    write_file(visitor, "d/f");
+    cluster_continue(node);
+    cluster_run_ms(SETTLE_MS);
+    assert_recorded(0, "overridden", "d/f");
+    assert_int_equal(losses_of_mount(cluster_core(node)), 1);
+    mounted_free(holder);
+    mounted_free(visitor);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_loss_without_a_quorum_outlasts_the_restart_of_its_node, stop),
+        cmocka_unit_test_teardown(concurrent_losses_are_all_recorded, stop),
+        cmocka_unit_test_teardown(a_record_is_lost_only_if_every_copy_is_corrupt, stop),
+        cmocka_unit_test_teardown(a_chunk_that_no_file_uses_is_no_loss, stop),
+        cmocka_unit_test_teardown(a_late_deletion_that_is_dropped_is_recorded, stop)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# A chunk that only a snapshot contains, and of which every copy is corrupt, is reported as a loss.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/disk/bodies.sh
+. "$(dirname "$0")/bodies.sh"
+start_cluster 2 --partitions 16
+head -c 200000 /dev/urandom >"$work/value"
+ts 1 put dir/old <"$work/value" || die "put"
+ts 1 snapshot before >/dev/null || die "snapshot"
+ts 1 rm dir/old || die "rm"
+is_deleted() { [ "$(ts "$1" status --json | json_number deleted_chunks_kept)" = 1 ]; }
+for i in 1 2; do
+    wait_for 60 is_deleted $i || die "node $i does not keep the chunk for the snapshot"
+    damage_body "$(bodies "$work/d$i" | head -n 1)"
+done
+
+said=$(ts 1 repair 2>&1) && fail "repair exits with 0"
+grep -q "toystore losses" <<<"$said" || fail "repair does not mention the loss: $said"
+for i in 1 2; do
+    wait_for 60 grep -q "error: data lost: dir/old: .*only snapshots" "$work/n$i.log" || fail "no log line at node $i"
+done
+is_delivered() { ! ts 1 status 2>&1 | grep "has yet to record"; }
+wait_for 30 is_delivered || fail "the loss is not delivered"
+[ "$(ts 2 losses 2>/dev/null | grep -c '^    dir/old$')" = 1 ] || fail "not listed once: $(ts 2 losses)"
+ts 2 status >/dev/null && fail "all is well"
+acknowledge_losses 1
+ts 1 repair >/dev/null || fail "the next repair finds it again"
+ts 2 status --wait 30 >/dev/null || fail "the warning stays after its acknowledgement"
