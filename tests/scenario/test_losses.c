@@ -145,6 +145,34 @@ static void a_late_deletion_that_is_dropped_is_recorded(void **state)
     mounted_free(visitor);
 }
 
+static void remove_with_accept_loss(unsigned first)
+{
+    node_id ids[3] = {0, cluster_id(1), cluster_id(2)};
+    for (unsigned node = first; node < 3; node++)
+        cluster_kill(node);
+    cluster_run_ms(SETTLE_MS);
+    for (unsigned node = first; node < 3; node++)
+        assert_int_equal(cluster_change(0, "remove", ids[node], true, true), TOYSTORE_OK);
+    cluster_run_ms(3 * SETTLE_MS);
+}
+
+static void a_safe_removal_is_no_loss(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    remove_with_accept_loss(2);
+    assert_int_equal(count_recorded(0), 0);
+}
+
+static void the_removal_of_a_majority_is_recorded(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    remove_with_accept_loss(1);
+    assert_int_equal(count_recorded(0), 2);
+    assert_string_equal(record.items[0].cause, "accepted");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +180,8 @@ int main(void)
         cmocka_unit_test_teardown(concurrent_losses_are_all_recorded, stop),
         cmocka_unit_test_teardown(a_record_is_lost_only_if_every_copy_is_corrupt, stop),
         cmocka_unit_test_teardown(a_chunk_that_no_file_uses_is_no_loss, stop),
+        cmocka_unit_test_teardown(a_safe_removal_is_no_loss, stop),
+        cmocka_unit_test_teardown(the_removal_of_a_majority_is_recorded, stop),
         cmocka_unit_test_teardown(a_late_deletion_that_is_dropped_is_recorded, stop)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

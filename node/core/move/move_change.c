@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/losses/losses.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"
@@ -20,6 +21,7 @@ struct change_parked {
     node_id node;
     node_id through; /* whom it was given to; 0: it is this node's */
     bool forced, joins, stripes;
+    bool accepts_loss;
     uint32_t copies;   /* 0: it is about a member */
     char message[120]; /* with OK */
 };
@@ -438,19 +440,31 @@ static bool judge(struct core *core, const struct core_change *in, struct change
     if (!view_newest(core))
         return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is not in a cluster yet");
     parked->forced = in->force;
+    parked->accepts_loss = in->accept_loss;
     return may_remove(core, in, parked->node, refusal, parked->message);
 }
 
-/* The other conditions are checked again, since the member may have returned meanwhile. */
+/* The other conditions are checked again, since the member may have returned meanwhile. With
+ * --accept-loss, the survey only decides whether a loss is recorded. */
 static void force_on_surveyed(struct core *core, uint64_t handle, const struct survey_result *result)
 {
     struct change_parked *parked = pool_get(&core->move->changes, handle);
     struct refusal refusal;
     refusal.status = move_force_judge(core, result, refusal.message, sizeof refusal.message);
-    if (refusal.status == TOYSTORE_OK && may_remove(core, &(struct core_change){.force = true},
-                                                    parked->node, &refusal, parked->message)) {
-        if (carry_out(core, parked, resume_to(kept, handle, 0)))
+    bool is_safe = refusal.status == TOYSTORE_OK;
+    const struct member *member = members_find(core, parked->node);
+    char name[NAME_SIZE_MAX + 1];
+    snprintf(name, sizeof name, "%s", member != NULL ? member->name : "a member");
+    if ((is_safe || parked->accepts_loss) && may_remove(core, &(struct core_change){.force = true},
+                                                        parked->node, &refusal, parked->message)) {
+        if (carry_out(core, parked, resume_to(kept, handle, 0))) {
+            if (!is_safe)
+                losses_add(core, LOSS_ACCEPTED, slice_of(NULL, 0),
+                           "%s was removed with --accept-loss, and may have had the last copy of "
+                           "some writes",
+                           name);
             return;
+        }
         refuse(&refusal, TOYSTORE_BUSY, "too many membership changes are pending; try again");
     }
     answer(core, parked, refusal.status, refusal.message);
@@ -471,7 +485,7 @@ static void change(struct core *core, struct change_parked parked, const struct 
             forward(core, &parked, in, handle);
             return;
         }
-        bool is_guarded = parked.forced && !in->accept_loss && !gone_is(core, parked.node);
+        bool is_guarded = parked.forced && !gone_is(core, parked.node);
         if (is_guarded ? survey_start(core, SURVEY_THOROUGH, parked.node, force_on_surveyed, handle)
                        : carry_out(core, &parked, resume_to(kept, handle, 0)))
             return;

@@ -57,8 +57,18 @@ replace_two() { # FIRST_NEW_NODE [during-join]
     for i in "${dead[@]}"; do
         wait_for 120 toystore remove "n$i" --force --accept-loss --no-wait || die "n$i stays"
     done
-    wait_for 180 is_well || die "the cluster does not recover: $(toystore status)"
+    wait_for 180 is_well_but_for_removals || die "the cluster does not recover: $(toystore status)"
     holds data archive/file archive/clone
+}
+
+# The removals may have lost the last writes, but no node may find a file unreadable.
+is_well_but_for_removals() {
+    local losses last
+    losses=$(toystore losses --json) || [ $? = 1 ] || return 1
+    ! grep -qE '"cause": "(unreadable|snapshot)"' <<<"$losses" || fail "files are lost: $losses"
+    last=$(json_number last <<<"$losses")
+    [ "$last" = 0 ] || toystore losses --acknowledge "$last"
+    is_well
 }
 
 replace_two 7

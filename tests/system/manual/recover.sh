@@ -23,3 +23,5 @@ on 10.0.0.1 toystore remove 10.0.0.2 --force --no-wait 2>/dev/null && fail "a re
 follow operations.md "Recover from a lost quorum"
 files_are_intact 10.0.0.1
 on 10.0.0.1 toystore put after yes || fail "the survivor takes no writes"
+lists_removals() { [ "$(on 10.0.0.1 toystore losses | grep -c " accepted: ")" = 2 ]; }
+wait_for 60 lists_removals || fail "the accepted losses are not recorded"
