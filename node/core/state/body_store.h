@@ -42,8 +42,8 @@ void body_load_range(struct core *core, struct slice key, uint64_t offset, uint6
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Measures the space that the key's body takes, without reading it: EVENT_BODY has `usage`, and in
- * `bytes` the origin if keys share the body. `flags` is BODY_COUNTS_KEYS or 0. -ENOENT if the store
- * has nothing for the key. */
+ * `bytes` a name for that space if several keys share it, as clones do. `flags` is BODY_COUNTS_KEYS
+ * or 0. -ENOENT if the store has nothing for the key. */
 void body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks

@@ -31,8 +31,11 @@ struct bodies_ops {
                  const struct body_change *changes, size_t change_count);
     /* Whether the key has a body, or is listed as missing. True if that cannot be read. */
     bool (*knows)(struct bodies *bodies, struct slice key);
-    /* Sets the bytes and pools of the key's body. -ENOENT if the store has nothing for the key. */
-    int (*measure)(struct bodies *bodies, struct slice key, struct body_usage *ret);
+    /* Sets the bytes and pools of the key's body. -ENOENT if the store has nothing for the key.
+     * If the space returns only when a whole group of bodies is freed, *ret is that of the group,
+     * with the number of its bodies as `keys`, and *ret_group gets a name that is no key. */
+    int (*measure)(struct bodies *bodies, struct slice key, struct body_usage *ret,
+                   struct blob **ret_group);
     void (*report)(struct bodies *bodies, struct body_report *ret);
     void (*free)(struct bodies *bodies); /* after workers_stop() */
 };

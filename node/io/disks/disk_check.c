@@ -66,9 +66,14 @@ static int write_draft(int dir, const char *text)
 
 /* Tests whether the directory is writable, by writing, fsyncing and deleting a small file. Returns
  * 0 or a negative errno. A full disk is not a failing one, so it passes. */
-static int test_write(int dir)
+static int test_write(struct disk_check *check, int dir)
 {
     int status = write_draft(dir, "probe\n");
+    int fd = status == 0 ? openat(dir, DRAFT_FILE, O_WRONLY | O_CLOEXEC) : -1;
+    if (fd >= 0) {
+        check->cannot_punch = !pack_can_punch(fd);
+        close(fd);
+    }
     unlinkat(dir, DRAFT_FILE, 0);
     return status == -ENOSPC || status == -EDQUOT ? 0 : status;
 }
@@ -155,7 +160,7 @@ static enum check_result check_directory(struct disk_check *check, int dir)
     if (!check->is_data && !in_use && !lock(dir, check->purpose == CHECK_START ? LOCK_TRIES : 1))
         return CHECKED_LOCKED;
     if (check->purpose != CHECK_ONLINE && !(check->is_data && check->purpose == CHECK_START))
-        status = test_write(dir);
+        status = test_write(check, dir);
     return status < 0 ? fail(check, CHECKED_UNWRITABLE, status) : CHECKED_OURS;
 }
 

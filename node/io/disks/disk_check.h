@@ -41,7 +41,7 @@ struct disk_check {
     int fd; /* of the directory, locked, for CHECKED_OURS of a disk that is not in use; else -1 */
     struct disk_label found;
     bool renewed; /* it had the file NEW */
-    bool can_read_cached;
+    bool can_read_cached, cannot_punch;
     uint64_t device, inode;
     struct disk_space space;
 };

@@ -186,6 +186,7 @@ static void go_online(struct disk *at, struct disk_check *check)
     disk->inode = check->inode;
     disk->space = check->space;
     disk->can_read_cached = check->can_read_cached;
+    disk->cannot_punch = check->cannot_punch;
     audit_restart(disk);
     audit_patrol(disk);
     disk_advance(disk);

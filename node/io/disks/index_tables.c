@@ -1,10 +1,11 @@
 /* index_tables: the stored form of the disks and packs, in ROCKSDB_BODY_INDEX. A start reads these
  * rows, one for each GiB, and lists no directory. Numbers are big-endian.
  *
- *   ROW_PACK, disk, pack -> flags (1 byte), bodies, bad, synced (4 each), bytes (8); unless the
- * pack is in doubt, its stamp: inode, size, ctime (8 each) ROW_DISK, disk       -> flags (1), next
- * pack, the scrub's pack, offset and end (4 each), its bytes done, start and last end (8 each),
- * path ROW_OWNER            -> the owner in this node's DISK files (8) */
+ *   ROW_PACK, disk, pack -> flags (1 byte), bodies, bad, synced (4 each), bytes (8);
+ *                           the stamp: inode, size, ctime (8 each), zero while it is in doubt
+ *   ROW_DISK, disk       -> flags (1), next pack, the scrub's pack, offset and end (4 each), its
+ *                           bytes done, start and last end (8 each), path
+ *   ROW_OWNER            -> the owner in this node's DISK files (8) */
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
@@ -90,11 +91,12 @@ void pack_row(struct batch *rows, const struct pack *pack, bool frees)
     put_big_endian(value + 5, 4, pack->bad);
     put_big_endian(value + 9, 4, pack->synced);
     put_big_endian(value + 13, 8, pack->bytes);
-    put_big_endian(value + 21, 8, pack->stamp.inode);
-    put_big_endian(value + 29, 8, pack->stamp.size);
-    put_big_endian(value + 37, 8, pack->stamp.ctime_ns);
+    struct pack_stamp stamp = pack->doubt == DOUBT_NONE ? pack->stamp : (struct pack_stamp){0};
+    put_big_endian(value + 21, 8, stamp.inode);
+    put_big_endian(value + 29, 8, stamp.size);
+    put_big_endian(value + 37, 8, stamp.ctime_ns);
     batch_put(rows, ROCKSDB_BODY_INDEX, pack_key(key, pack),
-              slice_of(value, pack->doubt == DOUBT_NONE ? sizeof value : PACK_ROW_SIZE));
+              slice_of(value, pack->doubt == DOUBT_UNSTAMPED ? PACK_ROW_SIZE : sizeof value));
     if (pack->disk->unsaved) /* a body must not be indexed without its disk */
         disk_rows(rows, pack->disk);
 }
@@ -165,14 +167,15 @@ static int load_disk(void *arg, struct slice key, struct slice value)
  * may be partly filled. */
 static void load_stamp(struct pack *pack, struct slice row)
 {
-    if (row.size >= PACK_ROW_SIZE + PACK_STAMP_SIZE && pack->state == PACK_STABLE) {
+    bool has_stamp = row.size >= PACK_ROW_SIZE + PACK_STAMP_SIZE;
+    if (has_stamp && get_big_endian(row.data + 37, 8) != 0 && pack->state == PACK_STABLE) {
         pack->stamp =
             (struct pack_stamp){get_big_endian(row.data + 21, 8), get_big_endian(row.data + 29, 8),
                                 get_big_endian(row.data + 37, 8)};
         return;
     }
     pack->stamp.size = pack->synced - min_u64(pack->synced, PACK_BLOCK - 1);
-    pack_doubt(pack, DOUBT_UNKNOWN);
+    pack_doubt(pack, has_stamp || pack->state != PACK_STABLE ? DOUBT_UNKNOWN : DOUBT_UNSTAMPED);
 }
 
 static int load_pack(void *arg, struct slice key, struct slice value)

@@ -81,7 +81,7 @@ int pack_sync_by_name(const struct pack_name *name)
 {
     int fd = pack_open(name, O_RDONLY);
     if (fd < 0)
-        return fd == -ENOENT || fd == -ENOTDIR ? 0 : fd;
+        return fd == -EMFILE || fd == -ENFILE || fd == -ENOMEM ? fd : 0;
     int status = pack_sync(name, fd, true);
     close(fd);
     return status;
@@ -257,6 +257,11 @@ static off_t next_data(int fd, off_t at, off_t end)
     if (data < 0)
         return errno == ENXIO ? end : at;
     return data < end ? data : end;
+}
+
+bool pack_has_data(int fd, struct pack_range range)
+{
+    return lseek(fd, range.offset, SEEK_HOLE) >= (off_t)range.offset + range.size;
 }
 
 static int write_zeros(int fd, off_t at, off_t end)

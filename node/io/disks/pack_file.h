@@ -46,7 +46,8 @@ int pack_create(const struct pack_name *name);
 int pack_unlink(const struct pack_name *name);
 /* Fsyncs the file, and with `is_new` its directories. -ENOENT if it has been deleted. */
 int pack_sync(const struct pack_name *name, int fd, bool is_new);
-/* The same for a file that is not open. Succeeds if there is no such file. */
+/* The same for a file that is not open. Succeeds if the file is missing or unreadable, since
+ * its bodies then are too. */
 int pack_sync_by_name(const struct pack_name *name);
 
 struct pack_stamp pack_stamp_of(int fd);
@@ -73,6 +74,8 @@ bool pack_can_read_cached(int fd);
 /* Frees a range of the file by punching a hole, or overwrites the range with zeros if the file
  * system cannot punch holes. */
 int pack_punch(int fd, struct pack_range range);
+/* Whether the file reaches to the end of the range, and has no hole in it. */
+bool pack_has_data(int fd, struct pack_range range);
 /* Tests whether the file system can punch holes, by trying it on the empty file `fd`. */
 bool pack_can_punch(int fd);
 

@@ -73,9 +73,10 @@ enum pack_state {
 /* Why a pack's file may lack bodies that the index locates in it. The greater value prevails. */
 enum pack_doubt {
     DOUBT_NONE,
-    DOUBT_EDITED,  /* another program has written to the file while the disk was in use */
-    DOUBT_UNKNOWN, /* no stamp was stored: after a crash, a repair or an upgrade */
-    DOUBT_REPLACED /* it is gone, shorter or another file, or changed while the disk was away */
+    DOUBT_EDITED,    /* another program has written to the file while the disk was in use */
+    DOUBT_UNSTAMPED, /* a release without stamps has written it, and left it complete */
+    DOUBT_UNKNOWN,   /* after a crash, a repair, or an audit that was cut short */
+    DOUBT_REPLACED   /* it is gone, shorter or another file, or changed while the disk was away */
 };
 
 /* What a job knew and saw of a pack's file. */
@@ -116,6 +117,7 @@ struct pack {
         enum { AUDIT_WAITING, AUDIT_STAMPING, AUDIT_READING } state;
         uint32_t next; /* the offset to read from */
         uint64_t since_ms;
+        bool skims;
     } audit;
 };
 
@@ -172,8 +174,9 @@ struct disk {
     uint32_t next_pack;
     struct pack *open;
     struct list unstable, untidy, quarantined; /* packs; the last ones wait for aside-DATE to go */
-    struct list doubted;                       /* packs, the replaced ones first */
+    struct list doubted;                       /* packs, the latest first */
     uint64_t bodies, bad, bytes, corrupt, outdated;
+    uint64_t audited_bytes; /* since the node started */
     struct {
         uint32_t below; /* the next one compares the packs with lower numbers */
         bool running;
@@ -259,7 +262,8 @@ int64_t disk_headroom(const struct disk *disk);
 int64_t packs_headroom(const struct packs *packs, const struct disk *except);
 /* Returns the bytes that draining the disk adds to the file systems of the others. */
 uint64_t disk_bytes_to_move(const struct disk *disk);
-int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *ret);
+int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *ret,
+                  struct blob **ret_group);
 
 /* ---- disk_table.c ---- */
 
@@ -386,6 +390,10 @@ struct inspection_result {
  * with the result, unless it returns an error or the store closes first. */
 int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
                   void (*done)(struct pack *pack, const struct inspection_result *result));
+/* Like inspect_begin(), but takes a good body for readable if the file has no hole there, unless it
+ * is the pack's last. That finds an older copy: a pack only grows, so such a copy lacks its end. */
+int skim_begin(struct pack *pack, uint32_t offset,
+               void (*done)(struct pack *pack, const struct inspection_result *result));
 
 /* ---- packs_confirm.c ---- */
 

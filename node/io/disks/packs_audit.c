@@ -17,6 +17,7 @@
 
 enum {
     PATROL_PACKS = 256,
+    FULL_BYTES = 1 << 30, /* after an upgrade, the newest packs are read and the others skimmed */
     EDIT_PATIENCE_MS = 60000, /* a program that writes to a pack may not have finished */
 };
 
@@ -38,6 +39,9 @@ struct patrol {
 void pack_doubt(struct pack *pack, enum pack_doubt doubt)
 {
     struct disk *disk = pack->disk;
+    if (pack->doubt == DOUBT_UNSTAMPED && pack->audit.state == AUDIT_READING &&
+        doubt < DOUBT_UNKNOWN)
+        doubt = DOUBT_UNKNOWN; /* skimming would not find an edit */
     bool is_news = doubt > pack->doubt;
     if (pack->audit.state == AUDIT_READING)
         pack->audit.state = AUDIT_WAITING;
@@ -47,7 +51,7 @@ void pack_doubt(struct pack *pack, enum pack_doubt doubt)
         return;
     pack->doubt = doubt;
     list_remove(&pack->doubted);
-    list_push_back(doubt == DOUBT_REPLACED ? disk->doubted.next : &disk->doubted, &pack->doubted);
+    list_push_back(disk->doubted.next, &pack->doubted);
     if (doubt != DOUBT_REPLACED)
         return;
     if (pack->state == PACK_OPEN || pack->state == PACK_SEALED)
@@ -166,6 +170,7 @@ static void adopt_stamp(struct pack *pack, const struct pack_watch *watch)
     pack_compare(pack, watch);
     pack->audit.state = is_current ? AUDIT_READING : AUDIT_WAITING;
     pack->audit.next = 0;
+    pack->audit.skims = pack->doubt == DOUBT_UNSTAMPED && pack->disk->audited_bytes >= FULL_BYTES;
     if (!is_current)
         return;
     pack->stamp = watch->before;
@@ -234,17 +239,14 @@ void audit_patrol(struct disk *disk)
 
 /* ---- reading back ---- */
 
+/* Bodies that the index does not know are left to the scrub: it may be the index that is older. */
 static void audit_end(struct pack *pack)
 {
-    struct disk *disk = pack->disk;
-    bool was_replaced = pack->doubt == DOUBT_REPLACED;
+    struct packs *packs = pack->disk->packs;
+    if (pack->doubt == DOUBT_REPLACED)
+        packs->host.changed(packs->host.arg);
     pack_trust(pack);
     pack_save(pack);
-    if (!was_replaced)
-        return;
-    pack_want_sweep(pack); /* an older copy has bodies and packs that were freed since */
-    disk->must_list = true;
-    disk->packs->host.changed(disk->packs->host.arg);
 }
 
 static void audit_on_read(struct pack *pack, const struct inspection_result *result)
@@ -254,6 +256,7 @@ static void audit_on_read(struct pack *pack, const struct inspection_result *res
     disk->paused = disk->paused || result->status < 0;
     if (result->status == 0 && pack->audit.state == AUDIT_READING) {
         pack->audit.next = result->next;
+        disk->audited_bytes += result->bytes;
         if (result->next == PACK_SIZE_MAX)
             audit_end(pack);
     }
@@ -270,7 +273,9 @@ static void audit_step(struct pack *pack)
 {
     struct disk *disk = pack->disk;
     if (pack->audit.state == AUDIT_READING) {
-        disk->auditing = inspect_begin(pack, pack->audit.next, false, 0, audit_on_read) == 0;
+        disk->auditing = (pack->audit.skims ? skim_begin(pack, pack->audit.next, audit_on_read)
+                                            : inspect_begin(pack, pack->audit.next, false, 0,
+                                                            audit_on_read)) == 0;
         disk->paused = !disk->auditing;
         return;
     }

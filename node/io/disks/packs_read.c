@@ -45,11 +45,12 @@ int body_note_read(struct disk *disk, struct slice key, const struct place *plac
     bool in_tail = pack->state == PACK_UNVERIFIED && place->offset >= pack->synced;
     if (before.state == after.state || (status == 0 && in_tail))
         return 0;
-    if (status < 0 && !in_tail) {
+    if (status < 0 && (!in_tail || pack->doubt == DOUBT_REPLACED)) {
         count_corrupt(disk, key, place, status);
         disk->outdated += pack->doubt == DOUBT_REPLACED;
     }
-    if (status < 0 && pack->doubt == DOUBT_EDITED) /* the others need not wait any longer */
+    if (status < 0 && (pack->doubt == DOUBT_EDITED ||
+                       pack->doubt == DOUBT_UNSTAMPED)) /* all are read, and at once */
         pack_doubt(pack, DOUBT_UNKNOWN);
     update_set(&update, key, &before, &after);
     return update_commit(&update, 0, NULL, 0);
@@ -192,7 +193,7 @@ struct inspection {
     struct pack *pack;
     struct shared_fd *dir;
     struct pack_name name;
-    bool verifies;
+    bool verifies, skims;
     uint32_t offset;
     struct index_page page; /* holds the keys */
     struct {
@@ -210,6 +211,16 @@ static void drop_cache(int fd, const struct inspection *inspection)
                   POSIX_FADV_DONTNEED);
 }
 
+static bool may_skip(const struct inspection *inspection, int fd, size_t index)
+{
+    const struct inspection_result *result = &inspection->result;
+    const struct place *place = &inspection->bodies[index].place;
+    size_t size = PACK_HEADER_FIXED + inspection->bodies[index].key.size + place->size;
+    bool is_last = index + 1 == result->bodies && result->next == PACK_SIZE_MAX;
+    return inspection->skims && !is_last && place->state == PLACE_GOOD && fd >= 0 &&
+           pack_has_data(fd, (struct pack_range){place->offset, (uint32_t)size});
+}
+
 /* On a worker thread: reads and verifies the inspection's bodies, after an fsync if it `verifies`.
  * Drops them from the page cache first, because after a failed fsync the kernel keeps the lost
  * pages there, marked as clean. */
@@ -222,9 +233,11 @@ static void inspect_run(struct job *job)
         result->status = fd;
     if (fd >= 0 && inspection->verifies)
         result->status = pack_sync(&inspection->name, fd, true);
-    if (fd >= 0)
+    if (fd >= 0 && !inspection->skims)
         drop_cache(fd, inspection);
     for (size_t i = 0; i < result->bodies && result->status == 0; i++) {
+        if (may_skip(inspection, fd, i))
+            continue;
         const struct place *place = &inspection->bodies[i].place;
         struct blob *body = blob_new(place->size);
         inspection->bodies[i].status = fd < 0 ? fd
@@ -232,10 +245,10 @@ static void inspect_run(struct job *job)
                                                                inspection->bodies[i].key, body);
         blob_unref(&body);
     }
-    if (fd >= 0) {
+    if (fd >= 0 && !inspection->skims)
         drop_cache(fd, inspection);
+    if (fd >= 0)
         close(fd);
-    }
 }
 
 static void inspect_on_done(struct job *job)
@@ -269,10 +282,11 @@ static int inspect_list(struct inspection *inspection)
     struct inspection_result *result = &inspection->result;
     const struct pack *pack = inspection->pack;
     struct index_page *page = &inspection->page;
+    uint64_t bytes_max = inspection->skims ? UINT64_MAX : INSPECT_BYTES;
     int status =
         bodies_page(pack->disk, &(struct place){.pack = pack->number, .offset = inspection->offset},
                     pack->number + 1, page);
-    for (size_t i = 0; i < page->count && result->bytes < INSPECT_BYTES && status == 0; i++) {
+    for (size_t i = 0; i < page->count && result->bytes < bytes_max && status == 0; i++) {
         struct place *place = &inspection->bodies[i].place;
         if (!location_decode(page->pairs[i], place, &inspection->bodies[i].key))
             return -EUCLEAN;
@@ -285,14 +299,16 @@ static int inspect_list(struct inspection *inspection)
     return status;
 }
 
-int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
-                  void (*done)(struct pack *pack, const struct inspection_result *result))
+static int inspection_start(struct pack *pack, uint32_t offset, bool verifies, bool skims,
+                            unsigned tag,
+                            void (*done)(struct pack *pack, const struct inspection_result *result))
 {
     struct disk *disk = pack->disk;
     struct inspection *inspection = base_alloc(sizeof *inspection);
     inspection->job = (struct job){.run = inspect_run, .done = inspect_on_done};
     inspection->pack = pack;
     inspection->verifies = verifies;
+    inspection->skims = skims;
     inspection->offset = offset;
     inspection->page.limit = INSPECT_BODIES;
     inspection->result.tag = tag;
@@ -308,4 +324,16 @@ int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned ta
     pack->jobs++;
     lane_submit(disk->lanes[verifies ? LANE_SYNC : LANE_READ], &inspection->job, JOB_BACKGROUND);
     return 0;
+}
+
+int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
+                  void (*done)(struct pack *pack, const struct inspection_result *result))
+{
+    return inspection_start(pack, offset, verifies, false, tag, done);
+}
+
+int skim_begin(struct pack *pack, uint32_t offset,
+               void (*done)(struct pack *pack, const struct inspection_result *result))
+{
+    return inspection_start(pack, offset, false, true, 0, done);
 }

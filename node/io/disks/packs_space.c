@@ -94,7 +94,8 @@ void packs_pools(struct bodies *bodies, struct pool_space metadata, struct body_
     }
 }
 
-int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *ret)
+int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *ret,
+                  struct blob **ret_group)
 {
     struct packs *packs = container_of(bodies, struct packs, bodies);
     struct place place;
@@ -104,8 +105,14 @@ int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *re
         return status == 0 && place.state == PLACE_NONE ? -ENOENT : status;
     struct disk *disk = disk_by_number(packs, place.disk);
     const struct pack *pack = pack_find(disk, place.pack);
-    if (disk->dir != NULL && pack != NULL && pack->doubt != DOUBT_REPLACED)
-        *ret = (struct body_usage){.bytes = place.size, .pools = pools_of(disk)};
+    if (disk->dir == NULL || pack == NULL || pack->doubt == DOUBT_REPLACED)
+        return 0;
+    *ret = (struct body_usage){.bytes = place.size, .pools = pools_of(disk)};
+    if (disk->cannot_punch) { /* only unlinking the pack gives space back */
+        const uint32_t name[] = {0, place.disk, place.pack};
+        *ret = (struct body_usage){pack->bytes, ret->pools, pack->bodies};
+        *ret_group = blob_copy(slice_of(name, sizeof name));
+    }
     return 0;
 }
 

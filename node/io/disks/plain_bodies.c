@@ -112,8 +112,10 @@ static int load(struct plain_bodies *plain, struct slice key, struct blob **ret_
     return status == 0 ? 0 : -ENODATA;
 }
 
-static int plain_measure(struct bodies *bodies, struct slice key, struct body_usage *ret)
+static int plain_measure(struct bodies *bodies, struct slice key, struct body_usage *ret,
+                         struct blob **ret_group)
 {
+    (void)ret_group;
     struct blob *body = NULL;
     int status = load(plain_of(bodies), key, &body);
     *ret = (struct body_usage){.bytes = blob_slice(body).size, .pools = 1U << SPACE_METADATA};

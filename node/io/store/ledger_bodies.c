@@ -208,12 +208,18 @@ static void measure(struct ledger *ledger, const struct action *action)
     struct core_event event = {.type = EVENT_BODY, .resume = action->resume};
     struct blob *stored = sharing_resolve(&bodies->sharing, blob_slice(action->key));
     if (stored != NULL)
-        event.status = bodies->store->ops->measure(bodies->store, blob_slice(stored), &event.usage);
-    if (stored != NULL && sharing_is_origin(&bodies->sharing, blob_slice(stored)))
-        event.bytes = stored;
-    if (event.bytes != NULL && (action->body_call.flags & BODY_COUNTS_KEYS) != 0)
-        event.usage.keys = sharing_count_keys(&bodies->sharing, blob_slice(stored));
+        event.status = bodies->store->ops->measure(bodies->store, blob_slice(stored), &event.usage,
+                                                   &event.bytes);
+    if (stored != NULL && sharing_is_origin(&bodies->sharing, blob_slice(stored))) {
+        if (event.bytes != NULL) /* its keys would be miscounted as bodies of the group */
+            event.usage = (struct body_usage){0};
+        blob_unref(&event.bytes);
+        event.bytes = blob_ref(stored);
+        if ((action->body_call.flags & BODY_COUNTS_KEYS) != 0)
+            event.usage.keys = sharing_count_keys(&bodies->sharing, blob_slice(stored));
+    }
     on_answer(ledger, &event);
+    blob_unref(&event.bytes);
     blob_unref(&stored);
 }
 

@@ -14,6 +14,7 @@ disk_tests = [
   'outdated_disk',
   'lost_in_snapshot',
   'power_loss',
+  'refetch_pause',
   'repair',
   'several_disks',
   'slow_disk',

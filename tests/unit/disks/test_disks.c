@@ -373,6 +373,7 @@ static void a_drain_counts_no_space_on_an_absent_disk(void **state)
 static void a_body_is_measured_on_its_own_device(void **state)
 {
     struct body_usage usage;
+    struct blob *group = NULL;
     (void)state;
     start("");
     put(0, 0);
@@ -381,18 +382,35 @@ static void a_body_is_measured_on_its_own_device(void **state)
     put(7, 0);
     assert_int_equal(commit(BODY_WANT, 1, 0), 0);
     pretend_free_mib(500, 500, 500);
-    assert_int_equal(packs_measure(fixture.bodies, key_of(0), &usage), 0);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(0), &usage, &group), 0);
     assert_int_equal(usage.pools, 1U << SPACE_METADATA);
-    assert_int_equal(packs_measure(fixture.bodies, key_of(7), &usage), 0);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(7), &usage, &group), 0);
     assert_int_equal(usage.pools, 1U << SPACE_BODIES);
     assert_int_equal(usage.bytes, BODY_SIZE);
-    assert_int_equal(packs_measure(fixture.bodies, key_of(1), &usage), 0);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(1), &usage, &group), 0);
     assert_int_equal(usage.bytes, 0);
-    assert_int_equal(packs_measure(fixture.bodies, key_of(2), &usage), -ENOENT);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(2), &usage, &group), -ENOENT);
     assert_true(shell("mkdir away && mv a b c away"));
     tick();
-    assert_int_equal(packs_measure(fixture.bodies, key_of(7), &usage), 0);
+    assert_int_equal(packs_measure(fixture.bodies, key_of(7), &usage, &group), 0);
     assert_int_equal(usage.bytes, 0);
+}
+
+static void without_holes_a_pack_is_measured_as_a_whole(void **state)
+{
+    struct body_usage usage;
+    struct blob *group = NULL;
+    (void)state;
+    fault("punch 95");
+    start("a");
+    put_range(3, 0);
+    stop();
+    start("a");
+    assert_int_equal(packs_measure(fixture.bodies, key_of(0), &usage, &group), 0);
+    assert_non_null(group);
+    assert_int_equal(usage.keys, 3);
+    assert_int_equal(usage.bytes, disk_report("a")->body_bytes);
+    blob_unref(&group);
 }
 
 int main(void)
@@ -417,6 +435,7 @@ int main(void)
         TEST(background_work_stops_before_snapshots_expire),
         TEST(a_drain_counts_no_space_on_an_absent_disk),
         TEST(a_body_is_measured_on_its_own_device),
+        TEST(without_holes_a_pack_is_measured_as_a_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

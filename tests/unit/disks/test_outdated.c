@@ -149,16 +149,50 @@ static int cut_row(void *arg, struct slice key, struct slice value)
     return fixture.store->ops->write(fixture.store, &write, 1);
 }
 
-static void a_pack_without_a_stamp_is_read_back_once(void **state)
+static void fill_as_an_earlier_release(void)
 {
     const uint8_t kind = ROW_PACK;
-    (void)state;
     fill("a", "a");
     packs_flush(fixture.bodies);
     settle();
     assert_int_equal(
         index_walk(fixture.store, ROCKSDB_BODY_INDEX, slice_of(&kind, 1), cut_row, NULL), 0);
     crash();
+}
+
+static void start_with_a_large_disk(void)
+{
+    assert_int_equal(open_packs("a"), 0);
+    disk_of(0)->audited_bytes = 1ULL << 40;
+    packs_allow(fixture.bodies, fixture.node_id, 0);
+    settle();
+}
+
+static void skimming_finds_older_packs_and_reads_little(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(rollbacks); i++) {
+        fill_as_an_earlier_release();
+        roll_back("a", rollbacks[i]);
+        start_with_a_large_disk();
+        assert_int_equal(count_listed(), COUNT - OLD);
+        start_again_from_nothing();
+    }
+    fill_as_an_earlier_release();
+    roll_back("a", "fallocate -p -o 4096 -l 4096 $new");
+    start_with_a_large_disk();
+    assert_int_equal(count_listed(), 1);
+    start_again_from_nothing();
+    fill_as_an_earlier_release();
+    fault("read 5 /packs/ 100");
+    start_with_a_large_disk();
+    assert_int_equal(report()->unverified + report()->missing, 0);
+}
+
+static void a_pack_without_a_stamp_is_read_back_once(void **state)
+{
+    (void)state;
+    fill_as_an_earlier_release();
     roll_back("a", rollbacks[4]);
     start("a");
     assert_int_equal(count_listed(), COUNT - OLD);
@@ -212,6 +246,7 @@ int main(void)
         TEST(a_write_does_not_go_to_a_pack_that_was_moved_away),
         TEST(a_punch_does_not_hide_a_rollback),
         TEST(an_edited_pack_is_read_back_after_a_while),
+        TEST(skimming_finds_older_packs_and_reads_little),
         TEST(a_pack_without_a_stamp_is_read_back_once),
         TEST(own_writes_and_punches_cause_no_doubt),
         TEST(a_copy_that_cannot_be_synced_confirms_nothing),
