@@ -53,16 +53,15 @@ static void confirm_end(struct confirmation *confirm, struct request *request)
     if (read_error_is_passing(confirm->status) || confirm->sync_status < 0) {
         disk->suspect = disk->suspect || confirm->sync_status < 0;
         request_finish(request, -EBUSY);
-    } else if (!confirm->reads && pack->doubt != DOUBT_NONE) {
-        read_begin(request);
-    } else if (confirm->status == 0) {
-        request_finish(request, 0);
-    } else if (body_note_read(disk, blob_slice(confirm->key), &confirm->place, confirm->status) ==
-               1) {
-        read_begin(request);
-    } else {
-        request_finish(request, -ENODATA);
+        return;
     }
+    bool is_doubted_since = !confirm->reads && pack->doubt != DOUBT_NONE;
+    bool has_moved = confirm->status < 0 && body_note_read(disk, blob_slice(confirm->key),
+                                                           &confirm->place, confirm->status) == 1;
+    if (is_doubted_since || has_moved)
+        read_begin(request);
+    else
+        request_finish(request, confirm->status == 0 ? 0 : -ENODATA);
 }
 
 static void confirm_on_done(struct job *job)
