@@ -44,7 +44,7 @@ void paths_free(struct paths *paths)
 
 static bool is_unresolved(const char *key)
 {
-    return key_has_prefix(slice_str(key), KEY_DIRS);
+    return key_has_prefix(slice_str(key), KEY_DIRS) || key_has_prefix(slice_str(key), KEY_FILES);
 }
 
 static char *join_path(const char *directory, struct slice name)
@@ -64,11 +64,26 @@ static void resolve_keys(struct paths *paths, const char *path, const struct op_
     op_text(text, id);
     for (size_t i = 0; i < paths->key_count; i++) {
         char *key = paths->keys[i];
-        if (!is_unresolved(key) || strlen(key) <= head + 1 ||
+        if (!key_has_prefix(slice_str(key), KEY_DIRS) || strlen(key) <= head + 1 ||
             memcmp(key + strlen(KEY_DIRS), text, OP_TEXT_SIZE) != 0)
             continue;
         paths->keys[i] = join_path(path, slice_str(key + head + 1));
         free(key);
+    }
+}
+
+/* Replaces the key of the entry's file record with the entry's path. */
+static void resolve_record(struct paths *paths, const char *directory,
+                           const struct toystore_entry *entry)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct op_id file = op_from_public(entry->attributes.file);
+    key_part(text, KEY_FILES, &file, NULL);
+    for (size_t i = 0; i < paths->key_count; i++) {
+        if (strcmp(paths->keys[i], text) != 0)
+            continue;
+        free(paths->keys[i]);
+        paths->keys[i] = join_path(directory, slice_public(entry->name));
     }
 }
 
@@ -91,6 +106,8 @@ static void search_on_listed(struct core *core, uint64_t user, const struct toys
     for (size_t i = 0; i < result->entry_count; i++) {
         const struct toystore_entry *entry = &result->entries[i];
         paths->after = entry->cookie;
+        if (entry->kind != TOYSTORE_DIRECTORY)
+            resolve_record(paths, directory, entry);
         if (entry->kind != TOYSTORE_DIRECTORY || paths->count == DIRECTORIES_MAX)
             continue;
         struct op_id file = op_from_public(entry->attributes.file), op = op_from_public(entry->op);

@@ -8,8 +8,9 @@ enum paths_user { PATHS_OF_CORRUPT, PATHS_OF_LOST, PATHS_USERS };
 
 struct paths *paths_new(void);
 void paths_free(struct paths *paths);
-/* Replaces each key under a directory id with its path, if the directory is found. Only one search
- * of each user may run at a time. `done` may be called before this function returns. */
+/* Replaces each key under a directory id, and each key of a file record, with its path if that is
+ * found. Only one search of each user may run at a time. `done` may be called before this function
+ * returns. */
 void paths_find(struct core *core, enum paths_user user, char **keys, size_t count,
                 void (*done)(struct core *core));
 

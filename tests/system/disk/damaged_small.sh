@@ -65,7 +65,7 @@ start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come back"
 wait_for 20 says "rm -r $work/d1/aside-" || fail "status: $(ts 1 status 2>&1)"
 rm -r "$work"/d1/aside-*
-wait_for 20 ts 1 status || fail "not all is well without the damaged files"
+wait_for 20 is_well_once_acknowledged 1 || fail "not all is well without the damaged files"
 
 # The table that holds the directory cannot be opened at all: what stands in the log is found below it.
 ts 1 put old/before x

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The only copy of a large file's record is damaged: reading it is an error at once, and the file can be
-# removed, written anew and moved onto. Then status has nothing to say any more.
+# removed, written anew and moved onto. Then status warns only until the loss is acknowledged.
 . "$(dirname "$0")/../lib.sh"
 
 start_node 1
@@ -32,6 +32,9 @@ done
 says_damaged() { ts 1 status 2>&1 | grep -q "the only copy of a file whose record cannot be read"; }
 ts 1 repair >/dev/null 2>&1 && fail "repair ends with 0"
 wait_for 20 says_damaged || fail "status says nothing of it"
+for name in removed replaced rewritten; do
+    wait_for 20 lists_loss 1 "^    $name\$" || fail "the loss of $name is not recorded: $(ts 1 losses)"
+done
 
 rm removed || fail "rm"
 mv other replaced || fail "mv onto it"
@@ -40,6 +43,6 @@ cmp replaced "$work/large" || fail "the file that was moved onto it differs"
 [ "$(cat rewritten)" = new ] || fail "what was written anew is '$(cat rewritten)'"
 [ "$(echo *)" = "replaced rewritten" ] || fail "there are $(echo *)"
 cd /
-is_well() { ts 1 repair && ts 1 status; } >/dev/null 2>&1
+is_well() { ts 1 repair && is_well_once_acknowledged 1; } >/dev/null 2>&1
 wait_for 20 is_well || fail "status is not well afterwards: $(ts 1 status 2>&1 | head -n 3)"
 umount "$work/a"
