@@ -41,6 +41,7 @@ enum { SCAN_PAIRS = 4096 };
 
 struct boot {
     bool lost;             /* META is older than the last start: config.start stands for it */
+    bool lost_alone;       /* and no other node has the writes that it has lost */
     struct batch restored; /* what of that is to be stored again */
     bool found_identity, found_boot;
     bool clean, reset;
@@ -141,8 +142,15 @@ static void on_noted(struct core *core, const struct core_event *event, struct r
     else if (event->status < 0)
         core_stop(core, event->status, "cannot write to the data directory: %s",
                   strerror(-event->status));
-    else
+    else {
+        bool has_lost = core->boot->lost_alone;
         start_modules(core);
+        if (has_lost)
+            losses_add(core, LOSS_OUTDATED, slice_of(NULL, 0),
+                       "the database of %s is older than its last start, and no other node has "
+                       "the writes since",
+                       core->self.name);
+    }
 }
 
 static void on_refused(struct core *core, const struct core_event *event, struct resume resume)
@@ -187,6 +195,9 @@ static void note_start(struct core *core)
     if (boot->reset)
         batch_remove(&batch, TOYSTORE_META, slice_str(META_RESET));
     bool recovers = move_forgot(core, core->forgot, &batch);
+    /* A repair may have lost nothing, and leaves a warning of its own. */
+    boot->lost_alone = boot->lost && !core->config.store_repaired && !recovers &&
+                       view_newest(core) != NULL && layout_owner_count(view_newest(core)) == 1;
     if (core->forgot)
         core_log(core, LOG_WARNING,
                  "the machine restarted after an unclean shutdown, or the database was repaired: "

@@ -46,3 +46,15 @@ cd /
 is_well() { ts 1 repair && is_well_once_acknowledged 1; } >/dev/null 2>&1
 wait_for 20 is_well || fail "status is not well afterwards: $(ts 1 status 2>&1 | head -n 3)"
 umount "$work/a"
+
+# A database that has been set back has lost writes, too.
+stop_node 1
+mkdir "$work/earlier"
+cp -a "$work"/d1/db* "$work/earlier"
+start_node 1
+wait_for 20 ts 1 put later text || die "node 1 does not come back"
+stop_node 1
+rm -r "$work"/d1/db*
+cp -a "$work"/earlier/* "$work/d1"
+start_node 1
+wait_for 20 lists_loss 1 " outdated: " || fail "the older database is not reported: $(ts 1 status 2>&1 >/dev/null)"
