@@ -186,6 +186,17 @@ bool bodies_are_lacking(const struct sim *sim, const struct sim_node *node)
     return false;
 }
 
+bool bodies_are_lost(const struct sim *sim)
+{
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        const struct disk_space *index = &sim->nodes[i].disk.spaces[DISK_BODIES];
+        for (size_t at = 0; at < index->count && !sim->nodes[i].removed; at++)
+            if (!is_recoverable(sim, blob_slice(index->pairs[at].key)))
+                return true;
+    }
+    return false;
+}
+
 /* A head and its entry in the body store's index exist together. */
 static const char *check_record(const struct sim_node *node, const struct disk_pair *pair)
 {

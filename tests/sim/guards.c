@@ -309,7 +309,9 @@ static const char *survey_falls_short(struct sim *sim)
 void guards_survey_at_rest(struct sim *sim)
 {
     sim->guards->reported.replicated = -1;
-    if (sim->plan.weights[FAULT_ALL_SECTORS] == 0 && sim->plan.stripe == 0 && !sim->plan.total_loss)
+    /* A put that has reached only one disk is lost with it, and the survey must then say so. */
+    if (sim->plan.weights[FAULT_ALL_SECTORS] == 0 && sim->plan.stripe == 0 &&
+        !sim->plan.total_loss && !bodies_are_lost(sim))
         sim_wait_for(sim, survey_falls_short, 60 * SECOND, "when all is quiet");
     else
         survey(sim, &sim->nodes[0]);
