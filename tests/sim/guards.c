@@ -182,17 +182,19 @@ static void check_removal(struct sim *sim, const struct sim_node *node)
 
 /* ---- layouts ---- */
 
-static bool can_read(const struct core *core, const struct layout *layout, uint32_t partition)
+static bool can_read(const struct core *core, const struct layout *layout, uint32_t partition,
+                     bool (*is_up)(const struct core *core, node_id id))
 {
     struct electorate electorate;
     unsigned reachable = 0;
     electorate_init(&electorate, layout, layout, partition, 0, 0);
     for (unsigned i = 0; i < electorate.member_count; i++)
-        reachable += rpc_reachable(core, electorate.members[i]);
+        reachable += is_up(core, electorate.members[i]);
     return reachable >= electorate.layouts[0].r;
 }
 
-/* Members that are gone must leave the layout in any case. */
+/* Members that are gone must leave the layout in any case. A member that is alive may have become
+ * unreachable in this very step, by the requests of the proposal. */
 static void check_proposal(struct sim *sim, const struct sim_node *node, struct slice proposal)
 {
     const struct layout *now = view_newest(node->core);
@@ -202,7 +204,8 @@ static void check_proposal(struct sim *sim, const struct sim_node *node, struct 
     for (size_t i = 0; i < now->member_count; i++)
         has_gone = has_gone || now->members[i].gone;
     for (uint32_t i = 0; !has_gone && i < layout_partition_count(now); i++)
-        if (can_read(node->core, now, i) && !can_read(node->core, next, i))
+        if (can_read(node->core, now, i, rpc_reachable) &&
+            !can_read(node->core, next, i, members_alive))
             lost = i;
     layout_free(next);
     if (lost != UINT32_MAX)
