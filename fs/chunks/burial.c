@@ -346,12 +346,15 @@ static void unlink_recount(struct unlink *op)
 
 /* ---- LOAD and DELETE: no name is left ---- */
 
+/* A file that has lost an extent page must be removable too. A repair then finds its chunks, but
+ * only once members can be asked for open files; until then the record stays. */
 static void unlink_on_loaded(void *arg, int error)
 {
-    if (error < 0) /* keep the record, or its chunks could never be found again */
-        unlink_finish(arg, error);
+    struct unlink *op = arg;
+    if (error < 0 && !fs_allows(op->fs, PROTOCOL_IN_USE))
+        unlink_finish(op, error);
     else
-        unlink_move(arg, UNLINK_DELETE);
+        unlink_move(op, UNLINK_DELETE);
 }
 
 static void unlink_load(struct unlink *op)
