@@ -89,6 +89,9 @@ int run_get(struct cli *cli);
 int run_rm(struct cli *cli);
 /* list.c: */
 int run_ls(struct cli *cli);
+/* check.c: */
+int run_check(struct cli *cli);
+int check_after_repair(struct cli *cli);
 /* config.c: */
 int run_config(struct cli *cli);
 /* disks.c: */

@@ -26,6 +26,7 @@ struct health {
     char place[16], id[17]; /* of the node that was asked */
     char verdict[200];      /* "3 of 3 nodes, 3 copies, 41 % full, all is well" */
     char tolerance[160];    /* how many more nodes can fail, in words; empty if unknown */
+    char last_check[120];   /* "last check: 3 days ago, no damage"; empty if the node does not say */
     char *status;           /* its report, malloc()ed */
 };
 

@@ -4,6 +4,7 @@
  * Steps, each begun by the result of the one before: scan META, handing each pair to its module;
  * scan TOKENS into the hash trees; note the new start (nonce, not clean), fsynced, BEFORE anything
  * is answered; then start the modules. A node that stores nothing begins with the last step. */
+#include "core/check/check.h"
 #include "core/history/history.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
@@ -129,6 +130,7 @@ static void start_modules(struct core *core)
     retire_start(core);
     history_start(core);
     health_start(core);
+    checker_start(core);
 }
 
 /* ---- step 3: note this start ---- */

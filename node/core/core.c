@@ -3,6 +3,7 @@
  * enters from: io/driver.c or the simulator; leaves to: every module of this room. */
 #include "core/core.h"
 #include "core/ask/ask.h"
+#include "core/check/check.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
 #include "core/delegate/delegate.h"
@@ -79,6 +80,7 @@ struct core *core_new(const struct core_config *config)
     core->sum_serves = sum_serves_new();
     core->survey_serves = survey_serves_new();
     core->counters = counters_new();
+    core->checker = checker_new();
     core->lead = lead_new(core);
     leading_init(core->lead);
     core->move = move_new(core);
@@ -110,6 +112,7 @@ void core_free(struct core *core)
     move_free(core->move);
     leading_free(core->lead);
     lead_free(core->lead);
+    checker_free(core->checker);
     counters_free(core->counters);
     sum_serves_free(core->sum_serves);
     survey_serves_free(core->survey_serves);
@@ -377,6 +380,8 @@ static bool needs_store(enum wire_method method)
     case METHOD_LEASE_LIST:
     case METHOD_SUM:
     case METHOD_STORED:
+    case METHOD_SCAN:
+    case METHOD_WRITERS:
     case METHOD_USE:
     case METHOD_ROUND:
     case METHOD_DRAIN:
@@ -434,6 +439,9 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_LEASE_LIST] = list_handle,
     [METHOD_SUM] = sum_handle,
     [METHOD_STORED] = stored_handle,
+    [METHOD_SCAN] = scan_handle,
+    [METHOD_WRITERS] = writers_handle,
+    [METHOD_CHECK] = check_handle,
     [METHOD_USE] = counter_handle,
     [METHOD_LAYOUT] = view_handle_layout,
     [METHOD_HOLDING] = move_handle_holding,

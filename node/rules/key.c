@@ -214,3 +214,16 @@ struct op_id key_file(struct slice key)
     }
     return file;
 }
+
+struct op_id key_part_name(struct slice key)
+{
+    enum { SESSION_DIGITS = 2 * SESSION_SIZE, PREFIX_SIZE = sizeof KEY_FILES - 1 };
+    struct slice name = key_name(key);
+    char text[PREFIX_SIZE + OP_TEXT_SIZE];
+    if (!key_is_immutable(key) || name.size != OP_TEXT_SIZE + 1)
+        return (struct op_id){.sequence = 0};
+    memcpy(text, KEY_FILES, PREFIX_SIZE);
+    memcpy(text + PREFIX_SIZE, name.data, SESSION_DIGITS);
+    memcpy(text + PREFIX_SIZE + SESSION_DIGITS, name.data + SESSION_DIGITS + 1, SEQUENCE_DIGITS);
+    return key_file(slice_of(text, sizeof text));
+}

@@ -54,6 +54,8 @@ void op_text(char text[OP_TEXT_SIZE + 1], const struct op_id *op);
 
 /* The FILEID in the key of a file record, a chunk or a page; zero for any other key. */
 struct op_id key_file(struct slice key);
+/* The name of the chunk or page that has this key; zero for any other key. */
+struct op_id key_part_name(struct slice key);
 
 /* The key below which the entries of a directory stand (PROTOCOL 11); the rest is what its record at
  * `key` says. */

@@ -34,6 +34,34 @@ enum transfer_reason {
     TRANSFER_SETTLE
 };
 
+/* scan_item.state */
+enum scan_state {
+    SCAN_INTACT,  /* of an immutable key: its value or body is here too */
+    SCAN_CORRUPT, /* the record cannot be read */
+    SCAN_TOMBSTONE,   /* of an immutable key */
+    SCAN_BODY_MISSING,
+    SCAN_BODY_ABSENT /* the body is on a disk that may return */
+};
+
+/* check_request.action */
+enum check_action {
+    CHECK_START,
+    CHECK_POLL,
+    CHECK_REFRESH /* read the result of the last check, which has changed */
+};
+
+/* check_finding.kind */
+enum check_kind {
+    CHECK_LOST,        /* no node has a part of the file */
+    CHECK_UNAVAILABLE, /* a part is only on disks that are absent */
+    CHECK_DEGRADED,    /* a part has too few copies or shards */
+    CHECK_WRONG_LINKS,
+    CHECK_UNREACHABLE_FILE,
+    CHECK_UNREACHABLE_DIRECTORY,
+    CHECK_UNREFERENCED, /* a chunk or extent page; counted, but not listed */
+    CHECK_KINDS
+};
+
 /* seal_request.step */
 enum seal_step {
     SEAL_CONFIRM,       /* keep versions for a snapshot at `at_us`, which is still to come */

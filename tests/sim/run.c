@@ -2,6 +2,7 @@
 #include "sim/client.h"
 #include "sim/fault.h"
 #include "sim/guards.h"
+#include "sim/references.h"
 #include "sim/sim.h"
 
 /* The longest pause of an owner that was deposed, and some time to find that out. */
@@ -51,12 +52,15 @@ static void safety_phase(struct sim *sim)
     snapshots_start(sim);
     clients_start(sim);
     uint64_t end = sim->now_us + sim->plan.safety_us;
+    struct concurrent_check concurrent = {0};
     while (sim->now_us < end) {
         sim_loop_until(sim, sim->now_us + 200 * MS);
+        references_check_concurrently(sim, &concurrent);
         clients_check_deadlines(sim);
         if (sim->clients->asked >= sim->plan.calls && clients_open(sim) == 0)
             break;
     }
+    references_stop(&concurrent);
 }
 
 /* A leader's one round has a turn above 0, other rounds begin with turn 0. (Who leads begins anew
@@ -99,6 +103,8 @@ static void liveness_phase(struct sim *sim)
     sim_wait_for(sim, check_replicas, 120 * SECOND, "when all is quiet");
     sim_loop_until(sim, max_u64(sim->now_us, sim->healed_us + RECONNECTED_AFTER_US));
     snapshots_verify(sim);
+    if (sim->movers != NULL) /* its files are in the snapshots */
+        references_check(sim);
     snapshots_turn_off(sim); /* deleted data must be gone in the checks below */
     sim->history_is_off = true;
     sim_wait_for(sim, check_replicas, 120 * SECOND, "when history is off");
@@ -125,6 +131,7 @@ static void liveness_phase(struct sim *sim)
     /* The last one to be retired or repaired may take some dozen syncs, one after the other. */
     sim_wait_for(sim, check_queues_empty, 60 * SECOND + 60 * sim->plan.sync_max_us,
                  "when all is quiet");
+    references_check(sim);
 }
 
 static void phases(struct sim *sim)

@@ -189,3 +189,29 @@ start_mount() {
 }
 # A dead mount does not, and what is below it is no FUSE.
 answers() { [ "$(stat -f -c %t "$1")" = 65735546 ]; }
+
+# check_store NODE: for the end of a test, with all storage nodes running. Fails if toystore check
+# finds a lost file or a wrong link count, or cannot check everything. A killed writer may leave an
+# unreachable file, and a node that has just returned may still lack copies.
+check_store() {
+    wait_for 60 check_is_complete "$1" || fail "the store cannot be checked"
+    grep -Eq '"(lost|unavailable|wrong_links)": *[1-9]' "$work/check.json" &&
+        fail "the check finds damage: $(cat "$work/check.json")"
+    return 0
+}
+check_is_complete() {
+    ts "$1" check --json >"$work/check.json"
+    grep -q '"complete": *true' "$work/check.json"
+}
+
+# check_emptied_store NODE: like check_store, once all files and named snapshots are gone. Turns the
+# snapshots off, and fails unless every chunk goes.
+check_emptied_store() {
+    check_store "$1"
+    ts "$1" config history off >/dev/null || fail "history stays on"
+    wait_for 90 has_no_chunks "$1" || fail "an emptied store keeps chunks"
+}
+has_no_chunks() {
+    check_is_complete "$1" && cat "$work/check.json" &&
+        [ "$(json_number stored_chunks <"$work/check.json")" = 0 ]
+}

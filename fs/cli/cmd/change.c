@@ -53,6 +53,8 @@ static void print_status(const struct health *health, const struct change_option
     if ((!terminal || options->verbose) && (options->json || !render(health->status)))
         puts(health->status);
     fflush(stdout);
+    if (terminal && health->last_check[0] != 0)
+        puts(health->last_check);
     if (terminal)
         puts(health->verdict);
     else if (!options->json)

@@ -93,7 +93,10 @@ int run_ring(struct cli *cli)
 
 int run_repair(struct cli *cli)
 {
-    return repair_run(cli->remote, cli->node, cli->json);
+    int scrubbed = repair_run(cli->remote, cli->node, cli->json);
+    if (scrubbed == EXIT_NO_QUORUM)
+        return scrubbed;
+    return check_after_repair(cli) == EXIT_DONE ? scrubbed : EXIT_NO;
 }
 
 /* ---- status, leave, remove ---- */

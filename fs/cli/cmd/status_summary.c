@@ -98,6 +98,25 @@ static const char *describe_availability(const struct health *health, const json
     return "reads and writes go on";
 }
 
+static void describe_last_check(struct health *health, const json_t *own)
+{
+    enum { MINUTE_S = 60, HOUR_S = 3600, DAY_S = 86400 };
+    const char *result = json_string_value(json_object_get(own, "check_result"));
+    size_t age_s = number(own, "check_age_seconds");
+    size_t unit_s = age_s >= 2UL * DAY_S ? DAY_S : age_s >= 2UL * HOUR_S ? HOUR_S : MINUTE_S;
+    if (result == NULL)
+        return;
+    if (json_object_get(own, "check_age_seconds") == NULL)
+        snprintf(health->last_check, sizeof health->last_check, "last check: %s", result);
+    else
+        snprintf(health->last_check, sizeof health->last_check, "last check: %zu %s ago, %s%s",
+                 age_s / unit_s, unit_s == DAY_S ? "days" : unit_s == HOUR_S ? "hours" : "min",
+                 strcmp(result, "damage") == 0 ? "damage found" : "no damage",
+                 json_is_true(json_object_get(own, "check_incomplete"))
+                     ? "; a later one was not complete"
+                     : "");
+}
+
 void verdict_make(struct health *health, const json_t *own, const json_t *ring,
                   const json_t *members)
 {
@@ -109,6 +128,7 @@ void verdict_make(struct health *health, const json_t *own, const json_t *ring,
     size_t copies = min_size(health->copies, count);
     int full = percent_full(members);
     char disks[40] = "";
+    describe_last_check(health, own);
     if (count == 0) {
         snprintf(health->verdict, sizeof health->verdict, "not in a cluster yet");
         return;

@@ -261,6 +261,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
     find_too_few_members(core, &sink);
     find_stripe_problems(core, &sink);
     find_waiting_change(core, &sink);
+    health_of_last_check(core, &sink);
 }
 
 /* ---- reports ---- */

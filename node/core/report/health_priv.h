@@ -25,5 +25,7 @@ __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink 
 /* Reports to `sink` the problems of this node's disks, and its corrupt, missing and unconverted
  * data (health_data.c). */
 void health_check_data(const struct core *core, const struct health_sink *sink);
+/* Reports to `sink` what the last check of the store has found (health_last_check.c). */
+void health_of_last_check(const struct core *core, const struct health_sink *sink);
 
 #endif

@@ -2,6 +2,7 @@
  * cluster does not. */
 #include "core/report/report.h"
 #include "core/ask/ask.h"
+#include "core/check/check.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
 #include "core/history/history.h"
@@ -186,6 +187,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
     report_cluster(json, "cluster", core->self.cluster);
     negotiate_report(core, json);
     history_report(core, json);
+    last_check_report(core, json);
     json_bool(json, "ready", core->ready);
     json_bool(json, "storing", core->config.storing);
     json_text(json, "place", core->config.storing ? move_place(core) : "client");

@@ -140,6 +140,7 @@ struct core {
     struct history *history;
     struct sum_serves *sum_serves;
     struct counters *counters;
+    struct checker *checker;
     struct delegations *delegations;
 };
 

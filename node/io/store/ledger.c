@@ -397,25 +397,30 @@ struct scan {
     struct arena arena;
     struct scan_pair *pairs;
     size_t count, limit;
+    size_t bytes_left; /* of values; the last one may exceed it */
     bool more;
 };
 
 static bool add_pair(void *arg, struct toystore_bytes key, struct toystore_bytes value)
 {
     struct scan *scan = arg;
-    if (scan->count == scan->limit) {
+    if (scan->count == scan->limit || scan->bytes_left == 0) {
         scan->more = true;
         return false;
     }
     scan->pairs[scan->count].key = arena_copy(&scan->arena, slice_of(key.data, key.size));
     scan->pairs[scan->count].value = arena_copy(&scan->arena, slice_of(value.data, value.size));
     scan->count++;
+    scan->bytes_left -= min_size(value.size, scan->bytes_left);
     return true;
 }
 
 void ledger_scan_action(struct ledger *ledger, const struct action *action)
 {
-    struct scan scan = {.limit = action->limit};
+    enum { RECORD_BYTES_MAX = 4 << 20 };
+    struct scan scan = {.limit = action->limit,
+                        .bytes_left =
+                            action->space == TOYSTORE_RECORDS ? RECORD_BYTES_MAX : SIZE_MAX};
     struct slice from = blob_slice(action->key), to = blob_slice(action->end);
     struct core_event event = {.type = EVENT_SCANNED, .resume = action->resume};
     ledger_flush_all(ledger); /* a scan sees what was committed before it */

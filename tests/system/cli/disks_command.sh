@@ -92,7 +92,7 @@ check 0 '^n1 +- .* lost +1 ' ts 1 disks
 ts 1 get docs/second >/dev/null 2>"$work/out" && fail "a lost chunk was read"
 ts 1 snapshot keeps-it >/dev/null || die "no snapshot"
 echo restored | ts 1 put docs/second || fail "cannot replace the file"
-wait_for 90 ts 1 repair || fail "the replaced file is still reported"
+check 1 '^toystore: docs/second: lost.*only in snapshot.*keeps-it' ts 1 repair
 wait_for 30 lists_loss 2 "^    docs/second$" || fail "the loss is not recorded"
 wait_for 30 is_well_once_acknowledged 1 || fail "the cluster is not well after the file was replaced"
 is 1 'node["chunks_missing"]' 0 || fail "a chunk of a deleted version counts as missing"

@@ -5,6 +5,7 @@
 
 start_node 1
 start_mount a --seed "$(host 1)"
+keep_no_snapshots "$(host 1)" # a snapshot would keep the lost files
 head -c 1000000 /dev/urandom >"$work/large"
 for name in removed replaced rewritten; do
     cp "$work/large" "$work/a/$name"

@@ -25,5 +25,6 @@ wait_for 30 is_delivered || fail "the loss is not delivered"
 [ "$(ts 2 losses 2>/dev/null | grep -c '^    dir/old$')" = 1 ] || fail "not listed once: $(ts 2 losses)"
 ts 2 status >/dev/null && fail "all is well"
 acknowledge_losses 1
-ts 1 repair >/dev/null || fail "the next repair finds it again"
+said=$(ts 1 repair 2>&1) && fail "the next repair exits with 0"
+grep -q "dir/old: lost" <<<"$said" || fail "the next repair does not name the file: $said"
 ts 2 status --wait 30 >/dev/null || fail "the warning stays after its acknowledgement"

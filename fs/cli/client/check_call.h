@@ -1,0 +1,21 @@
+/* Runs a check (PROTOCOL 19) at the connected node, and waits for its result. */
+#ifndef TOYSTORE_CLI_CLIENT_CHECK_CALL_H
+#define TOYSTORE_CLI_CLIENT_CHECK_CALL_H
+
+#include "cli/client/remote.h"
+#include "wire/messages.h"
+
+struct check_report {
+    struct arena arena;
+    struct check_summary summary; /* its `problem` also says why there is no result */
+    struct check_finding *findings;
+    size_t finding_count;
+};
+
+/* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.
+ * Draws a progress bar on a terminal. The caller frees *ret. */
+void check_call(struct remote *remote, const char *path, const char *prefix,
+                struct check_report *ret);
+void check_report_free(struct check_report *report);
+
+#endif

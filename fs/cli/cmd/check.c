@@ -1,0 +1,204 @@
+/* The command check, and the check with which repair ends. The node does the work; this file prints
+ * its findings. */
+#include "base/json.h"
+#include "cli/client/check_call.h"
+#include "cli/client/lookup.h"
+#include "cli/cmd/lost_found.h"
+#include "wire/values.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static const char *const kind_words[CHECK_KINDS] = {[CHECK_LOST] = "lost",
+                                                    [CHECK_UNAVAILABLE] = "unavailable",
+                                                    [CHECK_DEGRADED] = "degraded",
+                                                    [CHECK_WRONG_LINKS] = "wrong_links",
+                                                    [CHECK_UNREACHABLE_FILE] = "unreachable_file",
+                                                    [CHECK_UNREACHABLE_DIRECTORY] =
+                                                        "unreachable_directory"};
+
+static int exit_status_of(const struct check_report *report)
+{
+    if (report->finding_count > 0)
+        return EXIT_NO;
+    return report->summary.problem.size > 0 ? EXIT_NO_QUORUM : EXIT_DONE;
+}
+
+/* ---- text ---- */
+
+static void print_views(FILE *out, const struct check_finding *finding)
+{
+    struct cursor cursor = cursor_of(finding->snapshots.items);
+    uint32_t count = finding->snapshots.count;
+    struct slice name;
+    if (count == 0)
+        return;
+    fprintf(out, " (%s snapshot%s ", finding->live ? "now and in" : "only in",
+            count > 1 ? "s" : "");
+    for (uint32_t i = 0; i < count && wire_get_BYTES(&cursor, &name); i++)
+        fprintf(out, "%s%.*s", i > 0 ? ", " : "", (int)name.size, (const char *)name.data);
+    fputc(')', out);
+}
+
+static void print_finding(FILE *out, const char *lead, const struct check_finding *finding)
+{
+    fprintf(out, "%s%.*s: ", lead, (int)finding->path.size, (const char *)finding->path.data);
+    if (finding->kind == CHECK_LOST)
+        fputs("lost: no node has all of it", out);
+    else if (finding->kind == CHECK_UNAVAILABLE)
+        fputs("unreadable until an absent disk returns", out);
+    else if (finding->kind == CHECK_DEGRADED)
+        fprintf(out, "only %" PRIu64 " of %" PRIu64 " copies or shards", finding->have,
+                finding->want);
+    else if (finding->kind == CHECK_WRONG_LINKS)
+        fprintf(out, "wrong link count: its record lists %" PRIu64 " names, %" PRIu64 " were found",
+                finding->want, finding->have);
+    else
+        fprintf(out, "unreachable %s: no path leads to it",
+                finding->kind == CHECK_UNREACHABLE_FILE ? "file" : "directory");
+    print_views(out, finding);
+    fputc('\n', out);
+}
+
+static void print_count(FILE *out, const char *lead, const struct check_summary *summary,
+                        uint64_t count, const char *what)
+{
+    if (count > 0)
+        fprintf(out, "%s%s%" PRIu64 " %s\n", lead, summary->truncated ? "at least " : "", count,
+                what);
+}
+
+static void print_findings(FILE *out, const char *lead, const struct check_report *report)
+{
+    const struct check_summary *summary = &report->summary;
+    for (size_t i = 0; i < report->finding_count; i++)
+        print_finding(out, lead, &report->findings[i]);
+    print_count(out, lead, summary, summary->lost,
+                "lost; restore them (toystore restore, toystore undelete), or delete them");
+    print_count(out, lead, summary, summary->unavailable,
+                "unreadable for now; reconnect the disks that toystore disks shows as absent");
+    print_count(out, lead, summary, summary->degraded,
+                "with too few copies or shards; see toystore status, and run toystore repair");
+    print_count(out, lead, summary, summary->wrong_links,
+                "with a wrong link count; toystore repair corrects that");
+    print_count(out, lead, summary, summary->unreachable,
+                "unreachable; toystore repair puts them into " LOST_FOUND);
+}
+
+static void print_problem(const struct check_summary *summary)
+{
+    if (summary->problem.size > 0)
+        fprintf(stderr, "toystore: not everything was checked: %.*s\n", (int)summary->problem.size,
+                (const char *)summary->problem.data);
+}
+
+static void print_text(const struct check_report *report)
+{
+    const struct check_summary *summary = &report->summary;
+    print_findings(stdout, "", report);
+    if (summary->unreferenced_chunks > 0)
+        printf("%s%" PRIu64 " unreferenced chunks take %.1f MiB; toystore repair frees them\n",
+               summary->truncated ? "at least " : "", summary->unreferenced_chunks,
+               (double)summary->unreferenced_bytes / (1 << 20));
+    if (summary->problem.size == 0)
+        printf("checked %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " chunks and %" PRIu64
+               " snapshots: %s\n",
+               summary->files, summary->directories, summary->chunks, summary->snapshots,
+               report->finding_count > 0 ? "damage found" : "no damage");
+}
+
+/* ---- JSON ---- */
+
+static void put_finding(struct json *json, const struct check_finding *finding)
+{
+    struct cursor cursor = cursor_of(finding->snapshots.items);
+    struct slice name;
+    json_open(json, NULL, '{');
+    json_text(json, "kind", kind_words[finding->kind]);
+    json_bytes(json, "path", finding->path);
+    json_bool(json, "live", finding->live);
+    json_open(json, "snapshots", '[');
+    for (uint32_t i = 0; i < finding->snapshots.count && wire_get_BYTES(&cursor, &name); i++)
+        json_bytes(json, NULL, name);
+    json_close(json, ']');
+    if (finding->kind == CHECK_DEGRADED || finding->kind == CHECK_WRONG_LINKS) {
+        json_u64(json, "found", finding->have);
+        json_u64(json, "expected", finding->want);
+    }
+    json_close(json, '}');
+}
+
+static void print_json(const struct check_report *report)
+{
+    const struct check_summary *summary = &report->summary;
+    struct buf out = {0};
+    struct json json = {.out = &out};
+    json_open(&json, NULL, '{');
+    json_bool(&json, "complete", summary->problem.size == 0);
+    if (summary->problem.size > 0)
+        json_bytes(&json, "problem", summary->problem);
+    if (summary->problem.size == 0 || report->finding_count > 0) {
+        json_bool(&json, "truncated", summary->truncated);
+        json_u64(&json, "files", summary->files);
+        json_u64(&json, "directories", summary->directories);
+        json_u64(&json, "chunks", summary->chunks);
+        json_u64(&json, "stored_chunks", summary->stored_chunks);
+        json_u64(&json, "snapshots", summary->snapshots);
+        json_u64(&json, "lost", summary->lost);
+        json_u64(&json, "unavailable", summary->unavailable);
+        json_u64(&json, "degraded", summary->degraded);
+        json_u64(&json, "wrong_links", summary->wrong_links);
+        json_u64(&json, "unreachable", summary->unreachable);
+        json_u64(&json, "unreferenced_chunks", summary->unreferenced_chunks);
+        json_u64(&json, "unreferenced_bytes", summary->unreferenced_bytes);
+    }
+    json_open(&json, "findings", '[');
+    for (size_t i = 0; i < report->finding_count; i++)
+        put_finding(&json, &report->findings[i]);
+    json_close(&json, ']');
+    json_close(&json, '}');
+    fwrite(buf_slice(&out).data, 1, out.size, stdout);
+    putchar('\n');
+    buf_free(&out);
+}
+
+/* ---- commands ---- */
+
+int run_check(struct cli *cli)
+{
+    const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    struct lookup directory = {0};
+    struct check_report report;
+    if (path[0] != '\0' && !lookup_run(cli, LOOKUP_DIRECTORY, path, &directory)) {
+        int status = lookup_fail(cli, path, &directory);
+        lookup_free(&directory);
+        return status;
+    }
+    check_call(cli->remote, path, directory.prefix != NULL ? directory.prefix : "", &report);
+    lookup_free(&directory);
+    if (cli->json)
+        print_json(&report);
+    else
+        print_text(&report);
+    fflush(stdout);
+    print_problem(&report.summary);
+    int status = exit_status_of(&report);
+    check_report_free(&report);
+    return status;
+}
+
+/* Standard output has the lines of the nodes, which scripts read, so this uses standard error. */
+int check_after_repair(struct cli *cli)
+{
+    struct check_report report;
+    check_call(cli->remote, "", "", &report);
+    if (lost_found_repair(cli, &report) > 0) {
+        check_report_free(&report);
+        check_call(cli->remote, "", "", &report);
+    }
+    print_findings(stderr, "toystore: ", &report);
+    print_problem(&report.summary);
+    int status = exit_status_of(&report);
+    check_report_free(&report);
+    return status;
+}

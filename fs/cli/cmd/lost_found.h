@@ -1,0 +1,15 @@
+/* Repairs the names of files after a check: gives unreachable files and directories a name in
+ * lost+found, and corrects wrong link counts. It deletes nothing. */
+#ifndef TOYSTORE_CLI_CMD_LOST_FOUND_H
+#define TOYSTORE_CLI_CMD_LOST_FOUND_H
+
+#include "cli/cli.h"
+#include "cli/client/check_call.h"
+
+#define LOST_FOUND "lost+found"
+
+/* Returns the number of findings that it has acted on, after which the report is out of date.
+ * Prints each repair and each failure to standard error. */
+size_t lost_found_repair(struct cli *cli, const struct check_report *report);
+
+#endif

@@ -1,0 +1,47 @@
+/* check: follows the live tree and every snapshot from names to file records, extent pages and
+ * chunks, and reports what is lost, has too few copies, or is not referenced (PROTOCOL 19). A check
+ * changes no file. It stores its result, and adds lost files to the record of losses. */
+#ifndef TOYSTORE_CORE_CHECK_H
+#define TOYSTORE_CORE_CHECK_H
+
+#include "base/json.h"
+#include "core/rpc/rpc.h"
+
+struct checker *checker_new(void);
+void checker_free(struct checker *checker);
+/* Starts the schedule of automatic checks. Does nothing on a client. */
+void checker_start(struct core *core);
+
+void check_handle(struct core *core, const struct rpc_request *request);
+void scan_handle(struct core *core, const struct rpc_request *request);
+void writers_handle(struct core *core, const struct rpc_request *request);
+
+/* Starts a check of the directory at `path`, whose entries are below `prefix`; both are empty for
+ * the whole store. Returns its id, or 0 if too many checks are running. The check is abandoned
+ * unless check_result() is called for it at least once a minute. */
+uint64_t check_begin(struct core *core, struct slice path, struct slice prefix);
+
+struct check_result {
+    struct check_summary summary;
+    const struct check_finding *findings; /* by kind and path */
+    size_t finding_count;
+};
+/* Returns the result, borrowed until check_end(), or NULL while the check is running. */
+const struct check_result *check_result(struct core *core, uint64_t id);
+void check_end(struct core *core, uint64_t id);
+
+/* The stored result of the last check of the whole store, as this node has last read it. */
+struct last_check {
+    bool known;                   /* it has been read */
+    struct check_summary summary; /* of the last complete check; time_s 0: there was none */
+    uint64_t removed;             /* members that had been removed by force before that check */
+    uint64_t failed_s;            /* when a later check ended with `problem`; 0: none has */
+    char problem[300];
+};
+const struct last_check *last_check(const struct core *core);
+/* Writes the fields of the report "status" about the last check. */
+void last_check_report(const struct core *core, struct json *json);
+/* Returns true if an automatic check should have been completed by now. */
+bool check_is_overdue(const struct core *core);
+
+#endif

@@ -1,0 +1,259 @@
+/* directories: the directories of all views as one graph. A node is the prefix of a directory's
+ * entries, and an edge is one of its names, with the views that show that name. */
+#include "core/check/check_priv.h"
+
+#include <stdlib.h>
+
+/* The parent of the hidden directories, which hold unfinished uploads and the notes of mirrors. */
+#define HIDDEN_ROOT KEY_DIRS "0000000000000000000000000000000000000000"
+
+struct directory_node *directories_get(struct directories *directories, struct slice prefix)
+{
+    struct directory_node *node = directories->last;
+    if (node == NULL || !slice_equal(node->prefix, prefix))
+        node = map_get(&directories->by_prefix, prefix);
+    if (node == NULL) {
+        node = base_alloc(sizeof *node);
+        node->prefix = slice_of(base_string(prefix), prefix.size);
+        map_put(&directories->by_prefix, prefix, node);
+    }
+    directories->last = node;
+    return node;
+}
+
+/* Frees the names of `node` that are from before the pass `pass`, except those in a view of
+ * `kept`, which are left with these views. */
+static void drop_names(struct directory_node *node, unsigned pass, view_set kept)
+{
+    for (struct edge **link = &node->names; *link != NULL;) {
+        struct edge *edge = *link;
+        if (edge->pass < pass)
+            edge->views &= kept;
+        if (edge->views != 0) {
+            link = &edge->next_of_child;
+            continue;
+        }
+        *link = edge->next_of_child;
+        free(edge);
+    }
+}
+
+void directories_add_name(struct check *check, struct directory_node *parent, struct slice name,
+                          struct slice prefix, view_set views)
+{
+    struct directory_node *child = directories_get(&check->directories, prefix);
+    if (views & VIEW_LIVE)
+        drop_names(child, check->pass, 0);
+    struct edge *edge = base_alloc(sizeof *edge + name.size + 1);
+    *edge = (struct edge){.parent = parent,
+                          .child = child,
+                          .next_of_child = child->names,
+                          .views = views,
+                          .pass = check->pass};
+    memcpy(edge->name, name.data, name.size);
+    child->names = edge;
+}
+
+void directories_note_location(struct directories *directories, struct slice key,
+                               const struct op_id *version)
+{
+    directories_get(directories, key)->location = *version;
+    directories->locations.sequence +=
+        hash64_seeded(slice_of(version->session.bytes, SESSION_SIZE), version->sequence);
+}
+
+/* A pass can miss a directory that is being renamed. Its live name therefore stays until a later
+ * pass finds another. */
+void directories_begin_pass(struct directories *directories)
+{
+    directories->locations = (struct op_id){0};
+    MAP_EACH(entry, &directories->by_prefix)
+    {
+        struct directory_node *node = entry->value;
+        drop_names(node, UINT32_MAX, VIEW_LIVE);
+        *node = (struct directory_node){.prefix = node->prefix, .names = node->names};
+    }
+}
+
+/* ---- reachability ---- */
+
+enum marking { MARK_REACHED, MARK_IN_SCOPE };
+
+static view_set *marks_of(struct directory_node *node, enum marking marking)
+{
+    return marking == MARK_REACHED ? &node->reached : &node->in_scope;
+}
+
+/* Marks `top` in `views`, and each directory below it in the views in which it is below. */
+static void mark_below(struct directory_node *top, view_set views, enum marking marking)
+{
+    struct directory_node *queue = top;
+    *marks_of(top, marking) |= views;
+    top->next_queued = NULL;
+    while (queue != NULL) {
+        struct directory_node *node = queue;
+        queue = node->next_queued;
+        node->queued = false;
+        for (struct edge *edge = node->children; edge != NULL; edge = edge->next_of_parent) {
+            struct directory_node *child = edge->child;
+            view_set added = *marks_of(node, marking) & edge->views & ~*marks_of(child, marking);
+            *marks_of(child, marking) |= added;
+            if (marking == MARK_REACHED)
+                edge->leads |= added;
+            if (added == 0 || child->queued)
+                continue;
+            child->queued = true;
+            child->next_queued = queue;
+            queue = child;
+        }
+    }
+}
+
+static bool has_live_name(const struct directory_node *node)
+{
+    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child)
+        if (edge->views & VIEW_LIVE)
+            return true;
+    return false;
+}
+
+/* Returns the directory above `node` that has no name, or else one of a cycle above it. */
+static struct directory_node *find_top(struct directory_node *node, size_t directory_count)
+{
+    for (size_t steps = 0; steps < directory_count && has_live_name(node); steps++) {
+        const struct edge *edge = node->names;
+        while ((edge->views & VIEW_LIVE) == 0)
+            edge = edge->next_of_child;
+        node = edge->parent;
+    }
+    return node;
+}
+
+/* Each rename of a directory changes its location record (PROTOCOL 11), and so ends the suspicion.
+ * The prefix of a directory from before protocol version 3 does not lead to that record. */
+static void note_unreachable(struct check *check, struct directory_node *top)
+{
+    bool has_id = key_has_prefix(top->prefix, KEY_DIRS) &&
+                  top->prefix.size == strlen(KEY_DIRS) + OP_TEXT_SIZE;
+    mark_below(top, VIEW_LIVE, MARK_REACHED);
+    if (!check_is_whole(check))
+        return;
+    mark_below(top, VIEW_LIVE, MARK_IN_SCOPE);
+    suspect_note(check,
+                 &(struct suspect){.kind = CHECK_UNREACHABLE_DIRECTORY,
+                                   .key = top->prefix,
+                                   .version = has_id ? top->location : check->directories.locations,
+                                   .views = VIEW_LIVE,
+                                   .have = has_live_name(top)});
+}
+
+/* In a snapshot, the path may lead to another directory than it does now. */
+static void mark_scope_by_path(struct check *check)
+{
+    for (view_set left = check->views.all; left != 0;) {
+        view_set view = left & -left, same = left;
+        struct directory_node *node = directories_get(&check->directories, slice_of(NULL, 0));
+        for (struct slice rest = check->path; node != NULL && rest.size > 0;) {
+            const uint8_t *slash = memchr(rest.data, '/', rest.size);
+            size_t size = slash != NULL ? (size_t)(slash - rest.data) : rest.size;
+            const struct edge *edge = node->children;
+            while (edge != NULL && ((edge->views & view) == 0 ||
+                                    !slice_equal(slice_str(edge->name), slice_of(rest.data, size))))
+                edge = edge->next_of_parent;
+            node = edge != NULL ? edge->child : NULL;
+            same &= edge != NULL ? edge->views : view;
+            size = min_size(size + 1, rest.size);
+            rest = slice_of(rest.data + size, rest.size - size);
+        }
+        if (node != NULL)
+            mark_below(node, same, MARK_IN_SCOPE);
+        left &= ~same;
+    }
+}
+
+void directories_resolve(struct check *check)
+{
+    struct directories *directories = &check->directories;
+    struct directory_node *root = directories_get(directories, slice_of(NULL, 0));
+    struct directory_node *hidden = directories_get(directories, slice_str(HIDDEN_ROOT));
+    struct directory_node *scope = directories_get(directories, check->prefix);
+    MAP_EACH(entry, &directories->by_prefix)
+    {
+        const struct directory_node *node = entry->value;
+        for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+            edge->leads = 0;
+            edge->next_of_parent = edge->parent->children;
+            edge->parent->children = edge;
+        }
+    }
+    mark_below(root, check->views.all, MARK_REACHED);
+    mark_below(hidden, VIEW_LIVE, MARK_REACHED);
+    mark_below(scope, scope->reached | VIEW_LIVE, MARK_IN_SCOPE);
+    if (check_is_whole(check))
+        mark_below(hidden, VIEW_LIVE, MARK_IN_SCOPE);
+    else
+        mark_scope_by_path(check);
+    MAP_EACH(entry, &directories->by_prefix)
+    {
+        struct directory_node *node = entry->value;
+        node->is_adrift = (node->reached & VIEW_LIVE) == 0;
+    }
+    MAP_EACH(entry, &directories->by_prefix)
+    {
+        struct directory_node *node = entry->value;
+        if (node->live_entries > 0 && (node->reached & VIEW_LIVE) == 0)
+            note_unreachable(check, find_top(node, directories->by_prefix.count));
+    }
+    struct check_summary *summary = &check->result.summary;
+    summary->files = summary->directories = 0;
+    MAP_EACH(entry, &directories->by_prefix)
+    {
+        const struct directory_node *node = entry->value;
+        if ((node->in_scope & VIEW_LIVE) == 0)
+            continue;
+        summary->files += node->live_files;
+        summary->directories += node->live_entries - node->live_files;
+    }
+}
+
+/* ---- paths ---- */
+
+view_set directory_path(const struct directory_node *directory, view_set views, struct buf *out)
+{
+    view_set view = views & VIEW_LIVE ? VIEW_LIVE : views & -views;
+    struct buf names = {0}; /* pointers, from the bottom up */
+    for (;;) {
+        const struct edge *edge = directory->names;
+        while (edge != NULL && (edge->leads & view) == 0)
+            edge = edge->next_of_child;
+        if (edge == NULL)
+            break;
+        const char *name = edge->name;
+        buf_append(&names, (const void *)&name, sizeof name);
+        views &= edge->leads;
+        directory = edge->parent;
+    }
+    bool is_hidden = slice_equal(directory->prefix, slice_str(HIDDEN_ROOT));
+    struct slice top = is_hidden ? slice_str(KEY_RESERVED) : directory->prefix;
+    buf_append(out, top.data, top.size);
+    for (const char *name; names.size > 0; names.size -= sizeof name) {
+        memcpy((void *)&name, names.blob->data + names.size - sizeof name, sizeof name);
+        buf_append(out, "/", out->size > 0);
+        buf_append(out, name, strlen(name));
+    }
+    buf_free(&names);
+    return top.size > 0 ? view : views;
+}
+
+void directories_free(struct directories *directories)
+{
+    MAP_EACH(entry, &directories->by_prefix)
+    {
+        struct directory_node *node = entry->value;
+        drop_names(node, UINT32_MAX, 0);
+        free((void *)(uintptr_t)node->prefix.data);
+        free(node);
+    }
+    map_free(&directories->by_prefix);
+    *directories = (struct directories){0};
+}

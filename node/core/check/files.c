@@ -1,0 +1,388 @@
+/* files: the second half of a pass. File records, extent pages, chunks and the references from the
+ * first half are all ordered by FILEID, so they are joined one file at a time. The first pass takes
+ * every file in its scope, and later passes only those with a suspect. */
+#include "core/check/check_priv.h"
+
+#include "core/retire/in_use.h"
+
+#include <stdlib.h>
+
+/* The writer of a record frees the chunks of the previous version after a pause for readers. */
+#define RECLAIM_US (6 * 1000000ULL)
+
+static const char *const prefixes[STREAMS] = {[STREAM_OF_RECORDS] = KEY_FILES,
+                                              [STREAM_OF_PAGES] = KEY_PAGES,
+                                              [STREAM_OF_CHUNKS] = KEY_CHUNKS};
+
+void checked_file_free(struct checked_file *file)
+{
+    reference_list_free(file->names);
+    reference_list_free(file->copies);
+    file_parts_free(&file->parts);
+    *file = (struct checked_file){.step = FILE_NEXT};
+}
+
+void check_files_begin(struct check *check)
+{
+    check->next_suspect_file = 0;
+    if (check->pass == 1)
+        check->result.summary.chunks = check->result.summary.stored_chunks = 0;
+    stream_open(check, STREAM_OF_RECORDS, KEY_FILES, KEY_RESERVED "/files0");
+    stream_open(check, STREAM_OF_PAGES, KEY_PAGES, KEY_RESERVED "/pages0");
+    stream_open(check, STREAM_OF_CHUNKS, KEY_CHUNKS, KEY_RESERVED "/chunks0");
+}
+
+/* Like stream_peek(), but passes the keys that have no FILEID, to which nothing can refer. */
+static enum stream_state peek_file(struct core *core, struct check *check, enum stream_id id,
+                                   struct slice *ret_key, struct op_id *ret_file)
+{
+    enum stream_state state;
+    while ((state = stream_peek(core, check, id, ret_key)) == STREAM_HAS_KEY) {
+        *ret_file = key_file(*ret_key);
+        if (ret_file->sequence != 0)
+            break;
+        struct arena arena = {0};
+        struct scanned scanned;
+        stream_take(core, check, id, &arena, *ret_key, &scanned);
+        arena_free(&arena);
+    }
+    return state;
+}
+
+/* Like stream_peek(), for the keys of the current file. */
+static enum stream_state peek_own(struct core *core, struct check *check, enum stream_id id,
+                                  struct slice *ret_key)
+{
+    struct op_id file;
+    enum stream_state state = peek_file(core, check, id, ret_key, &file);
+    return state == STREAM_HAS_KEY && !op_id_equal(&file, &check->file.id) ? STREAM_AT_END : state;
+}
+
+/* ---- choosing the next file ---- */
+
+static enum stream_state find_next(struct core *core, struct check *check, struct op_id *ret)
+{
+    if (check->pass > 1) {
+        if (check->next_suspect_file == check->suspects.file_count)
+            return STREAM_AT_END;
+        *ret = check->suspects.ordered[check->next_suspect_file++]->id;
+        return STREAM_HAS_KEY;
+    }
+    bool found = check->references.count > 0, waits = false;
+    if (found)
+        *ret = check->references.items[0]->file;
+    for (unsigned id = STREAM_OF_RECORDS; check_is_whole(check) && id < STREAMS; id++) {
+        struct slice key;
+        struct op_id file;
+        enum stream_state state = peek_file(core, check, id, &key, &file);
+        waits = waits || state == STREAM_WAITS;
+        if (state == STREAM_HAS_KEY && (!found || op_id_compare(&file, ret) < 0)) {
+            *ret = file;
+            found = true;
+        }
+    }
+    return waits ? STREAM_WAITS : found ? STREAM_HAS_KEY : STREAM_AT_END;
+}
+
+/* A directory that is adrift may be in the scope, and only have been renamed during the pass. */
+static void begin_file(struct check *check, const struct op_id *id)
+{
+    struct checked_file *file = &check->file;
+    bool is_wanted = check_is_whole(check) || check->pass > 1;
+    file->id = *id;
+    for (struct reference *name; (name = references_take(&check->references, id)) != NULL;) {
+        struct reference **list = name->copy.sequence != 0 ? &file->copies : &file->names;
+        name->next = *list;
+        *list = name;
+        name->views &= name->parent->reached;
+        is_wanted = is_wanted || (name->views & name->parent->in_scope) ||
+                    ((name->views & VIEW_LIVE) && name->parent->is_adrift);
+    }
+    if (!is_wanted) {
+        checked_file_free(file);
+        return;
+    }
+    for (unsigned stream = STREAM_OF_RECORDS; stream < STREAMS; stream++) {
+        char text[PART_KEY_SIZE_MAX];
+        stream_seek(&check->streams[stream],
+                    slice_public(key_part(text, prefixes[stream], id, NULL)));
+    }
+    file->step = FILE_RECORD;
+}
+
+static void end_file(struct check *check)
+{
+    struct suspect_file *suspect = suspects_find_file(&check->suspects, &check->file.id);
+    if (suspect != NULL && check->file.names != NULL) {
+        reference_list_free(suspect->names);
+        suspect->names = check->file.names;
+        check->file.names = NULL;
+    }
+    checked_file_free(&check->file);
+}
+
+/* ---- the file record ---- */
+
+static view_set named_in(const struct checked_file *file, bool certainly)
+{
+    view_set views = 0;
+    for (const struct reference *name = file->names; name != NULL; name = name->next)
+        if (!certainly || name->role != NAME_IS_CHANGING)
+            views |= name->views;
+    return views;
+}
+
+static void note_record_lost(struct check *check, view_set views)
+{
+    char text[PART_KEY_SIZE_MAX];
+    const struct op_id *file = &check->file.id;
+    if (views != 0)
+        suspect_note(check,
+                     &(struct suspect){.kind = CHECK_LOST,
+                                       .key = slice_public(key_part(text, KEY_FILES, file, NULL)),
+                                       .file = *file,
+                                       .views = views});
+}
+
+/* Returns the views in which a name may lack the record. A link can race with the removal of the
+ * last name, and readers then take the record's tombstone for the removal of the link. */
+static view_set removed_in(const struct check *check, const struct record *record)
+{
+    const struct op_id *file = &check->file.id;
+    view_set views = retention_forgets(&check->views.plan, file, file, 0) ? ~VIEW_LIVE : 0;
+    if (record->has_register && record->reg.version.kind == TOYSTORE_TOMBSTONE)
+        views |= views_since(&check->views, record->reg.since_us);
+    return views;
+}
+
+static void check_record(struct core *core, struct check *check, struct arena *arena,
+                         const struct scanned *scanned)
+{
+    struct checked_file *file = &check->file;
+    const struct record *record = &scanned->record;
+    view_set wanted = named_in(file, false) | VIEW_LIVE, found = 0;
+    struct shown_list shown;
+    views_show(&check->views, arena, scanned->key, record, &shown);
+    file->parts.versions = base_alloc((shown.count + 1) * sizeof *file->parts.versions);
+    for (size_t i = 0; i < shown.count; i++) {
+        const struct shown *item = &shown.items[i];
+        if (item->how == OLD_VERSION_LOST || (item->views & wanted) == 0)
+            continue;
+        struct file_version *version = &file->parts.versions[file->parts.version_count++];
+        *version = (struct file_version){.op = item->version->op, .views = item->views & wanted};
+        if (item->how == OLD_VERSION_COPIED)
+            version->copy = old_version_copy_name(&version->op, item->version->value);
+        else
+            version->value = blob_copy(item->version->value);
+        found |= version->views;
+    }
+    file->parts.unreadable = named_in(file, true) & ~found & ~removed_in(check, record);
+    file->may_use_any_chunk = (scanned->copies == 0 && scanned->corrupt > 0) ||
+                              version_is_recent(core, &record->reg.version, RECLAIM_US);
+    if (found != 0)
+        suspect_note_copies(
+            core, check, scanned,
+            (struct suspect){.version = record->reg.version.op, .file = file->id, .views = found});
+    if (found & VIEW_LIVE)
+        links_compare(core, check, scanned->key, shown.items[0].version);
+}
+
+static bool read_record(struct core *core, struct check *check)
+{
+    struct arena arena = {0};
+    struct scanned scanned = {0};
+    struct slice key;
+    enum stream_state state = peek_own(core, check, STREAM_OF_RECORDS, &key);
+    if (state == STREAM_WAITS)
+        return false;
+    if (state == STREAM_HAS_KEY)
+        stream_take(core, check, STREAM_OF_RECORDS, &arena, key, &scanned);
+    check_record(core, check, &arena, &scanned);
+    arena_free(&arena);
+    return true;
+}
+
+/* ---- pages and chunks ---- */
+
+static void note_copy(const struct core *core, struct check *check, const struct scanned *scanned,
+                      const struct reference *name)
+{
+    struct buf entry = {0};
+    key_join(&entry, name->parent->prefix, slice_str(name->name));
+    suspect_note_copies(
+        core, check, scanned,
+        (struct suspect){.file = check->file.id, .entry = buf_slice(&entry), .views = name->views});
+    buf_free(&entry);
+}
+
+/* A chunk that has been deleted stays readable only for snapshots. */
+static void note_part(const struct core *core, struct check *check, const struct scanned *scanned,
+                      const struct part *part)
+{
+    struct suspect like = {.key = scanned->key, .file = check->file.id, .views = part->views};
+    view_set lost = scanned->deleted ? part->views & VIEW_LIVE : 0;
+    if (part->is_unreadable && scanned->absent == 0)
+        lost = part->views;
+    like.views &= ~lost;
+    if (like.views != 0)
+        suspect_note_copies(core, check, scanned, like);
+    like.views = lost;
+    like.kind = CHECK_LOST;
+    if (lost != 0)
+        suspect_note(check, &like);
+}
+
+/* A running writer may be about to publish its chunk (PROTOCOL 8, "Orphaned chunks"). */
+static void note_unreferenced(struct check *check, const struct scanned *scanned,
+                              const struct op_id *name)
+{
+    const struct checked_file *file = &check->file;
+    if (!check_is_whole(check) || scanned->deleted || file->may_use_any_chunk ||
+        check_may_write(check, &name->session) ||
+        map_get(&check->record_copies, scanned->key) != NULL)
+        return;
+    suspect_note(check, &(struct suspect){.kind = CHECK_UNREFERENCED,
+                                          .key = scanned->key,
+                                          .file = file->id,
+                                          .views = VIEW_LIVE,
+                                          .have = scanned->size});
+}
+
+static void check_part(const struct core *core, struct check *check, const struct parts *parts,
+                       const struct scanned *scanned)
+{
+    struct op_id name = key_part_name(scanned->key);
+    struct part *part = parts_find(parts, &name);
+    bool is_referenced = part != NULL;
+    if (part != NULL) {
+        part->was_seen = true;
+        check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
+        note_part(core, check, scanned, part);
+    }
+    for (struct reference *copy = check->file.copies; copy != NULL; copy = copy->next) {
+        if (copy->views == 0 || parts != &check->file.parts.chunks ||
+            !op_id_equal(&copy->copy, &name))
+            continue;
+        note_copy(core, check, scanned, copy);
+        copy->views = 0;
+        is_referenced = true;
+    }
+    if (!is_referenced)
+        note_unreferenced(check, scanned, &name);
+    check->result.summary.stored_chunks += scanned->size > 0 && check->pass == 1;
+    check->result.summary.chunks += is_referenced && check->pass == 1;
+}
+
+static bool read_parts(struct core *core, struct check *check, enum stream_id id,
+                       const struct parts *parts)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct scanned scanned;
+    struct slice key;
+    enum stream_state state;
+    while ((state = peek_own(core, check, id, &key)) == STREAM_HAS_KEY) {
+        stream_take(core, check, id, NULL, key, &scanned);
+        check_part(core, check, parts, &scanned);
+    }
+    if (state == STREAM_WAITS)
+        return false;
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct part *part = &parts->items[i];
+        if (part->was_seen)
+            continue;
+        scanned = (struct scanned){
+            .key = slice_public(key_part(text, prefixes[id], &check->file.id, &part->name))};
+        check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
+        note_part(core, check, &scanned, part);
+    }
+    return true;
+}
+
+static void note_unseen_copies(const struct core *core, struct check *check)
+{
+    char text[PART_KEY_SIZE_MAX];
+    for (const struct reference *copy = check->file.copies; copy != NULL; copy = copy->next) {
+        struct scanned none = {
+            .key = slice_public(key_part(text, KEY_CHUNKS, &copy->file, &copy->copy))};
+        if (copy->views != 0)
+            note_copy(core, check, &none, copy);
+    }
+}
+
+static void file_on_in_use(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                           size_t count)
+{
+    struct check *check = check_find(core, handle);
+    if (check == NULL || check->problem[0] != '\0')
+        return;
+    struct in_use in_use = in_use_evaluate(answers, count);
+    check->file.may_use_any_chunk = in_use.open || !in_use.answered;
+    check->file.step = FILE_PAGES;
+    check_continue(core, check);
+}
+
+/* Before chunks count as leaked, asks whether a mount has their file open, as the sweep does.
+ * Returns true if it has asked. */
+static bool ask_if_open(struct core *core, struct check *check)
+{
+    const struct checked_file *file = &check->file;
+    if (check->pass < CHECK_PASSES || file->may_use_any_chunk ||
+        !suspects_find_file(&check->suspects, &file->id)->has_unreferenced)
+        return false;
+    in_use_ask(core, &file->id, NULL, 0, file_on_in_use, check->operation.handle);
+    return true;
+}
+
+/* ---- all files ---- */
+
+/* Returns false if the step has to wait. */
+static bool take_step(struct core *core, struct check *check)
+{
+    struct checked_file *file = &check->file;
+    switch (file->step) {
+    case FILE_NEXT:
+        break;
+    case FILE_RECORD:
+        if (!read_record(core, check))
+            return false;
+        file->step = FILE_EXTENTS;
+        break;
+    case FILE_EXTENTS:
+        if (!extents_continue(core, check))
+            return false;
+        note_record_lost(check, file->parts.unreadable);
+        file->may_use_any_chunk = file->may_use_any_chunk || file->parts.unreadable != 0;
+        file->step = ask_if_open(core, check) ? FILE_IN_USE : FILE_PAGES;
+        break;
+    case FILE_IN_USE:
+        return false;
+    case FILE_PAGES:
+        if (!read_parts(core, check, STREAM_OF_PAGES, &file->parts.pages))
+            return false;
+        file->step = FILE_CHUNKS;
+        break;
+    case FILE_CHUNKS:
+        if (!read_parts(core, check, STREAM_OF_CHUNKS, &file->parts.chunks))
+            return false;
+        note_unseen_copies(core, check);
+        end_file(check);
+        break;
+    }
+    return true;
+}
+
+bool check_files_continue(struct core *core, struct check *check)
+{
+    for (;;) {
+        if (check->file.step != FILE_NEXT) {
+            if (!take_step(core, check))
+                return false;
+            continue;
+        }
+        struct op_id next;
+        enum stream_state state = find_next(core, check, &next);
+        if (state != STREAM_HAS_KEY)
+            return state == STREAM_AT_END;
+        begin_file(check, &next);
+    }
+}

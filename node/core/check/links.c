@@ -1,0 +1,70 @@
+/* links: compares the names that a file record lists with the names that refer to the file.
+ *
+ * Every rename and link puts the record between the put of the new name and the removal of the old
+ * one (fs/chunks/links.c). A suspect is tied to the record's version, so a pass that has missed a
+ * name because of a rename leaves none. */
+#include "core/check/check_priv.h"
+
+/* So long the creator of a file may take from the put of its record to that of its name. */
+#define NAME_DUE_US (120 * 1000000ULL)
+
+bool version_is_recent(const struct core *core, const struct version *version, uint64_t age_us)
+{
+    uint64_t now_us = core_cluster_us(core);
+    return now_us < version->time_us + age_us && version->time_us < now_us + age_us;
+}
+
+/* Returns false if the record is sure of a name that was not found, or lacks one that was. The
+ * names in link buckets are compared only by their number. */
+static bool names_agree(const struct reference *found, const struct file_names *listed,
+                        uint64_t found_count)
+{
+    struct map keys = {0};
+    struct buf key = {0};
+    uint64_t sure_count = 0;
+    bool has_buckets = false, agree = true;
+    for (size_t i = 0; i < listed->count; i++)
+        has_buckets = has_buckets || file_name_is_bucket(listed->items[i].key);
+    for (; found != NULL; found = found->next) {
+        if ((found->views & VIEW_LIVE) == 0)
+            continue;
+        key.size = 0;
+        key_join(&key, found->parent->prefix, slice_str(found->name));
+        map_put(&keys, buf_slice(&key), &keys);
+        if (found->role == NAME_IS_LINK && !has_buckets)
+            agree = agree && file_names_find(listed, buf_slice(&key)) != NULL;
+    }
+    for (size_t i = 0; i < listed->count; i++) {
+        const struct file_name *name = &listed->items[i];
+        if (!name->sure || name->changed)
+            continue;
+        sure_count += name->links;
+        agree = agree && (file_name_is_bucket(name->key) || map_get(&keys, name->key) != NULL);
+    }
+    map_free(&keys);
+    buf_free(&key);
+    return agree && found_count >= sure_count;
+}
+
+void links_compare(const struct core *core, struct check *check, struct slice key,
+                   const struct version *record)
+{
+    struct suspect suspect = {
+        .key = key, .version = record->op, .file = check->file.id, .views = VIEW_LIVE};
+    struct arena arena = {0};
+    struct file_names listed;
+    bool may_be_new = check_may_write(check, &suspect.file.session) &&
+                      version_is_recent(core, record, NAME_DUE_US);
+    for (const struct reference *name = check->file.names; name != NULL; name = name->next)
+        suspect.have += (name->views & VIEW_LIVE) != 0;
+    if (suspect.have == 0 && check_is_whole(check) && !may_be_new) {
+        suspect.kind = CHECK_UNREACHABLE_FILE;
+        suspect_note(check, &suspect);
+    } else if (suspect.have > 0 && file_names_open(&arena, record->value, &listed) == 0 &&
+               !names_agree(check->file.names, &listed, suspect.have)) {
+        suspect.kind = CHECK_WRONG_LINKS;
+        suspect.want = file_names_links(&listed);
+        suspect_note(check, &suspect);
+    }
+    arena_free(&arena);
+}

@@ -1,0 +1,289 @@
+/* names: the first half of a pass, which reads every directory entry. An inline file is checked at
+ * once, and takes no memory. A directory becomes an edge of the graph (directories.c). A name that
+ * needs a file record or a copy becomes a reference, for the second half (files.c). */
+#include "core/check/check_priv.h"
+
+#include "rules/rename_intent.h"
+
+#include <stdlib.h>
+
+/* All keys that are not internal. '0' follows '/'. */
+static const struct {
+    const char *from, *to;
+} ranges[] = {{"", KEY_RESERVED "/"}, {KEY_DIRS, KEY_RESERVED "/dirs0"}, {KEY_RESERVED "0", ""}};
+
+/* An old version of a directory that can be followed only once its value has been fetched. */
+struct copied_directory {
+    struct copied_directory *next;
+    struct version version; /* without value, extra and covers */
+    struct op_id copy;
+    struct directory_node *parent;
+    view_set views;
+    char key[];
+};
+
+/* ---- the heap of references ---- */
+
+static bool is_before(const struct reference *a, const struct reference *b)
+{
+    return op_id_compare(&a->file, &b->file) < 0;
+}
+
+static void references_push(struct references *heap, struct reference *reference)
+{
+    if (heap->count == heap->capacity) {
+        heap->capacity = max_size(64, 2 * heap->capacity);
+        heap->items = (struct reference **)base_realloc(
+            (void *)heap->items, heap->capacity * sizeof(struct reference *));
+    }
+    size_t at = heap->count++;
+    for (; at > 0 && is_before(reference, heap->items[(at - 1) / 2]); at = (at - 1) / 2)
+        heap->items[at] = heap->items[(at - 1) / 2];
+    heap->items[at] = reference;
+}
+
+static struct reference *references_pop(struct references *heap)
+{
+    struct reference *first = heap->items[0], *last = heap->items[--heap->count];
+    size_t at = 0;
+    for (size_t child = 1; child < heap->count; at = child, child = 2 * at + 1) {
+        child += child + 1 < heap->count && is_before(heap->items[child + 1], heap->items[child]);
+        if (!is_before(heap->items[child], last))
+            break;
+        heap->items[at] = heap->items[child];
+    }
+    heap->items[at] = last;
+    return first;
+}
+
+struct reference *references_take(struct references *references, const struct op_id *file)
+{
+    while (references->count > 0 && op_id_compare(&references->items[0]->file, file) <= 0) {
+        struct reference *reference = references_pop(references);
+        if (op_id_equal(&reference->file, file))
+            return reference;
+        free(reference);
+    }
+    return NULL;
+}
+
+void reference_list_free(struct reference *list)
+{
+    for (struct reference *next; list != NULL; list = next) {
+        next = list->next;
+        free(list);
+    }
+}
+
+static void references_free(struct references *references)
+{
+    for (size_t i = 0; i < references->count; i++)
+        free(references->items[i]);
+    free((void *)references->items);
+    *references = (struct references){0};
+}
+
+/* ---- one entry ---- */
+
+static void add_reference(struct check *check, struct slice key, struct reference like)
+{
+    if (check->pass > 1 && suspects_find_file(&check->suspects, &like.file) == NULL)
+        return;
+    struct slice name = key_name(key);
+    struct reference *reference = base_alloc(sizeof *reference + name.size + 1);
+    *reference = like;
+    memcpy(reference->name, name.data, name.size);
+    references_push(&check->references, reference);
+}
+
+/* Follows an entry to its directory or its file record. `like` has the parent and the views. */
+static void follow(struct check *check, struct slice key, const struct standing *entry,
+                   const struct op_id *version, struct reference like)
+{
+    like.file = op_from_public(entry->attributes.file);
+    if (like.file.sequence == 0)
+        like.file = *version;
+    if (entry->kind == TOYSTORE_REFERENCE) {
+        add_reference(check, key, like);
+    } else if (entry->kind == TOYSTORE_FILE && check->pass > 1) {
+        /* A record without a name may be that of an inline file whose promotion is unfinished. */
+        like.role = NAME_IS_CHANGING;
+        add_reference(check, key, like);
+    } else if (entry->kind == TOYSTORE_DIRECTORY) {
+        struct buf prefix = {0};
+        key_entries(&prefix, key, entry->attributes.flags, &like.file, entry->value);
+        directories_add_name(check, like.parent, key_name(key), buf_slice(&prefix), like.views);
+        buf_free(&prefix);
+    }
+}
+
+/* A claim's entry depends on the other name, which is read at another time, so both of its
+ * entries count. */
+static bool follow_intent(struct check *check, struct slice key, const struct version *version,
+                          struct reference like)
+{
+    struct toystore_version stored = {.kind = TOYSTORE_DIRECTORY,
+                                      .attributes = version->attributes,
+                                      .value = slice_to_public(version->value)};
+    struct rename_end end;
+    if (!rename_intent_decode(&(struct toystore_result){.versions = &stored, .version_count = 1},
+                              NULL, &end))
+        return false;
+    like.role = NAME_IS_CHANGING;
+    if (end.state != MOVING_DONE)
+        follow(check, key, &end.here, &version->op, like);
+    if (end.state != MOVING_BEGUN)
+        follow(check, key, &end.comes, &version->op, like);
+    return true;
+}
+
+static void note_lost(struct check *check, struct slice key, view_set views)
+{
+    suspect_note(check,
+                 &(struct suspect){.kind = CHECK_LOST, .key = key, .entry = key, .views = views});
+}
+
+static void follow_version(struct check *check, struct slice key, const struct version *version,
+                           struct reference like)
+{
+    struct standing entry = {
+        .kind = version->kind, .attributes = version->attributes, .value = version->value};
+    if (version->kind != TOYSTORE_DIRECTORY || !(version->attributes.flags & TOYSTORE_FLAG_MOVING))
+        follow(check, key, &entry, &version->op, like);
+    else if (!follow_intent(check, key, version, like))
+        note_lost(check, key, like.views);
+}
+
+static void follow_copy(struct check *check, struct slice key, const struct version *version,
+                        struct reference like)
+{
+    struct reference copy = like;
+    copy.file = version->op;
+    copy.copy = old_version_copy_name(&version->op, version->value);
+    add_reference(check, key, copy);
+    if (version->kind != TOYSTORE_DIRECTORY ||
+        !(version->attributes.flags & (TOYSTORE_FLAG_MOVING | TOYSTORE_FLAG_PREFIX))) {
+        follow_version(check, key, version, like);
+        return;
+    }
+    struct copied_directory *copied = base_alloc(sizeof *copied + key.size + 1);
+    *copied = (struct copied_directory){
+        .next = check->copied_directories,
+        .version = {.op = version->op, .kind = version->kind, .attributes = version->attributes},
+        .copy = copy.copy,
+        .parent = like.parent,
+        .views = like.views};
+    memcpy(copied->key, key.data, key.size);
+    check->copied_directories = copied;
+}
+
+static void check_entry(struct core *core, struct check *check, struct arena *arena,
+                        const struct scanned *scanned)
+{
+    struct slice key = scanned->key;
+    struct shown_list shown;
+    views_show(&check->views, arena, key, &scanned->record, &shown);
+    bool is_corrupt = scanned->copies == 0 && scanned->corrupt > 0;
+    if (key.size == 0 || (shown.count == 0 && !is_corrupt))
+        return;
+    struct directory_node *parent = directories_get(&check->directories, key_parent(key));
+    if (is_corrupt)
+        note_lost(check, key, check->views.all);
+    view_set views = 0;
+    for (size_t i = 0; i < shown.count; i++) {
+        const struct shown *item = &shown.items[i];
+        struct reference like = {.parent = parent, .views = item->views};
+        if (scanned->record.sloppy_count > 0)
+            like.role = NAME_IS_SIBLING;
+        if (item->how == OLD_VERSION_LOST)
+            note_lost(check, key, item->views);
+        else if (item->how == OLD_VERSION_COPIED)
+            follow_copy(check, key, item->version, like);
+        else
+            follow_version(check, key, item->version, like);
+        views |= item->views;
+    }
+    if (is_corrupt || (views & VIEW_LIVE)) {
+        parent->live_entries++;
+        parent->live_files += is_corrupt || shown.items[0].version->kind != TOYSTORE_DIRECTORY;
+    }
+    if (!is_corrupt)
+        suspect_note_copies(core, check, scanned,
+                            (struct suspect){.version = scanned->record.reg.version.op,
+                                             .entry = key,
+                                             .views = views});
+}
+
+/* ---- all entries ---- */
+
+static void take_key(struct core *core, struct check *check, struct slice key)
+{
+    struct arena arena = {0};
+    struct scanned scanned;
+    stream_take(core, check, STREAM_OF_NAMES, &arena, key, &scanned);
+    if (!key_has_prefix(key, KEY_DIRS) || key_parent(key).size >= strlen(KEY_DIRS))
+        check_entry(core, check, &arena, &scanned);
+    else if (scanned.record.has_register && scanned.record.reg.version.kind != TOYSTORE_TOMBSTONE)
+        directories_note_location(&check->directories, key, &scanned.record.reg.version.op);
+    arena_free(&arena);
+}
+
+/* The reference to a copy reports it if it is lost. */
+static bool follow_copied_directories(struct core *core, struct check *check)
+{
+    while (check->copied_directories != NULL) {
+        struct copied_directory *copied = check->copied_directories;
+        char text[PART_KEY_SIZE_MAX];
+        struct slice key =
+            slice_public(key_part(text, KEY_CHUNKS, &copied->version.op, &copied->copy));
+        struct blob *value;
+        enum fetch_state state = fetch_value(core, check, key, &value);
+        if (state == FETCH_WAITS)
+            return false;
+        if (state == FETCH_DONE) {
+            copied->version.value = blob_slice(value);
+            follow_version(check, slice_str(copied->key), &copied->version,
+                           (struct reference){.parent = copied->parent, .views = copied->views});
+        }
+        fetch_drop(check, key);
+        check->copied_directories = copied->next;
+        free(copied);
+    }
+    return true;
+}
+
+void check_names_free(struct check *check)
+{
+    references_free(&check->references);
+    while (check->copied_directories != NULL) {
+        struct copied_directory *copied = check->copied_directories;
+        check->copied_directories = copied->next;
+        free(copied);
+    }
+}
+
+void check_names_begin(struct check *check)
+{
+    check_names_free(check);
+    directories_begin_pass(&check->directories);
+    check->name_range = 0;
+    stream_open(check, STREAM_OF_NAMES, ranges[0].from, ranges[0].to);
+}
+
+bool check_names_continue(struct core *core, struct check *check)
+{
+    for (;;) {
+        struct slice key;
+        enum stream_state state = stream_peek(core, check, STREAM_OF_NAMES, &key);
+        if (state == STREAM_WAITS)
+            return false;
+        if (state == STREAM_HAS_KEY) {
+            take_key(core, check, key);
+        } else if (check->name_range + 1 < ARRAY_COUNT(ranges)) {
+            unsigned next = ++check->name_range;
+            stream_open(check, STREAM_OF_NAMES, ranges[next].from, ranges[next].to);
+        } else {
+            return follow_copied_directories(core, check);
+        }
+    }
+}

@@ -1,0 +1,407 @@
+/* run: the steps of one check (PROTOCOL 19). A pass asks for the running writers, reads all names,
+ * and then all files. If it leaves suspects, two more passes follow. A pass during which the
+ * layouts have changed may have missed keys that moved, and the check starts again. If a storage
+ * node does not answer, the check ends without findings, and says why. */
+#include "core/check/check_priv.h"
+
+#include "core/history/history_priv.h"
+#include "core/members/members.h"
+#include "core/members/protocol.h"
+#include "core/retire/retire.h"
+#include "core/view/view.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    CHECKS_MAX = 4,
+    REPEATS_MAX = 8,
+    PASS_PAUSE_MS = 500,
+    ABANDON_MS = 60000,
+    PACE_FACTOR = 9, /* an automatic check pauses for so many times the duration of each request */
+    PACE_MAX_US = 1000000
+};
+
+#define STATE(name) RUN_##name
+#define TO(name)    (1u << RUN_##name)
+#define RUN_STATES(S)                                                                              \
+    S(NEW, NULL, TO(SETTINGS) | TO(STORE))                                                         \
+    S(SETTINGS, run_read_settings, TO(WRITERS) | TO(STORE))                                        \
+    S(WRITERS, run_ask_writers, TO(NAMES) | TO(PAUSE) | TO(STORE))                                 \
+    S(NAMES, run_read_names, TO(FILES) | TO(STORE))                                                \
+    S(FILES, run_read_files, TO(PAUSE) | TO(CONCLUDE) | TO(STORE))                                 \
+    S(PAUSE, NULL, TO(WRITERS) | TO(STORE))                                                        \
+    S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(LOSSES) | TO(STORE))                          \
+    S(LOSSES, run_record_losses, TO(STORE))                                                        \
+    S(STORE, run_store, TO(DONE))                                                                  \
+    S(DONE, NULL, 0)
+enum { RUN_STATES(OPERATION_ENUM) };
+
+static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_read_files,
+    run_record_losses, run_store;
+
+static struct check *check_of(struct operation *operation)
+{
+    return container_of(operation, struct check, operation);
+}
+
+/* Only a check that has seen everything has findings. */
+static bool run_invariant(struct operation *operation)
+{
+    const struct check *check = check_of(operation);
+    return check->pass <= CHECK_PASSES &&
+           (operation->state >= RUN_LOSSES || check->result.finding_count == 0);
+}
+
+OPERATION_TABLE_THAT(run_table, "check", RUN_STATES, run_invariant)
+
+static void run_move(struct core *core, struct check *check, unsigned state)
+{
+    operation_move(core, &check->operation, state);
+}
+
+struct check *check_find(const struct core *core, uint64_t id)
+{
+    return pool_get(&core->checker->checks, id);
+}
+
+void check_fail(struct check *check, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    if (check->problem[0] == '\0')
+        vsnprintf(check->problem, sizeof check->problem, format, arguments);
+    va_end(arguments);
+}
+
+void check_fail_at_node(struct core *core, struct check *check, node_id node,
+                        enum toystore_status status)
+{
+    const struct member *member = members_find(core, node);
+    const char *name = member != NULL ? member->name : "a storage node";
+    if (status == TOYSTORE_IO)
+        check_fail(check, "%s cannot read its store; restart it, and it repairs the store", name);
+    else if (status == TOYSTORE_TIMEOUT || status == TOYSTORE_UNAVAILABLE)
+        check_fail(check, "%s does not answer; start it, or remove it (toystore remove)", name);
+    else
+        check_fail(check, "%s did not show its keys: %s; see toystore status", name,
+                   toystore_status_meaning(status));
+}
+
+/* ---- waiting ---- */
+
+static void run_on_timer(struct core *core, struct timer *timer)
+{
+    check_continue(core, check_find(core, timer->handle));
+}
+
+bool check_may_ask(struct core *core, struct check *check)
+{
+    if (core->now_us >= check->not_before_us)
+        return true;
+    timer_set(core, &check->timer, check->not_before_us, run_on_timer);
+    return false;
+}
+
+void check_on_answer(struct core *core, struct check *check, uint64_t asked_us)
+{
+    uint64_t pause_us = min_u64(PACE_FACTOR * (core->now_us - asked_us), PACE_MAX_US);
+    if (check->is_automatic)
+        check->not_before_us = max_u64(check->not_before_us, core->now_us + pause_us);
+}
+
+static void run_pause(struct core *core, struct check *check, uint64_t until_us)
+{
+    timer_set(core, &check->timer, until_us, run_on_timer);
+    run_move(core, check, RUN_PAUSE);
+}
+
+/* ---- SETTINGS and CONCLUDE ---- */
+
+static void free_passes(struct check *check)
+{
+    for (unsigned id = 0; id < STREAMS; id++)
+        stream_free(&check->streams[id]);
+    check_names_free(check);
+    checked_file_free(&check->file);
+    suspects_clear(&check->suspects);
+    directories_free(&check->directories);
+    fetches_free(&check->fetches);
+    map_free(&check->record_copies);
+}
+
+static bool may_repeat(struct check *check, const char *reason)
+{
+    if (++check->repeats > REPEATS_MAX)
+        check_fail(check, "%s kept changing during the check; repeat it later", reason);
+    return check->problem[0] == '\0';
+}
+
+/* What was freed with a snapshot, or by `history --forget`, is no loss. */
+static unsigned conclude(struct check *check, const struct history_settings *settings)
+{
+    if (settings->forget_serial != check->views.settings.forget_serial &&
+        check->suspects.all.count > 0)
+        return may_repeat(check, "the snapshots") ? RUN_SETTINGS : RUN_STORE;
+    findings_make(check, views_still_listed(&check->views, settings));
+    return check->result.summary.lost > 0 || check_is_whole(check) ? RUN_LOSSES : RUN_STORE;
+}
+
+static void run_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct check *check = check_find(core, handle);
+    if (check == NULL)
+        return;
+    if (status != TOYSTORE_OK) {
+        check_fail(check, SETTINGS_UNREAD "; see toystore status");
+        run_move(core, check, RUN_STORE);
+    } else if (check->operation.state == RUN_CONCLUDE) {
+        run_move(core, check, conclude(check, settings_current(core)));
+    } else {
+        free_passes(check);
+        views_init(&check->views, settings_current(core));
+        check->pass = 1;
+        run_move(core, check, RUN_WRITERS);
+    }
+}
+
+static void run_read_settings(struct core *core, struct operation *operation)
+{
+    timer_cancel(core, &check_of(operation)->timer);
+    settings_refresh(core, run_on_settings, operation->handle);
+}
+
+/* ---- WRITERS ---- */
+
+static void add_writer(const struct core *core, struct check *check, const struct session *session)
+{
+    if (!retire_noted(core, session))
+        map_put(&check->writers, slice_of(session->bytes, SESSION_SIZE), check);
+}
+
+bool check_may_write(const struct check *check, const struct session *session)
+{
+    return map_get(&check->writers, slice_of(session->bytes, SESSION_SIZE)) != NULL;
+}
+
+static enum toystore_status take_writers(const struct core *core, struct check *check,
+                                         const struct rpc_answer *answer)
+{
+    struct writers_reply reply;
+    struct session_item item;
+    if (answer->status != TOYSTORE_OK)
+        return answer->status;
+    if (!writers_reply_decode(answer->result, &reply))
+        return TOYSTORE_INVALID;
+    struct cursor cursor = cursor_of(reply.sessions.items);
+    for (uint32_t i = 0; i < reply.sessions.count; i++) {
+        if (!session_item_read(&cursor, &item))
+            return TOYSTORE_INVALID;
+        add_writer(core, check, &item.session);
+    }
+    check->keys_total += reply.keys;
+    return (enum toystore_status)reply.status;
+}
+
+static void run_on_writers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                           size_t count)
+{
+    struct check *check = check_find(core, handle);
+    if (check == NULL)
+        return;
+    map_free(&check->writers);
+    check->keys_total = check->keys_read = 0;
+    for (size_t i = 0; i < members_count(core); i++)
+        if (members_at(core, i)->state != TOYSTORE_LEFT)
+            add_writer(core, check, &members_at(core, i)->session);
+    for (size_t i = 0; i < count; i++) {
+        enum toystore_status status = take_writers(core, check, &answers[i]);
+        if (status == TOYSTORE_OK)
+            continue;
+        if (++check->tries < CHECK_TRIES && members_alive(core, answers[i].from)) {
+            run_pause(core, check, core->now_us + CHECK_RETRY_MS * 1000ULL);
+        } else {
+            check_fail_at_node(core, check, answers[i].from, status);
+            run_move(core, check, RUN_STORE);
+        }
+        return;
+    }
+    check->tries = 0;
+    run_move(core, check, RUN_NAMES);
+}
+
+static void run_ask_writers(struct core *core, struct operation *operation)
+{
+    struct check *check = check_of(operation);
+    free(check->nodes);
+    check->nodes = view_everybody(core, &check->node_count);
+    check->layout_oldest = view_oldest(core)->number;
+    check->layout_newest = view_newest(core)->number;
+    members_call(core, check->nodes, check->node_count, METHOD_WRITERS,
+                 RPC_PARAMS(writers_request, {.asker = core->id}), CHECK_TIMEOUT_MS, run_on_writers,
+                 operation->handle);
+}
+
+/* ---- NAMES and FILES ---- */
+
+static void run_read_names(struct core *core, struct operation *operation)
+{
+    check_names_begin(check_of(operation));
+    check_continue(core, check_of(operation));
+}
+
+static void run_read_files(struct core *core, struct operation *operation)
+{
+    directories_resolve(check_of(operation));
+    check_files_begin(check_of(operation));
+    check_continue(core, check_of(operation));
+}
+
+static void end_pass(struct core *core, struct check *check)
+{
+    uint64_t next_us = core->now_us + PASS_PAUSE_MS * 1000ULL;
+    if (check->layout_oldest != view_oldest(core)->number ||
+        check->layout_newest != view_newest(core)->number) {
+        suspects_clear(&check->suspects);
+        check->pass = 1;
+        if (may_repeat(check, "the storage nodes"))
+            run_pause(core, check, next_us);
+        else
+            run_move(core, check, RUN_STORE);
+        return;
+    }
+    int settle_ms = suspects_end_pass(check);
+    if (settle_ms < 0 || check->pass == CHECK_PASSES) {
+        run_move(core, check, RUN_CONCLUDE);
+        return;
+    }
+    if (check->pass == 1)
+        check->first_pass_ended_us = core->now_us;
+    if (++check->pass == CHECK_PASSES)
+        next_us = max_u64(next_us, check->first_pass_ended_us + (uint64_t)settle_ms * 1000);
+    run_pause(core, check, next_us);
+}
+
+/* ---- LOSSES and STORE ---- */
+
+static void run_record_losses(struct core *core, struct operation *operation)
+{
+    lost_files_record(core, check_of(operation));
+}
+
+static void run_store(struct core *core, struct operation *operation)
+{
+    struct check *check = check_of(operation);
+    timer_cancel(core, &check->timer);
+    free_passes(check);
+    check->result.summary.time_s = core_cluster_us(core) / 1000000;
+    check->result.summary.problem = slice_str(check->problem);
+    if (check_is_whole(check) && protocol_allows(core, PROTOCOL_CHECKS))
+        last_check_store(core, check);
+    else
+        run_move(core, check, RUN_DONE);
+}
+
+void check_continue(struct core *core, struct check *check)
+{
+    unsigned state = check->operation.state;
+    bool has_failed = check->problem[0] != '\0';
+    timer_cancel(core, &check->timer);
+    if (state == RUN_LOSSES || state == RUN_STORE)
+        run_move(core, check, state + 1);
+    else if (!has_failed && (state == RUN_NEW || state == RUN_PAUSE))
+        run_move(core, check, state == RUN_NEW ? RUN_SETTINGS : RUN_WRITERS);
+    else if (!has_failed && state == RUN_NAMES && check_names_continue(core, check))
+        run_move(core, check, RUN_FILES);
+    else if (!has_failed && state == RUN_FILES && check_files_continue(core, check))
+        end_pass(core, check);
+    else if (check->problem[0] != '\0')
+        run_move(core, check, RUN_STORE);
+}
+
+/* ---- beginning and ending ---- */
+
+static void check_free(struct check *check)
+{
+    free_passes(check);
+    map_free(&check->writers);
+    free(check->nodes);
+    map_free(&check->lost_files);
+    arena_free(&check->arena);
+}
+
+void check_end(struct core *core, uint64_t id)
+{
+    struct check *check = check_find(core, id);
+    if (check == NULL)
+        return;
+    timer_cancel(core, &check->timer);
+    timer_cancel(core, &check->abandon);
+    check_free(check);
+    pool_delete(&core->checker->checks, id);
+}
+
+static void run_on_abandoned(struct core *core, struct timer *timer)
+{
+    check_end(core, timer->handle);
+}
+
+const struct check_result *check_result(struct core *core, uint64_t id)
+{
+    struct check *check = check_find(core, id);
+    timer_set_after_ms(core, &check->abandon, ABANDON_MS, run_on_abandoned);
+    return check->operation.state == RUN_DONE ? &check->result : NULL;
+}
+
+/* Ends the checks of commands that were interrupted. */
+static void end_unwatched(struct core *core)
+{
+    struct check *check;
+    POOL_EACH(check, &core->checker->checks)
+    if (check->conn != 0 && !rpc_conn_is_open(core, check->conn))
+        check_end(core, check->operation.handle);
+}
+
+uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
+{
+    pool_handle handle;
+    end_unwatched(core);
+    struct check *check = pool_new(&core->checker->checks, &handle);
+    if (check == NULL)
+        return 0;
+    check->operation = (struct operation){.table = &run_table, .handle = handle};
+    check->timer.handle = check->abandon.handle = handle;
+    check->path = arena_copy(&check->arena, path);
+    check->prefix = arena_copy(&check->arena, path.size > 0 ? prefix : path);
+    check->removed = gone_count(core);
+    if (!core->ready)
+        check_fail(check, "%s has not joined its cluster yet", core->self.name);
+    else if (!protocol_allows(core, PROTOCOL_CHECKS))
+        check_fail(check, "an older toystore is still in the cluster; upgrade all members");
+    timer_set_after_ms(core, &check->timer, 0, run_on_timer);
+    timer_set_after_ms(core, &check->abandon, ABANDON_MS, run_on_abandoned);
+    return handle;
+}
+
+struct checker *checker_new(void)
+{
+    struct checker *checker = base_alloc(sizeof *checker);
+    pool_init(&checker->checks, sizeof(struct check), CHECKS_MAX);
+    scans_init(&checker->scans);
+    last_check_pool_init(&checker->reading);
+    fetch_pool_init(&checker->fetches, CHECKS_MAX);
+    return checker;
+}
+
+void checker_free(struct checker *checker)
+{
+    struct check *check;
+    POOL_EACH(check, &checker->checks)
+    check_free(check);
+    pool_free(&checker->checks);
+    pool_free(&checker->fetches);
+    pool_free(&checker->reading);
+    scans_free(&checker->scans);
+    free(checker);
+}

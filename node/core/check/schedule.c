@@ -1,0 +1,146 @@
+/* schedule: starts the automatic checks. The first live storage node checks the store a week after
+ * the last complete check, and after a forced removal, once no partition is moving. It repeats a
+ * check at growing intervals if that was not complete, or found copies missing that may return. */
+#include "core/check/check_priv.h"
+
+#include "core/history/history_priv.h"
+#include "core/members/members.h"
+#include "core/members/protocol.h"
+#include "core/view/view.h"
+#include "wire/values.h"
+
+#define META_CHECK_SINCE "check_since"
+
+enum {
+    TICK_MS = 5000,
+    START_TICK_MS = 500,
+    SETTLED_S = 10,
+    BACKOFF_MIN_S = 600,
+    DAY_S = 86400,
+    WEEK_S = 7 * DAY_S
+};
+
+/* Returns the time since the last complete check, or since this node has known of none. A time
+ * that lies ahead is from a wrong clock, and counts by its distance. */
+static uint64_t unchecked_s(const struct core *core)
+{
+    const struct checker *checker = core->checker;
+    uint64_t now_s = core_cluster_us(core) / SECOND_US;
+    uint64_t then_s = checker->last.summary.time_s;
+    if (then_s == 0)
+        then_s = checker->schedule.since_s;
+    if (!checker->last.known || then_s == 0)
+        return 0;
+    return now_s > then_s ? now_s - then_s : then_s - now_s;
+}
+
+bool check_is_overdue(const struct core *core)
+{
+    return unchecked_s(core) > 2ULL * WEEK_S;
+}
+
+static bool lacks_copies(const struct check_summary *summary)
+{
+    return summary->degraded + summary->unavailable > 0;
+}
+
+static bool is_due(const struct core *core)
+{
+    const struct last_check *last = last_check(core);
+    const struct schedule_state *schedule = &core->checker->schedule;
+    bool may_repeat = core->now_us >= schedule->not_before_us;
+    if (gone_count(core) > last->removed)
+        return may_repeat || gone_count(core) > schedule->attempted_removed;
+    uint64_t interval_s = last->summary.time_s == 0      ? DAY_S
+                          : lacks_copies(&last->summary) ? BACKOFF_MIN_S
+                                                         : WEEK_S;
+    return may_repeat && unchecked_s(core) >= interval_s;
+}
+
+static bool is_moving(const struct core *core)
+{
+    const struct layout *newest = view_newest(core);
+    for (size_t i = 0; i < newest->member_count; i++)
+        if (gone_is(core, newest->members[i].id))
+            return true;
+    return view_oldest(core)->number != newest->number;
+}
+
+static void begin(struct core *core, struct schedule_state *schedule)
+{
+    schedule->running = check_begin(core, slice_of(NULL, 0), slice_of(NULL, 0));
+    if (schedule->running == 0)
+        return;
+    check_find(core, schedule->running)->is_automatic = true;
+    schedule->attempted_removed = gone_count(core);
+    core_log(core, LOG_INFO, "starting an automatic check of the store");
+}
+
+static void follow(struct core *core, struct schedule_state *schedule)
+{
+    const struct check *check = check_find(core, schedule->running);
+    const struct check_result *result = check ? check_result(core, schedule->running) : NULL;
+    if (check != NULL && result == NULL)
+        return;
+    bool is_final = result != NULL && check->problem[0] == '\0' && !lacks_copies(&result->summary);
+    if (result != NULL && check->problem[0] != '\0')
+        core_log(core, LOG_WARNING, "the automatic check was not complete: %s", check->problem);
+    else if (result != NULL)
+        core_log(core, LOG_INFO, "the automatic check has ended with %zu findings",
+                 result->finding_count);
+    schedule->backoff_s =
+        is_final ? BACKOFF_MIN_S : min_u64(max_u64(2 * schedule->backoff_s, BACKOFF_MIN_S), WEEK_S);
+    schedule->not_before_us = core->now_us + schedule->backoff_s * SECOND_US;
+    check_end(core, schedule->running);
+    schedule->running = 0;
+}
+
+/* The time is on the disk, so that a node that restarts often still gets to its first check. */
+static void since_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct schedule_state *schedule = &core->checker->schedule;
+    (void)resume;
+    if (event->status == 0) {
+        struct cursor cursor = cursor_of(blob_slice(event->bytes));
+        if (cursor_u64(&cursor, &schedule->since_s))
+            return;
+    }
+    struct batch batch = {0};
+    struct buf value = {0};
+    schedule->since_s = core_cluster_us(core) / SECOND_US;
+    wire_put_U64(&value, schedule->since_s);
+    batch_put(&batch, TOYSTORE_META, slice_str(META_CHECK_SINCE), buf_slice(&value));
+    disk_commit(core, &batch, false, resume_to(NULL, 0, 0));
+    buf_free(&value);
+}
+
+static void schedule_on_tick(struct core *core, struct timer *timer)
+{
+    struct checker *checker = core->checker;
+    struct schedule_state *schedule = &checker->schedule;
+    if (core->stopping)
+        return;
+    timer_set_after_ms(core, timer, checker->last.known ? TICK_MS : START_TICK_MS,
+                       schedule_on_tick);
+    if (!core->ready || !protocol_allows(core, PROTOCOL_CHECKS))
+        return;
+    if (!schedule->has_asked_since)
+        disk_load(core, TOYSTORE_META, slice_str(META_CHECK_SINCE),
+                  resume_to(since_on_loaded, 0, 0));
+    schedule->has_asked_since = true;
+    if (core->now_us >= schedule->read_due_us)
+        last_check_read(core, NULL);
+    if (schedule->settled_us == 0 || is_moving(core))
+        schedule->settled_us = core->now_us;
+    if (schedule->running != 0)
+        follow(core, schedule);
+    else if (checker->last.known && keeper_is_first(core) && is_due(core) &&
+             core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US)
+        begin(core, schedule);
+}
+
+void checker_start(struct core *core)
+{
+    if (core->config.storing)
+        timer_set_after_ms(core, &core->checker->schedule.tick, START_TICK_MS, schedule_on_tick);
+}

@@ -1,0 +1,108 @@
+/* references: see references.h. */
+#include "sim/references.h"
+
+#include "core/check/check_priv.h"
+
+/* Returns true if a disk has a record of `key` with a gap in its history. The checker is then right
+ * about the snapshot, and snapshots/ judges whether there may be such a gap. */
+static bool has_gap(const struct sim *sim, struct slice key)
+{
+    struct arena arena = {0};
+    bool found = false;
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        const struct blob *stored = disk_get(&sim->nodes[i].disk, TOYSTORE_RECORDS, key);
+        struct entry entry;
+        struct record record;
+        if (stored == NULL || entry_decode(blob_slice(stored), &entry) != 0 ||
+            record_decode(&arena, entry.record, &record) != 0)
+            continue;
+        for (size_t j = 0; j < record.reg.past_count; j++)
+            found = found || record.reg.past[j].how == PAST_GAP;
+    }
+    arena_free(&arena);
+    return found;
+}
+
+/* A killed mount may leave a file or a directory without a name. The workloads without mounts put
+ * keys and file records that never have one. */
+static void judge(struct sim *sim, const struct check_result *result, bool is_quiet)
+{
+    for (size_t i = 0; i < result->finding_count; i++) {
+        const struct check_finding *finding = &result->findings[i];
+        bool is_wrong = finding->kind == CHECK_LOST || finding->kind == CHECK_WRONG_LINKS ||
+                        (is_quiet && finding->kind == CHECK_UNAVAILABLE) ||
+                        (is_quiet && finding->kind == CHECK_DEGRADED);
+        if (is_wrong && (finding->live || !has_gap(sim, finding->key)))
+            sim_fail(sim,
+                     "the checker has a finding of kind %u (%llu of %llu) at %.*s, for %.*s, %s "
+                     "and in %u snapshots",
+                     finding->kind, (unsigned long long)finding->have,
+                     (unsigned long long)finding->want, (int)finding->path.size,
+                     (const char *)finding->path.data, (int)finding->key.size,
+                     (const char *)finding->key.data, finding->live ? "live" : "not live",
+                     finding->snapshots.count);
+    }
+}
+
+static bool is_running(const struct concurrent_check *running)
+{
+    const struct sim_node *node = running->node;
+    return node != NULL && node->state == NODE_UP && node->life == running->life &&
+           check_find(node->core, running->id) != NULL;
+}
+
+static bool begin(struct sim *sim, struct concurrent_check *running)
+{
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[(sim->seed + running->count + i) % sim->node_count];
+        if (!node_answers(node) || node->paused || !core_ready(node->core))
+            continue;
+        uint64_t id = check_begin(node->core, slice_of(NULL, 0), slice_of(NULL, 0));
+        *running = (struct concurrent_check){node, node->life, id, running->count + 1};
+        return id != 0;
+    }
+    return false;
+}
+
+void references_stop(struct concurrent_check *running)
+{
+    if (is_running(running))
+        check_end(running->node->core, running->id);
+    running->node = NULL;
+}
+
+void references_check_concurrently(struct sim *sim, struct concurrent_check *running)
+{
+    if (sim->movers == NULL)
+        return;
+    if (!is_running(running)) {
+        begin(sim, running);
+        return;
+    }
+    const struct check_result *result = check_result(running->node->core, running->id);
+    if (result == NULL)
+        return;
+    judge(sim, result, false);
+    references_stop(running);
+}
+
+void references_check(struct sim *sim)
+{
+    struct concurrent_check running = {0};
+    const struct check_result *result = NULL;
+    uint64_t end_us = sim->now_us + 300 * SECOND;
+    if (!begin(sim, &running))
+        sim_fail(sim, "no node starts a check");
+    while (result == NULL) {
+        sim_loop_until(sim, sim->now_us + 100 * MS);
+        if (sim->now_us >= end_us || !is_running(&running))
+            sim_fail(sim, "the check does not end");
+        result = check_result(running.node->core, running.id);
+    }
+    struct slice problem = result->summary.problem;
+    if (problem.size > 0)
+        sim_fail(sim, "the check is not complete: %.*s", (int)problem.size,
+                 (const char *)problem.data);
+    judge(sim, result, true);
+    references_stop(&running);
+}

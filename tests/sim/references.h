@@ -1,0 +1,20 @@
+/* references: runs the cluster's own checker (PROTOCOL 19), which must find nothing lost. */
+#ifndef TOYSTORE_SIM_REFERENCES_H
+#define TOYSTORE_SIM_REFERENCES_H
+
+#include "sim/sim.h"
+
+struct concurrent_check {
+    struct sim_node *node; /* NULL: none is running */
+    uint64_t life, id;
+    unsigned count;
+};
+
+/* Checks a healthy cluster. The check must be complete. */
+void references_check(struct sim *sim);
+/* Keeps a check running among the writers and faults of a plan with mounts. It need not be
+ * complete, but what it finds must be true. */
+void references_check_concurrently(struct sim *sim, struct concurrent_check *running);
+void references_stop(struct concurrent_check *running);
+
+#endif

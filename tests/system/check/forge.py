@@ -1,0 +1,81 @@
+"""forge.py HOST ACTION PATH: damages a test's store behind the back of the file layer.
+
+name      deletes the directory entry, and leaves what it refers to
+chunk     deletes a chunk of the file, also from the snapshots
+page      likewise an extent page
+paged     likewise a chunk that only an extent page names
+stray     stores a chunk of the file that its record does not name
+"""
+import os
+import socket
+import struct
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'lib'))
+from register_load import pack, unpack
+
+GET, PUT, STORE, FETCH = 0, 1, 3, 4
+DELETE, INTERNAL = 2, 6
+NO_OP = [bytes(12), 0]
+EXTENT_SIZE = 48
+
+host, action, path = sys.argv[1:]
+connection = socket.create_connection((host, 3001), 30)
+stream = connection.makefile('rb')
+
+
+def request(method, parameters):
+    connection.sendall(pack([0, 1, method, parameters]))
+    _, _, error, result = unpack(stream)
+    if error is not None or result[0] != 0:
+        sys.exit(f'forge.py: {method} failed: {error or result}')
+    return result
+
+
+def call(kind, key, change=0, value=b'', time_us=0):
+    """Returns the attributes and the value of the first version in the reply, if it has one."""
+    versions = request('Call', [kind, key.encode(), 0, time_us, 0, NO_OP, 0, [], change, INTERNAL,
+                                [0] * 9 + [NO_OP], value, b'', 0, True, False, [], 1, 0, False, []])[4]
+    return versions[0][2:4] if versions else None
+
+
+def file_id(key):
+    session, sequence = call(GET, key)[0][9]
+    return f'{session.hex()}{sequence:016x}'
+
+
+def part_name(row):
+    return f'{row[:12].hex()}-{struct.unpack("<Q", row[12:20])[0]:016x}'
+
+
+def extents_and_pages(record):
+    names, extents = struct.unpack('<HI', record[2:8])
+    at = 36
+    for _ in range(names):
+        at += 2 + struct.unpack('<H', record[at:at + 2])[0]
+    return record[at:at + extents * EXTENT_SIZE], record[at + extents * EXTENT_SIZE:]
+
+
+def main():
+    request('Hello', [1, 6, b'', b'', 0, os.urandom(12), 0])
+    key, *below = path.split('/')
+    for name in below:
+        key = f'.toystore/dirs/{file_id(key)}/{name}'
+    if action == 'name':
+        call(PUT, key, DELETE)
+        return
+    file = file_id(key)
+    extents, pages = extents_and_pages(call(GET, f'.toystore/files/{file}')[1])
+    if action == 'stray':
+        call(STORE, f'.toystore/chunks/{file}/{part_name(os.urandom(12) + struct.pack("<Q", 1))}',
+             value=os.urandom(100000))
+    elif action == 'page':
+        call(STORE, f'.toystore/pages/{file}/{part_name(pages)}', DELETE, time_us=1)
+    else:
+        if action == 'paged':
+            extents = call(FETCH, f'.toystore/pages/{file}/{part_name(pages)}')[1]
+        call(STORE, f'.toystore/chunks/{file}/{part_name(extents[16:])}', DELETE, time_us=1)
+
+
+main()

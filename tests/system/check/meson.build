@@ -1,0 +1,4 @@
+foreach name : ['automatic', 'copies', 'damage', 'writers']
+  test('check_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
+       env: system_env)
+endforeach
