@@ -193,6 +193,13 @@ assert stat.S_IMODE(os.stat(f'{B.path}/book/cover').st_mode) == 0o600, 'the file
 mirror(A, B)
 second = contents(A.path)
 
+print('missing parents are no more open than their own parent')
+os.mkdir(f'{WORK}/far/private', 0o700)
+subprocess.run(['setfacl', '-d', '-m', 'u::rwx,g::---,o::---', f'{WORK}/far/private'], check=True)
+deep = site('far', 'private/new/deep')
+mirror(site('near', 'other'), deep)
+assert os.stat(f'{WORK}/far/private/new').st_mode & 0o077 == 0, 'a new parent is open'
+
 print('a receiver of protocol version 5, which has only the name of its snapshot')
 write(f'{WORK}/far/photos/file', 'cut')
 FAR.run('snapshot', A.cut('sent')[1].replace(A.cut('sent')[0], '00000001').replace('.sent', '.received'))
