@@ -390,6 +390,8 @@ static bool needs_store(enum wire_method method)
     case METHOD_LOOK:
     case METHOD_SIZES:
     case METHOD_SEAL:
+    case METHOD_BARRIER:
+    case METHOD_DURABLE:
     case METHOD_BODY:
     case METHOD_KEEPS:
     case METHOD_LINK:
@@ -451,6 +453,8 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_PROTOCOL] = negotiate_handle,
     [METHOD_WANT] = negotiate_handle_want,
     [METHOD_SEAL] = history_handle_seal,
+    [METHOD_BARRIER] = history_handle_barrier,
+    [METHOD_DURABLE] = replica_handle,
     [METHOD_CHANGE] = move_handle_change,
     [METHOD_CALL] = client_handle,
     [METHOD_COORDINATE_GET] = client_handle,

@@ -62,6 +62,23 @@ enum check_kind {
     CHECK_KINDS
 };
 
+/* barrier_request.step */
+enum barrier_step {
+    BARRIER_FLUSH,  /* fsync all bodies and records */
+    BARRIER_VERIFY, /* make the keys in the journal durable on enough replicas */
+    BARRIER_RELEASE /* the barrier is passed, so the journal may be trimmed */
+};
+
+/* durable_reply.results */
+enum durable_result {
+    DURABLE_UNKNOWN,
+    DURABLE_HAS, /* the record and its body are fsynced */
+    DURABLE_LACKS,
+    DURABLE_TOMBSTONE, /* of an immutable key */
+    DURABLE_LACKS_BODY,
+    DURABLE_ON_ABSENT_DISK
+};
+
 /* seal_request.step */
 enum seal_step {
     SEAL_CONFIRM,       /* keep versions for a snapshot at `at_us`, which is still to come */

@@ -9,6 +9,7 @@ static void nodes_on_a_busy_machine_become_a_cluster(void **state)
     (void)state;
     cluster_busy(STEP_US);
     cluster_start(NODES);
+    cluster_run_ms(5000); /* the last replicas catch up, which can delay a put by chance */
     assert_int_equal(cluster_put(0, "k", "here"), TOYSTORE_OK);
     assert_true(shows(cluster_get(NODES - 1, "k"), "here"));
     cluster_stop();

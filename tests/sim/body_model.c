@@ -191,6 +191,9 @@ bool body_model_serve(struct body_model *model, const struct disk *index,
     case BODY_LOAD:
     case BODY_CHECK:
         return load_or_check(model, index, action, ret_event);
+    case BODY_FLUSH:
+        body_model_sync(model);
+        break;
     case BODY_LIST_MISSING:
         list_missing(model, index, action, ret_event);
         break;

@@ -7,8 +7,6 @@
 
 /* The longest pause of an owner that was deposed, and some time to find that out. */
 enum { LED_AFTER_US = 12 * SECOND };
-/* The longest pause before a node connects again to a peer that it could not reach. */
-enum { RECONNECTED_AFTER_US = 5 * SECOND };
 
 static void cluster_new(struct sim *sim)
 {
@@ -57,6 +55,7 @@ static void safety_phase(struct sim *sim)
         sim_loop_until(sim, sim->now_us + 200 * MS);
         references_check_concurrently(sim, &concurrent);
         clients_check_deadlines(sim);
+        snapshots_cut_power_if_due(sim);
         if (sim->clients->asked >= sim->plan.calls && clients_open(sim) == 0)
             break;
     }
@@ -103,6 +102,7 @@ static void liveness_phase(struct sim *sim)
     sim_wait_for(sim, check_replicas, 120 * SECOND, "when all is quiet");
     sim_loop_until(sim, max_u64(sim->now_us, sim->healed_us + RECONNECTED_AFTER_US));
     snapshots_verify(sim);
+    snapshots_cut_power_at_last(sim);
     if (sim->movers != NULL) /* its files are in the snapshots */
         references_check(sim);
     snapshots_turn_off(sim); /* deleted data must be gone in the checks below */

@@ -23,6 +23,8 @@ struct history *history_new(void)
     settings_cache_init(&history->cache);
     list_init(&history->updates.queue);
     list_init(&history->takes.queue);
+    barriers_init(&history->barriers);
+    verify_init(&history->verify);
     return history;
 }
 
@@ -44,6 +46,8 @@ void history_free(struct history *history)
     pool_free(&history->calls);
     pool_free(&history->holds.local);
     takes_free(&history->takes);
+    barriers_free(&history->barriers);
+    verify_free(&history->verify);
     settings_updates_free(&history->updates);
     settings_cache_free(&history->cache);
     free(history);
@@ -124,6 +128,8 @@ static void tick(struct core *core, struct timer *timer)
     holds_tick(core);
     if (!core->config.storing)
         return;
+    if (retention_is_off(&core->retention) && journal_has_entries(core))
+        journal_release(core, journal_mark(core));
     keeper_tick(core);
     space_tick(core);
     purge_tick(core);

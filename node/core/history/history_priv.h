@@ -5,6 +5,7 @@
 #include "core/ask/ask.h"
 #include "core/coord/coord_priv.h"
 #include "core/history/history.h"
+#include "core/history/verify.h"
 #include "core/members/protocol.h"
 #include "rules/history_edit.h"
 
@@ -91,6 +92,23 @@ void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_
 struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers,
                                   size_t count);
 const char *seal_member_name(const struct core *core, node_id id);
+/* Returns true if, in every partition, the replicas outside `nodes` are too few to choose a put. */
+bool seal_blocks_every_quorum(const struct core *core, const node_id *nodes, size_t count);
+
+/* ---- barrier.c, barrier_serve.c: making a sealed snapshot durable ---- */
+
+typedef void barrier_done_fn(struct core *core, uint64_t at_us, bool durable);
+
+void barriers_init(struct pool *barriers);
+void barriers_free(struct pool *barriers);
+/* Makes the contents of the sealed snapshot `at_us` as durable as an fsync would. Calls `done`
+ * once, within SYNC_TIMEOUT_MS and a few seconds, and never before it returns. */
+void barrier_begin(struct core *core, uint64_t at_us, barrier_done_fn *done);
+/* Returns the nodes that may have acknowledged a recent write: those of the live layouts, and
+ * former ones that are still running. The caller frees the array. */
+node_id *barrier_members(const struct core *core, size_t *ret_count);
+/* Answers a Barrier request, and frees `call`. */
+void barrier_answer(struct core *core, struct history_call *call, enum toystore_status status);
 
 /* ---- requests of clients ---- */
 
@@ -107,6 +125,8 @@ struct history_call {
     uint64_t wait_until_us;     /* of a read: how long it waits for a minute to be sealed */
     struct call_result *result; /* of a read: waits for the check of the settings */
     pool_handle hold;
+    struct journal_mark mark; /* of a Barrier request */
+    struct list link;         /* in struct verify */
 };
 
 /* Allocates the state of a client's request. If too many are in progress, returns NULL, and `done`,
@@ -201,6 +221,8 @@ struct history {
     struct settings_cache cache;
     struct settings_updates updates;
     struct takes takes;
+    struct pool barriers;
+    struct verify verify;
     struct holds holds;
     struct keeper keeper;
     struct space space;

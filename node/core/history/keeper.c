@@ -1,5 +1,5 @@
-/* keeper: seals each full minute and advances the settings: lists the minute, expires old
- * snapshots, and moves the logical clock after a wall clock was wrong (PROTOCOL 12).
+/* keeper: seals each full minute, makes it durable, and advances the settings: lists the minute,
+ * expires old snapshots, and moves the logical clock after a wall clock was wrong (PROTOCOL 12).
  *
  * The first live storage node does this shortly after the minute. The others follow at intervals if
  * the minute is still open. Two at once do no harm, because the put is conditional. */
@@ -45,13 +45,21 @@ static void keeper_on_updated(struct core *core, uint64_t handle, enum toystore_
     keeper->next_us = core->now_us + min_u64(SECOND_US, core->retention.minute_us / GRACE_SHARE);
 }
 
+static void keeper_on_durable(struct core *core, uint64_t at_us, bool durable)
+{
+    core->history->keeper.clocks.sealed_us = durable ? at_us : 0;
+    settings_update(core, advance, keeper_on_updated, 0);
+}
+
 static void keeper_on_fenced(struct core *core, uint64_t at_us, const struct rpc_answer *answers,
                              size_t count)
 {
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
-    core->history->keeper.clocks = (struct history_clocks){.highest_us = outcome.highest_us,
-                                                           .sealed_us = outcome.fenced ? at_us : 0};
-    settings_update(core, advance, keeper_on_updated, 0);
+    core->history->keeper.clocks = (struct history_clocks){.highest_us = outcome.highest_us};
+    if (outcome.fenced && protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS))
+        barrier_begin(core, at_us, keeper_on_durable);
+    else
+        keeper_on_durable(core, at_us, outcome.fenced);
 }
 
 void keeper_tick(struct core *core)

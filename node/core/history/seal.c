@@ -160,9 +160,7 @@ void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_
     free(ids);
 }
 
-/* Returns true if the replicas of every partition that have not fenced are too few to choose a put.
- */
-static bool blocks_every_quorum(const struct core *core, const node_id *fenced, size_t count)
+bool seal_blocks_every_quorum(const struct core *core, const node_id *nodes, size_t count)
 {
     for (uint32_t partition = 0; partition < view_ring_size(core); partition++) {
         struct electorate electorate;
@@ -170,7 +168,7 @@ static bool blocks_every_quorum(const struct core *core, const node_id *fenced, 
         uint32_t others = 0;
         for (unsigned i = 0; i < electorate.member_count; i++) {
             size_t at = 0;
-            while (at < count && fenced[at] != electorate.members[i])
+            while (at < count && nodes[at] != electorate.members[i])
                 at++;
             others |= at == count && !gone_is(core, electorate.members[i]) ? 1u << i : 0;
         }
@@ -219,7 +217,7 @@ struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *an
     }
     outcome.highest_us = core->snapshot_clock.marks.clock_us;
     outcome.fenced = !undelivered && outcome.layout <= view_newest(core)->number &&
-                     blocks_every_quorum(core, done, outcome.done);
+                     seal_blocks_every_quorum(core, done, outcome.done);
     free(done);
     return outcome;
 }

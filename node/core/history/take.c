@@ -2,7 +2,7 @@
  *
  * Normal path: delegating mounts publish their backlogs. Every storage node confirms a time shortly
  * ahead, so all of them keep versions for it. The time is recorded in the settings, all nodes fence
- * it once it has come, and it is listed.
+ * it once it has come, its contents are made durable, and it is listed.
  * If a node does not confirm or fence, or a clock is far ahead, the next full minute is recorded
  * instead: every node keeps that one unasked, and the keeper seals it. */
 #include "core/history/history_priv.h"
@@ -42,6 +42,7 @@ static void take_flush(struct core *core, struct operation *operation);
 static void take_confirm(struct core *core, struct operation *operation);
 static void take_record(struct core *core, struct operation *operation);
 static void take_fence(struct core *core, struct operation *operation);
+static void take_sync(struct core *core, struct operation *operation);
 static void take_list(struct core *core, struct operation *operation);
 static void take_await(struct core *core, struct operation *operation);
 static void take_done(struct core *core, struct operation *operation);
@@ -52,7 +53,8 @@ static void take_done(struct core *core, struct operation *operation);
     S(FLUSH, take_flush, TO(CONFIRM) | TO(DONE))                                                   \
     S(CONFIRM, take_confirm, TO(CONFIRM) | TO(RECORD) | TO(AWAIT))                                 \
     S(RECORD, take_record, TO(CONFIRM) | TO(FENCE) | TO(AWAIT) | TO(DONE))                         \
-    S(FENCE, take_fence, TO(CONFIRM) | TO(LIST) | TO(AWAIT))                                       \
+    S(FENCE, take_fence, TO(CONFIRM) | TO(SYNC) | TO(LIST) | TO(AWAIT))                            \
+    S(SYNC, take_sync, TO(LIST) | TO(AWAIT))                                                       \
     S(LIST, take_list, TO(DONE))                                                                   \
     S(AWAIT, take_await, TO(DONE))                                                                 \
     S(DONE, take_done, 0)
@@ -69,7 +71,7 @@ static struct take *take_of(struct operation *operation)
 static bool take_holds(struct operation *operation)
 {
     const struct take *take = take_of(operation);
-    return (operation->state != TAKE_FENCE && operation->state != TAKE_LIST) ||
+    return operation->state < TAKE_FENCE || operation->state > TAKE_LIST ||
            take->recorded_us == take->snapshot.at_us;
 }
 
@@ -191,6 +193,20 @@ static void take_list(struct core *core, struct operation *operation)
     settings_update(core, list_edit, take_on_last_update, 0);
 }
 
+static void take_on_durable(struct core *core, uint64_t at_us, bool durable)
+{
+    (void)at_us;
+    if (durable)
+        move(core, TAKE_LIST);
+    else
+        fall_back(core, "recent writes are not yet durable on enough replicas", 0, "");
+}
+
+static void take_sync(struct core *core, struct operation *operation)
+{
+    barrier_begin(core, take_of(operation)->snapshot.at_us, take_on_durable);
+}
+
 static void take_on_fenced(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                            size_t count)
 {
@@ -203,7 +219,7 @@ static void take_on_fenced(struct core *core, uint64_t handle, const struct rpc_
     else if (!outcome.fenced)
         try_again(core, "some writes have not reached their replicas yet");
     else
-        move(core, TAKE_LIST);
+        move(core, protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS) ? TAKE_SYNC : TAKE_LIST);
 }
 
 static void take_on_due(struct core *core, struct timer *timer)

@@ -67,6 +67,7 @@ void replica_free(struct replica *replica)
         blob_unref(&request->frame);
         blob_unref(&request->head);
         free(request->items);
+        free(request->durable_items);
         free(request->results);
     }
     LIST_EACH(link, &replica->refused)

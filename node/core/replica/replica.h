@@ -43,6 +43,7 @@ struct replica_work {
                     sloppy puts that the register covers leave the disk with it */
     bool forgot; /* of `record` sloppy puts were left out whose covers were collected */
     bool drop;   /* work sets: the key leaves the disk altogether */
+    bool from_writer; /* work sets: a put of a chunk counts this node's acknowledgement */
     bool durable;
     struct batch batch; /* more writes that go with it (hints) */
     int status;   /* for done: 0; -EBUSY: work was never called, the queue was full; -EIO: nor here,

@@ -220,6 +220,7 @@ void replica_collect(struct core *core, struct replica_op *op)
         collect_damage(core, op);
     else if (!work->damaged)
         collect_whole(core, op);
+    journal_note(core, op);
 }
 
 static void tree_change(struct core *core, const struct replica_op *op,

@@ -45,6 +45,7 @@ static void store_work(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
     request->status = replica_still(core, request);
+    work->from_writer = true;
     if (request->status == TOYSTORE_OK)
         request->status = retained_immutable(core, work);
 }

@@ -3,6 +3,7 @@
 #define TOYSTORE_CORE_REPLICA_PRIV_H
 
 #include "core/replica/grave.h"
+#include "core/replica/journal.h"
 #include "core/replica/replica.h"
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
@@ -89,6 +90,7 @@ struct replica {
     uint64_t hinted;          /* how many */
     struct map undecodable;   /* a set of keys; see replica_note_undecodable() */
     uint64_t undecodable_until_us;
+    struct journal journal;
 };
 
 static inline struct replica_op *replica_op_of(struct replica_work *work)
@@ -128,6 +130,9 @@ bool replica_conflicted(const struct replica_op *op); /* has the record several 
 void replica_collect(struct core *core, struct replica_op *op);
 void replica_tree_follow(struct core *core, const struct replica_op *op);
 void replica_tree_undo(struct core *core, const struct replica_op *op);
+
+/* journal.c: adds an entry to the batch of the operation, if its write needs one. */
+void journal_note(struct core *core, struct replica_op *op);
 
 /* replica_rules.c: PROTOCOL 3, on one key's entry. `promised` in: the partition's. */
 struct ballot replica_promised(const struct replica_work *work, const struct ballot *partition);
@@ -179,6 +184,7 @@ struct replica_request {
         struct transfer_request transfer;
         struct keeps_request keeps;
         struct link_request link;
+        struct durable_request durable;
         struct {
             struct delta_request delta;
             struct session session;
@@ -190,6 +196,8 @@ struct replica_request {
     struct slice answer;
     bool granted;                /* of a lease */
     struct transfer_item *items; /* of a transfer */
+    struct durable_item *durable_items; /* of a Durable; `begun` of them are being looked up */
+    uint32_t begun;
     uint32_t *results;
     struct blob *head;       /* of a get, while the body is read; of a link, the new one */
     struct slice key;        /* of a sync: the one that is looked at; of a get, its key */
@@ -207,6 +215,7 @@ struct replica_request *replica_request_new(struct core *core, const struct rpc_
 void replica_request_free(struct core *core, struct replica_request *request);
 void replica_transfer(struct core *core, const struct rpc_request *request);
 void replica_sync(struct core *core, const struct rpc_request *request);
+void replica_serve_durable(struct core *core, const struct rpc_request *request);
 void replica_serve_body(struct core *core, const struct rpc_request *request);
 void replica_serve_keeps(struct core *core, const struct rpc_request *request);
 /* Notes, for up to ten minutes, that a coded chunk has been deleted and that all storage nodes

@@ -118,6 +118,7 @@ void replica_request_free(struct core *core, struct replica_request *request)
     blob_unref(&request->frame);
     blob_unref(&request->head);
     free(request->items);
+    free(request->durable_items);
     free(request->results);
     request->items = NULL;
     request->results = NULL;
@@ -225,6 +226,7 @@ static enum toystore_status work_hint_put(struct core *core, struct replica_requ
         bool here = !work->damaged && work->entry.record.size > 0;
         status = here ? TOYSTORE_OK : TOYSTORE_UNKNOWN;
     } else if (key_is_immutable(put->key)) {
+        work->from_writer = true;
         status = retained_immutable(core, work);
     } else {
         struct record incoming;
@@ -494,6 +496,9 @@ void replica_handle(struct core *core, const struct rpc_request *request)
         return;
     case METHOD_SYNC:
         replica_sync(core, request);
+        return;
+    case METHOD_DURABLE:
+        replica_serve_durable(core, request);
         return;
     case METHOD_BODY:
         replica_serve_body(core, request);

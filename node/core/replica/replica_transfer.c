@@ -16,6 +16,7 @@ static enum toystore_status transfer_one(struct core *core, struct replica_reque
     if (status != TOYSTORE_OK)
         return status;
     work->durable = request->transfer.durable;
+    work->from_writer = request->transfer.reason == TRANSFER_IMMUTABLE;
     if (key_is_immutable(item->key)) {
         if (replica_gone_immutable(core, request->partition, work, work->incoming))
             return TOYSTORE_OK;

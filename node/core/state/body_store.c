@@ -51,6 +51,11 @@ void body_measure(struct core *core, struct slice key, unsigned flags, struct re
     request(core, BODY_MEASURE, key, flags, resume);
 }
 
+void body_flush(struct core *core, struct resume resume)
+{
+    request(core, BODY_FLUSH, slice_of(NULL, 0), 0, resume);
+}
+
 void body_list_missing(struct core *core, struct slice after, size_t limit, struct resume resume)
 {
     request(core, BODY_LIST_MISSING, after, 0, resume)->limit = limit;

@@ -46,6 +46,10 @@ void body_check(struct core *core, struct slice key, unsigned flags, struct resu
  * or 0. -ENOENT if the store has nothing for the key. */
 void body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
+/* Fsyncs all bodies of earlier commits. Their index entries are durable after the next durable
+ * commit. -EIO means that some may be lost, or have yet to be verified after a crash. */
+void body_flush(struct core *core, struct resume resume);
+
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks
  * that have been given up. In the pairs of EVENT_SCANNED, the value is the chunk's key, and the key
  * is a position to pass as `after`. An empty `after` starts at the beginning. */

@@ -11,6 +11,7 @@ enum body_call_kind {
     BODY_UNSTAGE,
     BODY_LOAD,
     BODY_CHECK,
+    BODY_FLUSH,
     BODY_LIST_MISSING,
     BODY_SCRUB,
     BODY_DRAIN,

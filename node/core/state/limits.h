@@ -35,6 +35,8 @@ enum {
     MATCH_MAX = 256,              /* versions that one put may name */
     SIBLINGS_MAX = 32,            /* sloppy siblings that a client's put may leave on a key */
     BODY_SIZE_MIN = (32 << 10) + 1, /* smaller values of chunks stay in their records */
+    DURABLE_KEYS_MAX = 512,         /* keys in one Durable */
+    DURABLE_LOADS_MAX = 4,          /* of them that are read at once, so that clients hardly wait */
     KEEPS_KEYS_MAX = 256,           /* keys in one Keeps */
 
     REPLICA_TIMEOUT_MS = 1000, /* one request to one replica */

@@ -92,6 +92,8 @@ static void packs_request(struct bodies *bodies, const struct action *action)
         request->part = (struct pack_range){(uint32_t)call->offset, (uint32_t)call->size};
         if (call->kind == BODY_STAGE)
             stage_begin(request);
+        else if (call->kind == BODY_FLUSH)
+            flush_begin(request);
         else if (call->kind == BODY_DRAIN)
             request_finish(request, drain_begin(packs, blob_slice(action->key)));
         else

@@ -94,6 +94,7 @@ struct pack {
     uint32_t bodies, bad; /* in the index; `bad` is a part of `bodies` */
     uint64_t bytes;
     uint32_t synced, written, end; /* offsets: fsynced <= handed to the kernel <= given out */
+    uint32_t flush_upto;           /* `written` when the last flush began */
     uint32_t verify_from;
     bool lost_writes; /* since the node started, writes from `synced` on may have been lost */
     bool is_own;      /* created since the node started, so a repair has orphaned nothing in it */
@@ -437,6 +438,8 @@ bool pack_has_synced(const struct pack *pack, uint32_t offset);
 /* Suspends the request until the body at its place is fsynced or verified, or is lost, and then
  * resumes it. */
 void pack_wait(struct pack *pack, struct request *request);
+/* Starts a BODY_FLUSH. Ends with request_finish(), possibly before it returns. */
+void flush_begin(struct request *request);
 void sync_advance(struct disk *disk);
 
 /* ---- packs_tidy.c ---- */

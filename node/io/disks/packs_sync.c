@@ -1,8 +1,8 @@
 /* packs_sync: makes bodies durable, one fsync per disk at a time.
  *
- * An open pack is fsynced when a request waits for it, and otherwise after BODY_SYNC_MS. A failed
- * fsync is never repeated, since the second one would succeed without having written anything.
- * Instead, as after a crash, the pack is unverified until its tail has been read back. */
+ * An open pack is fsynced when a request or a flush waits for it, and otherwise after BODY_SYNC_MS.
+ * A failed fsync is never repeated, since the second one would succeed without having written
+ * anything. Instead, as after a crash, the pack is unverified until its tail has been read back. */
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
@@ -50,6 +50,57 @@ bool pack_has_synced(const struct pack *pack, uint32_t offset)
     return pack->state == PACK_STABLE || offset < pack->synced;
 }
 
+/* ---- flushing all disks ---- */
+
+/* Returns true if a flush has to deal with the pack. */
+static bool is_unflushed(const struct pack *pack)
+{
+    return pack->state == PACK_UNVERIFIED ? pack->bodies > 0 || pack->tickets > 0
+                                          : pack->synced < pack->flush_upto;
+}
+
+/* Makes the flush wait for its next pack. It visits them in the order of disk slots and pack
+ * numbers, from its `place` on, so that later flushes cannot keep it waiting. */
+static void flush_continue(struct request *request)
+{
+    struct place *at = &request->place;
+    for (; at->disk < request->packs->disk_count; at->disk++, at->pack = 0) {
+        struct pack *next = NULL;
+        LIST_EACH(link, &request->packs->disks[at->disk]->unstable)
+        {
+            struct pack *pack = container_of(link, struct pack, unstable);
+            if (pack->number >= at->pack && is_unflushed(pack) &&
+                (next == NULL || pack->number < next->number))
+                next = pack;
+        }
+        if (next == NULL)
+            continue;
+        if (next->state == PACK_UNVERIFIED || next->disk->dir == NULL) {
+            request_finish(request, -EIO);
+            return;
+        }
+        at->pack = next->number + 1;
+        at->offset = next->flush_upto - 1;
+        pack_wait(next, request);
+        return;
+    }
+    request_finish(request, 0);
+}
+
+void flush_begin(struct request *request)
+{
+    struct packs *packs = request->packs;
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        LIST_EACH(link, &packs->disks[i]->unstable)
+        {
+            struct pack *pack = container_of(link, struct pack, unstable);
+            pack->flush_upto = pack->written;
+        }
+        disk_advance(packs->disks[i]);
+    }
+    flush_continue(request);
+}
+
 /* ---- requests that wait ---- */
 
 /* Resumes the pack's waiting requests whose body is now synced, or whose disk is offline. Requeues
@@ -64,7 +115,8 @@ static void pack_wake(struct pack *pack)
         if (request->kind == BODY_STAGE && pack->lost_writes &&
             request->place.offset >= pack->synced) {
             stage_again(request, pack->disk, -EIO);
-        } else if (pack->disk->dir == NULL || pack_has_synced(pack, request->place.offset)) {
+        } else if (pack->disk->dir == NULL || pack_has_synced(pack, request->place.offset) ||
+                   (request->kind == BODY_FLUSH && pack->lost_writes)) {
             list_remove(waiting);
             list_push_back(&ready, waiting);
         }
@@ -73,6 +125,10 @@ static void pack_wake(struct pack *pack)
         struct request *request = container_of(link, struct request, link);
         if (request->kind == BODY_STAGE)
             request_finish(request, 0);
+        else if (request->kind == BODY_FLUSH && pack->lost_writes)
+            request_finish(request, -EIO);
+        else if (request->kind == BODY_FLUSH)
+            flush_continue(request);
         else
             read_begin(request);
     }
@@ -187,7 +243,8 @@ static void sync_begin(struct pack *pack)
 static bool sync_is_due(const struct pack *pack)
 {
     return pack->state != PACK_UNVERIFIED && pack->written > pack->synced &&
-           (!list_empty(&pack->waiting) || (pack->state == PACK_SEALED && pack->writes == 0) ||
+           (!list_empty(&pack->waiting) || pack->synced < pack->flush_upto ||
+            (pack->state == PACK_SEALED && pack->writes == 0) ||
             workers_now_ms() - pack->unsynced_since_ms >= BODY_SYNC_MS);
 }
 

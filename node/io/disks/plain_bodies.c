@@ -174,6 +174,7 @@ static void plain_request(struct bodies *bodies, const struct action *action)
         event.status = scan_missing(plain, blob_slice(action->key), &page);
         index_page_to_event(&page, &event);
         break;
+    case BODY_FLUSH: /* a durable commit syncs the values */
     case BODY_SCRUB: /* the store keeps its values intact, or says so when they are read */
         break;
     case BODY_DRAIN:

@@ -233,7 +233,7 @@ void ledger_body_action(struct ledger *ledger, const struct action *action)
                               .type = EVENT_BODY, .resume = action->resume, .status = -ENOSPC});
         return;
     }
-    if (call->kind == BODY_LIST_MISSING || call->kind == BODY_MEASURE ||
+    if (call->kind == BODY_LIST_MISSING || call->kind == BODY_MEASURE || call->kind == BODY_FLUSH ||
         ((call->kind == BODY_LOAD || call->kind == BODY_CHECK) &&
          change_is_pending(ledger, blob_slice(action->key))))
         ledger_flush_all(ledger);

@@ -134,6 +134,7 @@ static void fetch_chunk(struct sim *sim, struct actor *actor)
 {
     struct toystore_request fetch = {.type = TOYSTORE_FETCH,
                                      .key = snapshots_chunk_key(sim, actor->write)};
+    bodies_check_synced(sim, actor->node, slice_public(fetch.key));
     actor_call(sim, actor, &fetch, on_chunk);
 }
 
@@ -256,17 +257,15 @@ static bool is_held(const struct sim *sim, const struct known_snapshot *snapshot
            !sim->disk_was_full && sim->plan.pause_max_us < 10 * SECOND;
 }
 
-void snapshots_verify(struct sim *sim)
+void snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted)
 {
     struct snapshots *snapshots = sim->snapshots;
     struct known_snapshot *listed[KNOWN_SNAPSHOTS_MAX];
-    snapshots->verifying = true;
-    admin_take_last(sim);
     struct actor *lister = actor_await(sim, SNAPSHOT_ADMIN);
     const struct sim_node *node = lister->node;
     admin_refresh(sim, lister);
     sim_wait_for(sim, snapshots_busy, 120 * SECOND, "when all is quiet");
-    for (size_t i = 0; i < snapshots->known_count; i++) {
+    for (size_t i = 0; i < min_size(known_count, snapshots->known_count); i++) {
         const struct known_snapshot *snapshot = &snapshots->known[i];
         if ((snapshot->name[0] != '\0' || is_held(sim, snapshot)) &&
             !is_listed(sim, node, snapshot))
@@ -276,10 +275,18 @@ void snapshots_verify(struct sim *sim)
     }
     size_t count = snapshots_list(sim, node, listed);
     for (size_t i = 0; i < count; i++) {
-        if (i + 1 < count && snapshots_between(sim, 1, count) > VERIFIED_MAX)
+        if (listed[i] >= &snapshots->known[known_count] ||
+            (i + 1 < count && snapshots_between(sim, 1, count) > wanted))
             continue;
         run_reader(sim, listed[i], SNAPSHOT_KEYS, list_page);
         for (unsigned key = 0; key < SNAPSHOT_KEYS; key++)
             run_reader(sim, listed[i], key, get_key);
     }
+}
+
+void snapshots_verify(struct sim *sim)
+{
+    sim->snapshots->verifying = true;
+    admin_take_last(sim);
+    snapshots_read_listed(sim, KNOWN_SNAPSHOTS_MAX, VERIFIED_MAX);
 }

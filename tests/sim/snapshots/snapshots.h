@@ -80,6 +80,8 @@ struct snapshots {
     size_t known_count;
     bool verifying; /* the cluster is healthy: every read must succeed */
     struct admin *admin;
+    size_t known_before; /* known_count when a power cut was last considered */
+    bool power_was_cut;
 };
 
 /* ---- actors.c ---- */
@@ -112,6 +114,9 @@ size_t snapshots_list(struct sim *sim, const struct sim_node *node,
                       struct known_snapshot *ret[KNOWN_SNAPSHOTS_MAX]);
 /* Returns true if the actor's node lists another snapshot with the time of the actor's snapshot. */
 bool snapshots_is_superseded(struct sim *sim, const struct actor *actor);
+/* Checks that the first `known_count` snapshots are listed if they are named or held. Reads the
+ * newest of them that is listed, and about `wanted` others. The cluster must be healthy. */
+void snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted);
 uint64_t snapshots_report_number(const struct sim_node *node, const char *report, const char *name);
 
 /* ---- admin.c ---- */

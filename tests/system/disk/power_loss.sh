@@ -3,31 +3,10 @@
 # pieces of the rest. One of three: nothing acknowledged is lost. All at once: what was put durably,
 # or what fsync returned for, is there; what was merely acknowledged is there whole, or not at all.
 args=("$@")
-. "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/power.sh"
 seed=${args[0]:-$RANDOM}
 echo "seed $seed"
-touch "$work/probe"
-setfattr() { python3 -c "import os, sys; os.setxattr(sys.argv[1], 'user.synced', b'0')" "$1"; }
-setfattr "$work/probe" 2>/dev/null || { echo "no extended attributes in $work"; exit 77; }
 
-# Each node on a machine of its own, with a boot id of its own.
-start_powered() { # I
-    FAULTS_POWER=1 FAULTS_DIRECTORY=$work/d$1 LD_PRELOAD=$BUILD/tests/system/libfaults.so \
-        start_node "$1" "${@:2}"
-}
-new_boot() {
-    cat /proc/sys/kernel/random/uuid >"$work/boot_id"
-    umount /proc/sys/kernel/random/boot_id 2>/dev/null
-    mount --bind "$work/boot_id" /proc/sys/kernel/random/boot_id || die "no boot id"
-}
-lose_power() { # I...
-    local i
-    for i in "$@"; do kill -9 "${pid_of[$i]}"; done
-    for i in "$@"; do wait "${pid_of[$i]}"; unset "pid_of[$i]"; done 2>/dev/null
-    python3 -B "$(dirname "$0")/power_loss.py" "$seed" "${@/#/$work/d}"
-    seed=$((seed + 1))
-    new_boot
-}
 # put_values PREFIX COUNT DURABLE: at any node, small ones and some of 50000 bytes.
 put_values() {
     python3 -B - "$(dirname "$0")/../lib" "$@" <<'END' || fail "puts of $1"

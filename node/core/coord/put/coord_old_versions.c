@@ -4,6 +4,7 @@
  * that is deleted as soon as the put is chosen. Its replicas keep it as they keep every deleted
  * chunk (core/replica/retained.h). If the copy fails, the value stays in the register. */
 #include "core/coord/put/coord_put.h"
+#include "core/members/protocol.h"
 
 void put_follow_past(struct core *core, struct coord_put *put)
 {
@@ -72,7 +73,8 @@ void put_copy(struct core *core, struct operation *operation)
     request.attributes = copy->version->attributes;
     request.value = slice_to_public(copy->version->value);
     request.extra = slice_to_public(copy->version->extra);
-    request.durable = put->durable;
+    /* The put takes the value out of a register that a listed snapshot has made durable. */
+    request.durable = put->durable || protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS);
     /* Leaves the put time to go on without the copy. */
     request.deadline_ms = until_ms(core, put->call.deadline_us, SYNC_TIMEOUT_MS) / 2 + 1;
     quorum_end_request(&put->call);

@@ -1,0 +1,34 @@
+/* verify: checks that each key in this node's journal is durable on enough replicas, and repairs
+ * those that are not (PROTOCOL 12, "Durability"). verify.c walks through the journal, and
+ * verify_page.c deals with one page of it. */
+#ifndef TOYSTORE_CORE_HISTORY_VERIFY_H
+#define TOYSTORE_CORE_HISTORY_VERIFY_H
+
+#include "core/replica/journal.h"
+#include "core/state/state.h"
+
+struct history_call;
+struct verify_page;
+
+struct verify {
+    struct list waiting, next; /* calls for the running walk, and those that came later */
+    struct journal_mark mark;  /* of the running walk */
+    uint64_t began_us;
+    struct blob *after;       /* the last row of the page; NULL: it is the last page */
+    struct verify_page *page; /* NULL: none is open */
+    uint32_t pages;           /* counts them, so that late replies are ignored */
+    uint64_t given_up;        /* keys of this walk that cannot get enough durable copies */
+};
+
+void verify_init(struct verify *verify);
+void verify_free(struct verify *verify);
+/* Verifies the entries before call->mark, and then answers the Barrier request `call`. */
+void verify_journal(struct core *core, struct history_call *call);
+
+/* Opens a page with the journal's rows of EVENT_SCANNED. Calls verify_on_page() once, possibly
+ * before it returns. */
+void verify_page_begin(struct core *core, const struct core_event *rows);
+void verify_page_free(struct verify_page *page);
+void verify_on_page(struct core *core, bool verified);
+
+#endif

@@ -1,0 +1,197 @@
+/* journal: see journal.h. A row is named PREFIX, start, time, key, and has no value. The time is
+ * rounded down, so that a busy key gets few rows. Rows of earlier starts have no usable time, and
+ * count as made at the first mark of this start. */
+#include "core/replica/journal.h"
+
+#include "core/members/protocol.h"
+#include "core/replica/replica_priv.h"
+#include "rules/chunk.h"
+#include "rules/key.h"
+
+#define PREFIX "journal/"
+
+enum {
+    PREFIX_SIZE = sizeof PREFIX - 1,
+    HEAD_SIZE = PREFIX_SIZE + 16,
+    ROUNDING_MS = 10000,
+    OLD_MS = 60000, /* the rounding, the time that a put takes, and the longest delay of a sync */
+    DROP_PAGE = 1024
+};
+
+static uint64_t this_start(const struct core *core)
+{
+    return core->nonce_count > 0 ? core->nonces[0] : 0;
+}
+
+static void append_head(struct buf *out, uint64_t start, uint64_t ms)
+{
+    uint8_t bytes[16];
+    for (int i = 0; i < 8; i++) {
+        bytes[i] = (uint8_t)(start >> (56 - 8 * i));
+        bytes[8 + i] = (uint8_t)(ms >> (56 - 8 * i));
+    }
+    buf_append(out, PREFIX, PREFIX_SIZE);
+    buf_append(out, bytes, sizeof bytes);
+}
+
+static struct journal_mark head_of(struct slice row)
+{
+    struct journal_mark head = {0};
+    for (int i = 0; i < 8; i++) {
+        head.start = head.start << 8 | row.data[PREFIX_SIZE + i];
+        head.ms = head.ms << 8 | row.data[PREFIX_SIZE + 8 + i];
+    }
+    return head;
+}
+
+/* The journal's clock begins at OLD_MS, so that an age can be subtracted. */
+static uint64_t now_ms(const struct core *core)
+{
+    return core->now_us / 1000 + OLD_MS;
+}
+
+/* ---- writing ---- */
+
+/* Returns true if the stamp may be later than what the last snapshot has made durable. */
+static bool is_recent(const struct core *core, uint64_t stamp_us)
+{
+    uint64_t sealed_us = core->snapshot_clock.marks.fence_us;
+    if (core->retention.known)
+        sealed_us = min_u64(sealed_us, core->retention.closed_us);
+    return stamp_us + OLD_MS * 1000ull > sealed_us;
+}
+
+/* Returns true if a writer has sent the chunk itself, and not its deletion. */
+static bool is_put(struct replica_work *work)
+{
+    const struct record *sent =
+        work->from_writer ? chunk_decode(&work->arena, work->incoming) : NULL;
+    return sent != NULL && sent->reg.version.kind != TOYSTORE_TOMBSTONE;
+}
+
+/* A copy of older data, as in a rebalance, gets no entry. It is durable already, and the rules for
+ * catch-ups and bodies keep it so. A recent copy gets one, because its source may stop. */
+static bool needs_entry(const struct core *core, struct replica_op *op)
+{
+    struct replica_work *work = &op->work;
+    if (!work->from_writer && !(work->write && op->digest_changed && op->has))
+        return false;
+    if (key_is_immutable(work->key)) {
+        const struct record *chunk = chunk_decode(&work->arena, work->entry.record);
+        return chunk != NULL && chunk->reg.version.kind != TOYSTORE_TOMBSTONE &&
+               (is_put(work) || is_recent(core, chunk->reg.version.time_us));
+    }
+    return snapshot_covers_key(work->key) &&
+           (work->record.sloppy_count > 0 || is_recent(core, work->record.reg.since_us));
+}
+
+void journal_note(struct core *core, struct replica_op *op)
+{
+    struct journal *journal = &core->replica->journal;
+    if (!protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS) || retention_is_off(&core->retention) ||
+        !needs_entry(core, op))
+        return;
+    struct buf row = {0};
+    journal->written_ms = max_u64(journal->floor_ms, now_ms(core) / ROUNDING_MS * ROUNDING_MS);
+    append_head(&row, this_start(core), journal->written_ms);
+    buf_append(&row, op->work.key.data, op->work.key.size);
+    batch_put(&op->work.batch, TOYSTORE_META, buf_slice(&row), slice_str(""));
+    buf_free(&row);
+}
+
+/* ---- reading ---- */
+
+struct journal_mark journal_mark(struct core *core)
+{
+    struct journal *journal = &core->replica->journal;
+    journal->floor_ms = max_u64(journal->floor_ms, now_ms(core)) + 1;
+    if (journal->first_mark_ms == 0)
+        journal->first_mark_ms = journal->floor_ms;
+    return (struct journal_mark){this_start(core), journal->floor_ms};
+}
+
+/* Once the rows of earlier starts are gone, a scan skips the deleted ones, which a store may take
+ * long to step over. */
+void journal_scan(struct core *core, struct journal_mark mark, struct slice after, size_t limit,
+                  struct resume resume)
+{
+    uint64_t dropped_ms = core->replica->journal.dropped_ms;
+    struct buf from = {0}, to = {0};
+    if (after.size > 0) {
+        buf_append(&from, after.data, after.size);
+        buf_append(&from, "", 1);
+    } else {
+        append_head(&from, dropped_ms != 0 ? mark.start : 0, min_u64(dropped_ms, mark.ms));
+    }
+    if (dropped_ms != 0)
+        append_head(&to, mark.start, mark.ms);
+    else
+        append_head(&to, UINT64_MAX, UINT64_MAX);
+    disk_scan(core, TOYSTORE_META, buf_slice(&from), buf_slice(&to), limit, resume);
+    buf_free(&from);
+    buf_free(&to);
+}
+
+bool journal_decode(const struct core *core, struct journal_mark mark, struct slice row,
+                    struct journal_entry *ret_entry)
+{
+    if (row.size < HEAD_SIZE)
+        return false;
+    struct journal_mark head = head_of(row);
+    uint64_t ms = head.start == mark.start ? head.ms : core->replica->journal.first_mark_ms - 1;
+    *ret_entry = (struct journal_entry){.key = slice_of(row.data + HEAD_SIZE, row.size - HEAD_SIZE),
+                                        .is_old = ms + OLD_MS < mark.ms};
+    return ms < mark.ms;
+}
+
+/* ---- deleting ---- */
+
+static void drop_on_page(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct journal *journal = &core->replica->journal;
+    struct journal_mark mark = journal->dropping;
+    struct batch batch = {0};
+    (void)resume;
+    for (size_t i = 0; i < event->pair_count; i++) {
+        struct journal_entry entry;
+        if (journal_decode(core, mark, event->pairs[i].key, &entry) && entry.is_old)
+            batch_remove(&batch, TOYSTORE_META, event->pairs[i].key);
+    }
+    /* If this fails, the next start deletes the rows. */
+    if (batch.count > 0)
+        disk_commit(core, &batch, false, (struct resume){0});
+    if (event->status == 0 && event->more && event->pair_count > 0) {
+        journal_scan(core, (struct journal_mark){mark.start, mark.ms - OLD_MS},
+                     event->pairs[event->pair_count - 1].key, DROP_PAGE,
+                     resume_to(drop_on_page, 0, 0));
+        return;
+    }
+    if (event->status == 0)
+        journal->dropped_ms = mark.ms - OLD_MS;
+    journal->dropping.ms = 0;
+}
+
+void journal_release(struct core *core, struct journal_mark mark)
+{
+    struct journal *journal = &core->replica->journal;
+    if (mark.start != this_start(core) || mark.ms > journal->floor_ms ||
+        mark.ms <= journal->released.ms)
+        return;
+    journal->released = mark;
+    if (journal->dropping.ms != 0 || mark.ms < journal->first_mark_ms + OLD_MS)
+        return;
+    journal->dropping = mark;
+    journal_scan(core, (struct journal_mark){mark.start, mark.ms - OLD_MS}, slice_of(NULL, 0),
+                 DROP_PAGE, resume_to(drop_on_page, 0, 0));
+}
+
+bool journal_was_released(const struct core *core)
+{
+    return core->replica->journal.released.ms != 0;
+}
+
+bool journal_has_entries(const struct core *core)
+{
+    const struct journal *journal = &core->replica->journal;
+    return journal->written_ms >= journal->dropped_ms;
+}
