@@ -19,7 +19,9 @@
 #include "core/repair/entropy.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
+#include "core/replica/audited.h"
 #include "core/replica/retained.h"
+#include "core/replica/unsettled.h"
 #include "core/replica/tree.h"
 #include "core/report/health.h"
 #include "core/report/lost_data.h"
@@ -367,6 +369,10 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         grave_restore(core, key, value);
     else if (has_prefix(key, META_RETAINED) || has_prefix(key, META_RETAINED_V4))
         retained_restore(core, key, value);
+    else if (has_prefix(key, META_UNSETTLED))
+        unsettled_restore(core, key);
+    else if (slice_equal(key, slice_str(META_AUDITED)))
+        audited_restore(core, value);
     else if (slice_equal(key, slice_str(META_SNAPSHOT_CLOCK)))
         snapshot_clock_restore(core, value);
     else if (has_prefix(key, "history"))

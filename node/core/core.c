@@ -7,6 +7,7 @@
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
 #include "core/delegate/delegate.h"
+#include "core/history/audit.h"
 #include "core/history/history.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
@@ -28,7 +29,9 @@
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica.h"
+#include "core/replica/audited.h"
 #include "core/replica/retained.h"
+#include "core/replica/unsettled.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/report/report.h"
@@ -86,6 +89,8 @@ struct core *core_new(const struct core_config *config)
     core->move = move_new(core);
     core->graves = graves_new();
     core->retained = retained_new();
+    core->audited = audited_new();
+    core->unsettled = unsettled_new();
     core->filler = filler_new();
     core->convert = convert_new();
     core->body_status = body_status_new();
@@ -107,6 +112,8 @@ void core_free(struct core *core)
     history_free(core->history);
     reports_free(core->reports);
     collect_free(core->collect);
+    unsettled_free(core->unsettled);
+    audited_free(core->audited);
     retained_free(core->retained);
     graves_free(core->graves);
     move_free(core->move);
@@ -369,6 +376,8 @@ static bool needs_store(enum wire_method method)
     case METHOD_TREE:
     case METHOD_COMPARE:
     case METHOD_ROOTS:
+    case METHOD_AUDIT:
+    case METHOD_AUDIT_ROOTS:
     case METHOD_FETCH:
     case METHOD_RAISE:
     case METHOD_COLLECT:
@@ -431,6 +440,8 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_TREE] = tree_handle,
     [METHOD_COMPARE] = tree_handle,
     [METHOD_ROOTS] = entropy_handle_roots,
+    [METHOD_AUDIT] = audit_handle,
+    [METHOD_AUDIT_ROOTS] = audit_handle_roots,
     [METHOD_FETCH] = tree_handle,
     [METHOD_RAISE] = move_handle_raise,
     [METHOD_COLLECT] = collect_handle,
@@ -531,6 +542,7 @@ static void on_gone(struct core *core, node_id id)
 
 static void on_view_changed(struct core *core)
 {
+    audited_on_view_changed(core);
     grants_view_changed(core);
     swim_view_changed(core);
     lead_view_changed(core);

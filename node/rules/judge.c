@@ -1,6 +1,7 @@
 /* judge: conditions, changes and the bookkeeping of a register's chain. */
 #include "rules/judge.h"
 #include "rules/put_flags.h"
+#include "rules/shown_sibling.h"
 
 #include <sys/stat.h>
 
@@ -337,6 +338,8 @@ static void follow_past(struct arena *arena, const struct record *base, const st
     if (!old_versions_on_put(arena, put->past ? put->past : &none, base, put->op.time_us, &ret->record.reg,
                      &ret->copy))
         ret->verdict = VERDICT_COPY;
+    else
+        shown_sibling_set(arena, &ret->record);
 }
 
 void judge(struct arena *arena, const struct record *shown, const struct judge_put *put,

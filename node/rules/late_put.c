@@ -114,3 +114,123 @@ void late_put_resolve(struct tally *tally, const struct old_version_rules *rules
     shown.sloppy_count = base->sloppy_count;
     old_versions_restamp(&tally->arena, rules, &shown, &base->reg);
 }
+
+/* ---- from protocol version 6 ---- */
+
+bool late_put_is_audited_out(const struct record *incoming, const struct record *own,
+                             uint64_t audited_us)
+{
+    return is_sealed(incoming, audited_us) && !incoming->reg.vouched &&
+           !has_same_version(incoming, own);
+}
+
+/* Returns the entry of the register, old or current, that was current at `at_us`; zero if none. */
+static struct past entry_at(const struct record *record, uint64_t at_us)
+{
+    const struct reg *reg = &record->reg;
+    if (record->has_register && reg->since_us <= at_us)
+        return (struct past){.since_us = reg->since_us, .version = reg->version};
+    for (size_t i = record->has_register ? reg->past_count : 0; i-- > 0;)
+        if (reg->past[i].since_us <= at_us)
+            return reg->past[i];
+    return (struct past){0};
+}
+
+/* Only the current version of a register can be one that was never chosen. */
+bool late_put_agrees(const struct record *own, bool chosen, const struct record *theirs,
+                     uint64_t at_us)
+{
+    int order = own->has_register && theirs->has_register
+                    ? ballot_compare(&own->reg.ballot, &theirs->reg.ballot)
+                    : (int)own->has_register - (int)theirs->has_register;
+    if (order >= 0)
+        return order == 0 || chosen || own->reg.vouched || own->reg.since_us > at_us;
+    struct past ours = entry_at(own, at_us), other = entry_at(theirs, at_us);
+    return theirs->reg.since_us > at_us && ours.since_us == other.since_us &&
+           op_id_equal(&ours.version.op, &other.version.op);
+}
+
+/* Returns true if the vote `index`, which has the version of the base, shows that it was chosen. */
+static bool proves(const struct tally *tally, const struct late_evidence *evidence, unsigned index)
+{
+    const struct reg *reg = &tally->votes[index].record->reg;
+    uint32_t holders = bit_of(&tally->electorate, reg->ballot.node);
+    for (unsigned i = 0; i < tally->electorate.member_count; i++) {
+        const struct record *vote = tally->votes[i].record;
+        if (vote != NULL && vote->has_register &&
+            ballot_compare(&vote->reg.ballot, &reg->ballot) == 0)
+            holders |= 1U << i;
+    }
+    return tally->votes[index].settled || reg->vouched ||
+           max_u64(reg->since_us, 1) <= evidence->witnesses[index].audited_us ||
+           ballot_compare(&reg->ballot, &evidence->chosen) == 0 ||
+           electorate_has(&tally->electorate, holders, QUORUM_ACCEPT);
+}
+
+/* Returns the time up to which the vote `index` has every chosen put. A catch-up has found all that
+ * were chosen in older eras, and if the base is of such an era, none was chosen since. */
+static uint64_t complete_until_us(const struct tally *tally, const struct late_evidence *evidence,
+                                  unsigned index)
+{
+    const struct witness *witness = &evidence->witnesses[index];
+    bool outlived = witness->caught_up && era_compare(tally->base.reg.ballot.era, evidence->era) < 0;
+    return max_u64(witness->audited_us, outlived ? evidence->fence_us : 0);
+}
+
+/* A snapshot may have been listed without an audit by any of these replicas, so the rule of
+ * protocol 5 applies. Where that would leave a gap, the round waits for the silent replicas. */
+static enum late_verdict judge_unaudited(struct tally *tally, const struct late_evidence *evidence,
+                                         const struct old_version_rules *rules)
+{
+    uint32_t silent = electorate_all(&tally->electorate) & ~tally->shown;
+    enum standing_of_put standing = classify(tally, &tally->base);
+    for (unsigned i = 0; i < tally->electorate.member_count; i++) {
+        const struct record *vote = tally->votes[i].record;
+        if (evidence->witnesses[i].recovering)
+            silent &= ~(1U << i);
+        if (vote != NULL && has_same_version(vote, &tally->base) &&
+            evidence->witnesses[i].caught_up && era_compare(vote->reg.ballot.era, evidence->era) < 0)
+            standing = CHOSEN;
+    }
+    if (standing == MAYBE_CHOSEN && silent != 0)
+        return LATE_UNDECIDED;
+    if (standing == NEVER_CHOSEN)
+        late_put_resolve(tally, rules);
+    return LATE_UNPROVEN;
+}
+
+enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence *evidence,
+                                 const struct old_version_rules *rules)
+{
+    struct record *base = &tally->base;
+    const struct record *witness = NULL;
+    uint64_t stamp_us = max_u64(base->reg.since_us, 1), until_us = 0;
+    bool excused = false;
+    if (!base->has_register)
+        return LATE_PROVEN;
+    for (unsigned i = 0; i < tally->electorate.member_count; i++) {
+        const struct record *vote = tally->votes[i].record;
+        if (vote == NULL)
+            continue;
+        if (!has_same_version(vote, base) && complete_until_us(tally, evidence, i) > until_us) {
+            witness = vote;
+            until_us = complete_until_us(tally, evidence, i);
+        } else if (has_same_version(vote, base) && proves(tally, evidence, i)) {
+            base->reg.vouched = true;
+            return LATE_PROVEN;
+        }
+        excused = excused || (evidence->witnesses[i].excused_us >= stamp_us &&
+                              (tally->electorate.layouts[0].mask & 1U << i) != 0);
+    }
+    if (stamp_us > evidence->fence_us)
+        return LATE_UNPROVEN;
+    if (witness != NULL && stamp_us <= until_us) {
+        old_versions_restamp_after(&tally->arena, rules, witness, until_us, &base->reg);
+        return LATE_UNPROVEN;
+    }
+    /* An audited replica that has not promised would refuse the accept. */
+    if (!electorate_has(&tally->electorate, tally->shown, QUORUM_ACCEPT))
+        return LATE_UNDECIDED;
+    return excused && base->reg.since_us != 0 ? judge_unaudited(tally, evidence, rules)
+                                              : LATE_UNPROVEN;
+}

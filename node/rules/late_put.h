@@ -20,6 +20,45 @@ bool late_put_needs_round(const struct electorate *electorate, node_id from,
                           const struct record *incoming, const struct record *own,
                           uint64_t fence_us);
 
+/* ---- from protocol version 6 ---- */
+
+/* What a replica's promise says about its copy of the partition. */
+struct witness {
+    uint64_t audited_us; /* it has audited the partition up to this time */
+    uint64_t excused_us; /* snapshots up to this time may have been listed without its audit */
+    bool caught_up;      /* in the era of the round */
+    bool recovering;     /* it has promised nothing, because it has lost state */
+};
+
+/* Returns true if a replica that has audited up to `audited_us` must not put `incoming` in place of
+ * its `own` record, because that would change a snapshot. */
+bool late_put_is_audited_out(const struct record *incoming, const struct record *own,
+                             uint64_t audited_us);
+/* Returns true if an audit up to `at_us` can leave this replica's `own` record as it is, although
+ * another replica has `theirs`. `chosen`: the own register is known to be chosen. */
+bool late_put_agrees(const struct record *own, bool chosen, const struct record *theirs,
+                     uint64_t at_us);
+
+enum late_verdict {
+    LATE_PROVEN,   /* the base was chosen, and is now marked as vouched */
+    LATE_UNPROVEN, /* it may be accepted, but nothing may be built on it before it is chosen */
+    LATE_UNDECIDED /* more replicas must promise */
+};
+
+/* What a round knows besides the records. `witnesses` is indexed like the tally's votes. */
+struct late_evidence {
+    const struct witness *witnesses;
+    struct era era;
+    uint64_t fence_us;
+    struct ballot chosen; /* one that the coordinator has seen chosen, or zero */
+};
+
+/* Decides about tally->base. If a replica has audited its stamp without it, restamps it. */
+enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence *evidence,
+                                 const struct old_version_rules *rules);
+
+/* ---- protocol version 5 ---- */
+
 /* Returns true if a Paxos round's merged record, tally->base, may keep its stamp: the stamp is
  * after `fence_us`, or the promises show that the record was chosen. A chosen record is marked as
  * vouched, since accepting it again would destroy that evidence. After false, more promises may

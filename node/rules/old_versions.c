@@ -5,8 +5,6 @@
 #include "wire/messages.h"
 
 enum {
-    /* Limit for the values in one record when a copy has failed. The rest is for other fields. */
-    INLINE_BYTES_MAX = RECORD_SIZE_MAX - 64 * 1024,
     /* Puts that follow each other this closely may all have missed their quorum: a round that
      * comes later finds the earlier one sealed, and deals with it first. */
     UNSEALED_US = 120 * 1000000
@@ -33,7 +31,8 @@ static uint64_t stamp(const struct old_version_rules *rules, const struct record
     uint64_t base_us = base->has_register ? base->reg.since_us : 0;
     if (rules->monotonic) {
         for (size_t i = 0; i < base->sloppy_count; i++)
-            base_us = max_u64(base_us, base->sloppy[i].since_us);
+            if (!sloppy_is_unstamped(&base->sloppy[i]))
+                base_us = max_u64(base_us, base->sloppy[i].since_us);
         return max_u64(rules->now_us, base_us + 1);
     }
     uint64_t most_us = rules->now_us + STAMP_AHEAD_MAX_US;
@@ -43,10 +42,28 @@ static uint64_t stamp(const struct old_version_rules *rules, const struct record
 
 /* ---- reading ---- */
 
+/* A sibling that was too large for the register is read from its sloppy put. */
+static enum old_version_result sibling_of(const struct record *record,
+                                          const struct version **ret_version)
+{
+    const struct version *version = *ret_version = &record->reg.sibling->version;
+    if (record->reg.sibling->how == PAST_WHOLE)
+        return version->kind == TOYSTORE_TOMBSTONE ? OLD_VERSION_ABSENT : OLD_VERSION_FOUND;
+    for (size_t i = 0; i < record->sloppy_count; i++) {
+        if (op_id_equal(&record->sloppy[i].version.op, &version->op)) {
+            *ret_version = &record->sloppy[i].version;
+            return OLD_VERSION_FOUND;
+        }
+    }
+    return OLD_VERSION_LOST;
+}
+
 /* Finds the version that was visible at a time when the register, if any, was already current. */
 static enum old_version_result current_at(struct arena *arena, const struct record *record,
                                           uint64_t at_us, const struct version **ret_version)
 {
+    if (record->has_register && record->reg.sibling != NULL)
+        return sibling_of(record, ret_version);
     struct record then = *record;
     then.sloppy = record->sloppy_count > 0
                       ? arena_alloc(arena, record->sloppy_count * sizeof *then.sloppy)
@@ -65,6 +82,12 @@ static enum old_version_result current_at(struct arena *arena, const struct reco
         return OLD_VERSION_ABSENT;
     *ret_version = visible.sloppy[0] ? visible.versions[0] : &record->reg.version;
     return OLD_VERSION_FOUND;
+}
+
+enum old_version_result old_version_newest(struct arena *arena, const struct record *record,
+                                           const struct version **ret_version)
+{
+    return current_at(arena, record, SLOPPY_UNSTAMPED - 1, ret_version);
 }
 
 static uint64_t end_of(const struct past *list, size_t count, size_t index, uint64_t last_end_us)
@@ -224,7 +247,7 @@ void old_versions_expire(struct arena *arena, const struct old_version_rules *ru
 static uint64_t next_change_us(const struct record *base, uint64_t after_us)
 {
     uint64_t next_us = UINT64_MAX;
-    for (size_t i = 0; i < base->sloppy_count; i++) {
+    for (size_t i = 0; i < base->sloppy_count && base->reg.sibling == NULL; i++) {
         const struct sloppy *sloppy = &base->sloppy[i];
         uint64_t first_us = sloppy_first_us(sloppy);
         uint64_t at_us = first_us > after_us ? first_us : sloppy_since_us(sloppy);
@@ -283,10 +306,10 @@ static size_t inline_bytes(const struct reg *reg)
 }
 
 /* Replaces large old values in `list` by gaps, newest first, until the register's values fit into
- * INLINE_BYTES_MAX. Values without a copy stay in the record as long as it has room for them. */
+ * OLD_VERSIONS_RECORD_MAX. Values without a copy stay in the record as long as it has room for them. */
 static void fit_record(struct past *list, const struct reg *reg)
 {
-    for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > INLINE_BYTES_MAX;)
+    for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > OLD_VERSIONS_RECORD_MAX;)
         if (size_of(&list[i]) > OLD_VERSION_INLINE_MAX)
             leave_out_value(&list[i], PAST_GAP);
 }
@@ -358,7 +381,7 @@ bool old_versions_on_put(struct arena *arena, const struct old_version_rules *ru
                          struct old_version_copy *ret_copy)
 {
     reg->since_us = 0;
-    reg->past = NULL;
+    reg->past = reg->sibling = NULL;
     reg->past_count = 0;
     if (rules->now_us == 0)
         return true;
@@ -369,7 +392,9 @@ bool old_versions_on_put(struct arena *arena, const struct old_version_rules *ru
 void old_versions_stamp_sloppy(const struct old_version_rules *rules, const struct record *base,
                                struct sloppy *sloppy)
 {
-    if (rules->now_us == 0 || !rules->monotonic)
+    if (rules->audited)
+        sloppy->since_us = sloppy->first_us = SLOPPY_UNSTAMPED;
+    if (rules->audited || rules->now_us == 0 || !rules->monotonic)
         return;
     sloppy->since_us = sloppy->first_us = stamp(rules, base, 0);
     for (size_t i = 0; i < base->sloppy_count; i++) {
@@ -387,6 +412,22 @@ void old_versions_restamp(struct arena *arena, const struct old_version_rules *r
 {
     reg->since_us = max_u64(stamp(rules, chosen, 0), reg->since_us + 1);
     fit_record(inherit(arena, rules, chosen, reg), reg);
+}
+
+void old_versions_restamp_after(struct arena *arena, const struct old_version_rules *rules,
+                                const struct record *witness, uint64_t audited_us, struct reg *reg)
+{
+    reg->since_us = audited_us + 1;
+    if (!witness->has_register || witness->reg.since_us <= audited_us) {
+        fit_record(inherit(arena, rules, witness, reg), reg);
+        return;
+    }
+    struct past *list = copy_list(arena, &witness->reg, 0);
+    size_t count = witness->reg.past_count;
+    while (count > 0 && list[count - 1].since_us > audited_us)
+        count--;
+    keep_needed(rules, list, count, reg);
+    fit_record(list, reg);
 }
 
 void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,

@@ -10,6 +10,8 @@ enum {
     OLD_VERSION_INLINE_MAX = 256, /* bytes of one old version that a live register carries itself */
     OLD_VERSIONS_TOMBSTONE_MAX =
         32 * 1024,                /* bytes of all old versions that a tombstone carries itself */
+    /* Limit for all values in one record. The rest is for other fields. */
+    OLD_VERSIONS_RECORD_MAX = RECORD_SIZE_MAX - 64 * 1024,
     STAMP_AHEAD_MAX_US = 5000000, /* protocol 4: how far a stamp follows a clock that is ahead */
 };
 
@@ -18,6 +20,7 @@ struct old_version_rules {
     const struct retention *plan;
     uint64_t now_us;                       /* the stamp to give; 0: the key keeps no history */
     bool monotonic;                        /* protocol 5: stamps are logical, and never decrease */
+    bool audited;                          /* protocol 6, and snapshots show the key */
     struct op_id file;                     /* of a file record's key; else zero */
     const struct old_version_copy *copies; /* those made for this put */
     size_t copy_count;
@@ -54,6 +57,11 @@ void old_versions_restamp(struct arena *arena, const struct old_version_rules *r
 void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,
                                    const struct record *older, struct reg *reg);
 
+/* Stamps a late put just after `audited_us`, and gives it the history that `witness`, the record of
+ * a replica that has audited up to that time, has until then. */
+void old_versions_restamp_after(struct arena *arena, const struct old_version_rules *rules,
+                                const struct record *witness, uint64_t audited_us, struct reg *reg);
+
 /* Removes from the register's history the old versions that no snapshot needs. */
 void old_versions_expire(struct arena *arena, const struct old_version_rules *rules,
                          struct reg *reg);
@@ -75,6 +83,9 @@ enum old_version_result {
 enum old_version_result old_version_at(struct arena *arena, const struct old_version_rules *rules,
                                        const struct record *record, uint64_t at_us,
                                        const struct version **ret_version);
+/* Finds the version that a snapshot taken now would show. */
+enum old_version_result old_version_newest(struct arena *arena, const struct record *record,
+                                           const struct version **ret_version);
 /* Returns the NAME in "OP/NAME", the chunk that holds the copy of an OLD_VERSION_COPIED version
  * with this op and value. */
 struct op_id old_version_copy_name(const struct op_id *op, struct slice value);

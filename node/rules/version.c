@@ -129,6 +129,8 @@ static bool covers_all(const struct version *version, const struct version *of)
 /* Nothing is lost with `less` while `more` is there. */
 static bool sloppy_dominates(const struct sloppy *more, const struct sloppy *less)
 {
+    if (sloppy_is_unstamped(more) && !sloppy_is_unstamped(less))
+        return false; /* snapshots show the older put by its own stamp */
     return sloppy_loses(less, more) && covers_all(&more->version, &less->version) &&
            ballot_compare(&more->sees, &less->sees) >= 0;
 }

@@ -4,7 +4,9 @@
  * the same bytes as ever. Format 3 adds `vouched` to the register and two stamps to each sloppy
  * put, and is used only if one of these is set. Format 4 is for an immutable key that is a head, or
  * deleted, or both: [4, register as in format 1, and the six fields of
- * struct chunk_fields]. Framed, coded and cloned chunks have it too. */
+ * struct chunk_fields]. Framed, coded and cloned chunks have it too.
+ * From protocol version 6 on, the list of old versions may end with the register's `sibling`, whose
+ * `how` is raised by PAST_SIBLING. */
 #include "wire/record.h"
 
 #include "wire/messages.h"
@@ -13,6 +15,7 @@
 
 /* Fewest bytes that one can take, so that a count bounds an allocation by the bytes that came. */
 enum { COVER_SIZE_MIN = 18, SLOPPY_SIZE_MIN = 52, PAST_SIZE_MIN = 50 };
+enum { PAST_SIBLING = PAST_GAP + 1 };
 
 uint64_t version_checksum(const struct version *version)
 {
@@ -42,7 +45,7 @@ static void put_version(struct buf *out, const struct version *version)
 
 static bool has_past(const struct reg *reg)
 {
-    return reg->since_us != 0 || reg->past_count > 0;
+    return reg->since_us != 0 || reg->past_count > 0 || reg->sibling != NULL;
 }
 
 static uint64_t format_of(const struct record *record)
@@ -66,12 +69,18 @@ static uint32_t register_fields(uint64_t format)
 static void put_past(struct buf *out, const struct reg *reg)
 {
     pack_u64(out, reg->since_us);
-    pack_array(out, (uint32_t)reg->past_count);
+    pack_array(out, (uint32_t)reg->past_count + (reg->sibling != NULL));
     for (size_t i = 0; i < reg->past_count; i++) {
         pack_array(out, 3);
         pack_u64(out, reg->past[i].since_us);
         pack_u64(out, reg->past[i].how);
         put_version(out, &reg->past[i].version);
+    }
+    if (reg->sibling != NULL) {
+        pack_array(out, 3);
+        pack_u64(out, reg->since_us);
+        pack_u64(out, reg->sibling->how + PAST_SIBLING);
+        put_version(out, &reg->sibling->version);
     }
 }
 
@@ -218,19 +227,27 @@ static bool get_past(struct cursor *cursor, struct arena *arena, struct reg *ret
 {
     if (!cursor_u64(cursor, &ret->since_us) || !get_count(cursor, PAST_SIZE_MIN, &ret->past_count))
         return false;
-    if (ret->past_count > PAST_VERSIONS_MAX)
+    if (ret->past_count > PAST_VERSIONS_MAX + 1)
         return wire_fail(cursor);
     struct past *past = arena_alloc(arena, ret->past_count * sizeof *past + 1);
     ret->past = past;
     for (size_t i = 0; i < ret->past_count; i++) {
         if (!get_fields(cursor, 3) || !cursor_u64(cursor, &past[i].since_us) ||
-            !get_u8(cursor, PAST_GAP, &past[i].how) ||
+            !get_u8(cursor, i + 1 < ret->past_count ? PAST_GAP : PAST_SIBLING + PAST_GAP,
+                    &past[i].how) ||
             !get_version(cursor, arena, &past[i].version))
             return false;
         if (i > 0 && past[i - 1].since_us > past[i].since_us)
             return wire_fail(cursor);
     }
-    return true;
+    if (ret->past_count > 0 && past[ret->past_count - 1].how >= PAST_SIBLING) {
+        struct past *sibling = &past[--ret->past_count];
+        sibling->how -= PAST_SIBLING;
+        ret->sibling = sibling;
+        if (sibling->how == PAST_COPY || sibling->since_us != ret->since_us)
+            return wire_fail(cursor);
+    }
+    return ret->past_count <= PAST_VERSIONS_MAX || wire_fail(cursor);
 }
 
 static bool get_register(struct cursor *cursor, struct arena *arena, uint64_t format,
@@ -312,6 +329,9 @@ static bool record_intact(const struct record *record)
     for (size_t i = 0; i < record->reg.past_count; i++)
         if (record->reg.past[i].how == PAST_WHOLE && !version_intact(&record->reg.past[i].version))
             return false;
+    const struct past *sibling = record->reg.sibling;
+    if (sibling != NULL && sibling->how == PAST_WHOLE && !version_intact(&sibling->version))
+        return false;
     for (size_t i = 0; i < record->sloppy_count; i++) {
         if (!version_intact(&record->sloppy[i].version))
             return false;

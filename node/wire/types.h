@@ -115,6 +115,7 @@ struct reg {
     const struct past *past; /* oldest first */
     size_t past_count;
     bool vouched; /* accepted again after it was known to be chosen, so its stamp is final */
+    const struct past *sibling; /* snapshots show it in place of `version`: rules/shown_sibling.h */
 };
 
 struct sloppy {
@@ -123,6 +124,14 @@ struct sloppy {
     uint64_t since_us; /* its stamp (PROTOCOL 12); 0: it has none */
     uint64_t first_us; /* the earliest stamp among it and the sloppy puts that it replaced */
 };
+
+/* Both stamps of a sloppy put from protocol version 6 on. It is later than every snapshot. */
+#define SLOPPY_UNSTAMPED (1ULL << 62)
+
+static inline bool sloppy_is_unstamped(const struct sloppy *sloppy)
+{
+    return sloppy->since_us == SLOPPY_UNSTAMPED;
+}
 
 /* The fields that only records of immutable keys have, from protocol version 5 (PROTOCOL 8). All
  * are zero in a *plain* record, which has its value and is not deleted. */

@@ -3,13 +3,11 @@
  * have 60 seconds. */
 #include <stdio.h>
 
-#include "cluster.h"
+#include "snapshots/take.h"
 
-#include "core/history/history_priv.h"
 #include "core/replica/retained.h"
 
-#define MINUTE_MS 60000u
-#define HOUR_US   3600000000ll
+#define HOUR_US 3600000000ll
 
 static int begin(void **state)
 {
@@ -23,65 +21,6 @@ static int end(void **state)
     (void)state;
     cluster_stop();
     return 0;
-}
-
-static const struct toystore_result *snapshot_call(unsigned node, struct snapshot_request message)
-{
-    struct buf value = {0};
-    snapshot_request_encode(&value, &message);
-    struct toystore_request request = {.type = TOYSTORE_SNAPSHOT,
-                                       .value = slice_to_public(buf_slice(&value))};
-    const struct toystore_result *result = cluster_call(node, &request);
-    buf_free(&value);
-    return result;
-}
-
-static const struct history_settings *settings_at(unsigned node)
-{
-    assert_int_equal(
-        snapshot_call(node, (struct snapshot_request){.action = SNAPSHOT_LIST})->status,
-        TOYSTORE_OK);
-    return &cluster_core(node)->history->cache.settings;
-}
-
-static uint64_t newest_time(unsigned node)
-{
-    const struct history_settings *settings = settings_at(node);
-    assert_int_not_equal(settings->snapshot_count, 0);
-    return settings->snapshots[settings->snapshot_count - 1].time_us;
-}
-
-/* Returns the snapshot's time once it is listed. */
-static uint64_t take_expecting(unsigned node, const char *name, bool instant)
-{
-    struct snapshot_reply reply;
-    const struct toystore_result *result = snapshot_call(
-        node, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str(name)});
-    assert_int_equal(result->status, TOYSTORE_OK);
-    assert_true(snapshot_reply_decode(slice_public(result->versions[0].value), &reply));
-    assert_int_equal(reply.delayed.size == 0, instant);
-    for (unsigned second = 0; second < 2 * 60; second++) {
-        const struct snapshot *snapshot = history_find_at(settings_at(node), reply.at_us);
-        assert_non_null(snapshot);
-        if (snapshot->state == SNAPSHOT_SEALED)
-            return snapshot->time_us;
-        assert_false(instant);
-        cluster_run_ms(1000);
-    }
-    fail();
-    return 0;
-}
-
-static uint64_t take(unsigned node, const char *name)
-{
-    return take_expecting(node, name, true);
-}
-
-static const struct toystore_result *get_at(unsigned node, const char *key, uint64_t time_us)
-{
-    struct toystore_request get = {
-        .type = TOYSTORE_GET_AT, .key = bytes_text(key), .op.sequence = time_us};
-    return cluster_call(node, &get);
 }
 
 enum { KEYS = 24 };
@@ -219,47 +158,6 @@ static void a_node_that_missed_a_snapshot_returns_with_an_old_clock(void **state
     assert_all_show(0, time_us, "named");
 }
 
-/* Leaves "late" on the key's first replica alone, which is killed. Returns the replicas. */
-static void strand_a_put(unsigned owners[CLUSTER_MAX])
-{
-    struct toystore_request put = put_request_of("k", "late");
-    put.exclusive = true;
-    cluster_owners("k", owners);
-    assert_int_equal(cluster_put(owners[0], "k", "early"), TOYSTORE_OK);
-    cluster_run_ms(1000);
-    cluster_lose(METHOD_PUT, true);
-    cluster_ask(owners[0], &put);
-    cluster_run_ms(10);
-    cluster_kill(owners[0]);
-    cluster_lose(METHOD_PUT, false);
-    cluster_run_ms(2 * MINUTE_MS);
-}
-
-static void a_put_that_surfaces_late_stays_out_of_the_snapshot(void **state)
-{
-    unsigned owners[CLUSTER_MAX];
-    (void)state;
-    strand_a_put(owners);
-    uint64_t time_us = newest_time(owners[1]);
-    assert_true(shows(get_at(owners[1], "k", time_us), "early"));
-    cluster_restart(owners[0]);
-    cluster_run_ms(MINUTE_MS);
-    assert_true(shows(cluster_get(owners[0], "k"), "late"));
-    assert_true(shows(get_at(owners[0], "k", time_us), "early"));
-}
-
-static void a_late_put_that_may_have_been_chosen_is_an_error(void **state)
-{
-    unsigned owners[CLUSTER_MAX];
-    (void)state;
-    strand_a_put(owners);
-    uint64_t time_us = newest_time(owners[1]);
-    cluster_kill(owners[2]);
-    cluster_restart(owners[0]);
-    cluster_run_ms(MINUTE_MS);
-    assert_int_equal(get_at(owners[0], "k", time_us)->status, TOYSTORE_IO);
-}
-
 /* One node at a time is away, and the first has not caught up when the second goes. */
 static void a_put_that_one_replica_missed_stays_in_the_snapshot(void **state)
 {
@@ -353,8 +251,6 @@ int main(void)
         TEST(a_staggered_restart_keeps_the_snapshots),
         TEST(wrong_clocks_change_no_snapshot),
         TEST(a_node_that_missed_a_snapshot_returns_with_an_old_clock),
-        TEST(a_put_that_surfaces_late_stays_out_of_the_snapshot),
-        TEST(a_late_put_that_may_have_been_chosen_is_an_error),
         TEST(a_put_that_one_replica_missed_stays_in_the_snapshot),
         TEST(a_held_snapshot_stays_and_an_expired_one_is_an_error),
         TEST(ending_a_hold_frees_its_versions),

@@ -21,6 +21,7 @@ struct history *history_new(void)
     pool_init(&history->calls, sizeof(struct history_call), 2 * (size_t)CALLS_MAX);
     pool_init(&history->holds.local, sizeof(struct local_hold), HOLDS_LOCAL_MAX);
     settings_cache_init(&history->cache);
+    history->audit = audit_new();
     list_init(&history->updates.queue);
     list_init(&history->takes.queue);
     barriers_init(&history->barriers);
@@ -45,6 +46,7 @@ void history_free(struct history *history)
     }
     pool_free(&history->calls);
     pool_free(&history->holds.local);
+    audit_free(history->audit);
     takes_free(&history->takes);
     barriers_free(&history->barriers);
     verify_free(&history->verify);
@@ -131,6 +133,7 @@ static void tick(struct core *core, struct timer *timer)
     if (retention_is_off(&core->retention) && journal_has_entries(core))
         journal_release(core, journal_mark(core));
     keeper_tick(core);
+    settler_run(core);
     space_tick(core);
     purge_tick(core);
     if (core->now_us >= history->sweep_us) {

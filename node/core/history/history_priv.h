@@ -4,6 +4,7 @@
 
 #include "core/ask/ask.h"
 #include "core/coord/coord_priv.h"
+#include "core/history/audit.h"
 #include "core/history/history.h"
 #include "core/history/verify.h"
 #include "core/members/protocol.h"
@@ -87,6 +88,11 @@ struct seal_outcome {
     bool fenced;         /* every write quorum has a node among `done`, with no sloppy put left */
 };
 
+/* Returns the storage nodes of the live layouts, at least one. The caller frees the array. */
+node_id *seal_members(struct core *core, bool reachable, size_t *ret_count);
+void seal_send(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+               uint64_t handle);
+/* Like seal_send(), but a fence is preceded by its audit: see audit_covers(). */
 void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
                 uint64_t handle);
 struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers,
@@ -220,6 +226,7 @@ struct history {
     struct pool calls;
     struct settings_cache cache;
     struct settings_updates updates;
+    struct audit *audit;
     struct takes takes;
     struct pool barriers;
     struct verify verify;

@@ -55,6 +55,7 @@ static void keeper_on_fenced(struct core *core, uint64_t at_us, const struct rpc
                              size_t count)
 {
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
+    outcome.fenced = outcome.fenced && audit_covers(core, at_us);
     core->history->keeper.clocks = (struct history_clocks){.highest_us = outcome.highest_us};
     if (outcome.fenced && protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS))
         barrier_begin(core, at_us, keeper_on_durable);

@@ -11,6 +11,8 @@
 enum {
     CONFIRMED_S = 60, /* a time that is not fenced by then was given up */
     CONFIRM_TIMEOUT_MS = 2000,
+    ADMISSION_WAIT_MS = 1000,
+    ADMISSION_POLL_MS = 20,
     FENCE_TIMEOUT_MS = 10000, /* includes a sync */
     REFRESH_TIMEOUT_MS = 3000
 };
@@ -94,6 +96,16 @@ static void fence(struct core *core, struct history_call *call, enum seal_step s
                 resume_to(fence_on_synced, call->handle, kept ? TOYSTORE_OK : TOYSTORE_NOT_FOUND));
 }
 
+/* A snapshot must show the sloppy puts that have reached this replica. Their admission gives them a
+ * stamp of the present, so the snapshot needs another time afterwards. */
+static void await_admissions(struct core *core, struct timer *timer)
+{
+    if (settler_hurry(core) && core->now_us < history_call_find(core, timer->handle)->wait_until_us)
+        timer_set_after_ms(core, timer, ADMISSION_POLL_MS, await_admissions);
+    else
+        reply_later(core, timer->handle, TOYSTORE_TOO_LATE);
+}
+
 void history_handle_seal(struct core *core, const struct rpc_request *request)
 {
     struct seal_request in;
@@ -106,7 +118,7 @@ void history_handle_seal(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not ready for snapshots");
         return;
     }
-    if (in.step == SEAL_CONFIRM || in.step == SEAL_CANCEL) {
+    if (in.step == SEAL_CANCEL || (in.step == SEAL_CONFIRM && !settler_hurry(core))) {
         if (in.step == SEAL_CANCEL)
             cancel(core, in.at_us);
         reply(core, &request->origin,
@@ -119,7 +131,11 @@ void history_handle_seal(struct core *core, const struct rpc_request *request)
         return;
     }
     call->origin = request->origin;
-    if (in.step == SEAL_REFRESH)
+    call->timer.handle = call->handle;
+    call->wait_until_us = core->now_us + ADMISSION_WAIT_MS * 1000ULL;
+    if (in.step == SEAL_CONFIRM)
+        await_admissions(core, &call->timer);
+    else if (in.step == SEAL_REFRESH)
         settings_refresh(core, reply_later, call->handle);
     else
         fence(core, call, (enum seal_step)in.step, in.at_us);
@@ -133,8 +149,7 @@ static void ignore_replies(struct core *core, uint64_t handle, const struct rpc_
     (void)core, (void)handle, (void)answers, (void)count;
 }
 
-void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
-                uint64_t handle)
+node_id *seal_members(struct core *core, bool reachable, size_t *ret_count)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
     node_id *ids = base_alloc((oldest->member_count + newest->member_count + 1) * sizeof *ids);
@@ -147,17 +162,35 @@ void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_
             ids[count++] = oldest->members[i].id;
     if (count == 0)
         ids[count++] = newest->members[0].id;
+    for (size_t i = count; reachable && i-- > 0 && count > 1;)
+        if (!rpc_reachable(core, ids[i]))
+            ids[i] = ids[--count];
+    *ret_count = count;
+    return ids;
+}
+
+void seal_send(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+               uint64_t handle)
+{
+    size_t count;
+    /* A minute needs no reply from a node that is silent, and must not wait for one. */
+    node_id *ids = seal_members(core, step == SEAL_FENCE_MINUTE, &count);
     unsigned timeout_ms = step == SEAL_REFRESH                          ? REFRESH_TIMEOUT_MS
                           : step == SEAL_CONFIRM || step == SEAL_CANCEL ? CONFIRM_TIMEOUT_MS
                                                                         : FENCE_TIMEOUT_MS;
-    /* A minute needs no reply from a node that is silent, and must not wait for one. */
-    for (size_t i = count; step == SEAL_FENCE_MINUTE && i-- > 0 && count > 1;)
-        if (!rpc_reachable(core, ids[i]))
-            ids[i] = ids[--count];
     members_call(core, ids, count, METHOD_SEAL,
                  RPC_PARAMS(seal_request, {.step = step, .at_us = at_us}), timeout_ms,
                  done != NULL ? done : ignore_replies, handle);
     free(ids);
+}
+
+void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+                uint64_t handle)
+{
+    if ((step == SEAL_FENCE_INSTANT || step == SEAL_FENCE_MINUTE) && !audit_covers(core, at_us))
+        audit_round(core, step, at_us, done, handle);
+    else
+        seal_send(core, step, at_us, done, handle);
 }
 
 bool seal_blocks_every_quorum(const struct core *core, const node_id *nodes, size_t count)

@@ -216,6 +216,8 @@ static void take_on_fenced(struct core *core, uint64_t handle, const struct rpc_
         fall_back(core, "storage node ", outcome.absent, " has not confirmed the snapshot");
     else if (outcome.layout != running(core)->layout || view_newest(core)->number != outcome.layout)
         try_again(core, "storage nodes are joining or leaving"); /* one may not have confirmed */
+    else if (!audit_covers(core, running(core)->snapshot.at_us))
+        fall_back(core, "too few replicas could compare their data", 0, "");
     else if (!outcome.fenced)
         try_again(core, "some writes have not reached their replicas yet");
     else

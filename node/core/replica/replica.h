@@ -82,6 +82,11 @@ void replica_run_immutable(struct core *core, struct slice key,
 enum toystore_status replica_store(struct replica_work *work, const struct ballot *promised,
                                    const struct record *incoming, bool settled, bool from_owner);
 
+/* Returns true if this replica must not accept `incoming`, because a snapshot would change
+ * (PROTOCOL 12). `known_fence_us` is the fence that its coordinator knew. */
+bool replica_refuses_late(struct core *core, const struct replica_work *work,
+                          const struct record *incoming, uint64_t known_fence_us);
+
 enum { IMMUTABLE_TOMBSTONE_MAX = 1024 }; /* a longer record of an immutable key is no tombstone */
 
 /* Immutable keys (chunks, pages, rules/key.h): the record is a register with a zero ballot and no

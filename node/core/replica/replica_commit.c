@@ -5,6 +5,7 @@
  * What the disk then refuses is taken out again. */
 #include "core/replica/retained_priv.h"
 #include "core/replica/tree.h"
+#include "core/replica/unsettled.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/loss_list.h"
@@ -178,6 +179,8 @@ static void collect_write(struct core *core, struct replica_op *op)
     collect_grave(core, op, &entry);
     snapshot_clock_observe_record(core, &work->record);
     retained_on_write(core, op);
+    if (op->depth == REPLICA_DECODED)
+        unsettled_on_write(core, work);
     /* a promise alone leaves the digest and the index as they are */
     op->token_id = key_token(work->key);
     if (op->was_damaged || tree_marked(core, &op->token_id) ||

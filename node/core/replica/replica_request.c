@@ -4,9 +4,11 @@
  * (replica_transfer.c). */
 #include "core/lease/grant.h"
 #include "core/members/protocol.h"
+#include "core/replica/audited.h"
 #include "core/replica/hint.h"
 #include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
+#include "core/replica/unsettled.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
@@ -93,8 +95,25 @@ bool replica_is_late(struct core *core, node_id from, const struct replica_work 
 {
     struct electorate electorate;
     view_electorate_key(core, work->key, 0, 0, &electorate);
-    return late_put_needs_round(&electorate, from, incoming, &work->record,
+    struct old_version_rules rules = snapshot_rules(core, work->key);
+    struct record stamped = *incoming;
+    /* A put from before history was switched on is older than every snapshot. */
+    if (rules.audited && rules.now_us != 0 && incoming->reg.since_us == 0 &&
+        !op_id_equal(&incoming->reg.version.op, &work->record.reg.version.op))
+        stamped.reg.since_us = 1;
+    return late_put_needs_round(&electorate, from, &stamped, &work->record,
                                 core->snapshot_clock.marks.fence_us);
+}
+
+bool replica_refuses_late(struct core *core, const struct replica_work *work,
+                          const struct record *incoming, uint64_t known_fence_us)
+{
+    uint64_t fence_us = core->snapshot_clock.marks.fence_us;
+    if (incoming->reg.since_us > fence_us)
+        return false;
+    struct witness own = audited_witness(core, view_partition_of(core, work->key));
+    return late_put_is_fenced(incoming, &work->record, fence_us, known_fence_us) ||
+           late_put_is_audited_out(incoming, &work->record, own.audited_us);
 }
 
 struct replica_request *replica_request_new(struct core *core, const struct rpc_request *request)
@@ -179,8 +198,7 @@ static enum toystore_status work_put(struct core *core, struct replica_request *
         return status;
     if (put->leader && retire_refuses(core, &put->on_behalf))
         return TOYSTORE_RETIRED;
-    if (late_put_is_fenced(&incoming, &work->record, core->snapshot_clock.marks.fence_us,
-                           put->view.marks.fence_us))
+    if (replica_refuses_late(core, work, &incoming, put->view.marks.fence_us))
         return TOYSTORE_TOO_LATE;
     request->accepted = incoming.reg.ballot;
     struct electorate electorate;
@@ -192,6 +210,8 @@ static enum toystore_status work_put(struct core *core, struct replica_request *
     bool plain = incoming.sloppy_count == 0 && work->record.sloppy_count == 0;
     status = replica_accept(work, &view_partition(core, request->partition)->promised, &incoming,
                             decides(core, &electorate, &incoming.reg.ballot));
+    if (work->write)
+        unsettled_on_accept(core, work);
     if (plain && work->write)
         replica_op_of(work)->encoded = put->record;
     return status;
@@ -200,10 +220,11 @@ static enum toystore_status work_put(struct core *core, struct replica_request *
 static enum toystore_status work_settled(struct core *core, struct replica_request *request,
                                          struct replica_work *work)
 {
-    (void)core;
     if (work->damaged)
         return TOYSTORE_UNKNOWN;
     replica_settled(work, &request->settled.ballot);
+    if (work->write)
+        unsettled_on_chosen(core, work);
     return TOYSTORE_OK;
 }
 
@@ -320,6 +341,14 @@ static void vouch_for_outlived(struct core *core, uint32_t partition, struct sli
     arena_free(&arena);
 }
 
+static void promise_encode(struct buf *out, const struct lease_reply *reply, struct witness witness)
+{
+    promise_reply_encode(out, &(struct promise_reply){reply->status, reply->view, reply->promised,
+                                                      reply->settled, reply->record,
+                                                      witness.audited_us, witness.excused_us,
+                                                      witness.caught_up});
+}
+
 /* READ and PROMISE show the record as it was stored; an accept's answer needs none. */
 static void request_reply(struct core *core, const struct replica_request *request,
                           const struct replica_work *work, enum toystore_status status)
@@ -335,12 +364,16 @@ static void request_reply(struct core *core, const struct replica_request *reque
                                 .record = shows ? work->entry.record : work->listed,
                                 .granted = request->granted};
     struct buf out = {0}, vouched = {0};
-    if (shows && request->method == METHOD_PREPARE)
+    bool promises = shows && request->method == METHOD_PREPARE;
+    bool audits = protocol_allows(core, PROTOCOL_AUDITS);
+    if (promises && !audits)
         vouch_for_outlived(core, request->partition, reply.record, &vouched);
     if (vouched.size > 0)
         reply.record = buf_slice(&vouched);
     if (leases(request))
         lease_reply_encode(&out, &reply);
+    else if (promises && audits)
+        promise_encode(&out, &reply, audited_witness(core, request->partition));
     else
         replica_reply_encode(&out, &(struct replica_reply){reply.status, reply.view, reply.promised,
                                                            reply.settled, reply.record});

@@ -8,8 +8,6 @@
 
 /* The stored clock is this far ahead, so that it is written once a second at most. */
 enum { STORED_AHEAD_US = 1000000 };
-/* Higher marks are malformed. The bound leaves room for adding to them. */
-#define MARK_MAX (1ull << 61)
 
 uint64_t snapshot_clock_now_us(const struct core *core)
 {
@@ -28,6 +26,7 @@ void snapshot_clock_save(struct core *core, struct batch *batch)
     wire_put_U64(&value, clock->stored.clock_us);
     wire_put_U64(&value, clock->stored.fence_us);
     wire_put_U64(&value, clock->stored.generation);
+    wire_put_U64(&value, clock->unaudited_us);
     batch_put_blob(batch, TOYSTORE_META, slice_str(META_SNAPSHOT_CLOCK), buf_take(&value));
 }
 
@@ -38,6 +37,8 @@ void snapshot_clock_restore(struct core *core, struct slice value)
     if (cursor_u64(&cursor, &marks.clock_us) && cursor_u64(&cursor, &marks.fence_us) &&
         cursor_u64(&cursor, &marks.generation))
         core->snapshot_clock.marks = core->snapshot_clock.stored = marks;
+    if (!cursor_u64(&cursor, &core->snapshot_clock.unaudited_us))
+        core->snapshot_clock.unaudited_us = core->snapshot_clock.marks.fence_us;
 }
 
 static void on_stored(struct core *core, const struct core_event *event, struct resume resume)
@@ -51,10 +52,12 @@ void snapshot_clock_observe(struct core *core, struct snapshot_marks marks)
 {
     struct snapshot_clock *clock = &core->snapshot_clock;
     struct snapshot_marks *own = &clock->marks;
-    if (core->protocol.lets_in < PROTOCOL_SEALS || marks.clock_us > MARK_MAX ||
-        marks.fence_us > MARK_MAX || marks.generation > MARK_MAX)
+    if (core->protocol.lets_in < PROTOCOL_SEALS || marks.clock_us > SNAPSHOT_MARK_MAX ||
+        marks.fence_us > SNAPSHOT_MARK_MAX || marks.generation > SNAPSHOT_MARK_MAX)
         return;
     own->fence_us = max_u64(own->fence_us, marks.fence_us);
+    if (core->protocol.agreed < PROTOCOL_AUDITS)
+        clock->unaudited_us = own->fence_us;
     own->clock_us = max_u64(own->clock_us, marks.clock_us);
     if (own->fence_us != 0)
         own->clock_us = max_u64(own->clock_us, own->fence_us + 1);
@@ -73,7 +76,8 @@ void snapshot_clock_observe_record(struct core *core, const struct record *recor
 {
     uint64_t stamp_us = record->has_register ? record->reg.since_us : 0;
     for (size_t i = 0; i < record->sloppy_count; i++)
-        stamp_us = max_u64(stamp_us, record->sloppy[i].since_us);
+        if (!sloppy_is_unstamped(&record->sloppy[i]))
+            stamp_us = max_u64(stamp_us, record->sloppy[i].since_us);
     if (stamp_us > core->snapshot_clock.marks.clock_us)
         snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = stamp_us});
 }
@@ -87,6 +91,8 @@ struct old_version_rules snapshot_rules(const struct core *core, struct slice ke
 {
     struct old_version_rules rules = {.plan = &core->retention,
                                       .monotonic = core->protocol.agreed >= PROTOCOL_SEALS,
+                                      .audited = core->protocol.agreed >= PROTOCOL_AUDITS &&
+                                                 snapshot_covers_key(key),
                                       .file = key_file(key)};
     if (core->protocol.agreed < PROTOCOL_PAST || retention_is_off(&core->retention) ||
         !snapshot_covers_key(key))

@@ -13,11 +13,14 @@
 struct old_version_rules;
 
 #define META_SNAPSHOT_CLOCK "snapshot_clock"
+/* Higher marks are malformed. The bound leaves room for adding to them. */
+#define SNAPSHOT_MARK_MAX (1ULL << 61)
 
 struct snapshot_clock {
     struct snapshot_marks marks;
     struct snapshot_marks stored; /* on the disk; clock_us is a bound somewhat ahead */
     uint64_t offset_us;           /* from the history settings */
+    uint64_t unaudited_us;        /* the last fence before protocol version 6 */
 };
 
 /* Returns the current logical time, as derived from the cluster's wall clock. It ignores the

@@ -130,6 +130,8 @@ struct core {
     struct move *move;
     struct graves *graves;
     struct retained *retained;
+    struct audited *audited;
+    struct unsettled *unsettled;
     struct filler *filler;
     struct convert *convert;
     struct body_status *body_status;

@@ -10,8 +10,6 @@
 /* A timestamp may follow a clock that is this far ahead; and a node's estimate of the cluster's
  * time lags by the age of the gossip that it was computed from. */
 enum { CLOCK_SLACK_US = 6 * SECOND };
-/* A coordinator notes that its put was chosen only after it has given up on a silent replica. */
-enum { NOTED_US = 1500 * MS };
 
 struct known_snapshot *oracle_snapshot(struct sim *sim, uint64_t id, uint64_t time_us)
 {
@@ -70,11 +68,20 @@ static const struct snapshot_write *last_required(const struct snapshots *snapsh
     return last;
 }
 
-/* PROTOCOL 12 exempts sloppy puts: they are eventually consistent, also in snapshots. A put counts
- * as one if no quorum has acknowledged it and its key has had a sloppy put. */
-static bool may_be_sloppy(const struct sim *sim, const struct snapshot_write *write)
+bool oracle_predates_audits(const struct sim *sim, unsigned key)
 {
-    return !write->refused && write->acked_tick == NEVER &&
+    for (size_t i = 0; i < sim->snapshots->write_count; i++) {
+        const struct snapshot_write *write = &sim->snapshots->writes[i];
+        if (write->key == key && write->before_audits && !write->refused)
+            return true;
+    }
+    return false;
+}
+
+/* Before protocol version 6, a sloppy put is eventually consistent also in snapshots. */
+static bool may_be_old_sloppy(const struct sim *sim, const struct snapshot_write *write)
+{
+    return write->before_audits && !write->refused && write->acked_tick == NEVER &&
            check_went_sloppy(sim, slice_public(snapshots_key(write->key)));
 }
 
@@ -90,7 +97,7 @@ static const char *objection(const struct sim *sim, const struct known_snapshot 
 {
     if (write->refused)
         return "was refused";
-    if (began_too_late(sim, snapshot, write) && !may_be_sloppy(sim, write))
+    if (began_too_late(sim, snapshot, write) && !may_be_old_sloppy(sim, write))
         return "began after it";
     if (required != NULL && write->acked_tick < required->began_tick)
         return "was replaced before it";
@@ -137,27 +144,14 @@ void oracle_narrow(struct sim *sim, struct known_snapshot *snapshot, uint64_t re
             check_bounds(sim, snapshot, key, snapshot->read[key]);
 }
 
-bool oracle_has_doubt(const struct sim *sim, const struct known_snapshot *snapshot, unsigned key)
-{
-    for (size_t i = 0; i < sim->snapshots->write_count; i++) {
-        const struct snapshot_write *write = &sim->snapshots->writes[i];
-        bool recent =
-            snapshot->requested_us != 0 && write->acked_us + NOTED_US > snapshot->requested_us;
-        if (write->key == key && !write->refused && (recent || !is_required(snapshot, write)) &&
-            !began_too_late(sim, snapshot, write))
-            return true;
-    }
-    return false;
-}
-
-/* Returns true if a read of the key that gave `number` may have shown a sloppy put. */
-static bool may_show_sloppy(const struct sim *sim, const struct known_snapshot *snapshot,
-                            unsigned key, uint64_t number)
+/* Returns true if a read of the key that gave `number` may have shown such a put. */
+static bool may_show_old_sloppy(const struct sim *sim, const struct known_snapshot *snapshot,
+                                unsigned key, uint64_t number)
 {
     for (size_t i = 0; i < sim->snapshots->write_count; i++) {
         const struct snapshot_write *write = &sim->snapshots->writes[i];
         if (write->key == key && (number == 0 ? leaves_absent(snapshot, write) : number == i + 1) &&
-            may_be_sloppy(sim, write))
+            may_be_old_sloppy(sim, write))
             return true;
     }
     return false;
@@ -169,8 +163,8 @@ void oracle_check(struct sim *sim, struct known_snapshot *snapshot, unsigned key
     sim->snapshot_reads++;
     if (before == write)
         return;
-    if (before != NEVER && !may_show_sloppy(sim, snapshot, key, write) &&
-        !may_show_sloppy(sim, snapshot, key, before))
+    if (before != NEVER && !may_show_old_sloppy(sim, snapshot, key, write) &&
+        !may_show_old_sloppy(sim, snapshot, key, before))
         sim_fail(sim, "snapshot %llu has changed: key %u had write %llu, and now has %llu",
                  (unsigned long long)snapshot->time_us, key, (unsigned long long)before,
                  (unsigned long long)write);

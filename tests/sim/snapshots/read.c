@@ -1,7 +1,7 @@
 /* read: the readers of the snapshot workload. They get a key and its chunk, or list the directory,
  * in a snapshot that some node has listed, and pass the results to the oracle.
  *
- * While faults are active any read may fail. At the end, in a healthy cluster, the listed snapshots
+ * While faults are active any read may fail, but none may find a gap. At the end, in a healthy cluster, the listed snapshots
  * are read once more, and must be complete. */
 #include "sim/snapshots/snapshots.h"
 
@@ -77,14 +77,11 @@ bool snapshots_is_superseded(struct sim *sim, const struct actor *actor)
 
 /* ---- reading ---- */
 
-/* A snapshot may lack the version of a write that was sloppy, in doubt, or in progress when it was
- * sealed (PROTOCOL 12). */
 static bool is_excused(const struct sim *sim, const struct actor *actor,
                        enum toystore_status status)
 {
     for (unsigned key = 0; status == TOYSTORE_IO && key < SNAPSHOT_KEYS; key++)
-        if ((actor->key == key || actor->key == SNAPSHOT_KEYS) &&
-            oracle_has_doubt(sim, actor->snapshot, key))
+        if ((actor->key == key || actor->key == SNAPSHOT_KEYS) && oracle_predates_audits(sim, key))
             return true;
     /* A disk that needs seconds for a sync can make a read of the settings time out. */
     return status == TOYSTORE_EXPIRED ||
@@ -97,10 +94,12 @@ static void on_error(struct sim *sim, const struct actor *actor, const char *wha
     const char *status = toystore_status_word(result->status);
     trace_say(sim, actor->node, "snapshots: %s in %llu: %s", what,
               (unsigned long long)actor->snapshot->time_us, status);
-    if (sim->snapshots->verifying && !is_excused(sim, actor, result->status) &&
+    bool gap = result->message != NULL && strstr(result->message, "has lost this version") != NULL;
+    if ((sim->snapshots->verifying || gap) && !is_excused(sim, actor, result->status) &&
         is_listed(sim, actor->node, actor->snapshot))
-        sim_fail(sim, "snapshot %llu is listed, but %s (key %u) fails in a healthy cluster: %s",
-                 (unsigned long long)actor->snapshot->time_us, what, actor->key, status);
+        sim_fail(sim, "snapshot %llu is listed, but %s (key %u) fails%s: %s",
+                 (unsigned long long)actor->snapshot->time_us, what, actor->key,
+                 gap ? " for good" : " in a healthy cluster", status);
 }
 
 static uint64_t write_in(struct sim *sim, const struct toystore_attributes *attributes,

@@ -30,11 +30,11 @@ struct snapshot_write {
     bool deletes;
     bool transient; /* of a file that only complete snapshots show */
     bool refused;   /* certainly not applied */
+    bool before_audits; /* begun under a protocol version before 6 */
     bool has_chunk, chunk_deleted;
     uint64_t chunk_sequence, clone_sequence; /* of the chunk's name, and of its clone's */
     uint64_t began_tick, began_us;
     uint64_t acked_tick; /* NEVER: in doubt, or acknowledged without a quorum */
-    uint64_t acked_us;
     uint64_t acked_clock_us; /* no clock of the cluster had shown a later time by then */
 };
 
@@ -132,9 +132,8 @@ struct known_snapshot *oracle_snapshot(struct sim *sim, uint64_t id, uint64_t ti
 /* The snapshot was requested and answered at these ticks. Checks the earlier reads again. */
 void oracle_narrow(struct sim *sim, struct known_snapshot *snapshot, uint64_t requested_tick,
                    uint64_t answered_tick);
-/* Returns true if a write to the key is in doubt or sloppy, or may have been in progress when the
- * snapshot was sealed. */
-bool oracle_has_doubt(const struct sim *sim, const struct known_snapshot *snapshot, unsigned key);
+/* Returns true if the key was written before an upgrade made protocol version 6 active. */
+bool oracle_predates_audits(const struct sim *sim, unsigned key);
 uint64_t oracle_latest_clock_us(const struct sim *sim);
 /* Fails the seed unless the snapshot may contain `write` for the key. */
 void oracle_check(struct sim *sim, struct known_snapshot *snapshot, unsigned key, uint64_t write);

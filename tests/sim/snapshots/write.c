@@ -89,7 +89,6 @@ static void on_put(struct sim *sim, struct actor *actor, const struct toystore_r
         check_was_sibling(sim, &result->op)) /* a sibling outlives later unconditional puts */
         return;
     write->acked_tick = ++sim->snapshots->tick;
-    write->acked_us = sim->now_us;
     write->acked_clock_us = oracle_latest_clock_us(sim);
     actor_continue(sim, actor, snapshots_between(sim, 1, sim->plan.snapshot_think_us),
                    delete_replaced_chunk);
@@ -101,6 +100,8 @@ static void put(struct sim *sim, struct actor *actor)
     write->refused = false;
     write->began_tick = ++sim->snapshots->tick;
     write->began_us = sim->now_us;
+    write->before_audits =
+        sim->versions != NULL && core_protocol(actor->node->core) < PROTOCOL_AUDITS;
     trace_say(sim, actor->node, "snapshots: write %llu %s key %u, %zu bytes%s",
               (unsigned long long)actor->write, write->deletes ? "deletes" : "puts", write->key,
               write->size, write->has_chunk ? " and a chunk" : "");

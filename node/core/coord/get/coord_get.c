@@ -5,6 +5,7 @@
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
 #include "core/coord/coord_own.h"
 #include "core/lease/dir_cache.h"
+#include "rules/shown_sibling.h"
 
 #define STATE(name) GET_##name
 #define TO(name)    (1u << GET_##name)
@@ -23,7 +24,7 @@ static void get_rest(struct core *core, struct operation *operation);
     S(REST, get_rest, TO(SETTLE) | TO(OWN) | TO(SPREAD) | AGAIN)                                   \
     S(SETTLE, get_settle, TO(OWN) | TO(SPREAD) | AGAIN)                                            \
     S(OWN, get_own, TO(ASK) | AGAIN)                                                               \
-    S(SPREAD, get_spread, AGAIN)                                                                   \
+    S(SPREAD, get_spread, TO(SETTLE) | AGAIN)                                                      \
     S(SLOPPY, get_sloppy, TO(PAUSE) | TO(DONE))                                                    \
     S(PAUSE, quorum_pause, TO(ASK) | TO(DONE))                                                     \
     S(STALE, quorum_stale, TO(ASK) | TO(DONE))                                                     \
@@ -165,6 +166,22 @@ static uint32_t owners_reachable(const struct core *core, const struct coord_get
     return electorate_reachable(core, get->call.partition, &get->call.tally.electorate);
 }
 
+void get_held(struct core *core, struct coord_get *get)
+{
+    /* The caller may delete the chunks of the version that a sloppy put has replaced, so snapshots
+     * must stop showing that version first (PROTOCOL 12). */
+    if (get->call.done == NULL || get->at_us != 0 || get->admits ||
+        !shown_sibling_is_due(&get->call.tally.base)) {
+        get_answer(core, get, false);
+        return;
+    }
+    get->admits = true;
+    if (get->call.op.state == GET_SETTLE)
+        get_settle(core, &get->call.op);
+    else
+        get_move(core, get, GET_SETTLE);
+}
+
 void get_chosen(struct core *core, struct coord_get *get)
 {
     const struct tally *tally = &get->call.tally;
@@ -172,7 +189,7 @@ void get_chosen(struct core *core, struct coord_get *get)
     if (own_unshown(core, get))
         get_move(core, get, GET_OWN);
     else if (electorate_has(&tally->electorate, tally_sloppy_held(tally), QUORUM_SHOW))
-        get_answer(core, get, false);
+        get_held(core, get);
     else
         get_move(core, get, GET_SPREAD);
 }
@@ -295,6 +312,7 @@ static void get_ask(struct core *core, struct operation *operation)
 {
     struct coord_get *get = get_of(operation);
     struct electorate *electorate = &get->call.tally.electorate;
+    get->admits = false;
     get->hedged = get->settled = false;
     quorum_begin(core, &get->call);
     get->leasing = get->call.done && get->call.r == 0 && get->at_us == 0 &&

@@ -8,6 +8,7 @@
 
 struct coord_get {
     struct quorum_call call; /* done: NULL for a repair */
+    bool admits; /* it has asked a replica to admit a sloppy put (rules/shown_sibling.h) */
     bool strict;
     bool brief;   /* TOYSTORE_STAT */
     uint64_t at_us; /* GET_AT; else 0 */
@@ -51,6 +52,8 @@ void get_question(struct coord_get *get, rpc_done_fn *answered);
 void get_answer(struct core *core, struct coord_get *get, bool sloppy);
 /* The base is chosen: spreads siblings if it must, then answers. */
 void get_chosen(struct core *core, struct coord_get *get);
+/* The base is chosen, and enough replicas have its sloppy puts. Answers, once those are admitted. */
+void get_held(struct core *core, struct coord_get *get);
 /* This attempt came to nothing: a pause, or no quorum for too long. */
 void get_no_quorum(struct core *core, struct coord_get *get);
 

@@ -34,6 +34,8 @@ static void settle_next(struct core *core, struct coord_get *get)
         electorate_reachable(core, call->partition, &call->tally.electorate) & ~call->asked;
     if (left)
         quorum_send(core, call, view_first(core, &call->tally.electorate, left));
+    else if (get->admits) /* a full disk must not stop reads */
+        get_answer(core, get, false);
     else
         get_no_quorum(core, get);
 }
@@ -84,7 +86,7 @@ static void spread_check(struct core *core, struct coord_get *get)
 {
     const struct electorate *electorate = &get->call.tally.electorate;
     if (electorate_has(electorate, get->call.good, QUORUM_SHOW))
-        get_answer(core, get, false);
+        get_held(core, get);
     else if (!electorate_can(electorate, get->call.good, quorum_pending(&get->call), QUORUM_SHOW))
         get_no_quorum(core, get);
 }

@@ -5,9 +5,9 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/replica/hint.h"
+#include "core/replica/unsettled.h"
 #include "core/rpc/rpc_delta.h"
 #include "rules/delegation.h"
-#include "rules/late_put.h"
 
 enum { TELL_FROM_US = 300 };
 
@@ -123,8 +123,7 @@ bool put_own_accept(struct core *core, struct coord_put *put, struct replica_wor
     assert(record->has_register);
     if (ballot_compare(put_promised(core, put, work), &put->ballot) > 0)
         return false;
-    if (late_put_is_fenced(record, &work->record, core->snapshot_clock.marks.fence_us,
-                           put->call.view.marks.fence_us))
+    if (replica_refuses_late(core, work, record, put->call.view.marks.fence_us))
         return false;
     struct record before = work->record, old = before, accepted = *record;
     old.has_register = false;
@@ -134,6 +133,7 @@ bool put_own_accept(struct core *core, struct coord_put *put, struct replica_wor
     work->entry.settled = put_alone(put);
     work->write = true;
     work->durable = key_is_durable(put->call.key); /* else it is synced beside the others */
+    unsettled_on_accept(core, work);
     put->siblings = work->record.sloppy_count > 0;
     put->sent_before = put->sent;
     put->sent = put->sent || put->holds_op;
@@ -186,6 +186,8 @@ static void send_settled(struct core *core, struct coord_put *put, uint32_t memb
 {
     if (settled_needed(core, put))
         tell_settled(core, put, members);
+    else if (put->past.audited && put->past.now_us != 0) /* spares new replicas a round each */
+        tell_settled(core, put, members & ~put->call.tally.electorate.layouts[0].mask);
 }
 
 /* A replica has missed a stamped put. Those that have it note that it was chosen, or a later round
@@ -203,6 +205,11 @@ static void note_chosen_for_snapshots(struct core *core, struct coord_put *put)
 
 static void reached(struct core *core, struct coord_put *put)
 {
+    if (put->proving) {
+        put->proven = put->ballot;
+        put_move(core, put, PUT_PROMISE);
+        return;
+    }
     put->chosen = true;
     if (put->at) {
         put->at->chosen = put->ballot;

@@ -5,6 +5,7 @@
  * Enters from: coord_put.c. Leaves to: coord_accept.c, or coord_round.c when it may not. */
 #include "core/coord/put/coord_put.h"
 #include "core/coord/lead.h"
+#include "rules/shown_sibling.h"
 
 #include <stdlib.h>
 
@@ -126,7 +127,7 @@ static bool judge_base(struct coord_put *put, struct replica_work *work, struct 
     /* After a put that was not chosen, this node would not lead the key. */
     record->reg.vouched = put->past.monotonic && record->reg.since_us != 0;
     put->answer = TOYSTORE_OK;
-    return record->has_register;
+    return record->has_register && !shown_sibling_is_due(record);
 }
 
 /* Chosen for all that is known here: a get that asked to have it settled may have it at once. */
@@ -156,7 +157,8 @@ static bool still_counts(const struct core *core, const struct coord_put *put,
 
 static bool note_chosen(struct core *core, struct coord_put *put, const struct replica_work *work)
 {
-    if (put->kind != TASK_REPAIR || !known_chosen(core, put, work))
+    if (put->kind != TASK_REPAIR || !known_chosen(core, put, work) ||
+        shown_sibling_is_due(&work->record))
         return false;
     struct buf bytes = {0};
     record_encode(&bytes, &work->record);

@@ -4,6 +4,7 @@
  * that is deleted as soon as the put is chosen. Its replicas keep it as they keep every deleted
  * chunk (core/replica/retained.h). If the copy fails, the value stays in the register. */
 #include "core/coord/put/coord_put.h"
+#include "core/members/members.h"
 #include "core/members/protocol.h"
 
 void put_follow_past(struct core *core, struct coord_put *put)
@@ -14,6 +15,63 @@ void put_follow_past(struct core *core, struct coord_put *put)
     put->past.copy_count = copy_count;
     put->put.past = &put->past;
     put->call.view.marks = core->snapshot_clock.marks; /* the accept names the checked fence */
+}
+
+/* Returns true if this node had the base when it caught up in a later era. The catch-up has then
+ * seen it at a majority, or a round would have given it a ballot of that era (PROTOCOL 7). */
+static bool base_outlived_catch_up(struct core *core, const struct coord_put *put)
+{
+    const struct tally *tally = &put->call.tally;
+    const struct record *own = tally->votes[electorate_index(&tally->electorate, core->id)].record;
+    return own != NULL && own->has_register &&
+           ballot_compare(&own->reg.ballot, &tally->base.reg.ballot) == 0 &&
+           era_compare(own->reg.ballot.era, view_partition(core, put->call.partition)->held) < 0;
+}
+
+/* Protocol 5: the other replicas can prove whether a late put was chosen. */
+static bool check_late_by_votes(struct core *core, struct coord_put *put)
+{
+    struct tally *tally = &put->call.tally;
+    if (base_outlived_catch_up(core, put)) {
+        tally->base.reg.vouched = tally->base.reg.since_us != 0;
+        return true;
+    }
+    if (late_put_check(tally, put->call.view.marks.fence_us))
+        return true;
+    quorum_send(core, &put->call, electorate_all(&tally->electorate));
+    /* If too few have answered to accept anything, this node's own accept would outlast the round,
+     * and leave a gap in the history of a put that all replicas may have. */
+    if (quorum_pending(&put->call) != 0 ||
+        !electorate_has(&tally->electorate, tally->shown, QUORUM_ACCEPT))
+        return false;
+    late_put_resolve(tally, &put->past);
+    return true;
+}
+
+enum late_verdict put_check_late(struct core *core, struct coord_put *put)
+{
+    struct tally *tally = &put->call.tally;
+    /* Replicas refuse a late put also after history has been switched off. */
+    bool stamped = put->past.now_us != 0 || (put->past.audited && tally->base.reg.since_us != 0);
+    if (!put->past.monotonic || !stamped)
+        return LATE_PROVEN;
+    struct late_evidence evidence = {.witnesses = put->witnesses,
+                                     .era = put->ballot.era,
+                                     .fence_us = put->call.view.marks.fence_us,
+                                     .chosen = put->proven};
+    for (unsigned i = 0; i < tally->electorate.member_count; i++)
+        if (gone_is(core, tally->electorate.members[i]))
+            put->witnesses[i].recovering = true;
+    enum late_verdict verdict = put->past.audited ? late_put_judge(tally, &evidence, &put->past)
+                                : check_late_by_votes(core, put) ? LATE_PROVEN
+                                                                 : LATE_UNDECIDED;
+    snapshot_clock_observe_record(core, &tally->base);
+    if (verdict != LATE_UNDECIDED)
+        return verdict;
+    quorum_send(core, &put->call, electorate_all(&tally->electorate));
+    if (quorum_pending(&put->call) == 0)
+        put_short(core, put);
+    return verdict;
 }
 
 static void keep_copy(struct core *core, struct coord_put *put)
@@ -98,13 +156,14 @@ void put_end_past(struct core *core, struct coord_put *put, enum toystore_status
 {
     bool monotonic = put->past.monotonic;
     /* The put may be on this replica alone. A round must check its stamp before it is built on. */
-    if (monotonic && put->past.now_us != 0 && put->sent && !put->chosen)
+    if (monotonic && put->past.now_us != 0 && (put->sent || put->admitted || put->proving) &&
+        !put->chosen)
         put_stop_leading_key(core, put);
     for (size_t i = 0; i < put->past.copy_count; i++) {
         const struct old_version_copy *copy = &put->copies[i];
         uint64_t stamp_us =
             monotonic ? core->snapshot_clock.marks.clock_us : put->judgement.record.reg.since_us;
-        if (monotonic && (copy->lost || !put->sent)) /* no record refers to it */
+        if (monotonic && (copy->lost || !(put->sent || put->admitted))) /* no record refers to it */
             delete_copy(core, copy, copy->since_us);
         else if (!copy->lost && status == TOYSTORE_OK && (monotonic || put->holds_op))
             delete_copy(core, copy, copy->until_us != 0 ? copy->until_us : stamp_us);

@@ -215,7 +215,7 @@ bool put_begin(struct core *core, struct coord_put *put)
     quorum_end_request(&put->call);
     quorum_begin(core, &put->call);
     put->call.begun_us = core->now_us;
-    put->leading = put->holds_op = put->chosen = false;
+    put->leading = put->holds_op = put->chosen = put->proving = false;
     put->sent_before = put->sent; /* what a failed commit of this attempt goes back to */
     put->put.era = view_era(put->call.view);
     put->put.collected = put->call.view.collected;

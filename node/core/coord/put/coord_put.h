@@ -7,6 +7,7 @@
 #include "core/coord/quorum_call.h"
 #include "core/replica/replica.h"
 #include "core/retire/retire.h"
+#include "rules/late_put.h"
 
 enum task_kind {
     TASK_PUT,    /* FORWARD */
@@ -54,6 +55,10 @@ struct coord_put {
     struct old_version_rules past;
     struct old_version_copy *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
     bool wants_copy;
+    bool admitted; /* an accept was made that admits a sloppy put, and may refer to the copies */
+    struct witness witnesses[ELECTORATE_MAX]; /* of the promises */
+    bool proving;         /* this attempt only has the base chosen; another one follows */
+    struct ballot proven; /* of the last such attempt */
 
     /* how it goes */
     struct ballot ballot;
@@ -151,6 +156,9 @@ void put_follow_past(struct core *core, struct coord_put *put);
  * starts again. */
 void put_judged(struct core *core, struct coord_put *put);
 void put_copy(struct core *core, struct operation *operation);
+/* Applies the rule for late puts to the merged promises. LATE_UNDECIDED: the round waits for more
+ * promises, or has been given up. */
+enum late_verdict put_check_late(struct core *core, struct coord_put *put);
 /* The put is answered: deletes its copies, which their replicas keep while a snapshot shows them. */
 void put_end_past(struct core *core, struct coord_put *put, enum toystore_status status);
 

@@ -4,7 +4,8 @@
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/put/coord_put.h"
-#include "rules/late_put.h"
+#include "core/replica/audited.h"
+#include "rules/shown_sibling.h"
 
 static bool view_moved(const struct core *core, const struct coord_put *put)
 {
@@ -54,6 +55,8 @@ static void promise_work(struct core *core, struct replica_work *work)
     if (put->unknown || era_compare(promised->era, era) > 0)
         return;
     int self = electorate_index(&put->call.tally.electorate, core->id);
+    memset(put->witnesses, 0, sizeof put->witnesses);
+    put->witnesses[self] = audited_witness(core, put->call.partition);
     if (work->damaged) {
         show_listed(put, work, self);
         return;
@@ -111,12 +114,27 @@ static bool needs_value(const struct coord_put *put)
            (directory && put->put.change != TOYSTORE_DELETE);
 }
 
+/* Has the base chosen as it is, and then begins again (PROTOCOL 12). So the history of a register
+ * has only chosen versions, and a late put ends as vouched. */
+static void prove_base(struct core *core, struct coord_put *put)
+{
+    put->proving = true;
+    put->judgement.record = put->call.tally.base;
+    put_move(core, put, PUT_ADOPT);
+}
+
 /* What the judgement asks to be accepted, or the answer at once. */
-static void judge_round(struct core *core, struct coord_put *put, bool chosen)
+static void judge_round(struct core *core, struct coord_put *put, bool chosen,
+                        enum late_verdict late)
 {
     struct judgement *judgement = &put->judgement;
     put->past.unread = put->unread;
     judge(&put->call.tally.arena, &put->call.tally.base, &put->put, judgement);
+    if (late == LATE_UNPROVEN &&
+        (judgement->verdict == VERDICT_APPLY || judgement->verdict == VERDICT_COPY)) {
+        prove_base(core, put);
+        return;
+    }
     put_judged(core, put);
     put->answer = judgement->answer;
     if (put->unread && needs_value(put)) {
@@ -158,15 +176,31 @@ static void judge_round(struct core *core, struct coord_put *put, bool chosen)
     }
 }
 
-/* Returns true if this node had the base when it caught up in a later era. The catch-up has then
- * seen it at a majority, or a round would have given it a ballot of that era (PROTOCOL 7). */
-static bool base_outlived_catch_up(struct core *core, const struct coord_put *put)
+/* Accepts the base again. With `admits`, it also enters the snapshots as a sloppy put shows it. */
+static void settle_round(struct core *core, struct coord_put *put, bool admits)
 {
-    const struct tally *tally = &put->call.tally;
-    const struct record *own = tally->votes[electorate_index(&tally->electorate, core->id)].record;
-    return own != NULL && own->has_register &&
-           ballot_compare(&own->reg.ballot, &tally->base.reg.ballot) == 0 &&
-           era_compare(own->reg.ballot.era, view_partition(core, put->call.partition)->held) < 0;
+    put->answer = TOYSTORE_OK;
+    put->judgement.record = put->call.tally.base;
+    /* A sloppy twin of what the register holds may cover more than it: with that both can go. */
+    register_take_over(&put->call.tally.arena, &put->judgement.record.reg, &put->call.tally.base,
+                       view_era(put->call.view));
+    old_versions_expire(&put->call.tally.arena, &put->past, &put->judgement.record.reg);
+    if (admits) {
+        struct judgement *judgement = &put->judgement;
+        bool ready = shown_sibling_admit(&put->call.tally.arena, &put->past, put->ballot.era,
+                                         &judgement->record, &judgement->copy);
+        judgement->verdict = ready ? VERDICT_APPLY : VERDICT_COPY;
+        put->admitted = put->admitted || ready;
+        put_judged(core, put);
+        put_move(core, put, ready ? PUT_ADOPT : PUT_COPY);
+        return;
+    }
+    if (put->call.tally.base.has_register) {
+        put_move(core, put, PUT_ADOPT);
+        return;
+    }
+    encode_base(put);
+    put_answer(core, put, TOYSTORE_OK); /* no register: nothing to settle */
 }
 
 static void prepared(struct core *core, struct coord_put *put)
@@ -174,42 +208,20 @@ static void prepared(struct core *core, struct coord_put *put)
     tally_merge(&put->call.tally);
     bool chosen = tally_chosen(&put->call.tally);
     put_follow_past(core, put);
-    bool stamps = put->past.monotonic && put->past.now_us != 0;
-    if (stamps && base_outlived_catch_up(core, put)) {
-        put->call.tally.base.reg.vouched = put->call.tally.base.reg.since_us != 0;
-    } else if (stamps && !late_put_check(&put->call.tally, put->call.view.marks.fence_us)) {
-        /* The other replicas can prove whether it was chosen. */
-        quorum_send(core, &put->call, electorate_all(&put->call.tally.electorate));
-        if (quorum_pending(&put->call) != 0)
-            return;
-        /* Too few have answered to accept anything. This node's own accept would outlast the round,
-         * and leave a gap in the history of a put that all replicas may have. */
-        if (!electorate_has(&put->call.tally.electorate, put->call.tally.shown, QUORUM_ACCEPT)) {
-            put_short(core, put);
-            return;
-        }
-        late_put_resolve(&put->call.tally, &put->past);
-        snapshot_clock_observe_record(core, &put->call.tally.base);
-    }
+    enum late_verdict late = put_check_late(core, put);
+    if (late == LATE_UNDECIDED)
+        return;
     if (put->own.sloppy_count > 0)
         record_merge(&put->call.tally.arena, &put->call.tally.base, &put->own,
                      &put->call.tally.base);
-    if (put->kind == TASK_PUT) {
-        judge_round(core, put, chosen);
-        return;
-    }
-    put->answer = TOYSTORE_OK;
-    put->judgement.record = put->call.tally.base;
-    /* A sloppy twin of what the register holds may cover more than it: with that both can go. */
-    register_take_over(&put->call.tally.arena, &put->judgement.record.reg, &put->call.tally.base,
-                       view_era(put->call.view));
-    old_versions_expire(&put->call.tally.arena, &put->past, &put->judgement.record.reg);
-    if (put->call.tally.base.has_register) {
-        put_move(core, put, PUT_ADOPT);
-        return;
-    }
-    encode_base(put);
-    put_answer(core, put, TOYSTORE_OK); /* no register: nothing to settle */
+    bool admits = put->kind != TASK_PUT && shown_sibling_is_due(&put->call.tally.base);
+    bool sealed = put->call.tally.base.reg.since_us <= put->call.view.marks.fence_us;
+    if (late == LATE_UNPROVEN && (sealed || admits))
+        prove_base(core, put);
+    else if (put->kind == TASK_PUT)
+        judge_round(core, put, chosen, late);
+    else
+        settle_round(core, put, admits);
 }
 
 /* ---- the others' promises ---- */
@@ -236,6 +248,11 @@ static void prepare_answer(struct core *core, uint64_t handle, uint64_t index,
     if (reply.status == TOYSTORE_OK && !tally_show(&put->call.tally, quorum_member(index),
                                                    reply.record, reply.settled, answer->frame))
         quorum_unreadable(&put->call, index);
+    struct promise_reply promise;
+    struct witness *witness = &put->witnesses[quorum_member(index)];
+    if (reply.status == TOYSTORE_OK && promise_reply_decode(answer->result, &promise))
+        *witness = (struct witness){promise.audited_us, promise.excused_us, promise.caught_up, false};
+    witness->recovering = reply.status == TOYSTORE_MUTE;
     if (reply.status == TOYSTORE_NACK)
         put_nacked(core, put, &reply.promised);
     else if (reply.status == TOYSTORE_RETIRED)

@@ -318,7 +318,8 @@ static enum toystore_status make_sibling(struct core *core, struct coord_sloppy 
     cover_read(put, &sloppy);
     struct old_version_rules rules = snapshot_rules(core, put->call.key);
     old_versions_stamp_sloppy(&rules, &put->call.tally.base, &sloppy);
-    snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = sloppy.since_us});
+    if (!sloppy_is_unstamped(&sloppy))
+        snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = sloppy.since_us});
     pack_sibling(put, &sloppy);
     return TOYSTORE_OK;
 }

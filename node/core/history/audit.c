@@ -1,0 +1,230 @@
+/* audit: a storage node audits its partitions up to its fence (PROTOCOL 12).
+ *
+ * A *pass* takes each partition through these states:
+ *   PROBED     its Merkle root is with the other replicas, which fence on receipt
+ *   COMPARING  it is compared with one whose root differs, and differing keys are settled
+ *   COMPARED   it agrees with a majority, and waits for the keys of replica/unsettled.h
+ *   IDLE       it is audited, or was given up: the next Audit request starts another pass
+ *
+ * An Audit request is answered when the pass ends, or after REPLY_MS with what is done so far. */
+#include "core/history/audit_priv.h"
+#include "core/replica/audited.h"
+#include "core/view/view.h"
+
+#include <stdlib.h>
+
+enum { REPLY_MS = 500, REQUESTS_MAX = 256 };
+
+struct audit_call {
+    pool_handle handle;
+    struct rpc_origin origin;
+    uint64_t at_us;
+    struct timer timer;
+    struct audit_reply reply; /* done.data is set once the reply only waits for its commit */
+    uint8_t done[PARTITIONS_MAX];
+};
+
+struct audit *audit_new(void)
+{
+    struct audit *audit = base_alloc(sizeof *audit);
+    pool_init(&audit->calls, sizeof(struct audit_call), REQUESTS_MAX);
+    audit_compare_init(audit);
+    audit_rounds_init(audit);
+    return audit;
+}
+
+void audit_free(struct audit *audit)
+{
+    for (size_t i = 0; i < SETTLER_ROUNDS_MAX; i++)
+        blob_unref(&audit->settling[i].key);
+    pool_free(&audit->calls);
+    pool_free(&audit->keys);
+    pool_free(&audit->rounds);
+    free(audit->partitions);
+    free(audit);
+}
+
+static bool is_done(struct core *core, uint32_t partition, uint64_t at_us)
+{
+    struct witness witness = audited_witness(core, partition);
+    return view_owner(core, partition, core->id) && !view_mute(core, partition) &&
+           (witness.audited_us >= at_us ||
+            (witness.excused_us >= at_us && audited_is_excused(core, partition)));
+}
+
+/* ---- the reply ---- */
+
+static void call_on_saved(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct audit_call *call = pool_get(&core->history->audit->calls, resume.handle);
+    struct buf out = {0};
+    call->reply.status = event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO;
+    audit_reply_encode(&out, &call->reply);
+    rpc_reply(core, &call->origin, &out);
+    pool_delete(&core->history->audit->calls, call->handle);
+}
+
+static void call_answer(struct core *core, struct timer *timer)
+{
+    struct audit_call *call = container_of(timer, struct audit_call, timer);
+    for (uint32_t i = 0; i < view_ring_size(core); i++)
+        call->done[i] = is_done(core, i, call->at_us);
+    call->reply = (struct audit_reply){.view = view_of(core, 0),
+                                       .busy = core->history->audit->target_us != 0,
+                                       .done = slice_of(call->done, view_ring_size(core))};
+    audited_save(core, resume_to(call_on_saved, call->handle, 0));
+}
+
+/* ---- a pass ---- */
+
+/* Every chosen put is at a majority of the oldest layout, unless that layout has finished
+ * unnoticed, which a majority of the newest would know. */
+static bool is_compared(const struct audit_partition *partition, const struct electorate *electorate)
+{
+    return (unsigned)__builtin_popcount(partition->compared & electorate->layouts[0].mask) >=
+               electorate->layouts[0].maj &&
+           electorate_has(electorate, partition->fenced, QUORUM_MAJORITY);
+}
+
+/* A node that is catching up would repeat that work key by key. The others usually suffice. */
+static bool may_compare(struct core *core, uint32_t number)
+{
+    bool catching_up = replica_hinted(core) || (!view_holds(core, number) &&
+                                                layout_owns(view_newest(core), number, core->id));
+    return core->history->audit->urgent || !catching_up;
+}
+
+static void partition_advance(struct core *core, uint32_t number)
+{
+    struct audit *audit = core->history->audit;
+    struct audit_partition *partition = &audit->partitions[number];
+    struct electorate electorate;
+    view_electorate(core, number, 0, 0, &electorate);
+    if (is_compared(partition, &electorate))
+        partition->state = AUDIT_COMPARED;
+    else if (audit->probes == 0 && audit->syncs < AUDIT_SYNCS_MAX)
+        partition->state = may_compare(core, number) && audit_compare(core, number, &electorate)
+                               ? AUDIT_COMPARING
+                               : AUDIT_IDLE;
+}
+
+static void partition_finish(struct core *core, uint32_t number)
+{
+    struct audit *audit = core->history->audit;
+    audit->partitions[number].state = AUDIT_IDLE;
+    if (audit->partitions[number].excused)
+        audited_excuse(core, number, audit->target_us);
+    else
+        audited_raise(core, number, audit->target_us);
+}
+
+static void pass_end(struct core *core)
+{
+    struct audit *audit = core->history->audit;
+    struct audit_call *call;
+    audit->target_us = 0;
+    POOL_EACH(call, &audit->calls)
+    {
+        if (call->reply.done.data == NULL)
+            timer_set(core, &call->timer, core->now_us, call_answer);
+    }
+}
+
+static void pass_step(struct core *core, struct timer *timer)
+{
+    struct audit *audit = core->history->audit;
+    bool blocked[PARTITIONS_MAX] = {false}, running = false;
+    (void)timer;
+    if (audit->target_us == 0)
+        return;
+    bool settling = settler_blocks(core, audit->target_us, blocked);
+    for (uint32_t i = 0; i < view_ring_size(core); i++) {
+        struct audit_partition *partition = &audit->partitions[i];
+        if (partition->state == AUDIT_PROBED || partition->state == AUDIT_COMPARED) {
+            struct view view = view_of(core, i);
+            if (!view_at_least(&partition->view, &view) || view_mute(core, i))
+                partition->state = AUDIT_IDLE;
+        }
+        if (partition->state == AUDIT_PROBED)
+            partition_advance(core, i);
+        if (partition->state == AUDIT_COMPARED && !blocked[i])
+            partition_finish(core, i);
+        else if (partition->state == AUDIT_COMPARED && !settling)
+            partition->state = AUDIT_IDLE;
+        running = running || partition->state != AUDIT_IDLE;
+    }
+    if (!running)
+        pass_end(core);
+}
+
+void audit_wake(struct core *core)
+{
+    if (core->history->audit->target_us != 0)
+        timer_set(core, &core->history->audit->step, core->now_us, pass_step);
+}
+
+static void pass_begin(struct core *core)
+{
+    struct audit *audit = core->history->audit;
+    if (audit->partitions == NULL)
+        audit->partitions = base_alloc(view_ring_size(core) * sizeof *audit->partitions);
+    audit->target_us = core->snapshot_clock.marks.fence_us;
+    audit->pass++;
+    for (uint32_t i = 0; i < view_ring_size(core); i++) {
+        struct audit_partition *partition = &audit->partitions[i];
+        struct electorate electorate;
+        view_electorate(core, i, 0, 0, &electorate);
+        int self = electorate_index(&electorate, core->id);
+        if (self < 0 || view_mute(core, i) || is_done(core, i, audit->target_us))
+            continue;
+        bool excused = audited_is_excused(core, i);
+        *partition = (struct audit_partition){.state = excused ? AUDIT_COMPARED : AUDIT_PROBED,
+                                              .view = view_of(core, i),
+                                              .fenced = 1U << self,
+                                              .compared = 1U << self,
+                                              .excused = excused};
+    }
+    audit_probe(core);
+    audit_wake(core);
+}
+
+bool audit_admit(struct core *core, const struct rpc_request *request, const struct view *view)
+{
+    if (!core->config.storing || !protocol_allows(core, PROTOCOL_AUDITS)) {
+        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not ready for snapshots");
+        return false;
+    }
+    snapshot_clock_observe(core, view->marks);
+    enum admit admit = view_admit_layouts(core, view->oldest, view->newest, request);
+    if (admit == ADMIT_STALE)
+        RPC_REPLY(core, &request->origin, audit_reply,
+                  {.status = TOYSTORE_STALE, .view = view_of(core, 0)});
+    return admit == ADMIT_OK;
+}
+
+void audit_handle(struct core *core, const struct rpc_request *request)
+{
+    struct audit *audit = core->history->audit;
+    struct audit_request in;
+    pool_handle handle;
+    if (!audit_request_decode(request->params, &in) || in.at_us == 0 ||
+        in.at_us > SNAPSHOT_MARK_MAX) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Audit");
+        return;
+    }
+    if (!audit_admit(core, request, &in.view))
+        return;
+    struct audit_call *call = pool_new(&audit->calls, &handle);
+    if (call == NULL) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+        return;
+    }
+    call->handle = handle;
+    call->origin = request->origin;
+    call->at_us = in.at_us;
+    timer_set_after_ms(core, &call->timer, REPLY_MS, call_answer);
+    snapshot_clock_observe(core, (struct snapshot_marks){.fence_us = in.at_us});
+    audit->urgent = in.urgent;
+    if (audit->target_us == 0)
+        pass_begin(core);
+}

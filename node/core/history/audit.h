@@ -1,0 +1,29 @@
+/* audit: the step of sealing that makes a snapshot complete and unchanging, from protocol version 6
+ * (PROTOCOL 12). */
+#ifndef TOYSTORE_CORE_AUDIT_H
+#define TOYSTORE_CORE_AUDIT_H
+
+#include "core/rpc/rpc.h"
+
+struct audit;
+struct audit *audit_new(void);
+void audit_free(struct audit *audit);
+
+/* METHOD_AUDIT and METHOD_AUDIT_ROOTS. */
+void audit_handle(struct core *core, const struct rpc_request *request);
+void audit_handle_roots(struct core *core, const struct rpc_request *request);
+
+/* Has all storage nodes fence and audit `at_us`. When a majority of every partition has, or when
+ * that is given up, runs the Seal round `step`, which calls `done`. */
+void audit_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+                 uint64_t handle);
+/* Returns true if a snapshot at `at_us` has the audit that it needs to be listed. */
+bool audit_covers(const struct core *core, uint64_t at_us);
+
+/* Starts the Paxos rounds that are due for the keys of replica/unsettled.h. */
+void settler_run(struct core *core);
+/* Returns true if this replica has sloppy puts that a snapshot taken now would lack, and then
+ * admits them without the usual delay. */
+bool settler_hurry(struct core *core);
+
+#endif

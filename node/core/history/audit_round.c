@@ -1,0 +1,129 @@
+/* audit_round: the node that seals a snapshot asks all storage nodes for their audits, and repeats
+ * the question until a majority of every partition is done (PROTOCOL 12). It gives up when no node
+ * has been working for IDLE_MS; the snapshot is then not listed. */
+#include "core/history/audit_priv.h"
+#include "core/view/view.h"
+
+#include <stdlib.h>
+
+enum {
+    PAUSE_MS = 100,
+    URGENT_MS = 3000, /* from then on, nodes that are catching up must audit too */
+    IDLE_MS = 3000,
+    LONGEST_MS = 600000,
+    ROUNDS_AT_ONCE = 2 /* the keeper's, and that of a named or held snapshot */
+};
+
+struct audit_round {
+    pool_handle handle;
+    enum seal_step step;
+    uint64_t at_us;
+    members_done_fn *done;
+    uint64_t done_handle;
+    uint64_t began_us, worked_us; /* monotonic */
+    bool urgent;
+    struct timer pause;
+};
+
+void audit_rounds_init(struct audit *audit)
+{
+    pool_init(&audit->rounds, sizeof(struct audit_round), ROUNDS_AT_ONCE);
+}
+
+bool audit_covers(const struct core *core, uint64_t at_us)
+{
+    return !protocol_allows(core, PROTOCOL_AUDITS) || core->history->audit->covered_us >= at_us;
+}
+
+bool audit_reply_take(struct core *core, const struct rpc_answer *answer, node_id from,
+                      struct audit_reply *ret)
+{
+    if (answer->status != TOYSTORE_OK || !audit_reply_decode(answer->result, ret))
+        return false;
+    struct view view = view_of(core, 0);
+    snapshot_clock_observe(core, ret->view.marks);
+    if (ret->status == TOYSTORE_STALE)
+        view_adopt(core, 0, &ret->view, from, REPLICA_TIMEOUT_MS, NULL, 0);
+    return ret->status == TOYSTORE_OK && ret->done.size == view_ring_size(core) &&
+           ret->view.oldest == view.oldest && ret->view.newest == view.newest;
+}
+
+/* done[i] is the reply of answers[i], or empty. */
+static bool has_majorities(const struct core *core, const struct rpc_answer *answers,
+                           const struct slice *done, size_t count)
+{
+    for (uint32_t partition = 0; partition < view_ring_size(core); partition++) {
+        struct electorate electorate;
+        uint32_t audited = 0;
+        view_electorate(core, partition, 0, 0, &electorate);
+        for (size_t i = 0; i < count; i++) {
+            int index = electorate_index(&electorate, answers[i].from);
+            if (index >= 0 && done[i].size > 0 && done[i].data[partition] != 0)
+                audited |= 1U << index;
+        }
+        if (!electorate_has(&electorate, audited, QUORUM_MAJORITY))
+            return false;
+    }
+    return true;
+}
+
+static void round_ask(struct core *core, struct timer *timer);
+
+static void round_on_replies(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                             size_t count)
+{
+    struct audit *audit = core->history->audit;
+    struct audit_round *round = pool_get(&audit->rounds, handle);
+    struct slice *done = base_alloc(count * sizeof *done);
+    bool busy = false;
+    for (size_t i = 0; i < count; i++) {
+        struct audit_reply reply;
+        if (!audit_reply_take(core, &answers[i], answers[i].from, &reply))
+            continue;
+        done[i] = reply.done;
+        busy = busy || reply.busy;
+    }
+    if (has_majorities(core, answers, done, count))
+        audit->covered_us = max_u64(audit->covered_us, round->at_us);
+    free(done);
+    if (busy)
+        round->worked_us = core->now_us;
+    if (audit_covers(core, round->at_us) || core->now_us > round->worked_us + IDLE_MS * 1000ULL ||
+        core->now_us > round->began_us + LONGEST_MS * 1000ULL) {
+        seal_send(core, round->step, round->at_us, round->done, round->done_handle);
+        pool_delete(&audit->rounds, handle);
+        return;
+    }
+    bool at_once = busy || !round->urgent;
+    round->urgent = round->urgent || !busy || core->now_us > round->began_us + URGENT_MS * 1000ULL;
+    timer_set_after_ms(core, &round->pause, at_once ? 0 : PAUSE_MS, round_ask);
+}
+
+static void round_ask(struct core *core, struct timer *timer)
+{
+    const struct audit_round *round = container_of(timer, struct audit_round, pause);
+    size_t count;
+    node_id *ids = seal_members(core, true, &count);
+    members_call(
+        core, ids, count, METHOD_AUDIT,
+        RPC_PARAMS(audit_request,
+                   {.view = view_of(core, 0), .at_us = round->at_us, .urgent = round->urgent}),
+        AUDIT_TIMEOUT_MS, round_on_replies, round->handle);
+    free(ids);
+}
+
+void audit_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
+                 uint64_t handle)
+{
+    pool_handle own;
+    struct audit_round *round = pool_new(&core->history->audit->rounds, &own);
+    assert(round != NULL);
+    *round = (struct audit_round){.handle = own,
+                                  .step = step,
+                                  .at_us = at_us,
+                                  .done = done,
+                                  .done_handle = handle,
+                                  .began_us = core->now_us,
+                                  .worked_us = core->now_us};
+    round_ask(core, &round->pause);
+}

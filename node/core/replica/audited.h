@@ -1,0 +1,32 @@
+/* audited: up to which snapshot time this replica has audited each partition (PROTOCOL 12).
+ *
+ * A replica that has audited up to T has every put that was chosen before it fenced T, and no put
+ * stamped up to T that was not chosen. Its promise is then the evidence that decides a late put. */
+#ifndef TOYSTORE_CORE_AUDITED_H
+#define TOYSTORE_CORE_AUDITED_H
+
+#include "core/replica/replica.h"
+#include "rules/late_put.h"
+
+#define META_AUDITED "audited"
+
+struct audited;
+struct audited *audited_new(void);
+void audited_free(struct audited *audited);
+void audited_restore(struct core *core, struct slice value);
+
+/* Returns what this replica's promises say about the partition; all zero before protocol 6. */
+struct witness audited_witness(struct core *core, uint32_t partition);
+/* Returns true while the partition is moving to this node, which has not caught up. The replicas
+ * of the older layout audit it instead. */
+bool audited_is_excused(struct core *core, uint32_t partition);
+/* Notes that the partition is audited, or excused, up to `at_us`. audited_save() stores that. */
+void audited_raise(struct core *core, uint32_t partition, uint64_t at_us);
+void audited_excuse(struct core *core, uint32_t partition, uint64_t at_us);
+/* Commits what has changed. `resume` is called also if nothing has. */
+void audited_save(struct core *core, struct resume resume);
+/* Withdraws the audit of a partition whose records are about to be deleted or replaced. */
+void audited_forget(struct core *core, uint32_t partition);
+void audited_on_view_changed(struct core *core);
+
+#endif
