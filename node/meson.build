@@ -221,6 +221,7 @@ core_names = [
   'core/history/audit.c',
   'core/history/audit_compare.c',
   'core/history/audit_round.c',
+  'core/history/gaps.c',
   'core/history/history.c',
   'core/history/history_report.c',
   'core/history/holds.c',

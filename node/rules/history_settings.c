@@ -12,7 +12,8 @@
 #define MINUTE_US_MAX (60 * HISTORY_MINUTE_US)
 #define TIME_US_MAX   (1ull << 62)
 
-enum { STATE_COMPLETE = 0x100 }; /* a flag in the stored state of a snapshot */
+/* Above the stored state of a snapshot: a flag, and its enum snapshot_gaps. */
+enum { STATE_COMPLETE = 0x100, STATE_GAPS = 0x200 };
 
 void history_settings_init(struct history_settings *ret)
 {
@@ -71,13 +72,15 @@ static bool decode_snapshots(struct wire_list list, struct history_settings *ret
     for (uint32_t i = 0; i < list.count; i++) {
         struct snapshot_item item;
         if (i == SNAPSHOTS_MAX || !snapshot_item_read(&cursor, &item) ||
-            (item.state & ~(uint32_t)STATE_COMPLETE) > SNAPSHOT_AWAITED || item.at_us <= last_us ||
+            item.state % STATE_COMPLETE > SNAPSHOT_AWAITED ||
+            item.state / STATE_GAPS > GAPS_ACKNOWLEDGED || item.at_us <= last_us ||
             item.at_us > TIME_US_MAX || item.time_us > TIME_US_MAX)
             return false;
         ret->snapshots[i] =
             (struct snapshot){item.at_us, item.time_us, item.previous_us,
-                              (enum snapshot_state)(item.state & ~(uint32_t)STATE_COMPLETE),
-                              (item.state & STATE_COMPLETE) != 0};
+                              (enum snapshot_state)(item.state % STATE_COMPLETE),
+                              (item.state & STATE_COMPLETE) != 0,
+                              (enum snapshot_gaps)(item.state / STATE_GAPS)};
         last_us = item.at_us;
     }
     ret->snapshot_count = list.count;
@@ -171,7 +174,8 @@ static void encode_version_5(const struct history_settings *settings,
                                                           settings->labelled[i].last_us});
     for (size_t i = 0; i < settings->snapshot_count; i++) {
         const struct snapshot *one = &settings->snapshots[i];
-        uint32_t state = (uint32_t)one->state | (one->complete ? STATE_COMPLETE : 0u);
+        uint32_t state = (uint32_t)one->state | (one->complete ? STATE_COMPLETE : 0u) |
+                         (uint32_t)one->gaps * STATE_GAPS;
         snapshot_item_encode(
             &snapshots, &(struct snapshot_item){one->at_us, one->time_us, one->previous_us, state});
     }

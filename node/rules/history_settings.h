@@ -35,11 +35,15 @@ enum snapshot_state {
 };
 
 /* A snapshot exists as long as it is automatic, named or held. */
+/* Whether a snapshot is known to lack the version of some key. Stored from protocol version 6. */
+enum snapshot_gaps { GAPS_NONE, GAPS_FOUND, GAPS_ACKNOWLEDGED };
+
 struct snapshot {
     uint64_t at_us, time_us;
     uint64_t previous_us; /* the label of the automatic snapshot before it; 0: not automatic */
     enum snapshot_state state;
     bool complete; /* was asked for before its time, and so shows transient files; never changes */
+    enum snapshot_gaps gaps;
 };
 
 struct snapshot_name {

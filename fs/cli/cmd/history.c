@@ -69,7 +69,7 @@ static void print_snapshots(const json_t *report, bool terminal)
         {
             printf("  %s", json_string_value(name));
         }
-        puts("");
+        puts(json_is_true(json_object_get(snapshot, "gaps")) ? "  (has lost versions)" : "");
     }
     if (terminal)
         print_space(report);
@@ -146,6 +146,13 @@ static bool acknowledge(struct cli *cli, struct stored_settings *stored, void *a
     bool warned = stored->settings.expired_early.count != 0;
     (void)arg;
     stored->settings.expired_early.count = 0;
+    for (size_t i = 0; i < stored->settings.snapshot_count; i++) {
+        struct snapshot *snapshot = &stored->settings.snapshots[i];
+        if (snapshot->gaps != GAPS_FOUND)
+            continue;
+        snapshot->gaps = GAPS_ACKNOWLEDGED;
+        warned = true;
+    }
     if (!warned)
         fputs("toystore: there is no warning about expired snapshots\n", stderr);
     cli->exit_status = EXIT_DONE;

@@ -163,8 +163,7 @@ static void key_on_copy_fetched(struct core *core, uint64_t handle,
         found.versions = &past->version;
         found.version_count = 1;
     } else if (result->status == TOYSTORE_NOT_FOUND) { /* the version existed: it is not absent */
-        found = (struct toystore_result){.status = TOYSTORE_IO,
-                                         .message = "the snapshot has lost this version"};
+        found = (struct toystore_result){.status = TOYSTORE_IO, .message = SNAPSHOT_GAP};
     }
     key_finish(core, past, &found);
 }
@@ -218,6 +217,15 @@ static void page_finish(struct core *core, struct ask_snapshot *past)
 
 static void start_lookups(struct core *core, struct ask_snapshot *past);
 
+/* An entry that cannot be read must not hide its neighbours. It is listed with a kind whose
+ * attributes no listing has, so that every caller looks the name up and gets the error for it alone. */
+static void list_unreadable(struct toystore_entry *entry, enum toystore_kind present)
+{
+    entry->kind = present == TOYSTORE_DIRECTORY ? TOYSTORE_DIRECTORY : TOYSTORE_REFERENCE;
+    entry->attributes = (struct toystore_attributes){0};
+    entry->op.sequence = max_u64(entry->op.sequence, 1); /* readers make an inode number of it */
+}
+
 static void entry_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     const struct entry_lookup_op *lookup = pool_get(&core->asks->past_looks, handle);
@@ -229,8 +237,11 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
         return;
     }
     pool_delete(&core->asks->past_looks, handle);
+    enum toystore_kind present = entry->kind;
     entry->kind = TOYSTORE_TOMBSTONE;
-    if (result->status == TOYSTORE_OK && !is_omitted(past, &result->versions[0].attributes)) {
+    if (result->status == TOYSTORE_IO) {
+        list_unreadable(entry, present);
+    } else if (result->status == TOYSTORE_OK && !is_omitted(past, &result->versions[0].attributes)) {
         entry->kind = result->versions[0].kind;
         entry->op = result->versions[0].op;
         entry->attributes = result->versions[0].attributes;

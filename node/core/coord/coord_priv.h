@@ -50,8 +50,10 @@ struct coord {
 void result_versions(struct arena *arena, const struct record *record,
                      struct toystore_result *result);
 /* What was to be seen at that time; `more`: its value and extra are in a copy. */
+#define SNAPSHOT_GAP "the snapshot has lost this version" /* the message of such a result */
 void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result);
+bool result_is_gap(const struct toystore_result *result);
 /* A tombstone that carries words of its own (where its file went): shown beside NOT_FOUND. */
 void result_tombstone(struct arena *arena, const struct record *record,
                       struct toystore_result *result);

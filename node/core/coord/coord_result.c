@@ -36,7 +36,7 @@ void result_at(struct arena *arena, const struct old_version_rules *rules, const
     enum old_version_result sight = old_version_at(arena, rules, record, at_us, &version);
     if (sight == OLD_VERSION_ABSENT || sight == OLD_VERSION_LOST) {
         result->status = sight == OLD_VERSION_ABSENT ? TOYSTORE_NOT_FOUND : TOYSTORE_IO;
-        result->message = sight == OLD_VERSION_ABSENT ? "" : "the snapshot has lost this version";
+        result->message = sight == OLD_VERSION_ABSENT ? "" : SNAPSHOT_GAP;
         return;
     }
     struct toystore_version *shown = arena_alloc(arena, sizeof *shown);
@@ -46,6 +46,12 @@ void result_at(struct arena *arena, const struct old_version_rules *rules, const
     result->versions = shown;
     result->version_count = 1;
     result->more = sight == OLD_VERSION_COPIED;
+}
+
+bool result_is_gap(const struct toystore_result *result)
+{
+    return result->status == TOYSTORE_IO && result->message != NULL &&
+           strcmp(result->message, SNAPSHOT_GAP) == 0;
 }
 
 void result_tombstone(struct arena *arena, const struct record *record,

@@ -128,6 +128,7 @@ static void tick(struct core *core, struct timer *timer)
     if (cache->loaded_by == 0)
         return;
     holds_tick(core);
+    gaps_tick(core);
     if (!core->config.storing)
         return;
     if (retention_is_off(&core->retention) && journal_has_entries(core))

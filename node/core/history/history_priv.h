@@ -219,6 +219,13 @@ struct purge {
 };
 void purge_tick(struct core *core);
 
+struct gaps {
+    bool busy;
+    uint64_t found_us; /* the last snapshot in which a read has found a gap */
+};
+void gaps_tick(struct core *core);
+void gaps_on_read(struct core *core, uint64_t at_us, struct slice key);
+
 struct history {
     struct timer tick;
     uint64_t sweep_us; /* monotonic: when the next sweep is due */
@@ -227,6 +234,7 @@ struct history {
     struct settings_cache cache;
     struct settings_updates updates;
     struct audit *audit;
+    struct gaps gaps;
     struct takes takes;
     struct pool barriers;
     struct verify verify;

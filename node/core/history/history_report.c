@@ -73,6 +73,7 @@ static void put_snapshot(const struct history_settings *settings, const struct s
     json_u64(json, "us", snapshot->time_us);
     json_u64(json, "id", snapshot->at_us); /* a time can be used again after a clock was set back */
     json_bool(json, "complete", snapshot->complete);
+    json_bool(json, "gaps", snapshot->gaps != GAPS_NONE);
     json_open(json, "names", '[');
     for (size_t i = 0; i < settings->name_count; i++)
         if (settings->names[i].at_us == snapshot->at_us)

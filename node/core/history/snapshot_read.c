@@ -77,6 +77,8 @@ static void read_on_settings(struct core *core, uint64_t handle, enum toystore_s
     } else if (snapshot == NULL || (call->at_us != 0 && snapshot->at_us != call->at_us)) {
         history_call_fail(core, call, TOYSTORE_EXPIRED, toystore_status_meaning(TOYSTORE_EXPIRED));
     } else if (call->result != NULL && forgets_of(settings) == call->forgets) {
+        if (result_is_gap(&call->result->result))
+            gaps_on_read(core, call->at_us, slice_public(call->request.key));
         history_call_answer(core, call, &call->result->result);
     } else {
         if (call->result != NULL)

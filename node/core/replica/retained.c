@@ -59,6 +59,9 @@ static void count(struct retained *retained, struct slice key, const struct reta
         adds ? bucket->bytes + note->bytes : bucket->bytes - min_u64(note->bytes, bucket->bytes);
     bucket->marked = adds ? bucket->marked + note->marked
                           : bucket->marked - min_u64(note->marked, bucket->marked);
+    retained->gaps -= bucket->gaps;
+    bucket->gaps = adds ? bucket->gaps + note->gap : bucket->gaps - min_u64(note->gap, bucket->gaps);
+    retained->gaps += bucket->count > 0 ? bucket->gaps : 0;
     if (bucket->count == 0)
         free(map_remove(&retained->buckets, name));
 }
@@ -98,6 +101,24 @@ uint64_t retained_bytes_for(const struct core *core, const struct retention *pla
             bytes += bucket->bytes;
     }
     return bytes;
+}
+
+bool retained_has_gaps(const struct core *core)
+{
+    return core->retained->gaps > 0;
+}
+
+bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete)
+{
+    MAP_EACH(entry, &core->retained->buckets)
+    {
+        const struct retained_bucket *bucket = entry->value;
+        if (bucket->gaps > 0 && bucket->key.first_us <= at_us &&
+            at_us <= (bucket->key.pin & ~PIN_TRANSIENT) &&
+            (complete || (bucket->key.pin & PIN_TRANSIENT) == 0))
+            return true;
+    }
+    return false;
 }
 
 /* ---- notes ---- */
@@ -141,8 +162,8 @@ void retained_note_add(struct replica_work *work, struct retained_note note)
     wire_put_U64(&value, note.span.first_us);
     wire_put_U64(&value, note.deleted_us);
     wire_put_U64(&value, note.bytes);
-    if (note.marked != 0)
-        wire_put_U64(&value, 1);
+    if (note.marked != 0 || note.gap != 0)
+        wire_put_U64(&value, note.marked + 2 * note.gap);
     batch_put_blob(&work->batch, TOYSTORE_META, buf_slice(&key), buf_take(&value));
     buf_free(&key);
     note_change(work, note, true);
@@ -174,7 +195,11 @@ bool retained_note_decode(struct slice meta_key, struct slice value, struct reta
     if (!wire_get_U64(&cursor, &ret_note->span.first_us) ||
         !wire_get_U64(&cursor, &ret_note->deleted_us) || !wire_get_U64(&cursor, &ret_note->bytes))
         return false;
-    ret_note->marked = cursor.at != cursor.end;
+    uint64_t flags = 0;
+    if (cursor.at != cursor.end && !wire_get_U64(&cursor, &flags))
+        return false;
+    ret_note->marked = flags & 1;
+    ret_note->gap = flags >> 1 & 1;
     return true;
 }
 
@@ -197,6 +222,7 @@ struct retained_note retained_version_note(const struct core *core, const struct
     const struct past *past = &work->record.reg.past[index];
     struct old_version_rules rules = snapshot_rules(core, work->key);
     struct retained_note note = {.since_us = past->since_us,
+                                 .gap = past->how == PAST_GAP && rules.audited,
                                  .shown_by = old_version_shown_by(&rules, past),
                                  .bytes = VERSION_OVERHEAD_BYTES + past->version.value.size +
                                           past->version.extra.size};
@@ -227,8 +253,16 @@ void retained_on_write(struct core *core, struct replica_op *op)
         while (before < op->past_count_before &&
                op->past_before[before].since_us < reg->past[i].since_us)
             before++;
-        if (before == op->past_count_before ||
-            op->past_before[before].since_us != reg->past[i].since_us)
+        const struct past *known = before < op->past_count_before ? &op->past_before[before] : NULL;
+        if (known != NULL && known->since_us != reg->past[i].since_us)
+            known = NULL;
+        if (known == NULL)
             retained_note_add(work, retained_version_note(core, work, i));
+        if (reg->past[i].how != PAST_GAP || (known != NULL && known->how == PAST_GAP))
+            continue;
+        core_log(core, LOG_ERROR, "a snapshot has lost its version of \"%.*s\"",
+                 (int)work->key.size, (const char *)work->key.data);
+        /* The sweep then rewrites the note that the version had while it was whole. */
+        core->retained->visit_all = core->retained->visit_all || known != NULL;
     }
 }

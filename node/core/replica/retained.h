@@ -35,6 +35,10 @@ uint64_t retained_bytes(const struct core *core);
  * Freeing them may give back less space; see retained_survey(). */
 uint64_t retained_bytes_for(const struct core *core, const struct retention *plan);
 
+/* Whether a register of this replica has a gap in any snapshot, or in the one at `at_us`. */
+bool retained_has_gaps(const struct core *core);
+bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete);
+
 /* ---- retained_survey.c ---- */
 
 /* Measures the space that each retained item really takes, and calls `done` later; `is_complete`

@@ -10,14 +10,15 @@
  * transient file. Such a note is due earlier: when its minute becomes an incomplete snapshot. */
 #define PIN_TRANSIENT (1ULL << 63)
 
-/* Stored as META_RETAINED, pin, since_us, key -> span.first_us, deleted_us, bytes, and a 1 if
- * `marked`. */
+/* Stored as META_RETAINED, pin, since_us, key -> span.first_us, deleted_us, bytes, and then
+ * marked + 2 * gap unless that is 0. */
 struct retained_note {
     struct snapshot_span span; /* zero: no known snapshot needs the item; it is due */
     uint64_t since_us;         /* the stamp of the version, or when the chunk was made */
     uint64_t deleted_us;       /* of a chunk */
     uint64_t bytes;
     uint64_t marked;   /* 1: of a chunk whose record has the time of deletion too */
+    uint64_t gap;      /* 1: of a version that could not be kept; from protocol version 6 */
     uint64_t shown_by; /* enum shown_by; notes are compared as bytes, so they have no padding */
 };
 
@@ -45,6 +46,7 @@ struct retained_bucket {
     } key;
     uint64_t count, bytes;
     uint64_t marked; /* of `count`, the marked chunks */
+    uint64_t gaps;
 };
 
 enum {
@@ -82,6 +84,7 @@ struct retained_survey {
 };
 
 struct retained {
+    uint64_t gaps; /* in all buckets */
     struct map buckets; /* by their keys */
     struct map chunks;  /* the keys of deleted chunks that are not marked, as before protocol
                            version 5; a set */

@@ -105,6 +105,9 @@ static void find_expired_snapshots(const struct core *core, const struct health_
     char text[400];
     if (history_describe_expiry(core, text, sizeof text))
         health_emit(sink, HEALTH_snapshots_expired, &(struct member){.id = 0}, "%s", text);
+    char gaps[1400];
+    if (history_describe_gaps(core, gaps, sizeof gaps))
+        health_emit(sink, HEALTH_snapshot_gaps, &(struct member){.id = 0}, "%s", gaps);
 }
 
 static void find_delegation_problems(const struct core *core, const struct health_sink *sink)

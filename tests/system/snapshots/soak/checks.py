@@ -97,7 +97,7 @@ class Workloads(Check):
 
 
 class Snapshots(Check):
-    """Takes and releases named snapshots. Every listed snapshot matches the journal and never changes."""
+    """Takes and releases named snapshots. Every listed snapshot matches the journal, has no gap and never changes."""
     interval_s, brief_interval_s = 10, 1
 
     def __init__(self, soak):
@@ -135,6 +135,8 @@ class Snapshots(Check):
         """Returns the text of the error if the snapshot could not be read."""
         name = (snapshot["names"] or [snapshot["time"]])[0]
         tree = self.read(name)
+        if snapshot["gaps"] or (isinstance(tree, str) and "has lost this version" in tree):
+            raise Failure(f"snapshot {name} has a gap: {tree if isinstance(tree, str) else snapshot}")
         if isinstance(tree, str):
             self.counts["unreadable"] += 1
             say(f"snapshot {name} could not be read: {tree}")

@@ -1,0 +1,95 @@
+/* gaps: marks the snapshots that lack a version of some key, so that `history` and `status` name
+ * them on every node (PROTOCOL 12).
+ *
+ * A replica knows of a gap from its notes of retained versions, and any node from a read that has
+ * failed. The mark is part of the settings, and goes with its snapshot. */
+#include "core/history/history_priv.h"
+#include "core/replica/retained.h"
+
+#include <stdio.h>
+
+enum { NAMES_SHOWN = 4 };
+
+static bool is_unmarked_gap(const struct core *core, const struct snapshot *snapshot)
+{
+    return snapshot->state == SNAPSHOT_SEALED && snapshot->gaps == GAPS_NONE &&
+           (snapshot->at_us == core->history->gaps.found_us ||
+            retained_has_gap(core, snapshot->at_us, snapshot->complete));
+}
+
+static bool mark_edit(struct core *core, uint64_t handle, struct history_settings *settings)
+{
+    bool changed = false;
+    (void)handle;
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        if (!is_unmarked_gap(core, &settings->snapshots[i]))
+            continue;
+        settings->snapshots[i].gaps = GAPS_FOUND;
+        changed = true;
+    }
+    return changed;
+}
+
+static void mark_on_updated(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    (void)handle, (void)status; /* the next tick sees what is still unmarked */
+    core->history->gaps.busy = false;
+}
+
+void gaps_tick(struct core *core)
+{
+    const struct history_settings *settings = &core->history->cache.settings;
+    bool due = false;
+    if (core->history->gaps.busy || settings->generation == 0 ||
+        !protocol_allows(core, PROTOCOL_AUDITS) ||
+        (core->history->gaps.found_us == 0 && !retained_has_gaps(core)))
+        return;
+    for (size_t i = 0; i < settings->snapshot_count && !due; i++)
+        due = is_unmarked_gap(core, &settings->snapshots[i]);
+    if (!due)
+        return;
+    core->history->gaps.busy = true;
+    settings_update(core, mark_edit, mark_on_updated, 0);
+}
+
+void gaps_on_read(struct core *core, uint64_t at_us, struct slice key)
+{
+    core_log(core, LOG_ERROR, "a snapshot has lost its version of \"%.*s\"", (int)key.size,
+             (const char *)key.data);
+    core->history->gaps.found_us = at_us;
+    gaps_tick(core);
+}
+
+static const char *name_of(const struct history_settings *settings, const struct snapshot *snapshot,
+                           char time[SNAPSHOT_TEXT_SIZE])
+{
+    for (size_t i = 0; i < settings->name_count; i++)
+        if (settings->names[i].at_us == snapshot->at_us)
+            return settings->names[i].text;
+    history_time_text(settings->minute_us, snapshot->time_us, time);
+    return time;
+}
+
+bool history_describe_gaps(const struct core *core, char *ret, size_t size)
+{
+    const struct history_settings *settings = &core->history->cache.settings;
+    struct buf names = {0};
+    size_t count = 0;
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        char time[SNAPSHOT_TEXT_SIZE];
+        if (settings->snapshots[i].gaps != GAPS_FOUND || count++ >= NAMES_SHOWN)
+            continue;
+        const char *name = name_of(settings, &settings->snapshots[i], time);
+        buf_append(&names, ", ", count > 1 ? 2 : 0);
+        buf_append(&names, name, strlen(name));
+    }
+    struct slice text = buf_slice(&names);
+    if (count > 0)
+        snprintf(ret, size,
+                 "%zu snapshot%s lost the version of a file (%.*s%s): the logs name the files, and "
+                 "all others are readable; clear this warning with toystore history --acknowledge",
+                 count, count == 1 ? " has" : "s have", (int)text.size, (const char *)text.data,
+                 count > NAMES_SHOWN ? ", ..." : "");
+    buf_free(&names);
+    return count > 0;
+}
