@@ -196,9 +196,11 @@ void history_derive(struct history_settings *settings, uint64_t aged_us, uint64_
     for (size_t i = 0; i < settings->name_count; i++) {
         uint64_t at_us = settings->names[i].at_us;
         if (at_us != 0 && find(settings, at_us) == NULL)
-            insert(settings, (struct snapshot){
-                                 at_us, at_us, 0,
-                                 at_us <= closed_us ? SNAPSHOT_SEALED : SNAPSHOT_AWAITED, true});
+            insert(settings, (struct snapshot){.at_us = at_us,
+                                               .time_us = at_us,
+                                               .state = at_us <= closed_us ? SNAPSHOT_SEALED
+                                                                           : SNAPSHOT_AWAITED,
+                                               .complete = true});
     }
     for (size_t i = 0; i < settings->schedule.count; i++) {
         uint64_t step_us = settings->schedule.tiers[i].step_minutes * minute_us;

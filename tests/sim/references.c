@@ -3,26 +3,6 @@
 
 #include "core/check/check_priv.h"
 
-/* Returns true if a disk has a record of `key` with a gap in its history. The checker is then right
- * about the snapshot, and snapshots/ judges whether there may be such a gap. */
-static bool has_gap(const struct sim *sim, struct slice key)
-{
-    struct arena arena = {0};
-    bool found = false;
-    for (unsigned i = 0; i < sim->node_count; i++) {
-        const struct blob *stored = disk_get(&sim->nodes[i].disk, TOYSTORE_RECORDS, key);
-        struct entry entry;
-        struct record record;
-        if (stored == NULL || entry_decode(blob_slice(stored), &entry) != 0 ||
-            record_decode(&arena, entry.record, &record) != 0)
-            continue;
-        for (size_t j = 0; j < record.reg.past_count; j++)
-            found = found || record.reg.past[j].how == PAST_GAP;
-    }
-    arena_free(&arena);
-    return found;
-}
-
 /* A killed mount may leave a file or a directory without a name. The workloads without mounts put
  * keys and file records that never have one. */
 static void judge(struct sim *sim, const struct check_result *result, bool is_quiet)
@@ -32,7 +12,7 @@ static void judge(struct sim *sim, const struct check_result *result, bool is_qu
         bool is_wrong = finding->kind == CHECK_LOST || finding->kind == CHECK_WRONG_LINKS ||
                         (is_quiet && finding->kind == CHECK_UNAVAILABLE) ||
                         (is_quiet && finding->kind == CHECK_DEGRADED);
-        if (is_wrong && (finding->live || !has_gap(sim, finding->key)))
+        if (is_wrong)
             sim_fail(sim,
                      "the checker has a finding of kind %u (%llu of %llu) at %.*s, for %.*s, %s "
                      "and in %u snapshots",

@@ -96,7 +96,6 @@ static void note_taken(struct sim *sim, struct actor *actor)
         return;
     if (!stored->complete || snapshot->incomplete)
         sim_fail(sim, "a snapshot that was asked for omits transient files");
-    snapshot->requested_us = admin->requested_us;
     oracle_narrow(sim, snapshot, admin->requested_tick, admin->answered_tick);
     if (admin->name[0] != '\0')
         memcpy(snapshot->name, admin->name, sizeof snapshot->name);

@@ -1,8 +1,8 @@
 /* read: the readers of the snapshot workload. They get a key and its chunk, or list the directory,
  * in a snapshot that some node has listed, and pass the results to the oracle.
  *
- * While faults are active any read may fail, but none may find a gap. At the end, in a healthy cluster, the listed snapshots
- * are read once more, and must be complete. */
+ * While faults are active any read may fail, but none may find a gap. At the end, in a healthy
+ * cluster, the listed snapshots are read once more, and must be complete. */
 #include "sim/snapshots/snapshots.h"
 
 #include <stdio.h>
@@ -248,6 +248,36 @@ static void run_reader(struct sim *sim, struct known_snapshot *snapshot, unsigne
     sim_wait_for(sim, snapshots_busy, 120 * SECOND, "when all is quiet");
 }
 
+static void on_present(struct sim *sim, struct actor *actor, const struct toystore_result *result)
+{
+    uint64_t *present = &sim->snapshots->present[actor->key];
+    *present = result->status == TOYSTORE_NOT_FOUND ? 0 : NEVER;
+    if (result->status == TOYSTORE_OK)
+        *present = write_in(sim, &result->versions[0].attributes, actor->key);
+}
+
+static void get_present(struct sim *sim, struct actor *actor)
+{
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = snapshots_key(actor->key), .strict = 1};
+    actor_call(sim, actor, &get, on_present);
+}
+
+/* All puts have reached their replicas by now, the sloppy ones too. */
+static void check_shows_present(struct sim *sim, const struct known_snapshot *snapshot)
+{
+    for (unsigned key = 0; key < SNAPSHOT_KEYS; key++) {
+        uint64_t present = sim->snapshots->present[key], read = snapshot->read[key];
+        if (present == NEVER || read == NEVER || read == present ||
+            (present != 0 && snapshot->incomplete && sim->snapshots->writes[present - 1].transient))
+            continue;
+        run_reader(sim, NULL, key, get_present); /* a put in doubt may have surfaced meanwhile */
+        if (sim->snapshots->present[key] == present)
+            sim_fail(sim, "the last snapshot has write %llu of key %u, but the present has %llu",
+                     (unsigned long long)read, key, (unsigned long long)present);
+    }
+}
+
 /* A hold yields to a full disk, and lapses if its node cannot renew it for 30 s. */
 static bool is_held(const struct sim *sim, const struct known_snapshot *snapshot)
 {
@@ -256,7 +286,7 @@ static bool is_held(const struct sim *sim, const struct known_snapshot *snapshot
            !sim->disk_was_full && sim->plan.pause_max_us < 10 * SECOND;
 }
 
-void snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted)
+struct known_snapshot *snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted)
 {
     struct snapshots *snapshots = sim->snapshots;
     struct known_snapshot *listed[KNOWN_SNAPSHOTS_MAX];
@@ -281,11 +311,17 @@ void snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted)
         for (unsigned key = 0; key < SNAPSHOT_KEYS; key++)
             run_reader(sim, listed[i], key, get_key);
     }
+    return count > 0 ? listed[count - 1] : NULL;
 }
 
 void snapshots_verify(struct sim *sim)
 {
     sim->snapshots->verifying = true;
+    for (unsigned key = 0; key < SNAPSHOT_KEYS; key++)
+        run_reader(sim, NULL, key, get_present);
     admin_take_last(sim);
-    snapshots_read_listed(sim, KNOWN_SNAPSHOTS_MAX, VERIFIED_MAX);
+    const struct known_snapshot *last =
+        snapshots_read_listed(sim, KNOWN_SNAPSHOTS_MAX, VERIFIED_MAX);
+    if (last != NULL)
+        check_shows_present(sim, last);
 }

@@ -28,13 +28,13 @@ struct snapshot_write {
     unsigned key;
     size_t size;
     bool deletes;
-    bool transient; /* of a file that only complete snapshots show */
-    bool refused;   /* certainly not applied */
+    bool transient;     /* of a file that only complete snapshots show */
+    bool refused;       /* certainly not applied */
     bool before_audits; /* begun under a protocol version before 6 */
     bool has_chunk, chunk_deleted;
     uint64_t chunk_sequence, clone_sequence; /* of the chunk's name, and of its clone's */
     uint64_t began_tick, began_us;
-    uint64_t acked_tick; /* NEVER: in doubt, or acknowledged without a quorum */
+    uint64_t acked_tick;     /* NEVER: in doubt, or acknowledged without a quorum */
     uint64_t acked_clock_us; /* no clock of the cluster had shown a later time by then */
 };
 
@@ -42,8 +42,7 @@ struct known_snapshot {
     uint64_t id,
         time_us;     /* after a clock was set back, a new one may have the time of an expired one */
     bool incomplete; /* it omits transient files */
-    uint64_t requested_tick; /* it has all writes acknowledged before; 0: automatic */
-    uint64_t requested_us;
+    uint64_t requested_tick;       /* it has all writes acknowledged before; 0: automatic */
     uint64_t fixed_tick;           /* it has no write begun later */
     uint64_t read[SNAPSHOT_KEYS];  /* the write that a read returned; NEVER: no read yet */
     char name[SNAPSHOT_NAME_SIZE]; /* that nobody has tried to release; or empty */
@@ -78,7 +77,8 @@ struct snapshots {
     size_t write_count;
     struct known_snapshot known[KNOWN_SNAPSHOTS_MAX];
     size_t known_count;
-    bool verifying; /* the cluster is healthy: every read must succeed */
+    uint64_t present[SNAPSHOT_KEYS]; /* the write that each key has at the end; NEVER: unknown */
+    bool verifying;                  /* the cluster is healthy: every read must succeed */
     struct admin *admin;
     size_t known_before; /* known_count when a power cut was last considered */
     bool power_was_cut;
@@ -115,8 +115,9 @@ size_t snapshots_list(struct sim *sim, const struct sim_node *node,
 /* Returns true if the actor's node lists another snapshot with the time of the actor's snapshot. */
 bool snapshots_is_superseded(struct sim *sim, const struct actor *actor);
 /* Checks that the first `known_count` snapshots are listed if they are named or held. Reads the
- * newest of them that is listed, and about `wanted` others. The cluster must be healthy. */
-void snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted);
+ * newest of them that is listed, and about `wanted` others. Returns the newest listed snapshot, or
+ * NULL. The cluster must be healthy. */
+struct known_snapshot *snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted);
 uint64_t snapshots_report_number(const struct sim_node *node, const char *report, const char *name);
 
 /* ---- admin.c ---- */
