@@ -465,3 +465,11 @@ void clients_put_last(struct sim *sim)
     sim->clients->last_left++;
     ask_node(sim, &sim->nodes[between(sim, 0, sim->node_count - 1)], op);
 }
+
+bool clients_key_is_ruined(const struct sim *sim, struct slice key)
+{
+    for (unsigned i = 0; i < KEYS_MAX; i++)
+        if (sim->clients->ruined[i] && slice_equal(key, slice_str(client_key(i))))
+            return true;
+    return false;
+}

@@ -2,6 +2,21 @@
 #include "sim/references.h"
 
 #include "core/check/check_priv.h"
+#include "core/view/view.h"
+
+#include <stdlib.h>
+
+/* Returns true if the node waits for a former storage node that was wiped, but never removed. */
+static bool misses_a_node(const struct sim *sim, const struct sim_node *node)
+{
+    size_t count, running = 0;
+    node_id *ids = view_everybody(node->core, &count);
+    for (size_t i = 0; i < count; i++)
+        for (unsigned j = 0; j < sim->node_count; j++)
+            running += sim->nodes[j].state == NODE_UP && core_id(sim->nodes[j].core) == ids[i];
+    free(ids);
+    return running < count;
+}
 
 /* A killed mount may leave a file or a directory without a name. The workloads without mounts put
  * keys and file records that never have one. */
@@ -12,7 +27,7 @@ static void judge(struct sim *sim, const struct check_result *result, bool is_qu
         bool is_wrong = finding->kind == CHECK_LOST || finding->kind == CHECK_WRONG_LINKS ||
                         (is_quiet && finding->kind == CHECK_UNAVAILABLE) ||
                         (is_quiet && finding->kind == CHECK_DEGRADED);
-        if (is_wrong)
+        if (is_wrong && !clients_key_is_ruined(sim, finding->key))
             sim_fail(sim,
                      "the checker has a finding of kind %u (%llu of %llu) at %.*s, for %.*s, %s "
                      "and in %u snapshots",
@@ -80,7 +95,10 @@ void references_check(struct sim *sim)
         result = check_result(running.node->core, running.id);
     }
     struct slice problem = result->summary.problem;
-    if (problem.size > 0)
+    bool must_be_incomplete = misses_a_node(sim, running.node);
+    if (problem.size == 0 && must_be_incomplete)
+        sim_fail(sim, "the check is complete without a node that may have data");
+    if (problem.size > 0 && !must_be_incomplete)
         sim_fail(sim, "the check is not complete: %.*s", (int)problem.size,
                  (const char *)problem.data);
     judge(sim, result, true);

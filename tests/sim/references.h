@@ -10,7 +10,7 @@ struct concurrent_check {
     unsigned count;
 };
 
-/* Checks a healthy cluster. The check must be complete. */
+/* Checks a healthy cluster. The check must be complete exactly if all storage nodes exist. */
 void references_check(struct sim *sim);
 /* Keeps a check running among the writers and faults of a plan with mounts. It need not be
  * complete, but what it finds must be true. */

@@ -1,9 +1,12 @@
 /* run: one seed: a cluster stands up, works while things fail, is mended, and must then agree. */
+#include "sim/files.h"
 #include "sim/client.h"
 #include "sim/fault.h"
 #include "sim/guards.h"
 #include "sim/references.h"
 #include "sim/sim.h"
+
+#include "core/state/limits.h"
 
 /* The longest pause of an owner that was deposed, and some time to find that out. */
 enum { LED_AFTER_US = 12 * SECOND };
@@ -86,6 +89,16 @@ static void put_twice(struct sim *sim)
         sim_fail(sim, "the second put of a key takes more than one round");
 }
 
+/* While a former storage node is silent, it may have a chunk that all others have lost. Each read
+ * of such a chunk waits for it until the deadline. */
+static uint64_t ruined_reads_us(const struct sim *sim)
+{
+    uint64_t total_us = 0;
+    for (unsigned i = 0; sim->files != NULL && i < sim->files->chunk_count; i++)
+        total_us += sim->files->chunks[i].ruined ? GET_DEADLINE_MS * MS : 0;
+    return total_us;
+}
+
 static void liveness_phase(struct sim *sim)
 {
     clients_stop(sim);
@@ -120,7 +133,7 @@ static void liveness_phase(struct sim *sim)
     }
     check_trees(sim);
     clients_read_all(sim);
-    sim_wait_for(sim, calls_open, 20 * SECOND, "reads at the end");
+    sim_wait_for(sim, calls_open, 20 * SECOND + ruined_reads_us(sim), "reads at the end");
     check_history(sim);
     sim_wait_for(sim, check_alive, 120 * SECOND, "when all is quiet");
     sim_loop_until(sim, sim->now_us + LED_AFTER_US);

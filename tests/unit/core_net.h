@@ -106,8 +106,10 @@ void identity_reset(struct core *core, const char *why)
 
 static unsigned net_retiring;
 
-static void net_session_over(struct core *core, const struct session *session, const char *name)
+static void net_session_over(struct core *core, const struct session *session, const char *name,
+                             enum session_end end)
 {
+    (void)end;
     (void)core;
     (void)session;
     (void)name;

@@ -17,6 +17,8 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 
+#include "core/replica/audited.h"
+#include "core/replica/unsettled.h"
 #include "disk_double.h"
 
 #include <stdio.h>
@@ -103,6 +105,18 @@ int view_point(const struct core *core, node_id id)
     (void)core;
     (void)id;
     return -1; /* there is no stripe */
+}
+
+uint32_t view_ring_size(const struct core *core)
+{
+    return view_partition_count(core);
+}
+
+void disk_room(struct core *core, struct resume resume)
+{
+    (void)core;
+    (void)resume;
+    fail_msg("no test of a replica measures its disk");
 }
 
 uint32_t view_partition_count(const struct core *core)
@@ -433,6 +447,8 @@ static void world_open(unsigned owners)
         core->hooks = &world_hooks;
         core->replica = replica_new(core);
         core->retained = retained_new();
+        core->audited = audited_new();
+        core->unsettled = unsettled_new();
         core->trees = trees_new();
         core->syncs = syncs_new();
         core->graves = graves_new();

@@ -7,6 +7,17 @@
 
 #include "replica_double.h"
 
+const struct layout *view_oldest(const struct core *core)
+{
+    (void)core;
+    return NULL;
+}
+
+const struct layout *view_newest(const struct core *core)
+{
+    return view_oldest(core);
+}
+
 #include "rules/version.h"
 
 #define KEY slice_str("dir/name")

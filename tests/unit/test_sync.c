@@ -8,6 +8,17 @@
 
 #include "replica_double.h"
 
+const struct layout *view_oldest(const struct core *core)
+{
+    (void)core;
+    return NULL;
+}
+
+const struct layout *view_newest(const struct core *core)
+{
+    return view_oldest(core);
+}
+
 static struct {
     unsigned differ, theirs_only, ours_only, done;
     enum toystore_status status;

@@ -4,7 +4,6 @@
  * replica (a record of .toystore/sessions/ was stored), retire_tell.c (another member has noted it)
  * and boot. */
 #include "core/retire/retire.h"
-#include "core/retire/commands.h"
 #include "core/retire/retire_priv.h"
 #include "rules/version.h"
 
@@ -29,7 +28,6 @@ void retire_free(struct retire *retire)
     if (retire == NULL)
         return;
     retire_tell_free(retire);
-    commands_free(retire);
     map_free(&retire->earlier_sessions);
     map_free(&retire->noted);
     free(retire->list);

@@ -34,6 +34,7 @@ void retiring_init(struct retire *retire)
 
 void retiring_free(struct retire *retire)
 {
+    commands_free(retire);
     retire_propose_free(retire);
     retire_sweep_free(retire);
 }
