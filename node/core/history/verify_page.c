@@ -19,6 +19,7 @@ enum {
     PAUSE_MIN_MS = 20,
     PAUSE_MAX_MS = 1000,
     SPACE_PATIENCE_MS = 3000, /* for a node that is short of space to take a repair all the same */
+    FETCH_AFTER_PASSES = 8, /* until then, the replicas that have a body may make up the quorum */
     REPAIRS_MAX = 32
 };
 
@@ -218,7 +219,8 @@ static void page_ask(struct core *core, struct verify_page *page, size_t n)
     }
     if (node->asked_count > 0)
         rpc_call(core, node->id, METHOD_DURABLE,
-                 RPC_PARAMS(durable_request, {.items = {node->asked_count, buf_slice(&items)}}),
+                 RPC_PARAMS(durable_request, {.items = {node->asked_count, buf_slice(&items)},
+                                              .fetches = page->passes >= FETCH_AFTER_PASSES}),
                  SYNC_TIMEOUT_MS, page_on_reply, page->number, n);
     buf_free(&items);
 }

@@ -41,7 +41,7 @@ static void durable_on_synced(struct core *core, const struct core_event *event,
     disk_room(core, resume_to(durable_on_room, resume.handle, resume.index));
 }
 
-static enum durable_result chunk_result(struct core *core, struct replica_work *work)
+static enum durable_result chunk_result(struct core *core, struct replica_work *work, bool fetches)
 {
     const struct record *chunk = chunk_decode(&work->arena, work->entry.record);
     if (chunk == NULL)
@@ -50,7 +50,8 @@ static enum durable_result chunk_result(struct core *core, struct replica_work *
         return DURABLE_TOMBSTONE;
     if (chunk_body_size(work->entry.record) == 0 || work->has_body)
         return DURABLE_HAS;
-    core->hooks->body_wanted(core, work->key);
+    if (fetches)
+        core->hooks->body_wanted(core, work->key);
     return work->body_unreachable ? DURABLE_ON_ABSENT_DISK : DURABLE_LACKS_BODY;
 }
 
@@ -81,7 +82,7 @@ static void durable_on_key(struct core *core, struct replica_work *work)
     request->results[work->index] =
         work->status != 0 ? DURABLE_UNKNOWN
         : key_is_immutable(work->key)
-            ? chunk_result(core, work)
+            ? chunk_result(core, work, request->durable.fetches)
             : register_result(core, work, &request->durable_items[work->index].ballot);
     durable_next_key(core, request);
     if (--request->open == 0)

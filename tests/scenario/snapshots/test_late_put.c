@@ -187,6 +187,8 @@ static void an_accept_behind_the_audit_is_refused(void)
     cluster_lose(METHOD_PUT, false);
     cluster_slow(METHOD_PUT, A, B, 200);
     cluster_sent(METHOD_PUT);
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = bytes_text("k"), .strict = 1};
+    cluster_submit(A, &get, ignore_result, NULL); /* finds the difference, and starts the round */
     for (unsigned ms = 0; cluster_sent(METHOD_PUT) == 0; ms += 10) {
         assert_in_range(ms, 0, 10000);
         cluster_run_ms(10);
