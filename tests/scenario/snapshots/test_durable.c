@@ -179,8 +179,15 @@ static bool node_stops(void)
     cluster_kill(0); /* its journal outlives it */
     cluster_restart(0);
     cluster_run_ms(3000);
+    /* Anti-entropy must not copy the body before the barrier has asked for it. */
+    cluster_lose(METHOD_BODY, true);
     cluster_lose_comparing(false);
-    assert_true(is_listed_within(take("s"), 75));
+    cluster_sent(METHOD_DURABLE);
+    uint64_t at_us = take("s");
+    for (unsigned second = 0; cluster_sent(METHOD_DURABLE) == 0 && !is_listed_within(at_us, 1);)
+        assert_in_range(++second, 0, 75);
+    cluster_lose(METHOD_BODY, false);
+    assert_true(is_listed_within(at_us, 75));
     return synced_bodies(key) == 2;
 }
 

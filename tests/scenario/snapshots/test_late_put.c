@@ -145,11 +145,29 @@ static void an_acknowledged_put_stays_in_while_a_replica_is_down(void)
     assert_int_equal(cluster_put(C, "k", "acknowledged"), TOYSTORE_OK);
     cluster_kill(A);
     cluster_slow(METHOD_PUT, A, B, 0);
-    uint64_t time_us = take_expecting(B, "s", false);
+    /* C stops between the audit and the barrier, which would copy the put to B too. */
+    struct snapshot_reply reply;
+    cluster_lose(METHOD_BARRIER, true);
+    const struct toystore_result *taken = snapshot_call(
+        B, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str("s")});
+    assert_true(snapshot_reply_decode(slice_public(taken->versions[0].value), &reply));
+    uint32_t partition = view_partition_of(cluster_core(B), slice_str("k"));
+    for (unsigned ms = 0; audited_witness(cluster_core(B), partition).audited_us < reply.at_us;) {
+        assert_in_range(ms += 100, 0, 2 * MINUTE_MS);
+        cluster_run_ms(100);
+    }
+    cluster_run_ms(1000);
+    cluster_lose(METHOD_AUDIT_ROOTS, true);
     cluster_kill(C);
     cluster_restart(A);
     cluster_run_ms(10000);
-    EXPECT(shows(get_at(B, "k", time_us), "acknowledged"));
+    EXPECT(shows(cluster_get(B, "k"), "acknowledged"));
+    cluster_lose(METHOD_AUDIT_ROOTS, false);
+    cluster_lose(METHOD_BARRIER, false);
+    cluster_run_ms(2 * MINUTE_MS);
+    const struct snapshot *snapshot = history_find_at(settings_at(B), reply.at_us);
+    assert_non_null(snapshot);
+    EXPECT(shows(get_at(B, "k", snapshot->time_us), "acknowledged"));
     cluster_configure(NULL);
 }
 
@@ -273,7 +291,7 @@ static void a_snapshot_of_protocol_5_survives_the_upgrade(void)
     start(3);
     uint64_t time_us = strand_a_put();
     cluster_speak(0);
-    cluster_lose(METHOD_AUDIT, true);
+    cluster_lose(METHOD_AUDIT_ROOTS, true);
     cluster_lose(METHOD_PREPARE, true);
     cluster_kill(B);
     cluster_kill(C);
