@@ -76,11 +76,12 @@ static bool decode_snapshots(struct wire_list list, struct history_settings *ret
             item.state / STATE_GAPS > GAPS_ACKNOWLEDGED || item.at_us <= last_us ||
             item.at_us > TIME_US_MAX || item.time_us > TIME_US_MAX)
             return false;
-        ret->snapshots[i] =
-            (struct snapshot){item.at_us, item.time_us, item.previous_us,
-                              (enum snapshot_state)(item.state % STATE_COMPLETE),
-                              (item.state & STATE_COMPLETE) != 0,
-                              (enum snapshot_gaps)(item.state / STATE_GAPS)};
+        ret->snapshots[i] = (struct snapshot){item.at_us,
+                                              item.time_us,
+                                              item.previous_us,
+                                              (enum snapshot_state)(item.state % STATE_COMPLETE),
+                                              (item.state & STATE_COMPLETE) != 0,
+                                              (enum snapshot_gaps)(item.state / STATE_GAPS)};
         last_us = item.at_us;
     }
     ret->snapshot_count = list.count;

@@ -173,7 +173,8 @@ static uint64_t complete_until_us(const struct tally *tally, const struct late_e
                                   unsigned index)
 {
     const struct witness *witness = &evidence->witnesses[index];
-    bool outlived = witness->caught_up && era_compare(tally->base.reg.ballot.era, evidence->era) < 0;
+    bool outlived =
+        witness->caught_up && era_compare(tally->base.reg.ballot.era, evidence->era) < 0;
     return max_u64(witness->audited_us, outlived ? evidence->fence_us : 0);
 }
 
@@ -189,7 +190,8 @@ static enum late_verdict judge_unaudited(struct tally *tally, const struct late_
         if (evidence->witnesses[i].recovering)
             silent &= ~(1U << i);
         if (vote != NULL && has_same_version(vote, &tally->base) &&
-            evidence->witnesses[i].caught_up && era_compare(vote->reg.ballot.era, evidence->era) < 0)
+            evidence->witnesses[i].caught_up &&
+            era_compare(vote->reg.ballot.era, evidence->era) < 0)
             standing = CHOSEN;
     }
     if (standing == MAYBE_CHOSEN && silent != 0)

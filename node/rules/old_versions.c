@@ -306,7 +306,8 @@ static size_t inline_bytes(const struct reg *reg)
 }
 
 /* Replaces large old values in `list` by gaps, newest first, until the register's values fit into
- * OLD_VERSIONS_RECORD_MAX. Values without a copy stay in the record as long as it has room for them. */
+ * OLD_VERSIONS_RECORD_MAX. Values without a copy stay in the record as long as it has room for
+ * them. */
 static void fit_record(struct past *list, const struct reg *reg)
 {
     for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > OLD_VERSIONS_RECORD_MAX;)

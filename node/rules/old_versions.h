@@ -9,7 +9,7 @@
 enum {
     OLD_VERSION_INLINE_MAX = 256, /* bytes of one old version that a live register carries itself */
     OLD_VERSIONS_TOMBSTONE_MAX =
-        32 * 1024,                /* bytes of all old versions that a tombstone carries itself */
+        32 * 1024, /* bytes of all old versions that a tombstone carries itself */
     /* Limit for all values in one record. The rest is for other fields. */
     OLD_VERSIONS_RECORD_MAX = RECORD_SIZE_MAX - 64 * 1024,
     STAMP_AHEAD_MAX_US = 5000000, /* protocol 4: how far a stamp follows a clock that is ahead */

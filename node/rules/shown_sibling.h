@@ -1,8 +1,8 @@
 /* shown_sibling: how a sloppy put enters snapshots, from protocol version 6 (PROTOCOL 12). Pure.
  *
  * A sloppy put needs no majority, so no fence can stop it and it has no stamp. Snapshots read only
- * the register. When a sloppy put is the version that the key shows, a put or a Paxos round *admits*
- * it: the register gets a new stamp and a copy of that version, `reg.sibling`. */
+ * the register. When a sloppy put is the version that the key shows, a put or a Paxos round
+ * *admits* it: the register gets a new stamp and a copy of that version, `reg.sibling`. */
 #ifndef TOYSTORE_RULES_SHOWN_SIBLING_H
 #define TOYSTORE_RULES_SHOWN_SIBLING_H
 

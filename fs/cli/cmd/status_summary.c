@@ -110,7 +110,10 @@ static void describe_last_check(struct health *health, const json_t *own)
         snprintf(health->last_check, sizeof health->last_check, "last check: %s", result);
     else
         snprintf(health->last_check, sizeof health->last_check, "last check: %zu %s ago, %s%s",
-                 age_s / unit_s, unit_s == DAY_S ? "days" : unit_s == HOUR_S ? "hours" : "min",
+                 age_s / unit_s,
+                 unit_s == DAY_S    ? "days"
+                 : unit_s == HOUR_S ? "hours"
+                                    : "min",
                  strcmp(result, "damage") == 0 ? "damage found" : "no damage",
                  json_is_true(json_object_get(own, "check_incomplete"))
                      ? "; a later one was not complete"

@@ -218,7 +218,8 @@ static void page_finish(struct core *core, struct ask_snapshot *past)
 static void start_lookups(struct core *core, struct ask_snapshot *past);
 
 /* An entry that cannot be read must not hide its neighbours. It is listed with a kind whose
- * attributes no listing has, so that every caller looks the name up and gets the error for it alone. */
+ * attributes no listing has, so that every caller looks the name up and gets the error for it
+ * alone. */
 static void list_unreadable(struct toystore_entry *entry, enum toystore_kind present)
 {
     entry->kind = present == TOYSTORE_DIRECTORY ? TOYSTORE_DIRECTORY : TOYSTORE_REFERENCE;
@@ -241,7 +242,8 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
     entry->kind = TOYSTORE_TOMBSTONE;
     if (result->status == TOYSTORE_IO) {
         list_unreadable(entry, present);
-    } else if (result->status == TOYSTORE_OK && !is_omitted(past, &result->versions[0].attributes)) {
+    } else if (result->status == TOYSTORE_OK &&
+               !is_omitted(past, &result->versions[0].attributes)) {
         entry->kind = result->versions[0].kind;
         entry->op = result->versions[0].op;
         entry->attributes = result->versions[0].attributes;

@@ -79,7 +79,8 @@ static void call_answer(struct core *core, struct timer *timer)
 
 /* Every chosen put is at a majority of the oldest layout, unless that layout has finished
  * unnoticed, which a majority of the newest would know. */
-static bool is_compared(const struct audit_partition *partition, const struct electorate *electorate)
+static bool is_compared(const struct audit_partition *partition,
+                        const struct electorate *electorate)
 {
     return (unsigned)__builtin_popcount(partition->compared & electorate->layouts[0].mask) >=
                electorate->layouts[0].maj &&

@@ -104,10 +104,11 @@ void audit_probe(struct core *core)
         struct probe *probe = entry->value;
         node_id peer;
         memcpy(&peer, entry->key, sizeof peer);
-        rpc_call(core, peer, METHOD_AUDIT_ROOTS,
-                 RPC_PARAMS(audit_roots_request, {.view = view_of(core, 0),
-                                                  .items = {probe->count, buf_slice(&probe->items)}}),
-                 AUDIT_TIMEOUT_MS, probe_on_reply, audit->pass, peer);
+        rpc_call(
+            core, peer, METHOD_AUDIT_ROOTS,
+            RPC_PARAMS(audit_roots_request, {.view = view_of(core, 0),
+                                             .items = {probe->count, buf_slice(&probe->items)}}),
+            AUDIT_TIMEOUT_MS, probe_on_reply, audit->pass, peer);
         buf_free(&probe->items);
         free(probe);
     }
@@ -235,8 +236,8 @@ bool audit_compare(struct core *core, uint32_t number, const struct electorate *
 {
     struct audit *audit = core->history->audit;
     struct audit_partition *partition = &audit->partitions[number];
-    uint32_t left = partition->fenced & electorate->layouts[0].mask & ~partition->compared &
-                    ~partition->tried;
+    uint32_t left =
+        partition->fenced & electorate->layouts[0].mask & ~partition->compared & ~partition->tried;
     if ((left & ~partition->behind) != 0)
         left &= ~partition->behind;
     if (left == 0)

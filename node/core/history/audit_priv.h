@@ -51,7 +51,7 @@ struct audit {
         struct blob *key; /* NULL: the slot is free */
         uint64_t accepts;
     } settling[SETTLER_ROUNDS_MAX];
-    uint64_t hurry_until_us; /* monotonic: until then, sloppy puts are admitted without delay */
+    uint64_t hurry_until_us;  /* monotonic: until then, sloppy puts are admitted without delay */
     uint64_t paused_until_us; /* monotonic: a round has failed */
     struct timer settle;
 };

@@ -19,7 +19,7 @@ enum {
     PAUSE_MIN_MS = 20,
     PAUSE_MAX_MS = 1000,
     SPACE_PATIENCE_MS = 3000, /* for a node that is short of space to take a repair all the same */
-    FETCH_AFTER_PASSES = 8, /* until then, the replicas that have a body may make up the quorum */
+    FETCH_AFTER_PASSES = 8,   /* until then, the replicas that have a body may make up the quorum */
     REPAIRS_MAX = 32
 };
 

@@ -51,7 +51,8 @@ struct witness audited_witness(struct core *core, uint32_t partition)
     const struct audited *audited = core->audited;
     if (!protocol_allows(core, PROTOCOL_AUDITS) || partition >= view_ring_size(core))
         return (struct witness){0};
-    uint64_t excused_us = max_u64(audited->excused_us[partition], core->snapshot_clock.unaudited_us);
+    uint64_t excused_us =
+        max_u64(audited->excused_us[partition], core->snapshot_clock.unaudited_us);
     return (struct witness){.audited_us = audited->audited_us[partition],
                             .excused_us = excused_us,
                             .caught_up = view_holds(core, partition)};

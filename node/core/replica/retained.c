@@ -60,7 +60,8 @@ static void count(struct retained *retained, struct slice key, const struct reta
     bucket->marked = adds ? bucket->marked + note->marked
                           : bucket->marked - min_u64(note->marked, bucket->marked);
     retained->gaps -= bucket->gaps;
-    bucket->gaps = adds ? bucket->gaps + note->gap : bucket->gaps - min_u64(note->gap, bucket->gaps);
+    bucket->gaps =
+        adds ? bucket->gaps + note->gap : bucket->gaps - min_u64(note->gap, bucket->gaps);
     retained->gaps += bucket->count > 0 ? bucket->gaps : 0;
     if (bucket->count == 0)
         free(map_remove(&retained->buckets, name));

@@ -84,7 +84,7 @@ struct retained_survey {
 };
 
 struct retained {
-    uint64_t gaps; /* in all buckets */
+    uint64_t gaps;      /* in all buckets */
     struct map buckets; /* by their keys */
     struct map chunks;  /* the keys of deleted chunks that are not marked, as before protocol
                            version 5; a set */

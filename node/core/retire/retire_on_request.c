@@ -55,8 +55,8 @@ void retire_handle_ended(struct core *core, const struct rpc_request *request)
     if (!ended && !alive) {
         uint64_t since_us = owner ? owner->state_since_us : requested_since(core, &in.session);
         if (core->now_us - since_us >= retire_delay_us(core))
-            core->hooks->session_over(core, &in.session,
-                                      owner ? owner->name : "an earlier process", SESSION_SILENT);
+            core->hooks->session_over(core, &in.session, owner ? owner->name : "an earlier process",
+                                      SESSION_SILENT);
     }
     RPC_REPLY(core, &request->origin, ended_reply,
               {.status = ended ? TOYSTORE_OK : TOYSTORE_NOT_FOUND});

@@ -8,7 +8,8 @@
 
 #define MINUTE_MS 60000U
 
-static inline const struct toystore_result *snapshot_call(unsigned node, struct snapshot_request message)
+static inline const struct toystore_result *snapshot_call(unsigned node,
+                                                          struct snapshot_request message)
 {
     struct buf value = {0};
     snapshot_request_encode(&value, &message);
