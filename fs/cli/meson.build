@@ -21,6 +21,7 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'client/directory.c',
   'client/file_version.c',
   'client/lookup.c',
+  'client/loss_guard.c',
   'client/loss_record.c',
   'client/remote.c',
   'client/remote_methods.c',

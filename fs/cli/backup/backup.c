@@ -5,6 +5,7 @@
 #include "cli/backup.h"
 #include "cli/backup/index_file.h"
 #include "cli/backup/passes.h"
+#include "cli/client/loss_guard.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
 #include "cli/mirror/overlay.h"
@@ -65,8 +66,10 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     bool complete = copier->failures == 0;
     if (tar_output_end(output) < 0)
         return cli_complain_of_file(request->file, output->error);
-    if (complete && request->before_publish && !request->before_publish(request->arg, output))
-        return EXIT_NO;
+    int status = complete && request->before_publish ? request->before_publish(request->arg, output)
+                                                     : EXIT_DONE;
+    if (status != EXIT_DONE)
+        return status;
     if (tar_output_publish(output, complete ? "" : request->incomplete_suffix) < 0)
         return cli_complain_of_file(request->file, output->error);
     *ret_written = true;
@@ -185,23 +188,30 @@ struct command {
     struct cli *cli;
     struct index index;
     struct index_file index_file;
-    bool is_piped;
+    bool is_increment, is_piped;
 };
 
+/* A full backup deletes nothing, and saves what a loss has left. */
+static int check_losses(const struct command *command)
+{
+    return command->is_increment ? loss_guard_check(command->cli, "backup") : EXIT_DONE;
+}
+
 /* An archive without members changes nothing, so the next one is also correct without it. */
-static bool prepare_index(void *arg, const struct tar_output *output)
+static int prepare_index(void *arg, const struct tar_output *output)
 {
     struct command *command = arg;
     struct chain_link *link = &command->index.next;
-    if (command->cli->index == NULL)
-        return true;
+    int status = check_losses(command);
+    if (status != EXIT_DONE || command->cli->index == NULL)
+        return status;
     command->is_piped = tar_output_is_piped(output);
     if (!output->is_empty)
         link->follows_count = 0;
     chain_link_allow(link, link->id);
     link->number++;
     link->id = 0;
-    return index_file_prepare(&command->index_file, &command->index);
+    return index_file_prepare(&command->index_file, &command->index) ? EXIT_DONE : EXIT_NO;
 }
 
 static bool advance_index(struct command *command)
@@ -233,6 +243,7 @@ static bool open_index(struct command *command, const char *directory)
     struct chain_link *link = &command->index.next;
     link->chain = link->chain != 0 ? link->chain : new_id();
     link->id = new_id();
+    command->is_increment = command->index.stamps.count > 0;
     if (!index_file_is_named(&command->index_file, cli->argv[1]))
         return true;
     report_path(cli->index, "the archive and its index must be different files");
@@ -276,7 +287,9 @@ static int back_up(struct command *command, const char *directory)
     bool written;
     /* A fallback node that has never seen a file would report it as deleted. */
     remote_be_strict(cli->remote);
-    int status = backup_write(cli, &request, &written);
+    int status = check_losses(command);
+    if (status == EXIT_DONE)
+        status = backup_write(cli, &request, &written);
     if (status == EXIT_DONE && cli->index && !advance_index(command))
         status = EXIT_NO;
     if (status == EXIT_DONE && *directory == '\0' && cli->at == NULL)

@@ -13,8 +13,9 @@ struct backup_request {
     struct index *index;   /* as for passes_run(); its link is the archive's */
     /* Appended to the name of an archive from which unreadable files are missing. */
     const char *incomplete_suffix;
-    /* Runs when a complete archive is synced, before it gets its name. False discards it. */
-    bool (*before_publish)(void *arg, const struct tar_output *output);
+    /* Runs when a complete archive is synced, before it gets its name. Returns an exit status;
+     * any but EXIT_DONE discards the archive. */
+    int (*before_publish)(void *arg, const struct tar_output *output);
     void *arg;
 };
 

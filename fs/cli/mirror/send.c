@@ -4,6 +4,7 @@
  * to be confirmed, and the one that it is sending, and the receiver has one of these two. So the
  * receiver's word settles whatever a kill has left open. */
 #include "cli/backup/passes.h"
+#include "cli/client/loss_guard.h"
 #include "cli/mirror/cuts.h"
 #include "cli/mirror/overwrite.h"
 #include "cli/mirror/send_files.h"
@@ -257,6 +258,11 @@ static void send_cut(struct sender *sender, struct cut cut)
             "the directory was removed or replaced during the run; the mirror is left as it is");
     }
     view_scan(&new, NULL);
+    int status = loss_guard_check(sender->run.cli, "mirror");
+    if (status == EXIT_NO) /* or the next run would send this cut, which may lack files */
+        cuts_release(&sender->run, CUT_SENDING);
+    if (status != EXIT_DONE)
+        run_exit(status);
     uint64_t digest = tree_version_digest(&new.tree);
     bool unchanged = is_unchanged(sender, digest);
     link_send(sender->link, (struct message){MESSAGE_BEGIN, cut.name.cut, unchanged, {0}});
@@ -297,6 +303,9 @@ int run_mirror(struct cli *cli)
     uint64_t settled_ms = run_now_ms() + directory_time_lag_ms;
     state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
     run_begin(&sender.run, cli);
+    int status = loss_guard_check(cli, "mirror");
+    if (status != EXIT_DONE)
+        run_exit(status);
     identify_source(&sender);
     struct cut pending = connect_to_receiver(&sender);
     if (pending.name.cut != 0) /* it lacks what was written since, so another cut follows */

@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# After a loss that names no files, no mirror run, incremental backup or nightly job removes their copies.
+# shellcheck source=tests/system/mirror/sites.sh
+. "$(dirname "$0")/sites.sh"
+# shellcheck source=tests/system/disk/bodies.sh
+. "$(dirname "$0")/../disk/bodies.sh"
+nightly=$(realpath "$(dirname "$0")/../../../fs/service/backup")
+start_node 1 --partitions 16
+start_site 2 far
+wait_for 60 has_snapshots near || die "near takes no snapshots"
+cd "$work" || die "no scratch directory"
+receiver=(toystore --node "$(host 2)" receive docs)
+mirror() { near mirror docs --state state -- "$@" "${receiver[@]}"; } # [WRAPPER...]
+is_mirrored() { [ "$(far ls docs | xargs)" = "$1" ] || fail "the mirror has $(far ls docs | xargs)"; }
+
+# ---- a loss with paths stops nothing
+head -c 200000 /dev/urandom | near put corrupt || die "put"
+near snapshot durable >/dev/null || die "snapshot"
+damage_body "$(bodies "$work/d1" | head -n 1)"
+near repair >/dev/null 2>&1
+wait_for 60 lists_loss 1 '^    corrupt$' || die "the corrupt file is not recorded"
+near rm corrupt
+near snapshot --release durable
+mkdir chain bin
+for name in kept lost; do
+    near put "docs/$name" "$name"
+    says 0 "" mirror
+    says 0 "" near backup "chain/$name.tar" docs --index index
+done
+# shellcheck disable=SC2016 # for these scripts to expand
+{
+    printf '#!/bin/sh\n[ "$1" != "$FAILING" ] || exit 3\nexec %s --node %s "$@"\n' \
+        "$(command -v toystore)" "$(host 1)" >bin/toystore
+    printf '#!/bin/sh\nexec %s -d "$NOW" "$@"\n' "$(command -v date)" >bin/date
+}
+chmod +x bin/*
+night() { NOW=2030-01-$1 FAILING=${2:-} PATH=$work/bin:$PATH sh "$nightly" "$work/nights"; }
+weeks_are() { [ "$(cd nights && echo *)" = "$1" ] || fail "the weeks are $(echo nights/*)"; }
+says 0 "" night 01
+says 0 "" night 07
+says 3 "cannot read the record of losses" night 14 losses
+weeks_are "2030-W01 2030-W02 2030-W03"
+
+# ---- a run and a backup begin; no command can tell the removed file from a lost one
+start_node 3
+start_node 4
+wait_for 60 settled 1 3 || die "the nodes do not join"
+near rm docs/lost
+head -c 300000 /dev/urandom | near put docs/large
+mkfifo pipe started go
+cp index piped
+toystore --node "$(host 1)" backup - docs --index piped >pipe 2>backup.said &
+backup=$!
+exec 7<pipe
+head -c 1 <&7 >/dev/null
+# shellcheck disable=SC2016 # the inner shell expands it
+mirror sh -c ': <started; : <go; exec "$@"' - 2>mirror.said &
+run=$!
+: >started
+
+# ---- the record cannot be read
+kill_node 3
+kill_node 4
+is_alone() { near status 2>&1 | grep "1 of 3 nodes"; }
+wait_for 60 is_alone || die "the nodes are not missed"
+says 3 "cannot read the record of losses" near backup chain/new.tar docs --index index
+
+# ---- the loss is accepted
+for name in n3 n4; do says 0 "" near remove "$name" --force --accept-loss --no-wait; done
+lists_both() { [ "$(near losses | grep -c " accepted: ")" = 2 ]; }
+wait_for 60 lists_both || die "the accepted losses are not recorded"
+: >go
+cat <&7 >/dev/null
+wait "$backup" && fail "a backup succeeds although a loss has happened since it began"
+wait "$run" && fail "a run succeeds although a loss has happened since it began"
+for said in {backup,mirror}.said; do grep -q "names no files" "$said" || fail "$said: $(cat "$said")"; done
+! near history | grep '\.sending' || fail "the next run would send the refused cut"
+cp index index.before
+says 1 "restore the missing files from the mirror first" mirror
+is_mirrored "kept lost"
+says 1 "toystore losses --acknowledge" near backup chain/new.tar docs --index index
+{ cmp index index.before && [ ! -e chain/new.tar ]; } || fail "a refused backup has continued the chain"
+says 1 "names no files" night 15
+says 1 "no old backup is deleted" night 21
+weeks_are "2030-W01 2030-W02 2030-W03 2030-W04"
+says 0 "" near restore --check nights/2030-W04
+
+# ---- the remedy
+far backup - docs | near restore - found || fail "the mirror is not copied back"
+near get found/lost | near put docs/lost
+near rm docs/large
+acknowledge_losses 1
+says 0 "" mirror
+is_mirrored "kept lost"
+says 0 "" night 22
+weeks_are "2030-W03 2030-W04"
