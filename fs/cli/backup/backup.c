@@ -3,6 +3,7 @@
 #include "cli/backup/backup.h"
 
 #include "cli/backup.h"
+#include "cli/backup/chain.h"
 #include "cli/backup/index_file.h"
 #include "cli/backup/passes.h"
 #include "cli/client/loss_guard.h"
@@ -245,7 +246,7 @@ static bool open_index(struct command *command, const char *directory)
     link->id = new_id();
     command->is_increment = command->index.stamps.count > 0;
     if (!index_file_is_named(&command->index_file, cli->argv[1]))
-        return true;
+        return chain_may_replace(link, cli->argv[1]);
     report_path(cli->index, "the archive and its index must be different files");
     return false;
 }

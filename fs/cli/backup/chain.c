@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static bool continues(const struct chain_record *record, const struct chain_link *link)
 {
@@ -106,4 +107,35 @@ bool chain_admits_all(struct chain_position *position, char *const *files)
     }
     free(labels);
     return admitted;
+}
+
+/* A failed backup has not used up its number. Of the archives that `next` may follow, only the
+ * first is needed: the others are unconfirmed or without changes. */
+static bool is_needed(const struct chain_link *next, const struct chain_link *link)
+{
+    return link->chain == next->chain && link->number < next->number &&
+           (link->id == next->follows[0] || !chain_link_follows(next, link->id));
+}
+
+bool chain_may_replace(const struct chain_link *next, const char *file)
+{
+    struct stat st;
+    struct label label = {0};
+    const char *why = NULL;
+    if (next->follows[0] == FOLLOWS_NOTHING || strcmp(file, "-") == 0 || stat(file, &st) != 0 ||
+        !S_ISREG(st.st_mode))
+        return true;
+    bool is_archive = tar_reader_peek(file, &label);
+    if (label.state == LABEL_VALID && is_needed(next, &label.link))
+        why = "the chain of this index needs this archive";
+    else if (label.state == LABEL_MALFORMED || access(file, R_OK) != 0)
+        why = "its label cannot be read, and the chain of this index may need it";
+    else if (is_archive && label.state == LABEL_NONE && next->follows[0] == FOLLOWS_UNLABELLED)
+        why = "it is from an earlier version, and the chain of this index may need it";
+    if (why)
+        fprintf(stderr,
+                "toystore: %s: not replaced: %s; give the new archive a name that sorts after the "
+                "last one, or remove the index to start over with a full backup\n",
+                file, why);
+    return why == NULL;
 }

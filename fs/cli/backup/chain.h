@@ -34,4 +34,8 @@ void chain_advance(struct chain_position *position, const struct label *label, c
  * position->replays. Prints each gap. */
 bool chain_admits_all(struct chain_position *position, char *const *files);
 
+/* Returns false, after printing the reason, if the chain needs the existing `file`, or may need it,
+ * so that its archive `next` must not take that name. */
+bool chain_may_replace(const struct chain_link *next, const char *file);
+
 #endif

@@ -42,6 +42,24 @@ for archive in a/*.tar; do
 done
 [ -z "$(tar -tf a/4.tar)" ] || fail "an archive without changes has members"
 
+# ---- an archive that the chain needs is not replaced
+cp -r a a.before
+for n in 1 2 3; do exits 1 "needs this archive" backup "a/$n.tar" t --index a/index; done
+diff -r a a.before || fail "a refused backup has changed the chain"
+mkdir again && cp b/1.tar again/1.tar && cp b/2.tar again/2.tar
+exits 0 "" backup again/1.tar t --index again/index
+exits 0 "" backup again/2.tar t --index again/index # of another chain
+head -c 300000 /dev/urandom >"$m/t/large"
+ts 1 backup - t --index again/index | head -c 20000 >again/3.tar
+exits 0 "" backup again/3.tar t --index again/index # failed
+rm "$m/t/large"
+exits 0 "--confirm" backup - t --index again/index | cat >again/4.tar
+exits 0 "" backup again/4.tar t --index again/index # unconfirmed
+exits 1 "needs this archive" backup again/4.tar t --index again/index
+exits 0 "" restore again replaced && same replaced
+sed -i 's/"whole_store"/"whole_st0re"/' again/4.tar
+exits 1 "label cannot be read" backup again/4.tar t --index again/index
+
 # ---- a directory of archives
 refused "archive 2 is missing" a/{1,3}.tar
 refused "archive 3 is missing" a/{1,2,4}.tar
@@ -105,6 +123,7 @@ mkdir old && tar -C old -xf "$released/c23a1554.tar.xz" && rm -r "$m/t"
 exits 0 "" restore old t
 [ "$(cd "$m/t" && echo * d/* && cat link)" = $'d link same d/one d/two\ntwo' ] || fail "the old chain"
 rm "$m/t/same" && echo new >"$m/t/new"
+exits 1 "earlier version" backup old/2.tar t --index old/index
 exits 0 "" backup old/3.tar t --index old/index
 exits 0 "" restore old continued && same continued
 exits 0 "" restore old/2.tar older-alone
