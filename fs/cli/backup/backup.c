@@ -89,7 +89,7 @@ static void prepare_label(struct cli *cli, const struct backup_request *request,
                           struct copier *copier, const struct vfs_node *top,
                           struct settings *ret_settings)
 {
-    struct label label = {.whole_store = *request->directory == '\0'};
+    struct label label = {.whole_store = *request->directory == '\0', .has_checksum = true};
     uint8_t inherited[CLASS_SETTINGS] = {CLASS_INHERITED};
     uint64_t at_us = remote_at_us(cli->remote);
     remote_be_at(cli->remote, 0);

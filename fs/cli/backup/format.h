@@ -4,6 +4,9 @@
  * reject a header that no member follows, so in an archive without members it comes right after the
  * end marker. The quota and class of a directory are a comment in its own extended header.
  *
+ * The checksum (checksum.h) of an archive with members is the comment of a global header right
+ * after the end marker, where other readers have stopped. The label says that it must be there.
+ *
  * Two members are regular files that hold a deletion list: NUL-terminated paths, the entries of a
  * directory before the directory.
  *

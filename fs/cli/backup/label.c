@@ -131,7 +131,8 @@ bool chain_link_decode(struct slice text, struct chain_link *ret)
 
 void label_encode(struct buf *out, const struct label *label)
 {
-    json_t *json = json_pack("{s:b}", "whole_store", label->whole_store);
+    json_t *json =
+        json_pack("{s:b, s:b}", "whole_store", label->whole_store, "checksum", label->has_checksum);
     if (label->link.chain != 0)
         json_object_set_new(json, "link", link_json(&label->link));
     if (label->has_settings)
@@ -142,16 +143,17 @@ void label_encode(struct buf *out, const struct label *label)
 void label_decode(struct slice comment, struct label *ret)
 {
     json_t *json, *link = NULL, *settings = NULL;
-    int whole_store = 0;
+    int whole_store = 0, has_checksum = 0;
     if (!load(comment, LABEL_PREFIX, &json))
         return;
     *ret = (struct label){.state = LABEL_VALID};
-    if (json_unpack(json, "{s:b, s?o, s?o}", "whole_store", &whole_store, "link", &link, "settings",
-                    &settings) != 0 ||
+    if (json_unpack(json, "{s:b, s?b, s?o, s?o}", "whole_store", &whole_store, "checksum",
+                    &has_checksum, "link", &link, "settings", &settings) != 0 ||
         (link && !link_of(link, &ret->link)) || (settings && !settings_of(settings, &ret->top))) {
         *ret = (struct label){.state = LABEL_MALFORMED};
     } else {
         ret->whole_store = whole_store;
+        ret->has_checksum = has_checksum;
         ret->has_settings = settings != NULL;
     }
     json_decref(json);

@@ -33,6 +33,7 @@ struct label {
     enum { LABEL_NONE, LABEL_VALID, LABEL_MALFORMED } state;
     struct chain_link link;
     bool whole_store;              /* "./" is the root of a store */
+    bool has_checksum;             /* one follows the end marker, if the archive has members */
     bool has_settings;             /* a directory without a comment has no quota or class */
     struct directory_settings top; /* of "./", including the class that it inherits */
 };

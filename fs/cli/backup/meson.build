@@ -11,6 +11,7 @@ backup_sources = backup_decoder_sources + files(
   'chain.c',
   'chain_store.c',
   'changes.c',
+  'checksum.c',
   'copy.c',
   'deletions.c',
   'extract.c',

@@ -17,7 +17,7 @@ struct restore_request {
     const char *directory; /* in the store; created if it is missing */
     const char *only;      /* a clean path in the archives (selection.h); NULL: all */
     bool settings;         /* also restores quotas and classes */
-    bool accepts_loss;     /* a gap in the chain is reported, but not refused */
+    bool accepts_loss;     /* a gap or a wrong checksum is reported, but not refused */
 };
 
 struct chain {
@@ -170,6 +170,11 @@ static int check_next(struct store_io *io, const struct restore_request *request
 
 /* ---- extracting ---- */
 
+static enum verification verification_of(const struct restore_request *request)
+{
+    return request->accepts_loss ? VERIFY_WARN : VERIFY_REQUIRE;
+}
+
 /* The root of a store that is in use does not take the settings of a restored directory. */
 static void restore_top_settings(struct extraction *extraction,
                                  const struct restore_request *request, const struct label *label)
@@ -206,7 +211,7 @@ static int restore_archive(struct extraction *extraction, const struct restore_r
                            struct chain *chain, const char *file)
 {
     struct progress progress = {0};
-    struct tar_reader *reader = tar_reader_open(file, &progress);
+    struct tar_reader *reader = tar_reader_open(file, &progress, verification_of(request));
     if (reader == NULL)
         return EXIT_NO;
     struct member *member = tar_reader_next(reader);
@@ -258,7 +263,7 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
     if (status == EXIT_DONE) {
         if (tar_reader_peek(chain->files[chain->count - 1], &last))
             restore_top_settings(extraction, request, &last);
-        bool complete = selection_extract(&selection, extraction);
+        bool complete = selection_extract(&selection, extraction, verification_of(request));
         implied_finish(extraction, true);
         extraction_finish(extraction, complete);
         status = complete && extraction->failures == 0 ? EXIT_DONE : EXIT_NO;
@@ -305,12 +310,12 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
 
 /* ---- the command ---- */
 
-/* restore --check: reads every header, as a restore into an empty directory would. */
+/* restore --check: reads every archive, as a restore into an empty directory would. */
 static int check_chain(struct chain *chain)
 {
     bool intact = true;
     for (size_t i = 0; i < chain->count; i++) {
-        struct tar_reader *reader = tar_reader_open(chain->files[i], NULL);
+        struct tar_reader *reader = tar_reader_open(chain->files[i], NULL, VERIFY_REQUIRE);
         if (reader == NULL)
             return EXIT_NO;
         for (struct member *member; (member = tar_reader_next(reader)) != NULL;)

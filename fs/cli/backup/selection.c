@@ -122,7 +122,7 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
         .path = path, .files = files, .file_count = file_count, .deleted_by = file_count};
     for (size_t i = 0; i < file_count; i++) {
         struct reading reading = {.selection = selection, .file = i};
-        struct tar_reader *reader = tar_reader_open(files[i], NULL);
+        struct tar_reader *reader = tar_reader_open(files[i], NULL, VERIFY_NOTHING);
         if (reader == NULL)
             return false;
         for (struct member *member; (member = tar_reader_next(reader)) != NULL;) {
@@ -165,11 +165,12 @@ static int compare_wanted(const void *left, const void *right)
 /* Extracts the wanted files, from *next on, that are in the same archive as *next, and advances
  * *next past them. Returns false if that archive is broken or has changed. */
 static bool extract_from(const struct selection *selection, struct extraction *extraction,
-                         const struct wanted **next, const struct wanted *end)
+                         const struct wanted **next, const struct wanted *end,
+                         enum verification verification)
 {
     uint64_t file = (*next)->origin.file;
     struct progress progress = {0};
-    struct tar_reader *reader = tar_reader_open(selection->files[file], &progress);
+    struct tar_reader *reader = tar_reader_open(selection->files[file], &progress, verification);
     struct member *member;
     if (reader == NULL)
         return false;
@@ -189,12 +190,15 @@ static bool extract_from(const struct selection *selection, struct extraction *e
     bool found_all = *next == end || (*next)->origin.file != file;
     if (!found_all && !store_io_failed(extraction->io))
         report_path(selection->files[file], "changed while it was being read");
+    if (!store_io_failed(extraction->io))
+        tar_reader_verify_rest(reader);
     return tar_reader_close(reader) && found_all;
 }
 
 /* Restores the selected members. Directories come first, so that no file is ever below one with
  * default permissions. */
-bool selection_extract(const struct selection *selection, struct extraction *extraction)
+bool selection_extract(const struct selection *selection, struct extraction *extraction,
+                       enum verification verification)
 {
     char **above = paths_sorted(&selection->enclosing), **paths = paths_sorted(&selection->chosen);
     struct wanted *wanted = base_alloc((selection->chosen.count + 1) * sizeof *wanted);
@@ -220,7 +224,7 @@ bool selection_extract(const struct selection *selection, struct extraction *ext
     qsort(wanted, count, sizeof *wanted, compare_wanted);
     bool intact = true;
     for (const struct wanted *next = wanted; intact && next < wanted + count;)
-        intact = extract_from(selection, extraction, &next, wanted + count);
+        intact = extract_from(selection, extraction, &next, wanted + count, verification);
     free(wanted);
     paths_free(paths);
     paths_free(above);

@@ -24,7 +24,8 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
                     const char *path);
 /* Restores the selected members into the store, and any missing directories above them. Returns
  * false if an archive is broken. Other failures are counted in `extraction`. */
-bool selection_extract(const struct selection *selection, struct extraction *extraction);
+bool selection_extract(const struct selection *selection, struct extraction *extraction,
+                       enum verification verification);
 void selection_free(struct selection *selection);
 
 #endif

@@ -1,7 +1,10 @@
 /* The local file that a backup is written to; see tar_output.h. */
 #include "cli/backup/tar_output.h"
 
+#include "cli/backup/checksum.h"
+
 #include "store/acl.h"
+#include "transfer/pax.h"
 
 #include <fcntl.h>
 #include <linux/limits.h>
@@ -74,6 +77,8 @@ int tar_output_open(struct tar_output *output, const char *file)
 
 /* ---- writing ---- */
 
+static_assert((int)TAR_OUTPUT_BLOCK == (int)CHECKSUM_BLOCK, "each written block is hashed as one");
+
 static void write_block(struct tar_output *output)
 {
     size_t done = 0;
@@ -84,7 +89,8 @@ static void write_block(struct tar_output *output)
         else if (errno != EINTR)
             output->error = -errno;
     }
-    output->blocks++;
+    output->checksum +=
+        checksum_of_block(output->blocks++, slice_of(output->block, sizeof output->block));
     output->buffered = 0;
 }
 
@@ -133,11 +139,18 @@ void tar_output_truncate(struct tar_output *output, uint64_t position)
     output->buffered = position % sizeof output->block;
     if (blocks == output->blocks || output->error < 0)
         return;
-    ssize_t got = pread(output->fd, output->block, output->buffered, offset);
-    if (got != (ssize_t)output->buffered || lseek(output->fd, offset, SEEK_SET) < 0 ||
-        ftruncate(output->fd, offset) != 0)
-        output->error = got < 0 ? -errno : -EIO;
-    output->blocks = blocks;
+    /* Backwards, so that the block of `position` stays in the buffer. */
+    while (output->blocks > blocks && output->error == 0) {
+        ssize_t got = pread(output->fd, output->block, sizeof output->block,
+                            (off_t)(--output->blocks * sizeof output->block));
+        if (got != (ssize_t)sizeof output->block)
+            output->error = got < 0 ? -errno : -EIO;
+        output->checksum -=
+            checksum_of_block(output->blocks, slice_of(output->block, sizeof output->block));
+    }
+    if (output->error == 0 &&
+        (lseek(output->fd, offset, SEEK_SET) < 0 || ftruncate(output->fd, offset) != 0))
+        output->error = -errno;
 }
 
 /* ---- ending ---- */
@@ -194,9 +207,15 @@ int tar_output_end(struct tar_output *output)
 {
     static const uint8_t zeros[TAR_OUTPUT_BLOCK];
     output->is_empty = tar_output_position(output) == 0;
+    char text[CHECKSUM_TEXT_SIZE];
+    struct buf checksum = {0};
+    checksum_text(output->checksum +
+                      checksum_of_block(output->blocks, slice_of(output->block, output->buffered)),
+                  text);
+    pax_global_comment(&checksum, slice_str(text));
     append(output, slice_of(zeros, 2 * 512)); /* the end-of-archive marker */
-    if (output->is_empty)
-        append(output, buf_slice(&output->label));
+    append(output, buf_slice(output->is_empty ? &output->label : &checksum));
+    buf_free(&checksum);
     if (output->buffered > 0)
         tar_output_write(output, slice_of(zeros, sizeof output->block - output->buffered));
     if (output->error == 0 && output->target)

@@ -12,10 +12,11 @@ enum { TAR_OUTPUT_BLOCK = 20 * 512 }; /* the default of tar(1) */
 
 struct tar_output {
     int fd;
-    int error;       /* the first error; every later write fails with it */
-    char *target;    /* the final name; NULL if the output is written directly */
-    char *temporary; /* the name until then */
-    uint64_t blocks; /* written so far */
+    int error;         /* the first error; every later write fails with it */
+    char *target;      /* the final name; NULL if the output is written directly */
+    char *temporary;   /* the name until then */
+    uint64_t blocks;   /* written so far */
+    uint64_t checksum; /* of these blocks */
     size_t buffered;
     struct buf label; /* a global header, which the caller may set before the first write */
     bool is_empty;    /* after tar_output_end(): the archive has no members */
@@ -32,7 +33,7 @@ bool tar_output_can_truncate(const struct tar_output *output);
 void tar_output_truncate(struct tar_output *output, uint64_t position);
 /* Returns true if another program reads the output, and may lose it after the last write. */
 bool tar_output_is_piped(const struct tar_output *output);
-/* Writes the end-of-archive marker, pads the last block, and syncs the file. */
+/* Writes the end-of-archive marker and the checksum, pads the last block, and syncs the file. */
 int tar_output_end(struct tar_output *output);
 /* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */
 int tar_output_publish(struct tar_output *output, const char *suffix);

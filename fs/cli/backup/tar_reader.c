@@ -21,7 +21,8 @@
 
 enum {
     LIBARCHIVE_XATTR_NAME_MAX = 128,
-    TRAILER_SIZE = 24 * PAX_BLOCK /* the rest of the end marker, its padding, and one header */
+    CHECKSUM_HEADER_SIZE = 2 * PAX_BLOCK,
+    TRAILER_SIZE = 24 * PAX_BLOCK /* the end marker, the checksum, their padding, and one header */
 };
 
 enum reader_state {
@@ -40,6 +41,7 @@ struct tar_reader {
     struct progress *progress;
     struct label label;
     enum reader_state state;
+    enum verification verification;
     bool quiet;
     bool in_member;   /* a header has been read, and data may follow */
     bool lost_header; /* one was corrupt, or the end marker is missing */
@@ -90,9 +92,15 @@ static struct tar_reader *reader_open(const char *file, struct progress *progres
     return reader;
 }
 
-struct tar_reader *tar_reader_open(const char *file, struct progress *progress)
+struct tar_reader *tar_reader_open(const char *file, struct progress *progress,
+                                   enum verification verification)
 {
-    return reader_open(file, progress, false);
+    struct tar_reader *reader = reader_open(file, progress, false);
+    if (reader) {
+        reader->verification = verification;
+        reader->source.is_summing = verification != VERIFY_NOTHING;
+    }
+    return reader;
 }
 
 const struct label *tar_reader_label(const struct tar_reader *reader)
@@ -228,6 +236,7 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     member->number = reader->members++;
     if (member->number == 0)
         label_decode(records.global_comment, &reader->label);
+    reader->source.is_summing &= reader->label.has_checksum;
     member->has_settings = reader->label.has_settings;
     if (member->has_settings && !directory_settings_decode(records.comment, &member->settings))
         valid = member->has_settings = false;
@@ -258,13 +267,58 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     return member;
 }
 
-/* Looks behind the end marker: for the label of an archive without members, and for a second
- * backup, as `cat 1.tar 2.tar` makes, which would be ignored in silence. */
+/* Returns the comment of the checksum at the beginning of *rest, and advances *rest past it and its
+ * padding. Returns an empty slice if there is none. */
+static struct slice take_checksum(struct slice *rest)
+{
+    static const uint8_t zeros[PAX_BLOCK];
+    struct pax_overrides global = {0};
+    struct pax_records records;
+    if (rest->size < CHECKSUM_HEADER_SIZE)
+        return slice_of(NULL, 0);
+    pax_records_read(slice_of(rest->data, CHECKSUM_HEADER_SIZE), &global, &records);
+    xattrs_free(records.xattrs, records.xattr_count);
+    struct slice text = records.global_comment;
+    if (text.size < sizeof CHECKSUM_PREFIX ||
+        memcmp(text.data, CHECKSUM_PREFIX, strlen(CHECKSUM_PREFIX)) != 0)
+        return slice_of(NULL, 0);
+    size_t at = CHECKSUM_HEADER_SIZE;
+    while (at + PAX_BLOCK <= rest->size && memcmp(rest->data + at, zeros, PAX_BLOCK) == 0)
+        at += PAX_BLOCK;
+    *rest = slice_of(rest->data + at, rest->size - at);
+    return text;
+}
+
+static void verify_checksum(struct tar_reader *reader, struct slice stored, uint64_t computed)
+{
+    char text[CHECKSUM_TEXT_SIZE];
+    checksum_text(computed, text);
+    if (slice_equal(stored, slice_str(text)))
+        return;
+    const char *why = stored.size > 0
+                          ? "does not match its checksum, so files from it may be corrupt; use "
+                            "another copy, or restore it anyway with --accept-loss"
+                          : "has lost its checksum, so it was truncated or edited; use another "
+                            "copy, or restore it anyway with --accept-loss";
+    if (reader->verification == VERIFY_REQUIRE)
+        report(reader, reader->file, why);
+    else
+        report_path(reader->file,
+                    "fails the test of its checksum, so files from it may be corrupt");
+}
+
+/* Looks behind the end marker: for the checksum, for the label of an archive without members, and
+ * for a second backup, as `cat 1.tar 2.tar` makes, which would be ignored in silence. */
 static void read_trailer(struct tar_reader *reader)
 {
     if (reader->members > 0 && reader->label.state == LABEL_NONE)
         return;
+    bool verifies = reader->source.is_summing && reader->members > 0;
+    uint64_t computed = verifies ? tar_source_checksum(&reader->source) : 0;
     struct slice rest = tar_source_trailer(&reader->source, reader->tar, TRAILER_SIZE);
+    struct slice stored = take_checksum(&rest);
+    if (verifies)
+        verify_checksum(reader, stored, computed);
     uint64_t offset = reader->source.window_start + reader->source.window.size - rest.size;
     bool is_own = reader->members == 0 && offset == 2 * PAX_BLOCK;
     struct pax_records records;
@@ -336,6 +390,12 @@ struct member *tar_reader_next(struct tar_reader *reader)
     }
     update_progress(reader, member != NULL);
     return member;
+}
+
+void tar_reader_verify_rest(struct tar_reader *reader)
+{
+    while (reader->source.is_summing && reader->state <= READER_RESYNCING)
+        member_free(tar_reader_next(reader));
 }
 
 bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct slice *ret_data)

@@ -29,11 +29,19 @@ struct member {
     uint64_t number; /* its position in the archive */
 };
 
+/* What a reader does with the checksum, if the archive has one. */
+enum verification {
+    VERIFY_NOTHING, /* data that is not asked for is not read */
+    VERIFY_WARN,
+    VERIFY_REQUIRE /* a mismatch is a problem of the archive */
+};
+
 struct tar_reader;
 
 /* Opens the archive `file` for reading; "-" is standard input. `progress` may be NULL. Prints the
  * cause and returns NULL if the file is not a readable archive. */
-struct tar_reader *tar_reader_open(const char *file, struct progress *progress);
+struct tar_reader *tar_reader_open(const char *file, struct progress *progress,
+                                   enum verification verification);
 /* Reads and returns the next member, which the caller frees; NULL at the end, or if the archive is
  * broken. A member that is unusable, such as one with ".." in its name, is reported and skipped. */
 struct member *tar_reader_next(struct tar_reader *reader);
@@ -48,6 +56,8 @@ bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct sli
 /* Reads the current member as a deletion list: calls `each` with every clean path. */
 void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
                           void *arg);
+/* Reads the remaining members, if the checksum needs them. */
+void tar_reader_verify_rest(struct tar_reader *reader);
 bool tar_reader_is_broken(const struct tar_reader *reader);
 /* Returns true if the header of every member has been read, up to the end marker. */
 bool tar_reader_saw_all(const struct tar_reader *reader);

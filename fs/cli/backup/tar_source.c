@@ -52,6 +52,8 @@ static void drop_used(struct tar_source *source)
         used = (size_t)min_u64(used, source->header_start - source->window_start);
     if (used == 0)
         return;
+    if (source->is_summing)
+        checksum_add(&source->checksum, slice_of(window->blob->data, used));
     memmove(window->blob->data, window->blob->data + used, window->size - used);
     window->size -= used;
     source->window_start += used;
@@ -77,7 +79,8 @@ static la_int64_t on_skip(struct archive *tar, void *arg, la_int64_t wanted)
     struct tar_source *source = arg;
     uint64_t position = source->window_start + source->window.size;
     (void)tar;
-    if (source->decompressor || source->in_header || position >= source->file_size)
+    if (source->decompressor || source->in_header || source->is_summing ||
+        position >= source->file_size)
         return 0;
     uint64_t skipped = min_u64((uint64_t)wanted, source->file_size - position);
     source->window_start = position + skipped;
@@ -128,6 +131,15 @@ struct slice tar_source_end_header(struct tar_source *source, struct archive *ta
     assert(from <= to && to <= window.size);
     source->in_header = false;
     return from < to ? slice_of(window.data + from, to - from) : slice_of(NULL, 0);
+}
+
+uint64_t tar_source_checksum(const struct tar_source *source)
+{
+    struct checksum checksum = source->checksum;
+    assert(source->is_summing);
+    checksum_add(&checksum, slice_of(buf_slice(&source->window).data,
+                                     (size_t)(source->header_start - source->window_start)));
+    return checksum_value(&checksum);
 }
 
 struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size)

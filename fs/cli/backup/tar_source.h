@@ -4,6 +4,7 @@
 #define TOYSTORE_CLI_BACKUP_TAR_SOURCE_H
 
 #include "base/buf.h"
+#include "cli/backup/checksum.h"
 
 struct archive;
 
@@ -16,6 +17,8 @@ struct tar_source {
     bool failed;                  /* a read has returned an error */
     bool in_header;
     uint64_t header_start;
+    bool is_summing; /* set by the caller before the first header; nothing is skipped then */
+    struct checksum checksum; /* of the bytes before the window */
 };
 
 /* Sets up libarchive's reader `tar` to read from `fd`, decompressing if needed. The caller still
@@ -26,6 +29,8 @@ bool tar_source_open(struct tar_source *source, int fd, struct archive *tar);
  * Afterwards, tar_source_end_header() returns the blocks, which are valid until the next read. */
 void tar_source_begin_header(struct tar_source *source, struct archive *tar);
 struct slice tar_source_end_header(struct tar_source *source, struct archive *tar);
+/* Returns the checksum of all bytes before the last header. Requires `is_summing`. */
+uint64_t tar_source_checksum(const struct tar_source *source);
 /* After the end marker: returns what follows it, up to `size` bytes and without leading blocks of
  * zeros. The bytes are valid until the next read. */
 struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size);

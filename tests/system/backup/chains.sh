@@ -77,6 +77,21 @@ chain_of a/1.tar 2.gz single.tar a/{3,4}.tar
 exits 0 "" restore --check picked
 exits 0 "" restore picked whole && same whole
 
+# ---- corrupt contents
+mkdir sums "$m/s" && echo first >"$m/s/a" && yes precious | head -c 700000 >"$m/s/b"
+exits 0 "" backup sums/1.tar s --index sums/index
+rm "$m/s/a" && echo later >"$m/s/c"
+exits 0 "" backup sums/2.tar s --index sums/index
+exits 0 "" restore --check - < <(gzip <sums/1.tar)
+exits 1 "lost its checksum" restore --check - < <(head -c "$(grep -abo PaxHeaders/global sums/1.tar | sed -n '2s/:.*//p')" sums/1.tar)
+printf X | dd of=sums/1.tar bs=1 seek=400000 conv=notrunc status=none
+exits 1 "does not match its checksum" restore --check sums
+exits 1 "does not match its checksum" restore sums summed
+exits 1 "does not match its checksum" restore - summed < <(cat sums/1.tar)
+exits 1 "does not match its checksum" restore sums summed --only b
+exits 0 "may be corrupt" restore sums summed --accept-loss
+[ "$(cd "$m/summed" && echo *)" = "b c" ] || fail "--accept-loss does not restore the chain"
+
 # ---- several commands and pipes
 exits 0 "" restore a/3.tar alone
 exits 0 "" restore a/1.tar steps

@@ -71,6 +71,7 @@ def overwritten_in_a_file():
     assert backup.wait() == 0, backup.stderr.read()
     with open(scratch + b'/file/x.tar', 'rb') as file:
         assert copies(file.read()) in ([set(b'A')], [set(b'B')])
+    assert trees.toystore('restore', '--check', scratch + b'/file/x.tar').returncode == 0
 
 
 def renamed_during_the_copy():
