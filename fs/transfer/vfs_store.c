@@ -26,11 +26,12 @@ static void note_failure(struct vfs *vfs, const struct toystore_result *result)
     int error = error_of(result);
     bool has_message = result->message && result->message[0];
     bool cluster = error == -EIO || error == -ETIMEDOUT || error == -ENOSPC;
+    bool has_remedy = has_message && strstr(result->message, "see toystore ") != NULL;
     vfs->marks.failures++;
     vfs->failure = result->status;
     snprintf(vfs->failure_text, sizeof vfs->failure_text, "%s%s",
              has_message ? result->message : toystore_status_meaning(result->status),
-             cluster ? "; see toystore status" : "");
+             cluster && !has_remedy ? "; see toystore status" : "");
 }
 
 static void on_result(void *arg, const struct toystore_result *result)

@@ -19,6 +19,8 @@ near snapshot durable >/dev/null || die "snapshot"
 damage_body "$(bodies "$work/d1" | head -n 1)"
 near repair >/dev/null 2>&1
 wait_for 60 lists_loss 1 '^    corrupt$' || die "the corrupt file is not recorded"
+says 3 "no node can read a chunk" near get corrupt
+[ "$(grep -o "see toystore status" out | wc -l)" = 1 ] || fail "get says: $(cat out)"
 near rm corrupt
 near snapshot --release durable
 mkdir chain bin
