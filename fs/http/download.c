@@ -3,6 +3,7 @@
 #include "http/escape.h"
 #include "http/exchange.h"
 #include "http/headers.h"
+#include "http/snapshot_view.h"
 
 #include <stdio.h>
 
@@ -157,8 +158,10 @@ static void download_on_opened(void *arg, const struct vfs_result *result)
         reply_failure(exchange, result);
     else
         reply_file(exchange, result);
-    if (result->error == -EISDIR)
+    if (result->error == -EISDIR && exchange->snapshot == NULL)
         redirect_to_listing(exchange);
+    if (exchange->snapshot && exchange->end - exchange->offset > READ_SIZE)
+        snapshot_view_hold(exchange->snapshot);
     if (exchange->offset < exchange->end)
         download_read(exchange, download_on_read);
     else
@@ -167,6 +170,15 @@ static void download_on_opened(void *arg, const struct vfs_result *result)
 
 void download_serve(struct exchange *exchange)
 {
+    if (exchange_has_argument(exchange, "snapshot")) {
+        const char *text = exchange_argument(exchange, "snapshot");
+        uint64_t time_us = 0;
+        if (text == NULL || !number_read(slice_str(text), &time_us) || time_us == 0) {
+            reply_problem(exchange, 400, "`snapshot` must be a number from the file's ?versions");
+            return;
+        }
+        exchange_read_snapshot(exchange, time_us);
+    }
     vfs_open(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, download_on_opened,
              exchange);
 }

@@ -1,12 +1,20 @@
-"""embed.py NAME FILE STYLE: a page as a C source, NAME in its symbols, with what a browser must be told of
-its script and style: their hashes, so that nothing else runs in it."""
+"""embed.py PAGE OUTPUT DEPFILE: writes an HTML page as C source, for page.h.
+
+A line `@NAME.css@` or `@NAME.js@` is replaced by that file from the page's directory. The page's
+Content-Security-Policy gets the hashes of its scripts and styles, so that nothing else runs in it."""
 import base64
 import hashlib
+import pathlib
 import re
 import sys
 
-name, file, style = sys.argv[1:]
-page = open(file, "rb").read().replace(b"@style.css@\n", open(style, "rb").read())
+source, output, depfile = map(pathlib.Path, sys.argv[1:])
+included = []
+
+
+def include(match):
+    included.append(source.parent / match[1].decode())
+    return included[-1].read_bytes()
 
 
 def hashes(element):
@@ -14,11 +22,15 @@ def hashes(element):
     return " ".join(f"'sha256-{base64.b64encode(hashlib.sha256(piece).digest()).decode()}'" for piece in pieces)
 
 
-print("#include \"http/page.h\"\n")
-print(f"const size_t {name}_size = {len(page)};")
-print(f'const char {name}_policy[] = "script-src {hashes(b"script") or chr(39) + "none" + chr(39)}; "')
-print(f'    "style-src {hashes(b"style") or chr(39) + "none" + chr(39)}";')
-print(f"const unsigned char {name}[] = {{")
-for at in range(0, len(page), 20):
-    print("    " + ", ".join(str(byte) for byte in page[at:at + 20]) + ",")
-print("};")
+page = re.sub(rb"^@(\w+\.(?:css|js))@\n", include, source.read_bytes(), flags=re.MULTILINE)
+rows = "".join("    " + ", ".join(map(str, page[at:at + 20])) + ",\n" for at in range(0, len(page), 20))
+output.write_text(f"""#include "http/page.h"
+
+static const uint8_t text[] = {{
+{rows}}};
+
+const struct http_page http_{source.stem}_page = {{
+    .text = {{.data = text, .size = sizeof text}},
+    .policy = "script-src {hashes(b"script")}; style-src {hashes(b"style")}"}};
+""")
+depfile.write_text(f"{output}: " + " ".join(str(path).replace(" ", "\\ ") for path in included) + "\n")

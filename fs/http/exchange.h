@@ -26,6 +26,8 @@ enum http_method { HTTP_GET, HTTP_HEAD, HTTP_PUT, HTTP_DELETE, HTTP_POST, HTTP_O
 
 struct rows;
 struct archive;
+struct versions;
+struct snapshot_view;
 struct exchange {
     struct list link; /* in http->exchanges */
     struct http *http;
@@ -48,6 +50,9 @@ struct exchange {
     unsigned asked;        /* requests to the node and calls of the vfs that are in progress */
     bool gone;             /* the client has disconnected, or has the whole response */
 
+    struct snapshot_view *snapshot; /* that is being read; NULL: the current files */
+    struct versions *versions;      /* of a file whose versions are being listed; else NULL */
+
     struct vfs *vfs;            /* see exchange_call() */
     struct vfs_file *file;      /* the file being sent or received */
     uint64_t offset, end;       /* in the file: the next byte, and the end of the range to send */
@@ -65,6 +70,9 @@ struct exchange {
 /* Resumes the exchange. If the client has disconnected, this may free it. */
 void exchange_wake(struct exchange *exchange);
 const char *exchange_header(const struct exchange *exchange, const char *name); /* or NULL */
+/* Returns the decoded value of an argument in the URL's query, or NULL if it has none. */
+const char *exchange_argument(const struct exchange *exchange, const char *name);
+bool exchange_has_argument(const struct exchange *exchange, const char *name);
 /* Appends all lines of a header as one comma-separated list. Returns their number. */
 unsigned exchange_header_list(const struct exchange *exchange, const char *name, struct buf *out);
 
@@ -82,6 +90,9 @@ struct toystore *http_node(struct http *http);
 /* Returns the vfs for a call that is about to be made. No other exchange uses it while this one
  * exists. The call's callback must begin with exchange_returned(). */
 struct vfs *exchange_call(struct exchange *exchange);
+/* Makes the following calls read the snapshot with the time `time_us`. No call may be in progress,
+ * and no file open. */
+void exchange_read_snapshot(struct exchange *exchange, uint64_t time_us);
 /* Records that a vfs call has returned. Returns false if the client has gone; the exchange must
  * then not be used. */
 bool exchange_returned(struct exchange *exchange);
@@ -137,6 +148,9 @@ void upload_body(struct exchange *exchange);
 /* ---- listing.c ---- */
 void listing_serve(struct exchange *exchange);
 void listing_free(struct rows *rows); /* may be NULL */
+/* ---- versions.c: the versions of a file in the snapshots ---- */
+void versions_serve(struct exchange *exchange);
+void versions_free(struct versions *versions); /* may be NULL */
 /* ---- archive.c: a directory tree as a tar file ---- */
 /* Replies with the directory at exchange->path, which has no trailing slash, as a tar file. */
 void archive_serve(struct exchange *exchange);

@@ -1,6 +1,6 @@
-/* Requests for stored files: checks the path and the method, and hands over to download.c, upload.c
- * or listing.c. These pass no flag to the vfs that follows symbolic links, so a password for one
- * directory cannot reach another. */
+/* Requests for stored files: checks the path and the method, and hands over to download.c,
+ * upload.c, listing.c or versions.c. These pass no flag to the vfs that follows symbolic links, so
+ * a password for one directory cannot reach another. */
 #include "http/exchange.h"
 
 /* ---- paths ---- */
@@ -27,11 +27,25 @@ static int check_path(const char *path)
     return 0;
 }
 
+/* Returns true if the request asks for a snapshot or for versions, but does not read a file.
+ * Ignoring the argument would change or return the current data instead. */
+static bool misuses_snapshots(const struct exchange *exchange)
+{
+    size_t size = strlen(exchange->path);
+    bool reads_file = (exchange->method == HTTP_GET || exchange->method == HTTP_HEAD) && size > 0 &&
+                      exchange->path[size - 1] != '/';
+    return !reads_file && (exchange_has_argument(exchange, "snapshot") ||
+                           exchange_has_argument(exchange, "versions"));
+}
+
 void files_begin(struct exchange *exchange)
 {
     size_t size = strlen(exchange->path);
     int error = check_path(exchange->path);
-    if (exchange->method == HTTP_PUT && exchange_header(exchange, "Content-Range")) {
+    if (misuses_snapshots(exchange)) {
+        reply_problem(exchange, 400,
+                      "`snapshot` and `versions` apply only to GET and HEAD of a file");
+    } else if (exchange->method == HTTP_PUT && exchange_header(exchange, "Content-Range")) {
         reply_problem(exchange, 400, "a PUT replaces the whole file and takes no Content-Range");
     } else if (exchange->body_size <= VALUE_MAX) {
         return;
@@ -64,6 +78,8 @@ void files_serve(struct exchange *exchange)
         listing_serve(exchange);
     } else if (directory) {
         reply_problem(exchange, 400, "the name of a file cannot end with a slash");
+    } else if (reads && exchange_has_argument(exchange, "versions")) {
+        versions_serve(exchange);
     } else if (reads) {
         download_serve(exchange);
     } else {

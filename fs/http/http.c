@@ -4,6 +4,7 @@
 #include "http/escape.h"
 #include "http/headers.h"
 #include "http/listener.h"
+#include "http/snapshot_view.h"
 #include "http/vfs_pool.h"
 #include "options.h"
 #include "secret/secrets.h"
@@ -42,6 +43,8 @@ static void exchange_free(struct exchange *exchange)
     vfs_close(exchange->file); /* an upload that broke off changes nothing */
     archive_free(exchange->archive);
     listing_free(exchange->rows);
+    versions_free(exchange->versions);
+    snapshot_view_free(exchange->snapshot);
     if (exchange->vfs)
         vfs_pool_give(&exchange->http->pool, exchange->vfs);
     free(exchange->host);
@@ -78,13 +81,20 @@ void exchange_submit_done(struct exchange *exchange)
 
 struct vfs *exchange_call(struct exchange *exchange)
 {
-    if (exchange->vfs == NULL)
+    if (exchange->vfs == NULL && exchange->snapshot == NULL)
         exchange->vfs = vfs_pool_take(&exchange->http->pool);
     exchange->asked++;
     /* A streamed body keeps arriving meanwhile, until its buffer is full. */
     if (!exchange->streams)
         exchange->waits = true;
-    return exchange->vfs;
+    return exchange->snapshot ? snapshot_view_vfs(exchange->snapshot) : exchange->vfs;
+}
+
+void exchange_read_snapshot(struct exchange *exchange, uint64_t time_us)
+{
+    assert(exchange->asked == 0 && exchange->file == NULL);
+    snapshot_view_free(exchange->snapshot);
+    exchange->snapshot = snapshot_view_new(&exchange->http->pool, time_us);
 }
 
 bool exchange_returned(struct exchange *exchange)
@@ -123,6 +133,17 @@ unsigned exchange_header_list(const struct exchange *exchange, const char *name,
 const char *exchange_header(const struct exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
+}
+
+const char *exchange_argument(const struct exchange *exchange, const char *name)
+{
+    return MHD_lookup_connection_value(exchange->connection, MHD_GET_ARGUMENT_KIND, name);
+}
+
+bool exchange_has_argument(const struct exchange *exchange, const char *name)
+{
+    return MHD_lookup_connection_value_n(exchange->connection, MHD_GET_ARGUMENT_KIND, name,
+                                         strlen(name), NULL, NULL) == MHD_YES;
 }
 
 static enum http_method method_of(const char *word)
@@ -365,7 +386,10 @@ void reply_error(struct exchange *exchange, int error)
 
 void reply_failure(struct exchange *exchange, const struct vfs_result *result)
 {
-    reply_with_reason(exchange, result->error, result->why);
+    if (result->status == TOYSTORE_EXPIRED)
+        reply_problem(exchange, 410, "%s", toystore_status_meaning(TOYSTORE_EXPIRED));
+    else
+        reply_with_reason(exchange, result->error, result->why);
 }
 
 /* ---- start-up ---- */

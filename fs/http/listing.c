@@ -1,10 +1,11 @@
-/* listing: directory listings. Programs get JSON, a thousand entries at a time. Browsers get an
- * HTML page, and programs that copy whole trees a plain one below .toystore/tree/. Both pages have
- * all entries, sorted by name. */
+/* listing: directory listings. Programs get JSON and browsers HTML, a thousand entries at a time.
+ * Programs that copy whole trees get a plain page with all entries, below .toystore/tree/.
+ *
+ * The store lists names in hash order, so sorting a whole directory would cost a read of all of it
+ * for every page. An HTML page therefore takes the next entries in hash order, and sorts those. */
 #include "http/escape.h"
-#include "http/exchange.h"
 #include "http/headers.h"
-#include "http/page.h"
+#include "http/html.h"
 
 #include "base/json.h"
 
@@ -12,13 +13,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 
-static bool wants_page(const struct exchange *exchange)
-{
-    const char *accept = exchange_header(exchange, "Accept");
-    return accept && strstr(accept, "text/html") != NULL;
-}
+enum {
+    PAGE_ROWS_MAX = 1000,
+    PAGE_READS_MAX = 50 /* calls of vfs_list() for one page of a search */
+};
 
 static bool has_contents(mode_t mode)
 {
@@ -33,10 +32,11 @@ static const char *kind_of(mode_t mode)
                            : "special";
 }
 
-static void list_page(struct exchange *exchange, uint64_t after, vfs_done_fn *done)
+static void list_page(struct exchange *exchange, uint64_t after, enum vfs_list_detail detail,
+                      vfs_done_fn *done)
 {
-    vfs_list(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, after,
-             exchange->tree ? VFS_LIST_NAMES : VFS_LIST_STAT, done, exchange);
+    vfs_list(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, after, detail,
+             done, exchange);
 }
 
 /* ---- as JSON ---- */
@@ -85,7 +85,7 @@ static void json_on_listed(void *arg, const struct vfs_result *result)
     exchange_wake(exchange);
 }
 
-/* ---- all entries ---- */
+/* ---- the rows of a page ---- */
 
 struct row {
     char *name;
@@ -98,6 +98,8 @@ struct row {
 struct rows {
     struct row *rows;
     size_t count;
+    bool continued; /* the page is not the first */
+    unsigned reads; /* calls of vfs_list() so far */
 };
 
 static bool is_digit(char c)
@@ -136,15 +138,31 @@ static int by_name(const void *left, const void *right)
     return order ? order : strcmp(first->name, second->name);
 }
 
-static void rows_take(struct rows *rows, const struct vfs_result *result)
+/* Returns the text that the listed names must contain; "" lists all. */
+static const char *search_text(const struct exchange *exchange)
 {
+    const char *text = exchange->tree ? NULL : exchange_argument(exchange, "find");
+    return text ? text : "";
+}
+
+/* Adds the wanted entries of `result` while the page has room. Returns the cookie after which the
+ * listing continues, or 0 at the end of the directory. */
+static uint64_t rows_take(struct exchange *exchange, const struct vfs_result *result)
+{
+    struct rows *rows = exchange->rows;
+    const char *wanted = search_text(exchange);
     rows->rows = base_realloc(rows->rows, (rows->count + result->count + 1) * sizeof *rows->rows);
     for (size_t i = 0; i < result->count; i++) {
         const struct vfs_entry *entry = &result->entries[i];
+        if (strcasestr(entry->name, wanted) == NULL)
+            continue;
         rows->rows[rows->count++] = (struct row){
             base_string(slice_str(entry->name)), entry->attr.st_mode, entry->error == 0,
             (uint64_t)entry->attr.st_size, entry->attr.st_mtim.tv_sec};
+        if (!exchange->tree && rows->count == PAGE_ROWS_MAX && i + 1 < result->count)
+            return entry->cookie;
     }
+    return result->next;
 }
 
 void listing_free(struct rows *rows)
@@ -157,152 +175,73 @@ void listing_free(struct rows *rows)
     free(rows);
 }
 
-/* ---- as HTML: names are always escaped ---- */
-
-static void add(struct buf *out, const char *text)
-{
-    buf_append(out, text, strlen(text));
-}
-
-/* If `text` starts with a control character, a bidirectional control or a line separator, returns
- * its size in bytes and gives its code point; otherwise returns 0. Such characters could disguise
- * one name as another, so they are shown as code points. */
-static size_t hidden_char_size(const char *text, unsigned *ret_number)
-{
-    const uint8_t *c = (const uint8_t *)text;
-    if (c[0] < 0x20 || c[0] == 0x7f) {
-        *ret_number = c[0];
-        return 1;
-    }
-    if (c[0] != 0xe2 || (c[1] & 0xc0) != 0x80 || (c[2] & 0xc0) != 0x80)
-        return 0;
-    *ret_number = 0x2000 | (c[1] & 0x3fu) << 6 | (c[2] & 0x3fu);
-    bool marks = *ret_number == 0x200e || *ret_number == 0x200f;
-    bool overrides = *ret_number >= 0x2028 && *ret_number <= 0x202e;
-    bool isolates = *ret_number >= 0x2066 && *ret_number <= 0x2069;
-    return marks || overrides || isolates ? 3 : 0;
-}
-
-static void add_text(struct buf *out, const char *text)
-{
-    char number[24];
-    unsigned hidden;
-    for (size_t size; *text; text += size) {
-        size = hidden_char_size(text, &hidden);
-        if (size > 0)
-            snprintf(number, sizeof number, "[U+%04X]", hidden);
-        else if (strchr("<>&\"'", *text))
-            snprintf(number, sizeof number, "&#%d;", *text);
-        else
-            snprintf(number, sizeof number, "%c", *text);
-        size = size > 0 ? size : 1;
-        add(out, number);
-    }
-}
-
-static void add_link(struct buf *out, const char *before, const struct row *row, const char *after)
-{
-    add(out, "<a href=\"");
-    add(out, before);
-    escape_encode(slice_str(row->name), out);
-    add(out, after);
-}
-
-static void add_size(struct buf *out, uint64_t size)
-{
-    static const char *const units[] = {"bytes", "kB", "MB", "GB", "TB", "PB", "EB"};
-    char text[100];
-    double shown = (double)size;
-    size_t unit = 0;
-    for (; shown >= 999.5; unit++)
-        shown /= 1000;
-    snprintf(text, sizeof text, "<td class=\"number\" title=\"%llu bytes\">%.*f %s",
-             (unsigned long long)size, unit > 0 && shown < 9.95 ? 1 : 0, shown, units[unit]);
-    add(out, text);
-}
-
-static void add_time(struct buf *out, time_t at)
-{
-    char text[100];
-    struct tm day;
-    bool known = gmtime_r(&at, &day) != NULL;
-    add(out, "<td>");
-    if (known && strftime(text, sizeof text,
-                          "<time datetime=\"%Y-%m-%dT%H:%M:%SZ\">%Y-%m-%d %H:%M</time>", &day) > 0)
-        add(out, text);
-}
+/* ---- as HTML ---- */
 
 static void add_row(struct buf *out, const struct row *row)
 {
     bool directory = S_ISDIR(row->mode);
-    add(out, "<tr><td>");
-    add_link(out, "./", row, directory ? "/?list\"><bdi>" : "\"><bdi>");
-    add_text(out, row->name);
-    add(out, directory ? "/</bdi></a>" : "</bdi></a>");
+    html_add(out, "<tr><td>");
+    html_add_link(out, "./", row->name, directory ? "/?list\"><bdi>" : "\"><bdi>");
+    html_add_text(out, row->name);
+    html_add(out, directory ? "/</bdi></a>" : "</bdi></a>");
     if (directory || !row->readable)
-        add(out, "<td class=\"number\">");
+        html_add(out, "<td class=\"number\">");
     else
-        add_size(out, row->size);
+        html_add_size_cell(out, row->size);
     if (row->readable)
-        add_time(out, row->mtime);
+        html_add_time_cell(out, row->mtime);
     else
-        add(out, "<td class=\"bad\">unreadable");
-    add(out, "<td>");
+        html_add(out, "<td class=\"bad\">unreadable");
+    html_add(out, "<td class=\"actions\">");
+    if (S_ISREG(row->mode))
+        html_add_link(out, "./", row->name, "?versions\">Versions</a> ");
     if (has_contents(row->mode))
-        add_link(out, "./", row, directory ? "/?tar\">Download</a>" : "\" download>Download</a>");
-    add(out, "\n");
+        html_add_link(out, "./", row->name,
+                      directory ? "/?tar\">Download</a>" : "\" download>Download</a>");
+    html_add(out, "\n");
 }
 
-/* Appends breadcrumbs: a link to each directory of the path. */
-static void add_breadcrumbs(struct buf *out, const char *path)
+/* Appends the number of rows, and the links to the first page and to the one after `next`. */
+static void add_pager(struct buf *out, const struct exchange *exchange, uint64_t next)
 {
-    char *copy = base_string(slice_str(path)), *rest = copy, *name;
-    size_t below = 0;
-    for (const char *c = path; *c; c++)
-        below += *c == '/';
-    below += path[0] != '\0';
-    for (size_t i = 0; i <= below; i++) {
-        name = i == 0 ? NULL : strsep(&rest, "/");
-        add(out, "<a href=\"");
-        for (size_t up = i; up < below; up++)
-            add(out, "../");
-        add(out, "?list\"><bdi>");
-        add_text(out, name ? name : "Files");
-        add(out, "</bdi></a> / ");
-    }
-    free(copy);
+    const struct rows *rows = exchange->rows;
+    const char *wanted = search_text(exchange), *target = *wanted ? "?list&amp;find=" : "?list";
+    char text[100];
+    snprintf(text, sizeof text, "<span>%zu %s%s%s</span> ", rows->count, *wanted ? "matching " : "",
+             rows->count == 1 ? "entry" : "entries",
+             next || rows->continued ? " on this page" : "");
+    html_add(out, text);
+    if (rows->continued)
+        html_add_link(out, target, wanted, "\" rel=\"first\">First page</a> ");
+    snprintf(text, sizeof text, "&amp;after=%llu\" rel=\"next\">%s</a>", (unsigned long long)next,
+             *wanted ? "Continue the search" : "Next page");
+    if (next != 0)
+        html_add_link(out, target, wanted, text);
+    if ((next != 0 || rows->continued) && !*wanted)
+        html_add(out, "<small>Each page is sorted by itself. Search to find a name.</small>");
 }
 
-/* Appends the template up to `mark`, and advances *template past the mark. */
-static void add_until(struct buf *out, struct slice *template, const char *mark)
-{
-    const uint8_t *at = memmem(template->data, template->size, mark, strlen(mark));
-    size_t size = at ? (size_t)(at - template->data) : template->size;
-    buf_append(out, template->data, size);
-    size = min_size(size + strlen(mark), template->size);
-    *template = slice_of(template->data + size, template->size - size);
-}
-
-static void reply_page(struct exchange *exchange, const struct rows *rows)
+static void reply_page(struct exchange *exchange, uint64_t next)
 {
     struct buf out = {0};
-    struct slice template = slice_of(http_files, http_files_size);
-    char policy[600];
-    add_until(&out, &template, "@title@");
-    add(&out, "/");
-    add_text(&out, exchange->path);
-    add_until(&out, &template, "@path@");
-    add_breadcrumbs(&out, exchange->path);
-    add_until(&out, &template, "@entries@\n");
-    for (size_t i = 0; i < rows->count; i++)
-        add_row(&out, &rows->rows[i]);
+    struct slice template = http_files_page.text;
+    html_add_until(&out, &template, "@title@");
+    html_add(&out, "/");
+    html_add_text(&out, exchange->path);
+    html_add_until(&out, &template, "@path@");
+    html_add_breadcrumbs(&out, exchange->path);
+    html_add_until(&out, &template, "@find@");
+    html_add_text(&out, search_text(exchange));
+    html_add_until(&out, &template, "@pager@");
+    add_pager(&out, exchange, next);
+    html_add_until(&out, &template, "@entries@\n");
+    for (size_t i = 0; i < exchange->rows->count; i++)
+        add_row(&out, &exchange->rows->rows[i]);
+    html_add_until(&out, &template, "@pager@");
+    if (next != 0 || exchange->rows->continued)
+        add_pager(&out, exchange, next);
     buf_append(&out, template.data, template.size);
-    reply_text(exchange, 200, "text/html; charset=utf-8", buf_slice(&out));
-    snprintf(policy, sizeof policy,
-             "default-src 'none'; connect-src 'self'; img-src data:; frame-ancestors 'none'; "
-             "base-uri 'none'; form-action 'none'; %s",
-             http_files_policy);
-    reply_header(exchange, "Content-Security-Policy", policy);
+    html_reply(exchange, &http_files_page, buf_slice(&out));
     buf_free(&out);
 }
 
@@ -311,23 +250,31 @@ static void reply_page(struct exchange *exchange, const struct rows *rows)
 static void reply_tree(struct exchange *exchange, const struct rows *rows)
 {
     struct buf out = {0};
-    add(&out, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>/");
-    add_text(&out, exchange->path);
-    add(&out, "</title><table>\n");
+    html_add(&out, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>/");
+    html_add_text(&out, exchange->path);
+    html_add(&out, "</title><table>\n");
     for (size_t i = 0; i < rows->count; i++) {
         const struct row *row = &rows->rows[i];
         bool directory = S_ISDIR(row->mode);
         if (!has_contents(row->mode))
             continue;
-        add(&out, "<tr><td>");
-        add_link(&out, "", row, directory ? "/\">" : "\">");
-        add_text(&out, row->name);
-        add(&out, directory ? "/</a>\n" : "</a>\n");
+        html_add(&out, "<tr><td>");
+        html_add_link(&out, "", row->name, directory ? "/\">" : "\">");
+        html_add_text(&out, row->name);
+        html_add(&out, directory ? "/</a>\n" : "</a>\n");
     }
-    add(&out, "</table>\n");
+    html_add(&out, "</table>\n");
     reply_text(exchange, 200, "text/html; charset=utf-8", buf_slice(&out));
     reply_header(exchange, "Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'");
     buf_free(&out);
+}
+
+static void rows_on_listed(void *arg, const struct vfs_result *result);
+
+static void rows_read(struct exchange *exchange, uint64_t after)
+{
+    exchange->rows->reads++;
+    list_page(exchange, after, exchange->tree ? VFS_LIST_NAMES : VFS_LIST_BRIEF, rows_on_listed);
 }
 
 static void rows_on_listed(void *arg, const struct vfs_result *result)
@@ -341,45 +288,26 @@ static void rows_on_listed(void *arg, const struct vfs_result *result)
         exchange_wake(exchange);
         return;
     }
-    rows_take(rows, result);
-    if (result->next != 0) {
-        list_page(exchange, result->next, rows_on_listed);
+    uint64_t next = rows_take(exchange, result);
+    bool full = !exchange->tree && (rows->count == PAGE_ROWS_MAX || rows->reads == PAGE_READS_MAX);
+    if (next != 0 && !full) {
+        rows_read(exchange, next);
         return;
     }
     qsort(rows->rows, rows->count, sizeof *rows->rows, by_name);
     if (exchange->tree)
         reply_tree(exchange, rows);
     else
-        reply_page(exchange, rows);
+        reply_page(exchange, next);
     exchange_wake(exchange);
-}
-
-static void list_all(struct exchange *exchange, uint64_t after)
-{
-    exchange->rows = base_alloc(sizeof *exchange->rows);
-    list_page(exchange, after, rows_on_listed);
 }
 
 /* ---- choosing the format ---- */
 
-/* Replies with the live dashboard of the cluster. */
-static void reply_dashboard(struct exchange *exchange)
-{
-    char policy[600];
-    reply_text(exchange, 200, "text/html; charset=utf-8", slice_of(http_page, http_page_size));
-    snprintf(policy, sizeof policy,
-             "default-src 'none'; connect-src 'self'; img-src data:; frame-ancestors 'none'; "
-             "base-uri 'none'; form-action 'none'; %s",
-             http_page_policy);
-    reply_header(exchange, "Content-Security-Policy", policy);
-}
-
 void listing_serve(struct exchange *exchange)
 {
-    struct MHD_Connection *connection = exchange->connection;
-    const char *after = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "after");
-    bool lists =
-        MHD_lookup_connection_value_n(connection, MHD_GET_ARGUMENT_KIND, "list", 4, NULL, NULL);
+    const char *after = exchange_argument(exchange, "after");
+    bool browser = html_is_wanted(exchange);
     size_t size = strlen(exchange->path);
     uint64_t cookie = 0;
     if (after && !number_read(slice_str(after), &cookie)) {
@@ -387,15 +315,18 @@ void listing_serve(struct exchange *exchange)
                       "`after` must be the value of `next` in the previous response");
         return;
     }
-    if (size == 0 && wants_page(exchange) && !lists && !exchange->tree) {
-        reply_dashboard(exchange);
+    if (size == 0 && browser && !exchange_has_argument(exchange, "list") && !exchange->tree) {
+        html_reply(exchange, &http_status_page, http_status_page.text);
         return;
     }
     exchange->path[size - (size > 0)] = '\0'; /* without the slash */
-    if (MHD_lookup_connection_value_n(connection, MHD_GET_ARGUMENT_KIND, "tar", 3, NULL, NULL))
+    if (exchange_has_argument(exchange, "tar")) {
         archive_serve(exchange);
-    else if (exchange->tree || wants_page(exchange))
-        list_all(exchange, cookie);
-    else
-        list_page(exchange, cookie, json_on_listed);
+    } else if (exchange->tree || browser) {
+        exchange->rows = base_alloc(sizeof *exchange->rows);
+        exchange->rows->continued = cookie != 0;
+        rows_read(exchange, cookie);
+    } else {
+        list_page(exchange, cookie, VFS_LIST_STAT, json_on_listed);
+    }
 }

@@ -2,9 +2,10 @@
 microhttpd = dependency('libmicrohttpd', version: '>= 0.9.75')
 gnutls = dependency('gnutls') # which it speaks HTTPS with
 pages = []
-foreach name, symbol : {'page': 'http_page', 'files': 'http_files'}
-  pages += custom_target(name, input: ['embed.py', name + '.html', 'style.css'], output: name + '_page.c',
-    capture: true, command: [import('python').find_installation(), '@INPUT0@', symbol, '@INPUT1@', '@INPUT2@'])
+foreach name : ['files', 'status', 'versions']
+  pages += custom_target(name + '_page', input: ['embed.py', 'pages' / name + '.html'],
+    output: name + '_page.c', depfile: name + '_page.d',
+    command: [import('python').find_installation(), '@INPUT0@', '@INPUT1@', '@OUTPUT@', '@DEPFILE@'])
 endforeach
 # What clients send, decoded: by itself, for the tests.
 http_text_lib = static_library('toystore_http_text', files('content_type.c', 'escape.c', 'fields.c', 'headers.c'),
@@ -19,12 +20,15 @@ http_lib = static_library('toystore_http', files(
   'download.c',
   'files.c',
   'form.c',
+  'html.c',
   'http.c',
   'listener.c',
   'listing.c',
   'metrics.c',
   'renewal.c',
+  'snapshot_view.c',
   'upload.c',
+  'versions.c',
   'vfs_pool.c',
   ), pages, include_directories: include,
   link_with: http_text_lib, dependencies: [jansson, microhttpd, gnutls, openssl])

@@ -8,6 +8,7 @@ transfer_sources = files(
   'vfs_copy.c',
   'vfs_directories.c',
   'vfs_edit.c',
+  'vfs_fingerprint.c',
   'vfs_inspect.c',
   'vfs_install.c',
   'vfs_list.c',

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Directories by HTTP. For people: all entries by name, that no name can pretend to be another; a tar file of
+# Directories by HTTP. For people: pages of entries in which no name can pretend to be another; a tar file of
 # all. For programs that copy trees: plain pages below .toystore/tree/, complete, whatever they accept.
 . "$(dirname "$0")/../lib.sh"
 start_node 1 --http '[::]:8001'
@@ -30,7 +30,23 @@ grep -qF 'photo[U+202E]gnp.exe' "$work/page" && ! grep -q "$(printf '\342\200\25
 grep -qF '<img src' "$work/page" && fail "a name is markup"
 grep -qF 'href="./not%FFtext"' "$work/page" || fail "a name that is no text cannot be reached"
 grep -q 'title="3000000 bytes">3.0 MB' "$work/page" || fail "the size of a file: $(grep large "$work/page")"
-curl -sf -H 'Accept: text/html' "$url/many/" | grep -c '^<tr><td>' | grep -qx 2500 || fail "not all of 2500 entries"
+grep -qF '<bdi>not[0xFF]text<' "$work/page" || fail "a byte that is no text is not shown"
+grep -q 'rel="next"' "$work/page" && fail "a small directory has several pages"
+# Follows the links from page to page. Prints the size of each, and collects the names.
+walk_pages() {
+    local query=$1
+    : >"$work/names"
+    while [ -n "$query" ]; do
+        curl -sf -H 'Accept: text/html' "$url/many/$query" >"$work/page" || fail "no page $query"
+        sed -n 's/^<tr><td>[^>]*><bdi>\([0-9]*\)<.*/\1/p' "$work/page" | tee -a "$work/names" | wc -l
+        query=$(sed -n '/rel="next"/{s/.*href="\([^"]*\)" rel="next".*/\1/; s/&amp;/\&/g; p; q}' "$work/page")
+    done | xargs
+}
+[ "$(walk_pages '?list')" = "1000 1000 500" ] || fail "the pages do not have 1000 entries"
+sort -n "$work/names" | cmp -s - <(seq 2500) || fail "the pages do not have each entry once"
+[ "$(walk_pages '?find=1')" = "1000 $(($(seq 2500 | grep -c 1) - 1000))" ] || fail "the pages of a search"
+sort -n "$work/names" | cmp -s - <(seq 2500 | grep 1) || fail "a search does not find each match once"
+curl -sf -H 'Accept: text/html' "$url/many/?find=%22%3E%3Cb%3E" | grep -qF '"><b>' && fail "a search is markup"
 curl -sf -H 'Accept: text/html' "$url/photos/empty/" | grep -q '</table>' || fail "an empty directory has no page"
 [ "$(curl -s -o /dev/null -w '%{http_code}' -H 'Accept: text/html' "$url/none/")" = 404 ] || fail "a directory that is not there has a page"
 curl -sf "$url/many/" | python3 -c 'import json, sys; page = json.load(sys.stdin); assert len(page["entries"]) == 1000 and page["next"]' ||

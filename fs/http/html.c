@@ -1,0 +1,135 @@
+/* Escaping and the common parts of the HTML pages; see html.h. */
+#include "http/html.h"
+
+#include "http/escape.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+void html_add(struct buf *out, const char *markup)
+{
+    buf_append(out, markup, strlen(markup));
+}
+
+/* Returns the size of the UTF-8 character at `text` and gives its code point, or returns 0. */
+static size_t decode_character(const char *text, unsigned *ret_code)
+{
+    const uint8_t *bytes = (const uint8_t *)text;
+    *ret_code = bytes[0];
+    if (bytes[0] < 0x80)
+        return 1;
+    size_t size = bytes[0] < 0xe0 ? 2 : bytes[0] < 0xf0 ? 3 : 4;
+    json_t *valid = json_stringn(text, strnlen(text, size));
+    if (valid == NULL)
+        return 0;
+    json_decref(valid);
+    *ret_code &= 0x7fU >> size;
+    for (size_t i = 1; i < size; i++)
+        *ret_code = *ret_code << 6 | (bytes[i] & 0x3fU);
+    return size;
+}
+
+/* Returns true for control characters, bidirectional controls and line separators. */
+static bool is_invisible(unsigned code)
+{
+    return code < 0x20 || (code >= 0x7f && code <= 0x9f) || code == 0x200e || code == 0x200f ||
+           (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}
+
+void html_add_text(struct buf *out, const char *text)
+{
+    while (*text) {
+        char shown[24];
+        unsigned code;
+        size_t size = decode_character(text, &code);
+        if (size == 0)
+            snprintf(shown, sizeof shown, "[0x%02X]", code);
+        else if (is_invisible(code))
+            snprintf(shown, sizeof shown, "[U+%04X]", code);
+        else if (strchr("<>&\"'", *text))
+            snprintf(shown, sizeof shown, "&#%u;", code);
+        else
+            snprintf(shown, sizeof shown, "%.*s", (int)size, text);
+        html_add(out, shown);
+        text += max_size(size, 1);
+    }
+}
+
+void html_add_link(struct buf *out, const char *before, const char *name, const char *after)
+{
+    html_add(out, "<a href=\"");
+    html_add(out, before);
+    escape_encode(slice_str(name), out);
+    html_add(out, after);
+}
+
+void html_add_size_cell(struct buf *out, uint64_t size)
+{
+    static const char *const units[] = {"bytes", "kB", "MB", "GB", "TB", "PB", "EB"};
+    char text[100];
+    double shown = (double)size;
+    size_t unit = 0;
+    for (; shown >= 999.5; unit++)
+        shown /= 1000;
+    snprintf(text, sizeof text, "<td class=\"number\" title=\"%llu bytes\">%.*f %s",
+             (unsigned long long)size, unit > 0 && shown < 9.95 ? 1 : 0, shown, units[unit]);
+    html_add(out, text);
+}
+
+void html_add_time_cell(struct buf *out, time_t at)
+{
+    char text[100];
+    struct tm day;
+    bool known = gmtime_r(&at, &day) != NULL;
+    html_add(out, "<td>");
+    if (known && strftime(text, sizeof text,
+                          "<time datetime=\"%Y-%m-%dT%H:%M:%SZ\">%Y-%m-%d %H:%M</time>", &day) > 0)
+        html_add(out, text);
+}
+
+void html_add_breadcrumbs(struct buf *out, const char *directory)
+{
+    char *copy = base_string(slice_str(directory)), *rest = copy, *name;
+    size_t below = 0;
+    for (const char *c = directory; *c; c++)
+        below += *c == '/';
+    below += directory[0] != '\0';
+    for (size_t i = 0; i <= below; i++) {
+        name = i == 0 ? NULL : strsep(&rest, "/");
+        html_add(out, "<a href=\"");
+        html_add(out, i == below ? "./" : "");
+        for (size_t up = i; up < below; up++)
+            html_add(out, "../");
+        html_add(out, "?list\"><bdi>");
+        html_add_text(out, name ? name : "Files");
+        html_add(out, "</bdi></a> / ");
+    }
+    free(copy);
+}
+
+void html_add_until(struct buf *out, struct slice *template, const char *mark)
+{
+    const uint8_t *at = memmem(template->data, template->size, mark, strlen(mark));
+    size_t size = at ? (size_t)(at - template->data) : template->size;
+    buf_append(out, template->data, size);
+    size = min_size(size + strlen(mark), template->size);
+    *template = slice_of(template->data + size, template->size - size);
+}
+
+void html_reply(struct exchange *exchange, const struct http_page *page, struct slice text)
+{
+    char policy[600];
+    reply_text(exchange, 200, "text/html; charset=utf-8", text);
+    snprintf(policy, sizeof policy,
+             "default-src 'none'; connect-src 'self'; img-src data:; frame-ancestors 'none'; "
+             "base-uri 'none'; form-action 'self'; %s",
+             page->policy);
+    reply_header(exchange, "Content-Security-Policy", policy);
+}
+
+bool html_is_wanted(const struct exchange *exchange)
+{
+    const char *accept = exchange_header(exchange, "Accept");
+    return accept && strstr(accept, "text/html") != NULL;
+}

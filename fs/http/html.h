@@ -1,0 +1,30 @@
+/* html: builds the pages of the file browser. Names may have any bytes, and are always escaped. */
+#ifndef TOYSTORE_FS_HTTP_HTML_H
+#define TOYSTORE_FS_HTTP_HTML_H
+
+#include "http/exchange.h"
+#include "http/page.h"
+
+#include <time.h>
+
+/* Appends trusted markup. */
+void html_add(struct buf *out, const char *markup);
+/* Appends untrusted text. Invisible characters appear as [U+202E], and bytes that are not UTF-8 as
+ * [0xFF], so that one name cannot pass for another. */
+void html_add_text(struct buf *out, const char *text);
+/* Appends the start of a link, whose target is `before` and the encoded `name`. The markup `after`
+ * continues the target, and must close the attribute. */
+void html_add_link(struct buf *out, const char *before, const char *name, const char *after);
+void html_add_size_cell(struct buf *out, uint64_t size);
+void html_add_time_cell(struct buf *out, time_t at);
+/* Appends a link to each directory of the path `directory`, for a page whose URL is in it. */
+void html_add_breadcrumbs(struct buf *out, const char *directory);
+
+/* Appends `template` up to `mark`, and advances *template past the mark. */
+void html_add_until(struct buf *out, struct slice *template, const char *mark);
+/* Replies with `text`, in which only the scripts and styles of `page` may run. */
+void html_reply(struct exchange *exchange, const struct http_page *page, struct slice text);
+/* Returns true if the request comes from a browser. */
+bool html_is_wanted(const struct exchange *exchange);
+
+#endif
