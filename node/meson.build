@@ -291,6 +291,7 @@ core_names = [
   'core/report/corrupt_files.c',
   'core/report/health.c',
   'core/report/health_data.c',
+  'core/report/health_devices.c',
   'core/report/lost_data.c',
   'core/report/health_last_check.c',
   'core/report/paths.c',

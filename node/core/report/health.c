@@ -78,28 +78,6 @@ void health_emit(const struct health_sink *sink, enum health_kind kind, const st
     sink->callback(sink->arg, &trouble);
 }
 
-static void find_full_disks(const struct core *core, const struct health_sink *sink)
-{
-    char names[330];
-    for (size_t i = 0; i < members_count(core); i++) {
-        const struct member *member = members_at(core, i);
-        if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
-            continue;
-        if (history_describe_named_space(core, names, sizeof names))
-            health_emit(
-                sink, HEALTH_disk_full, member,
-                "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
-                "(toystore snapshot --release NAME), delete files, or add a node",
-                member->name, names);
-        else
-            health_emit(
-                sink, HEALTH_disk_full, member,
-                "the disk of %s is full and accepts no more writes; delete files (toystore rm "
-                "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
-                member->name, member->gossip.host);
-    }
-}
-
 static void find_expired_snapshots(const struct core *core, const struct health_sink *sink)
 {
     char text[400];
@@ -252,7 +230,7 @@ static void find_waiting_change(const struct core *core, const struct health_sin
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct health_sink sink = {callback, arg};
-    find_full_disks(core, &sink);
+    health_check_devices(core, &sink);
     find_expired_snapshots(core, &sink);
     health_check_data(core, &sink);
     find_delegation_problems(core, &sink);

@@ -1,4 +1,4 @@
-/* health_priv: what health.c and health_data.c share. */
+/* health_priv: what the files of the health checks share. */
 #ifndef TOYSTORE_CORE_REPORT_HEALTH_PRIV_H
 #define TOYSTORE_CORE_REPORT_HEALTH_PRIV_H
 
@@ -22,8 +22,9 @@ __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink 
                                                        const struct member *member,
                                                        const char *format, ...);
 
-/* Reports to `sink` the problems of this node's disks, and its corrupt, missing and unconverted
- * data (health_data.c). */
+/* Reports to `sink` the devices that are full or failing (health_devices.c). */
+void health_check_devices(const struct core *core, const struct health_sink *sink);
+/* Reports to `sink` this node's corrupt, missing and unconverted data (health_data.c). */
 void health_check_data(const struct core *core, const struct health_sink *sink);
 /* Reports to `sink` what the last check of the store has found (health_last_check.c). */
 void health_of_last_check(const struct core *core, const struct health_sink *sink);
