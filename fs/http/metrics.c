@@ -189,7 +189,13 @@ static void add_absent(struct metrics_page *page, const json_t *absent)
 }
 
 static const struct metric disk_metrics[] = {
-    {"state", "store_disk_state", GAUGE, 1, "1 for each disk of this node, with its state."},
+    {"state", "store_disk_state", GAUGE, 1,
+     "1 for each disk and the data directory, with its state."},
+    {"role", "store_disk_role", GAUGE, 1, "1, with the contents: metadata, chunks or both."},
+    {"file_system", "store_disk_file_system", GAUGE, 1,
+     "1, with the first disk on the same file system."},
+    {"failing", "store_disk_failing", GAUGE, 1, "1 while writes or fsyncs fail on the disk."},
+    {"write_errors", "store_disk_write_errors", COUNTER, 1, "Failed writes and fsyncs."},
     {"size_bytes", "store_disk_size_bytes", GAUGE, 1, "Size of the disk's file system."},
     {"free_bytes", "store_disk_free_bytes", GAUGE, 1, "Space on the disk that is free for chunks."},
     {"chunks", "store_disk_chunks", GAUGE, 1, "Chunks on the disk."},
@@ -218,16 +224,29 @@ static void add_disk_metric(struct metrics_page *page, const struct metric *metr
     metrics_describe(page, metric->name, metric->kind, metric->help);
     for (size_t i = 0; i < json_array_size(disks); i++) {
         const json_t *disk = json_array_get(disks, i);
-        const char *word = json_string_value(json_object_get(disk, metric->field));
-        if (is_superseded(disks, i))
+        const json_t *value = json_object_get(disk, metric->field);
+        if (is_superseded(disks, i) || json_is_null(value))
             continue;
         metrics_printf(page, "toystore_%s%s{path=\"", metric->name,
                        metric->kind == COUNTER ? "_total" : "");
         add_label(page, json_string_value(json_object_get(disk, "path")));
-        if (word != NULL)
-            metrics_printf(page, "\",%s=\"%s\"} 1\n", metric->field, word);
-        else
-            metrics_printf(page, "\"} %llu\n", (unsigned long long)number(disk, metric->field));
+        if (json_is_string(value)) {
+            metrics_printf(page, "\",%s=\"", metric->field);
+            add_label(page, json_string_value(value));
+        }
+        metrics_printf(page, "\"} %lld\n",
+                       json_is_integer(value) ? json_integer_value(value) : !json_is_false(value));
+    }
+}
+
+/* A fullness that is unknown, as on a mount, has its metrics but no samples. */
+static void describe_unknown_fullness(struct metrics_page *page, const json_t *known)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(metrics); i++) {
+        const struct metric *metric = &metrics[i];
+        if (strncmp(metric->field, "full", strlen("full")) == 0 &&
+            json_object_get(known, metric->field) == NULL)
+            metrics_describe(page, metric->field, metric->kind, metric->help);
     }
 }
 
@@ -360,6 +379,7 @@ static void reply_metrics(struct exchange *exchange, uint64_t backup_s, struct s
     json_t *known = json_object();
     add_report(&page, http_node(exchange->http), "metrics", known);
     add_report(&page, http_node(exchange->http), "status", known);
+    describe_unknown_fullness(&page, known);
     json_decref(known);
     add_http_times(&page);
     if (add_extension)

@@ -21,17 +21,26 @@ groups:
       - alert: ToystoreDataLost
         expr: max(toystore_losses) > 0
         annotations: {summary: "acknowledged data was lost; run toystore losses"}
+      # Names the devices that are short of space, once they threaten to stop writes: one full disk among
+      # several does not. The last line is for a node of an earlier release.
       - alert: ToystoreDiskFills
-        expr: toystore_disk_free_bytes < 0.15 * toystore_disk_bytes
+        expr: >
+          toystore_store_disk_free_bytes < 0.15 * toystore_store_disk_size_bytes
+          and on (instance) toystore_fullest_free_bytes < 0.15 * toystore_fullest_bytes
+          or on (instance) toystore_disk_free_bytes < 0.15 * toystore_disk_bytes
         for: 15m
-        annotations: {summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"}
+        annotations: {summary: "{{ or $labels.path \"the disk\" }} of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"}
+      - alert: ToystoreDiskErrors
+        expr: increase(toystore_store_disk_write_errors_total[1h]) > 0 or toystore_store_disk_failing > 0
+        annotations: {summary: "writes have failed on {{ $labels.path }} of {{ $labels.instance }}"}
       - alert: ToystoreChunksMissing
         expr: toystore_chunks_missing > 0 and increase(toystore_chunks_fetched_total[15m]) == 0
         for: 15m
         annotations: {summary: "{{ $labels.instance }} lacks {{ $value }} chunks and fetches none"}
+      # A pass starts 30 days after the start of the last one, however short that was, and takes up to 28 days.
       - alert: ToystoreScrubOld
-        expr: time() - (toystore_store_disk_last_scrub_timestamp_seconds > 0) > 35 * 86400
-        annotations: {summary: "{{ $labels.path }} of {{ $labels.instance }} has not been scrubbed for 35 days"}
+        expr: time() - (toystore_store_disk_last_scrub_timestamp_seconds > 0) > 63 * 86400
+        annotations: {summary: "{{ $labels.path }} of {{ $labels.instance }} has not been scrubbed for 63 days"}
       - alert: ToystoreWritesMissed
         expr: toystore_hints_oldest_seconds > 900
         annotations: {summary: "{{ $labels.instance }} has had undelivered hints for 15 minutes"}

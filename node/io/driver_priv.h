@@ -11,6 +11,7 @@
 #include "base/pool.h"
 #include "io/disks/sharing.h"
 #include "io/disks/bodies.h"
+#include "io/disks/write_health.h"
 #include "io/driver.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/start_file.h"
@@ -91,6 +92,14 @@ struct ledger_bodies {
     unsigned old_protocol_ticks;
 };
 
+/* The health of the data directory; see ledger_device.c. */
+struct ledger_device {
+    struct write_health writes;
+    bool tries;       /* the running sync also makes a trial write */
+    int trial_status; /* which the sync's thread sets */
+    uint64_t next_trial_ms;
+};
+
 struct ledger {
     struct driver *driver;
     struct toystore_store *store; /* NULL: a client */
@@ -112,6 +121,7 @@ struct ledger {
     uv_timer_t sync_timer;
     struct ledger_names names;
     struct ledger_bodies bodies;
+    struct ledger_device device;
     struct list purges; /* unfinished ACTION_PURGE requests, oldest first */
     uint64_t table_bytes;    /* of the database, as last measured */
     uint64_t reclaim_at_ms;  /* the earliest time to look for garbage again */

@@ -1,5 +1,5 @@
-/* disks: `toystore disks` lists the disks of all storage nodes, each of which it asks directly.
- * `toystore disks drain NODE PATH` empties one, and follows the progress. */
+/* disks: `toystore disks` lists the disks and data directories of all storage nodes, each of which
+ * it asks directly. `toystore disks drain NODE PATH` empties a disk, and follows the progress. */
 #include "cli/backup/progress.h"
 #include "cli/cli.h"
 #include "cli/render.h"
@@ -113,11 +113,25 @@ static void add_disk(json_t *rows, const json_t *node, const json_t *disk)
     if (size > 0) {
         double used = (double)(size - number(disk, "free_bytes"));
         json_object_set_new(row, "size", size_cell(size));
-        json_object_set_new(row, "use", json_sprintf("%.0f%%", 100 * used / (double)size));
+        json_object_set_new(row, "use", json_sprintf("%d%%", (int)(100 * (used / (double)size))));
     }
-    json_object_set_new(row, "data", size_cell(number(disk, "chunk_bytes")));
+    if (is(disk, "role", "metadata")) {
+        json_object_set_new(row, "data", json_string("metadata"));
+        return;
+    }
+    /* Until they are converted, chunks are files of the database, which the node does not count. */
+    bool is_counted = !is(disk, "role", "both") || is(node, "conversion", "done");
+    json_object_set_new(
+        row, "data", is_counted ? size_cell(number(disk, "chunk_bytes")) : json_string("unknown"));
     json_object_set_new(row, "missing", json_integer(number(disk, "missing_chunks")));
     json_object_set_new(row, "last_scrub", scrub_cell(disk));
+}
+
+/* An older node does not say which disk is its data directory, and may not list it at all. */
+static bool is_older(const json_t *node)
+{
+    const json_t *first = json_array_get(json_object_get(node, "disks"), 0);
+    return first != NULL && json_object_get(first, "role") == NULL;
 }
 
 /* Appends a table row for each disk of the node. Missing chunks that were never on one of the
@@ -132,6 +146,8 @@ static void add_node(json_t *rows, const json_t *node)
         add_disk(rows, node, json_array_get(disks, i));
         missing -= number(json_array_get(disks, i), "missing_chunks");
     }
+    if (is_older(node))
+        json_object_set_new(add_row(rows, node, "-", "unknown"), "data", json_string("metadata"));
     if (missing > 0) {
         const char *state = number(node, "chunks_lost") > 0      ? "lost"
                             : number(node, "chunks_blocked") > 0 ? "waiting"
@@ -140,7 +156,7 @@ static void add_node(json_t *rows, const json_t *node)
     }
 }
 
-static void print_problems(const json_t *node)
+static void print_notes(const json_t *node)
 {
     const json_t *disks = json_object_get(node, "disks");
     for (size_t i = 0; i < json_array_size(disks); i++) {
@@ -148,7 +164,13 @@ static void print_problems(const json_t *node)
         if (text(disk, "problem")[0] != 0)
             fprintf(stderr, "toystore: %s: %s: %s\n", text(node, "name"), text(disk, "path"),
                     text(disk, "problem"));
+        if (text(disk, "file_system")[0] != 0 && !is(disk, "file_system", text(disk, "path")))
+            fprintf(stderr, "toystore: %s: %s shares its file system with %s, which counts once\n",
+                    text(node, "name"), text(disk, "path"), text(disk, "file_system"));
     }
+    if (is_older(node))
+        fprintf(stderr, "toystore: %s does not report its data directory; upgrade the node\n",
+                text(node, "name"));
 }
 
 static void print_nodes(const struct cli *cli, const json_t *nodes)
@@ -163,7 +185,7 @@ static void print_nodes(const struct cli *cli, const json_t *nodes)
         render(out);
     fflush(stdout);
     for (size_t i = 0; !cli->json && i < json_array_size(nodes); i++)
-        print_problems(json_array_get(nodes, i));
+        print_notes(json_array_get(nodes, i));
     free(out);
     json_decref(rows);
 }
@@ -248,7 +270,7 @@ static int judge_drain(const json_t *report, const char *path, struct progress *
     uint64_t left = (uint64_t)number(disk, "chunk_bytes");
     progress->total_bytes = max_u64(progress->total_bytes, left);
     progress->done_bytes = progress->total_bytes - left;
-    if (disk == NULL || is(disk, "state", "drained"))
+    if (disk == NULL || is(disk, "state", "drained") || is(disk, "role", "metadata"))
         return EXIT_DONE;
     const char *problem = text(disk, "problem");
     if (is(disk, "state", "failed"))

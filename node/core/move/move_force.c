@@ -37,8 +37,9 @@ static void explain_refusal(const struct core *core, const struct survey_result 
                  (unsigned)max_u64(best->unanswered, 1), partitions);
     else
         snprintf(message, size,
-                 "%s cannot get %llu of its chunks from the running nodes, so this member may "
-                 "have their last copy; if it cannot be brought back, add --accept-loss",
+                 "%s cannot get %llu of its chunks from the running nodes, or has a failing disk, "
+                 "so this member may have their last copy; if it cannot be brought back, add "
+                 "--accept-loss",
                  name_of(core, result->stuck), (unsigned long long)result->stuck.chunks);
 }
 

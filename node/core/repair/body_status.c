@@ -92,6 +92,18 @@ struct body_counts body_status_counts(const struct core *core)
     return counts;
 }
 
+uint64_t body_status_on_failing_devices(const struct core *core)
+{
+    const struct body_report *report = body_status_report(core);
+    uint64_t count = 0;
+    for (size_t i = 0; i < body_report_devices(report); i++) {
+        const struct disk_report *disk = &report->disks[i];
+        if (disk->write_error != 0 || disk->measure_error != 0)
+            count += disk->role == ROLE_CHUNKS ? disk->bodies : max_u64(disk->bodies, 1);
+    }
+    return count;
+}
+
 bool body_status_has_bad_sectors(const struct core *core)
 {
     const struct body_status *status = core->body_status;
@@ -137,7 +149,7 @@ static void reply_missing(struct core *core, const struct rpc_origin *origin,
     RPC_REPLY(
         core, origin, missing_reply,
         {.status = is_current ? TOYSTORE_OK : TOYSTORE_BUSY,
-         .blocked = counts.blocked,
+         .blocked = counts.blocked + body_status_on_failing_devices(core),
          .untried = counts.to_fetch - counts.blocked + counts.on_absent_disks + counts.unverified});
 }
 

@@ -28,6 +28,10 @@ struct body_counts body_status_counts(const struct core *core);
 /* Whether the node has found a corrupt body within the last day. */
 bool body_status_has_bad_sectors(const struct core *core);
 
+/* Returns the number of bodies that do not count as durable copies, because their device is
+ * failing. It is at least 1 for the data directory, which has all records. */
+uint64_t body_status_on_failing_devices(const struct core *core);
+
 /* Whether this node's store can be measured with disk_room(): the node has started, and its store
  * is on disk or has sent a report before. */
 bool body_status_can_measure(const struct core *core);

@@ -59,13 +59,15 @@ static void describe_partitions(struct core *core, struct buf *out)
 }
 
 /* A chunk that seemed lost may be on an absent disk of the leaver, so it counts as blocked. While
- * the filler runs, the bodies that its last pass has skipped may have given way to others. */
+ * the filler runs, the bodies that its last pass has skipped may have given way to others. A
+ * node with a failing device claims no complete copy. */
 static void count_missing(const struct core *core, struct survey_reply *reply)
 {
     struct body_counts counts = body_status_counts(core);
     uint64_t missing = filler_status(core).running ? body_status_report(core)->missing : 0;
     reply->blocked = counts.blocked + counts.lost + counts.on_absent_disks;
     reply->untried = max_u64(missing, counts.missing) - reply->blocked + counts.unverified;
+    reply->blocked += body_status_on_failing_devices(core);
 }
 
 static void serve_reply(struct core *core, uint64_t handle, enum toystore_status status)

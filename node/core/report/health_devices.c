@@ -4,32 +4,102 @@
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/repair/body_status.h"
+#include "core/report/devices.h"
 #include "core/report/health_priv.h"
 
 #include <stdio.h>
 
-enum { LIST_SIZE = 340 };
+enum {
+    LIST_SIZE = 340,
+    DEVICE_SIZE = DISK_PATH_MAX + 30,
+    FILLING_PERCENT = 85,
+    NEARLY_FULL_PERCENT = 100 - 100 / SPACE_SHORT_SHARE
+};
+
+/* ---- free space ---- */
+
+static void name_device(const struct fullest *fullest, char ret[DEVICE_SIZE])
+{
+    if (fullest->path[0] == '\0')
+        snprintf(ret, DEVICE_SIZE, "the space of all disks for chunks");
+    else
+        snprintf(ret, DEVICE_SIZE, "the %s %s",
+                 fullest->pool == SPACE_METADATA ? "data directory" : "disk", fullest->path);
+}
+
+/* Another disk for chunks does not relieve a data directory that has none. */
+static const char *remedy_for(const struct core *core, const struct fullest *fullest)
+{
+    return fullest->pool == SPACE_METADATA && !body_status_report(core)->metadata_takes_bodies
+               ? "delete small files, free other space on its file system or enlarge it, or add a "
+                 "node"
+               : "delete files, or add a disk (--disk) or a node";
+}
 
 static void find_full_disks(const struct core *core, const struct health_sink *sink)
 {
+    const struct body_report *report = body_status_report(core);
+    struct fullest fullest = devices_fullest(report);
     char names[330];
+    char device[DEVICE_SIZE];
+    name_device(&fullest, device);
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
+        char which[DEVICE_SIZE + 3] = "";
         if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
             continue;
+        if (member->id == core->id && fullest.space.size != 0 && body_report_devices(report) > 1)
+            snprintf(which, sizeof which, " (%s)", device);
         if (history_describe_named_space(core, names, sizeof names))
             health_emit(
                 sink, HEALTH_disk_full, member,
-                "the disk of %s is full, and named snapshots keep deleted data: %s; release one "
-                "(toystore snapshot --release NAME), delete files, or add a node",
-                member->name, names);
+                "the disk of %s is full%.120s, and named snapshots keep deleted data: %s; release "
+                "one (toystore snapshot --release NAME), delete files, or add a node",
+                member->name, which, names);
         else
             health_emit(
                 sink, HEALTH_disk_full, member,
-                "the disk of %s is full and accepts no more writes; delete files (toystore rm "
+                "the disk of %s is full and accepts no more writes%s; delete files (toystore rm "
                 "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
-                member->name, member->gossip.host);
+                member->name, which, member->gossip.host);
     }
+}
+
+static void find_filling_device(const struct core *core, const struct health_sink *sink)
+{
+    struct fullest fullest = devices_fullest(body_status_report(core));
+    char device[DEVICE_SIZE];
+    if (fullest.space.size == 0 || core->condition.disk_full)
+        return;
+    unsigned percent = space_full_percent(fullest.space);
+    name_device(&fullest, device);
+    if (percent >= NEARLY_FULL_PERCENT)
+        health_emit(sink, HEALTH_disk_nearly_full, &core->self,
+                    "%s of %s is over %d %% full, so snapshots expire early, and writes will stop "
+                    "when it is full; %s",
+                    device, core->self.name, NEARLY_FULL_PERCENT, remedy_for(core, &fullest));
+    else if (percent >= FILLING_PERCENT)
+        health_emit(sink, HEALTH_disk_filling, &core->self,
+                    "%s of %s is over %d %% full, and snapshots expire early from %d %%; %s",
+                    device, core->self.name, FILLING_PERCENT, NEARLY_FULL_PERCENT,
+                    remedy_for(core, &fullest));
+}
+
+/* ---- failures ---- */
+
+static bool is_unmeasured(const struct disk_report *disk)
+{
+    return disk->measure_error != 0;
+}
+
+static bool is_failing(const struct disk_report *disk)
+{
+    return disk->write_error != 0 && !is_unmeasured(disk);
+}
+
+static bool is_failing_data_directory(const struct disk_report *disk)
+{
+    return is_failing(disk) && disk->role != ROLE_CHUNKS;
 }
 
 static bool is_absent(const struct disk_report *disk)
@@ -68,7 +138,7 @@ static bool format_disks(const struct core *core, bool (*matches)(const struct d
 {
     const struct body_report *report = body_status_report(core);
     size_t used = 0;
-    for (size_t i = 0; i < report->disk_count && used < LIST_SIZE; i++) {
+    for (size_t i = 0; i < body_report_devices(report) && used < LIST_SIZE; i++) {
         const struct disk_report *disk = &report->disks[i];
         bool says_why = disk->problem[0] != 0;
         if (matches(disk))
@@ -77,6 +147,24 @@ static bool format_disks(const struct core *core, bool (*matches)(const struct d
                                      says_why ? ")" : "");
     }
     return used > 0;
+}
+
+static void find_failing_devices(const struct core *core, const struct health_sink *sink)
+{
+    const struct member *self = &core->self;
+    char disks[LIST_SIZE];
+    bool has_metadata = format_disks(core, is_failing_data_directory, disks);
+    if (format_disks(core, is_failing, disks))
+        health_emit(sink, HEALTH_disk_failing, self,
+                    "%s loses writes on %s %s, and the copies there do not count; check the device "
+                    "(dmesg, smartctl, a thin pool, inodes), and repair it or %s",
+                    self->name, has_metadata ? "its data directory" : "the disk", disks,
+                    has_metadata ? "replace the node" : "drain it (toystore disks drain)");
+    if (format_disks(core, is_unmeasured, disks))
+        health_emit(sink, HEALTH_disk_unmeasured, self,
+                    "%s does not know the state of its data directory %s, and the copies there do "
+                    "not count; put the directory back, or stop the node and replace it",
+                    self->name, disks);
 }
 
 static void find_bad_disks(const struct core *core, const struct health_sink *sink)
@@ -120,5 +208,7 @@ static void find_bad_disks(const struct core *core, const struct health_sink *si
 void health_check_devices(const struct core *core, const struct health_sink *sink)
 {
     find_full_disks(core, sink);
+    find_filling_device(core, sink);
+    find_failing_devices(core, sink);
     find_bad_disks(core, sink);
 }

@@ -5,22 +5,51 @@
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
 #include "core/report/corrupt_files.h"
+#include "core/report/devices.h"
 #include "core/report/report.h"
 #include "core/state/body_store.h"
 
 #include <stdio.h>
 
-static void put_disk(struct json *json, const struct disk_report *disk)
+static const char *state_word(const struct body_report *report, size_t index)
 {
     static const char *const states[] = {[DISK_OK] = "ok",
                                          [DISK_ABSENT] = "absent",
                                          [DISK_FAILED] = "failed",
                                          [DISK_DRAINING] = "draining",
                                          [DISK_DRAINED] = "drained"};
+    const struct disk_report *disk = &report->disks[index];
+    if (disk->measure_error != 0)
+        return "unknown";
+    if (disk->write_error != 0 && (disk->state == DISK_OK || disk->state == DISK_DRAINED))
+        return "failing";
+    if (index >= report->disk_count && disk->role == ROLE_CHUNKS && disk->state == DISK_OK)
+        return "unused";
+    return states[disk->state];
+}
+
+/* Names a disk's file system after the first disk in the list that is on it. */
+static void put_file_system(struct json *json, const struct body_report *report, size_t index)
+{
+    size_t first = 0;
+    if (report->disks[index].file_system == 0) {
+        json_null(json, "file_system");
+        return;
+    }
+    while (report->disks[first].file_system != report->disks[index].file_system)
+        first++;
+    json_text(json, "file_system", report->disks[first].path);
+}
+
+static void put_disk(struct json *json, const struct body_report *report, size_t index)
+{
+    static const char *const roles[] = {
+        [ROLE_CHUNKS] = "chunks", [ROLE_METADATA] = "metadata", [ROLE_BOTH] = "both"};
+    const struct disk_report *disk = &report->disks[index];
     bool is_readable = disk->state != DISK_ABSENT && disk->state != DISK_FAILED;
     json_open(json, NULL, '{');
     json_text(json, "path", disk->path);
-    json_text(json, "state", states[disk->state]);
+    json_text(json, "state", state_word(report, index));
     json_u64(json, "size_bytes", disk->size);
     json_u64(json, "free_bytes", disk->free);
     json_u64(json, "chunks", disk->bodies);
@@ -31,7 +60,27 @@ static void put_disk(struct json *json, const struct disk_report *disk)
     json_i64(json, "last_scrub_s", disk->scrubbed_s);
     json_u64(json, "scrub_permille", disk->scrub_permille);
     json_text(json, "problem", disk->problem);
+    json_text(json, "role", roles[disk->role]);
+    put_file_system(json, report, index);
+    if (disk->size != 0)
+        json_u64(json, "full_percent",
+                 space_full_percent((struct pool_space){disk->size, disk->free}));
+    else
+        json_null(json, "full_percent");
+    json_bool(json, "failing", disk->write_error != 0);
+    json_u64(json, "write_errors", disk->write_errors);
     json_close(json, '}');
+}
+
+static void put_fullest(struct json *json, const struct body_report *report)
+{
+    struct fullest fullest = devices_fullest(report);
+    if (fullest.space.size == 0)
+        return;
+    json_u64(json, "full_percent", space_full_percent(fullest.space));
+    json_text(json, "fullest", fullest.path);
+    json_u64(json, "fullest_bytes", fullest.space.size);
+    json_u64(json, "fullest_free_bytes", min_u64(fullest.space.free, fullest.space.size));
 }
 
 /* Adds "lost_files" to the report: the names of the files with a chunk that no node can supply. The
@@ -60,9 +109,10 @@ void report_disk_fields(const struct core *core, struct json *json)
     const struct body_report *report = body_status_report(core);
     struct body_counts counts = body_status_counts(core);
     struct convert_status conversion = convert_status(core);
+    put_fullest(json, report);
     json_open(json, "disks", '[');
-    for (size_t i = 0; i < report->disk_count; i++)
-        put_disk(json, &report->disks[i]);
+    for (size_t i = 0; i < body_report_devices(report); i++)
+        put_disk(json, report, i);
     json_close(json, ']');
     json_u64(json, "chunks_missing", counts.missing);
     json_u64(json, "chunks_to_fetch", counts.to_fetch);
@@ -96,7 +146,7 @@ static void drain_on_started(struct core *core, const struct core_event *event,
         report_reply_disks(core, &origin);
     } else if (event->status == -ENOENT) {
         rpc_fail(core, &origin, TOYSTORE_NOT_FOUND,
-                 "the node has no such disk; use a path from toystore disks");
+                 "the node has no such disk for chunks; use a path from toystore disks");
     } else if (event->status == -ENOSPC) {
         rpc_fail(
             core, &origin, TOYSTORE_NO_SPACE,

@@ -82,10 +82,18 @@ enum disk_state {
     DISK_DRAINED   /* empty, and takes no new bodies; it can be removed */
 };
 
+/* The contents of a directory. Each role but the first is that of the data directory. */
+enum disk_role { ROLE_CHUNKS, ROLE_METADATA, ROLE_BOTH };
+
 struct disk_report {
     char path[DISK_PATH_MAX];
-    char problem[160]; /* why it is absent, or why a drain makes no progress; otherwise empty */
+    char problem[160]; /* why it is absent or failing, or why a drain stalls; otherwise empty */
     enum disk_state state;
+    enum disk_role role;
+    uint64_t file_system;        /* equal for disks that share their space; 0: unknown */
+    int measure_error;           /* negative errno if the data directory cannot be measured */
+    int write_error;             /* negative errno while its writes or fsyncs fail; otherwise 0 */
+    uint64_t write_errors;       /* failed writes and fsyncs since the node started */
     uint64_t size, free;         /* of its file system, less the reserve; 0 while absent */
     uint64_t bodies, body_bytes; /* that the index locates on it */
     uint64_t corrupt;            /* unreadable bodies found on it since the node started */
@@ -106,8 +114,14 @@ struct body_report {
     bool scrub_asked;    /* the scrub that body_scrub() started is still running */
     struct pool_space pools[SPACE_POOLS]; /* all zero: the store has just one space */
     bool metadata_takes_bodies;           /* SPACE_BODIES includes SPACE_METADATA */
-    size_t disk_count;
+    size_t disk_count;                    /* the disks that take or have bodies come first */
+    size_t idle_count; /* then a data directory without any, and disks that wait for an upgrade */
     struct disk_report disks[DISKS_MAX];
 };
+
+static inline size_t body_report_devices(const struct body_report *report)
+{
+    return report->disk_count + report->idle_count;
+}
 
 #endif

@@ -44,6 +44,9 @@ struct bodies {
     const struct bodies_ops *ops;
 };
 
+/* Describes the entry's `measure_error` or `write_error` in its `problem`, unless it has one. */
+void disk_report_explain(struct disk_report *disk);
+
 /* ---- for any store: the bodies are values in it ---- */
 
 struct bodies *plain_bodies_new(const struct bodies_host *host);

@@ -3,11 +3,18 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/btrfs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "base/hash.h"
+#include "io/disks/write_health.h"
 
 #define LABEL_FILE "DISK"
 #define NEW_FILE   "NEW"
@@ -75,7 +82,25 @@ static int test_write(struct disk_check *check, int dir)
         close(fd);
     }
     unlinkat(dir, DRAFT_FILE, 0);
-    return status == -ENOSPC || status == -EDQUOT ? 0 : status;
+    if (check->is_failing) {
+        check->has_tried = true;
+        if (status == 0 || error_is_lack_of_space(status))
+            status = write_trial(dir, faccessat(dir, PACKS, F_OK, 0) == 0 ? PACKS : ".");
+        check->trial_status = status;
+    }
+    return error_is_lack_of_space(status) ? 0 : status;
+}
+
+/* Identifies the file system whose space the directory uses. Each Btrfs subvolume has a device
+ * number of its own, so there the file system's UUID is taken. */
+static uint64_t identify_file_system(int dir, const struct stat *directory)
+{
+    struct statfs kind;
+    struct btrfs_ioctl_fs_info_args btrfs = {0};
+    if (fstatfs(dir, &kind) == 0 && (uint32_t)kind.f_type == BTRFS_SUPER_MAGIC &&
+        ioctl(dir, BTRFS_IOC_FS_INFO, &btrfs) == 0)
+        return hash64(slice_of(btrfs.fsid, sizeof btrfs.fsid));
+    return directory->st_dev;
 }
 
 static int write_label(const struct disk_check *check, int dir)
@@ -146,7 +171,7 @@ static enum check_result check_directory(struct disk_check *check, int dir)
     int status = fstat(dir, &directory) < 0 ? -errno : disk_measure(dir, &check->space);
     if (status != 0)
         return fail(check, CHECKED_UNREADABLE, status);
-    check->device = directory.st_dev;
+    check->device = identify_file_system(dir, &directory);
     check->inode = directory.st_ino;
     status = read_label(check, dir);
     if (status == -ENOENT)

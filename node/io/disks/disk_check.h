@@ -33,6 +33,7 @@ struct disk_check {
     enum check_purpose purpose;
     bool is_data;            /* the data directory, which has no DISK file */
     bool is_fresh;           /* an empty directory is a new disk */
+    bool is_failing;         /* the test of a write includes a write_trial() */
     struct disk_label label; /* for a new disk */
     struct mount_notes mounts;
 
@@ -42,7 +43,9 @@ struct disk_check {
     struct disk_label found;
     bool renewed; /* it had the file NEW */
     bool can_read_cached, cannot_punch;
-    uint64_t device, inode;
+    bool has_tried; /* a trial write, whose result is `trial_status` */
+    int trial_status;
+    uint64_t device, inode; /* `device` is equal for directories that share their space */
     struct disk_space space;
 };
 

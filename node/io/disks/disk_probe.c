@@ -14,6 +14,27 @@ struct probe {
     struct disk_check check;
 };
 
+/* ---- write errors ---- */
+
+void disk_note_write_error(struct disk *disk, int status)
+{
+    if (read_error_is_passing(status) || status == -ENOENT) /* the pack's file was deleted */
+        return;
+    disk->syncs_each_write = true;
+    if (write_health_note_error(&disk->health, status))
+        disk->packs->host.changed(disk->packs->host.arg);
+}
+
+static void note_trial(struct disk *disk, const struct disk_check *check)
+{
+    struct packs *packs = disk->packs;
+    if (!check->has_tried || read_error_is_passing(check->trial_status) ||
+        !write_health_note_trial(&disk->health, check->trial_status, packs_tick_ms(&packs->bodies)))
+        return;
+    packs_log(packs, 2, "disk %s: writes work again", disk->path);
+    packs->host.changed(packs->host.arg);
+}
+
 /* ---- going offline ---- */
 
 void disk_release(struct disk *disk)
@@ -269,6 +290,7 @@ static void probe_on_done(struct job *job)
     struct disk *disk = probe->disk;
     disk->probing = false;
     if (!job->cancelled && disk->packs->state != PACKS_CLOSED) {
+        note_trial(disk, &probe->check);
         if (probe->dir == NULL && probe->check.purpose == CHECK_ONLINE)
             dropped_on_checked(disk, &probe->check);
         else if (probe->dir == NULL)
@@ -287,7 +309,7 @@ static void probe_on_done(struct job *job)
 static enum check_purpose purpose_of(const struct disk *disk)
 {
     if (disk->dir != NULL)
-        return disk->suspect ? CHECK_SUSPECT : CHECK_ONLINE;
+        return disk->suspect || disk->health.error != 0 ? CHECK_SUSPECT : CHECK_ONLINE;
     if (disk_is_dropped(disk))
         return CHECK_ONLINE; /* which neither writes nor locks */
     if (disk->packs->state == PACKS_STARTING)
@@ -312,6 +334,7 @@ void disk_probe(struct disk *disk)
                                       .purpose = purpose,
                                       .is_data = is_data,
                                       .is_fresh = disk->is_fresh,
+                                      .is_failing = disk->health.error != 0,
                                       .label = packs->label,
                                       .mounts = packs->mounts,
                                       .fd = -1}};

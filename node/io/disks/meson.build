@@ -22,5 +22,6 @@ disks_sources = files(
   'plain_bodies.c',
   'sharing.c',
   'workers.c',
+  'write_health.c',
   '../store/ledger_bodies.c',
   )

@@ -14,8 +14,6 @@
 
 #include "base/hash.h"
 
-#define PACKS "packs"
-
 enum { NAME_SIZE = sizeof PACKS "/00000000" };
 
 static void relative_path(const struct pack_name *name, char ret[NAME_SIZE])

@@ -35,6 +35,8 @@ static inline bool pack_stamp_continues(const struct pack_stamp *known,
     return (known->inode == 0 || known->inode == now->inode) && now->size >= known->size;
 }
 
+#define PACKS "packs" /* the directory of the pack files, on each disk */
+
 struct disk_space {
     uint64_t used, available;
 };

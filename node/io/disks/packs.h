@@ -5,6 +5,8 @@
  * - A range is punched only when a durable index has no body in it, and no ticket names it.
  * - A body counts as durable only below its pack's `synced`, or in a stable pack.
  * - A body is confirmed only if its pack's file has the stamp that the node left, or after a read.
+ * - After a write error, a disk accepts a body only with an fsync, until one such fsync succeeds
+ *   while the disk is no longer failing.
  * - A read error never frees a location. Only a commit, or a verified copy, does.
  * - Files are changed only through a directory descriptor whose DISK file was checked. */
 #ifndef TOYSTORE_IO_DISKS_PACKS_H
@@ -14,6 +16,7 @@
 #include "io/disks/bodies.h"
 #include "io/disks/index_page.h"
 #include "io/disks/pack_file.h"
+#include "io/disks/write_health.h"
 
 enum {
     DATA_DISK = 1,           /* the number of the place below the data directory */
@@ -161,7 +164,10 @@ struct disk {
     uint64_t tidy_generation; /* the oldest among the ranges of the running chore */
     size_t tickets;
     bool can_read_cached, cannot_punch, writes_slowly;
-    uint64_t device, inode, absent_since_ms;
+    struct write_health health;
+    bool syncs_each_write; /* see the invariants */
+    uint64_t device;       /* identifies the file system whose space it uses */
+    uint64_t inode, absent_since_ms;
     uint64_t cached_reads_from_ms; /* one has blocked the loop, so none is tried until then */
     struct disk_space space;
     uint64_t writing_bytes; /* of the writes that `space` does not show yet */
@@ -346,6 +352,8 @@ int index_rebuild(struct packs *packs);
 /* ---- disk_probe.c ---- */
 
 void disk_probe(struct disk *disk);
+/* Records a failed write or fsync. The disk is failing until its probes' trial writes succeed. */
+void disk_note_write_error(struct disk *disk, int status);
 /* Takes the disk offline until a probe succeeds, and records `what` and `status` as its problem.
  * Its requests go to other disks, or fail. */
 void disk_fail(struct disk *disk, const char *what, int status);

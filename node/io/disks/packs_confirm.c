@@ -52,6 +52,8 @@ static void confirm_end(struct confirmation *confirm, struct request *request)
     pack_compare(pack, &confirm->watch);
     if (read_error_is_passing(confirm->status) || confirm->sync_status < 0) {
         disk->suspect = disk->suspect || confirm->sync_status < 0;
+        if (confirm->sync_status < 0)
+            disk_note_write_error(disk, confirm->sync_status);
         request_finish(request, -EBUSY);
         return;
     }

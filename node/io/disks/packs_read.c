@@ -262,8 +262,10 @@ static void inspect_on_done(struct job *job)
         result->status = -ECANCELED;
     if (disk->packs->state != PACKS_CLOSED) {
         if (result->status < 0 && result->status != -ECANCELED &&
-            !read_error_is_passing(result->status))
+            !read_error_is_passing(result->status)) {
+            disk_note_write_error(disk, result->status);
             disk_fail(disk, "fsync fails", result->status);
+        }
         for (size_t i = 0; i < result->bodies && result->status == 0; i++) {
             int noted = body_note_read(disk, inspection->bodies[i].key,
                                        &inspection->bodies[i].place, inspection->bodies[i].status);

@@ -13,10 +13,30 @@ bool disk_is_reported(const struct disk *disk)
     return disk->configured && (active || disk->number != 0);
 }
 
+static enum disk_role role_of(const struct disk *disk)
+{
+    if (disk->number != DATA_DISK)
+        return ROLE_CHUNKS;
+    return disk_is_reported(disk) && disk_state(disk) != DISK_DRAINED ? ROLE_BOTH : ROLE_METADATA;
+}
+
+/* The problem of a draining disk means that the drain has stalled, which write errors do not. */
+void disk_report_explain(struct disk_report *disk)
+{
+    int error = disk->measure_error != 0 ? disk->measure_error : disk->write_error;
+    if (error != 0 && disk->problem[0] == '\0' && disk->state != DISK_DRAINING)
+        snprintf(disk->problem, sizeof disk->problem, "%s: %s",
+                 disk->measure_error != 0 ? "it cannot be measured" : "writes or fsyncs fail",
+                 strerror(-error));
+}
+
 static void report_disk(struct disk *disk, struct disk_report *ret)
 {
     const struct scrub *scrub = &disk->scrub;
     *ret = (struct disk_report){.state = disk_state(disk),
+                                .role = role_of(disk),
+                                .write_error = disk->dir != NULL ? disk->health.error : 0,
+                                .write_errors = disk->health.errors,
                                 .bodies = disk->bodies,
                                 .body_bytes = disk->bytes,
                                 .corrupt = disk->corrupt,
@@ -35,6 +55,9 @@ static void report_disk(struct disk *disk, struct disk_report *ret)
         ret->size = disk_space_usable(disk).size;
         ret->free = disk_space_usable(disk).free;
     }
+    if (ret->size != 0 || disk->number == DATA_DISK)
+        ret->file_system = disk->device;
+    disk_report_explain(ret);
     if (scrub->end_pack != 0 && disk->bytes > 0)
         ret->scrub_permille = (unsigned)min_u64(999, scrub->done_bytes * 1000 / disk->bytes);
 }
@@ -52,6 +75,11 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
         ret->scrub_asked = ret->scrub_asked || disk->scrub.asked;
         if (disk_is_reported(disk))
             report_disk(disk, &ret->disks[ret->disk_count++]);
+    }
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        struct disk *disk = packs->disks[i];
+        if (!disk_is_reported(disk) && (disk->number == DATA_DISK || disk->configured))
+            report_disk(disk, &ret->disks[ret->disk_count + ret->idle_count++]);
     }
     for (size_t i = 0; i < ret->disk_count; i++)
         ret->unverified += ret->disks[i].unverified;

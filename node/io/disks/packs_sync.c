@@ -200,9 +200,11 @@ static void sync_end(struct sync_job *sync)
     if (sync->status < 0) {
         packs_log(disk->packs, 0, "disk %s: fsync of packs/%08x failed: %s", disk->path,
                   (unsigned)pack->number, strerror(-sync->status));
+        disk_note_write_error(disk, sync->status);
         pack_distrust(pack);
         return;
     }
+    disk->syncs_each_write = disk->health.error != 0;
     pack->synced = sync->upto;
     pack_save(pack);
     pack_wake(pack);

@@ -9,7 +9,10 @@
 
 #include "io/disks/packs.h"
 
-enum { SMALL_PACK_SIZE = 32 << 20 /* without holes, only whole packs give space back */ };
+enum {
+    SMALL_PACK_SIZE = 32 << 20, /* without holes, only whole packs give space back */
+    FAILING_SHARE = 16          /* a failing disk is drawn so many times less often */
+};
 
 struct staged {
     struct pack *pack;
@@ -31,6 +34,7 @@ struct write_job {
 
     int status;
     bool refused, cannot_punch; /* refused: nothing was written */
+    bool is_full;               /* the file system had no free space for it */
     struct disk_space space;
     uint64_t took_ms;
 };
@@ -69,15 +73,23 @@ void ticket_discard(struct packs *packs, uint64_t ticket)
 
 /* ---- one write ---- */
 
-static int write_body(struct write_job *write)
+/* Measures the disk. Returns 0 if it has space for the write, and otherwise a negative errno. */
+static int check_space(struct write_job *write)
 {
     int status = disk_measure(write->dir->fd, &write->space);
     uint64_t keep = write->reserve;
     if (write->leaves_share)
         keep = max_u64(keep, (write->space.used + write->space.available) / BACKGROUND_SHARE);
+    write->is_full = status == 0 && write->space.available < keep + write->staged.span;
+    return write->is_full ? -ENOSPC : status;
+}
+
+static int write_body(struct write_job *write)
+{
+    int status = check_space(write);
     write->refused = true;
-    if (status < 0 || write->space.available < keep + write->staged.span)
-        return status < 0 ? status : -ENOSPC;
+    if (status < 0)
+        return status;
     write->watch.before = pack_stamp_at(&write->name);
     if (!pack_stamp_continues(&write->watch.known, &write->watch.before))
         return -EIDRM; /* the name no longer leads to the file that is open */
@@ -102,6 +114,8 @@ static void write_run(struct job *job)
     struct write_job *write = container_of(job, struct write_job, job);
     uint64_t began_ms = workers_now_ms();
     write->status = write_body(write);
+    if (error_is_lack_of_space(write->status) && !write->is_full)
+        check_space(write); /* another program may have filled the disk meanwhile */
     write->took_ms = workers_now_ms() - began_ms;
 }
 
@@ -117,7 +131,7 @@ static void write_succeeded(struct write_job *write)
             base_copy(&write->staged, sizeof write->staged));
     pack->tickets++;
     pack->disk->tickets++;
-    if ((request->flags & BODY_DURABLE) != 0 || pack->lost_writes)
+    if ((request->flags & BODY_DURABLE) != 0 || pack->lost_writes || pack->disk->syncs_each_write)
         pack_wait(pack, request);
     else
         request_finish(request, 0);
@@ -137,9 +151,10 @@ static void write_failed(struct write_job *write, int status)
     } else if (status == -EFBIG) {
         disk->cannot_punch = true; /* which makes packs small */
         pack_seal(pack);
-    } else if (status != -ENOSPC && status != -EDQUOT && !read_error_is_passing(status) &&
-               write->dir == disk->dir) {
-        disk_fail(disk, "it cannot be written", status);
+    } else if (!write->is_full && !read_error_is_passing(status) && write->dir == disk->dir) {
+        disk_note_write_error(disk, status);
+        if (!error_is_lack_of_space(status)) /* out of inodes, or over a quota: it can be read */
+            disk_fail(disk, "it cannot be written", status);
     }
     bool may_repeat =
         status == -EEXIST || is_replaced || (status == -EFBIG && write->staged.place.offset > 0);
@@ -301,6 +316,8 @@ static struct disk *draw_disk(struct request *request, bool *ret_busy)
         }
         uint64_t weight =
             1 + disk->space.available - min_u64(disk->space.available, disk_reserve(disk));
+        if (disk->health.error != 0)
+            weight = 1 + weight / FAILING_SHARE;
         total += weight;
         if (prng_below(&packs->prng, total) < weight)
             chosen = disk;

@@ -291,6 +291,7 @@ static int group_write(struct ledger *ledger, struct ledger_group *group)
     ledger_stage_end(ledger, group, status == 0);
     if (status < 0) {
         ledger_complain(ledger, "the store could not write", status);
+        ledger_device_note_error(ledger, status);
         ledger->room = 0; /* looked at anew */
     } else {
         for (size_t i = 0; i < group->write_count; i++)

@@ -35,13 +35,25 @@ void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
 
 /* ledger_bodies.c */
 /* Adds the batch's changes of bodies to the group, which must keep the batch. */
-/* Translates a batch whose body is shared. If it returns true, the batch must be written at once. */
+/* Translates a batch whose body is shared. If it returns true, the batch must be written at once.
+ */
 bool ledger_share_bodies(struct ledger *ledger, struct batch *batch);
 void ledger_body_changes(struct ledger_group *group, const struct batch *batch);
 void ledger_body_refused(struct ledger *ledger, const struct body_change *change); /* its commit */
 void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action);
 /* Completes an EVENT_ROOM that has the size of the data directory. `report` must be zeroed. */
 void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
+                          struct body_report *report);
+void ledger_report_soon(struct ledger *ledger); /* sends the core an EVENT_ROOM unasked */
+
+/* ledger_device.c */
+void ledger_device_note_error(struct ledger *ledger, int status); /* of a write to the store */
+/* The steps of each sync. The second runs on its thread, and only if the sync has succeeded. */
+void ledger_device_before_sync(struct ledger *ledger);
+void ledger_device_try(struct ledger *ledger);
+void ledger_device_after_sync(struct ledger *ledger, int status);
+/* Completes the data directory's entry in `report`, from an EVENT_ROOM that has its size. */
+void ledger_device_report(const struct ledger *ledger, const struct core_event *measured,
                           struct body_report *report);
 
 /* ledger_purge.c */

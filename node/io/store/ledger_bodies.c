@@ -62,11 +62,15 @@ static void report_on_timer(uv_timer_t *timer)
         ledger_room_action(ledger, &(struct action){.type = ACTION_ROOM});
 }
 
-static void on_changed(void *arg)
+void ledger_report_soon(struct ledger *ledger)
 {
-    struct ledger *ledger = arg;
     if (!uv_is_active((uv_handle_t *)&ledger->bodies.report_timer))
         uv_timer_start(&ledger->bodies.report_timer, report_on_timer, REPORT_DELAY_MS, 0);
+}
+
+static void on_changed(void *arg)
+{
+    ledger_report_soon(arg);
 }
 
 static void on_reclaimed(void *arg)
@@ -299,6 +303,7 @@ void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
         return;
     allow_packs(ledger, false);
     bodies->store->ops->report(bodies->store, report);
+    ledger_device_report(ledger, event, report);
     event->bodies = report;
     if (bodies->packs == NULL || event->status != 0)
         return;

@@ -1,7 +1,8 @@
 /* ledger_sync: makes what was written survive a power loss, on the thread pool: at once for durable
  * commits, one sync serving all that wait, and every second for the log of the others.
  *
- * Enters from io/store/ledger.c; leaves to the store, and to io/store/ledger.c with commits that are done. */
+ * Enters from io/store/ledger.c; leaves to the store, and to io/store/ledger.c with commits that
+ * are done. */
 #include "io/store/ledger.h"
 
 #include <stdlib.h>
@@ -53,6 +54,8 @@ static void on_work(uv_work_t *work)
         ledger->sync_log ? ops->sync_log(ledger->store) : ops->sync(ledger->store);
     if (ledger->sync_status == 0 && ledger->start_bytes != NULL)
         ledger->sync_status = start_file_write(&ledger->start, ledger->start_bytes);
+    if (ledger->sync_status == 0)
+        ledger_device_try(ledger);
 }
 
 static void on_synced(uv_work_t *work, int status)
@@ -76,6 +79,7 @@ static void on_synced(uv_work_t *work, int status)
     }
     if (ledger->driver->closing)
         return;
+    ledger_device_after_sync(ledger, ledger->sync_status);
     if (ledger->sync_status == 0 && ledger->bodies.packs != NULL) {
         ledger->bodies.synced = ledger->bodies.syncing;
         packs_synced(ledger->bodies.packs, ledger->bodies.synced);
@@ -111,6 +115,7 @@ static void begin_sync(struct ledger *ledger)
     if (ledger->bodies.packs != NULL)
         ledger->bodies.syncing = packs_sync_begins(ledger->bodies.packs);
     ledger->start_bytes = start_file_take(&ledger->start);
+    ledger_device_before_sync(ledger);
     uv_timer_stop(&ledger->sync_timer);
     uv_queue_work(&ledger->driver->loop, &ledger->work, on_work, on_synced);
 }
@@ -129,8 +134,9 @@ void ledger_close(struct ledger *ledger)
         packs_flush(ledger->bodies.packs);
     bool soiled = ledger->store != NULL && (ledger->dirty || ledger->values_dirty);
     if (soiled && ledger->store->ops->sync(ledger->store) < 0)
-        driver_log(ledger->driver, 0, "the store could not be synced at shutdown: a power loss "
-                                      "could lose its last writes; check the disk");
+        driver_log(ledger->driver, 0,
+                   "the store could not be synced at shutdown: a power loss "
+                   "could lose its last writes; check the disk");
     else if (soiled)
         ledger_names_synced(ledger);
     ledger->dirty = ledger->values_dirty = false;

@@ -1,10 +1,13 @@
 disk_tests = [
+  'btrfs_subvolumes',
   'conversion',
   'damaged_database',
   'damaged_names',
   'damaged_small',
   'damaged_values',
   'deltas',
+  'devices_fail',
+  'devices_fill',
   'disk_directory',
   'disk_fails',
   'disk_full',

@@ -6,6 +6,7 @@
  *               milliseconds longer. "all 5" fails all of these calls, "punch 95" fails
  *               fallocate, and "hang 1" blocks them all. A third word limits the fault to paths
  *               that contain it, and a fourth to vector reads of that byte ("read 5 /packs/ 8192").
+ *               "writeback 5" fails only a writer's syncs, as when the kernel has lost its pages.
  * FAULTS_POWER  when set, each file that was synced notes in its attribute user.synced how much
  *               of it that was: what a power loss would leave (power_loss.py)
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead */
@@ -215,18 +216,24 @@ static void dawdle(int fd)
     pause_ms(fault_of("delay", fd));
 }
 
+static bool sync_fails(int fd)
+{
+    return fails("sync", fd) ||
+           ((fcntl(fd, F_GETFL) & O_ACCMODE) != O_RDONLY && fails("writeback", fd));
+}
+
 int fsync(int fd)
 {
     REAL("fsync", sync_fn)
     dawdle(fd);
-    return fails("sync", fd) ? -1 : sync_noted(fd, real);
+    return sync_fails(fd) ? -1 : sync_noted(fd, real);
 }
 
 int fdatasync(int fd)
 {
     REAL("fdatasync", sync_fn)
     dawdle(fd);
-    return fails("sync", fd) ? -1 : sync_noted(fd, real);
+    return sync_fails(fd) ? -1 : sync_noted(fd, real);
 }
 
 static int sync_entry(const char *path, const struct stat *status, int type, struct FTW *ftw)

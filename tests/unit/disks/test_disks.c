@@ -94,6 +94,24 @@ static void a_failing_disk_fails_no_write(void **state)
     }
 }
 
+/* Only the packs fail here, and the trial writes pass, as on a thin pool with reused blocks. */
+static void a_disk_that_has_lost_a_write_gets_no_unsynced_body(void **state)
+{
+    (void)state;
+    start("ab");
+    fault("writeback 5 /a/packs/0");
+    put_range(COUNT, BODY_DURABLE);
+    assert_int_equal(disk_report("a")->write_error, -EIO);
+    struct disk *disk = container_of(fixture.bodies, struct packs, bodies)->disks[1];
+    disk->health.error_ms -= RECOVERY_TICKS * packs_tick_ms(fixture.bodies);
+    tick();
+    assert_int_equal(disk_report("a")->write_error, 0);
+    put_range(COUNT, 0);
+    assert_int_equal(disk_report("a")->bodies, 0);
+    assert_int_equal(disk_report("a")->write_error, -EIO);
+    assert_int_equal(count_readable(), COUNT);
+}
+
 static void a_hung_disk_holds_up_one_write_only(void **state)
 {
     (void)state;
@@ -421,6 +439,7 @@ int main(void)
         TEST(bodies_go_to_disks_in_proportion_to_free_space),
         TEST(only_a_conversion_may_use_the_reserve),
         TEST(a_failing_disk_fails_no_write),
+        TEST(a_disk_that_has_lost_a_write_gets_no_unsynced_body),
         TEST(a_hung_disk_holds_up_one_write_only),
         TEST(a_disk_that_fails_writes_is_still_read),
         TEST(an_unmounted_disk_is_absent_then_failed_and_returns),
