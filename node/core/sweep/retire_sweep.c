@@ -408,6 +408,8 @@ void retire_sweep(struct core *core)
 {
     struct retire *retire = core->retire;
     struct sweep *sweep = &retire->sweep;
+    if (!core->ready)
+        sweep_repair_step(core, false);
     if (sweep->busy || !core->ready)
         return;
     sweep->scans = 0;

@@ -8,6 +8,7 @@
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
+#include "core/view/view.h"
 
 enum {
     REPAIR_PASSES_MAX = 3,
@@ -21,12 +22,19 @@ static void set_state(struct core *core, enum sweep_repair_state state, unsigned
     repair->not_before_us = core->now_us + pause_ms * UINT64_C(1000);
 }
 
+/* A node that has left, or waits to be added, owns no chunk. */
+static bool is_in_layouts(const struct core *core)
+{
+    return view_newest(core) != NULL &&
+           (layout_find(view_oldest(core), core->id) || layout_find(view_newest(core), core->id));
+}
+
 void sweep_repair_request(struct core *core)
 {
     if (!protocol_allows(core, PROTOCOL_IN_USE))
         return;
     core->retire->sweep.repair.passes = 0;
-    set_state(core, REPAIR_WANTED, 0);
+    set_state(core, is_in_layouts(core) ? REPAIR_WANTED : REPAIR_DONE, 0);
 }
 
 bool sweep_repair_has_ended(const struct core *core, const struct session *session)

@@ -24,6 +24,8 @@ place 4 left || fail "node 4 has not left"
 wait $puts
 [ ! -s "$work/puts" ] || fail "$(cat "$work/puts")"
 ts 4 leave >/dev/null 2>&1 || fail "leave again: $?"
+timeout 100 toystore --node "$(host 1)" repair >"$work/repair" 2>&1 ||
+    fail "repair beside a node that has left: $? $(cat "$work/repair")"
 stop_node 4 || fail "node 4 ends with $?"
 check_keys 1 before 20
 check_keys 2 during 60
