@@ -8,9 +8,10 @@
 #include <unistd.h>
 
 #include "base/base.h"
+#include "cli/backup/checksum.h"
 #include "cli/backup/tar_output.h"
 
-enum { SIZE = 5 * TAR_OUTPUT_BLOCK };
+enum { SIZE = 5 * TAR_OUTPUT_BLOCK, END_MARKER = 2 * 512 };
 
 static uint8_t bytes[SIZE], other[SIZE], found[2 * SIZE];
 static char path[] = "/tmp/toystore-output-XXXXXX";
@@ -34,8 +35,14 @@ static void check(size_t first, size_t taken)
     assert_int_equal(fread(found, 1, sizeof found, file), SIZE + TAR_OUTPUT_BLOCK); /* and an end */
     fclose(file);
     assert_memory_equal(found, bytes, SIZE);
-    for (size_t i = SIZE; i < SIZE + TAR_OUTPUT_BLOCK; i++)
+    for (size_t i = SIZE; i < SIZE + END_MARKER; i++)
         assert_int_equal(found[i], 0);
+    struct checksum checksum = {0};
+    char text[CHECKSUM_TEXT_SIZE];
+    checksum_add(&checksum, slice_of(bytes, SIZE));
+    checksum_text(checksum_value(&checksum), text);
+    assert_non_null(memmem(found + SIZE, TAR_OUTPUT_BLOCK, text, strlen(text)));
+    assert_null(memchr(found + SIZE, other[0], TAR_OUTPUT_BLOCK));
 }
 
 static void what_is_taken_back_leaves_no_trace(void **state)
