@@ -293,6 +293,7 @@ core_names = [
   'core/report/health.c',
   'core/report/health_data.c',
   'core/report/health_devices.c',
+  'core/report/gap_log.c',
   'core/report/lost_data.c',
   'core/report/health_last_check.c',
   'core/report/paths.c',

@@ -36,6 +36,7 @@
 #include "core/replica/tree.h"
 #include "core/report/report.h"
 #include "core/report/health.h"
+#include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire.h"
@@ -591,6 +592,7 @@ static const struct core_hooks hooks = {
     .collected = collect_heard,
     .damaged = on_damaged,
     .lost = on_lost,
+    .gap = gap_log_add,
     .body_wanted = on_body_wanted,
     .outdated = on_outdated,
     .snapshot = history_ask,

@@ -54,8 +54,7 @@ void gaps_tick(struct core *core)
 
 void gaps_on_read(struct core *core, uint64_t at_us, struct slice key)
 {
-    core_log(core, LOG_ERROR, "a snapshot has lost its version of \"%.*s\"", (int)key.size,
-             (const char *)key.data);
+    core->hooks->gap(core, key);
     core->history->gaps.found_us = at_us;
     gaps_tick(core);
 }

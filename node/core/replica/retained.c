@@ -261,8 +261,7 @@ void retained_on_write(struct core *core, struct replica_op *op)
             retained_note_add(work, retained_version_note(core, work, i));
         if (reg->past[i].how != PAST_GAP || (known != NULL && known->how == PAST_GAP))
             continue;
-        core_log(core, LOG_ERROR, "a snapshot has lost its version of \"%.*s\"",
-                 (int)work->key.size, (const char *)work->key.data);
+        core->hooks->gap(core, work->key);
         /* The sweep then rewrites the note that the version had while it was whole. */
         core->retained->visit_all = core->retained->visit_all || known != NULL;
     }

@@ -17,6 +17,7 @@
 #include "core/replica/tree.h"
 #include "core/report/chunk_use.h"
 #include "core/report/corrupt_files.h"
+#include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
 #include "core/report/paths.h"
 #include "core/delegate/delegate.h"
@@ -41,6 +42,7 @@ struct reports *reports_new(void)
     reports->damage = corrupt_files_new();
     reports->paths = paths_new();
     reports->lost = lost_data_new();
+    reports->gaps = gap_log_new();
     reports->use = chunk_use_new();
     reports->troubles = health_checks_new();
     pool_init(&reports->stats, report_stat_size, REPORTS_MAX);
@@ -63,6 +65,7 @@ void reports_free(struct reports *reports)
     paths_free(reports->paths);
     chunk_use_free(reports->use);
     lost_data_free(reports->lost);
+    gap_log_free(reports->gaps);
     corrupt_files_free(reports->damage);
     health_checks_free(reports->troubles);
     clear(&reports->stats, report_stat_clear);

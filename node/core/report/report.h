@@ -13,6 +13,7 @@ struct reports {
     struct corrupt_files *damage;
     struct paths *paths; /* one for each enum paths_user */
     struct lost_data *lost;
+    struct gap_log *gaps;
     struct chunk_use *use;
     struct health_checks *troubles;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */

@@ -42,6 +42,8 @@ struct core_hooks {
     void (*damaged)(struct core *core, struct slice key);
     /* The copy was corrupt, and no replica has the key: its data is lost. */
     void (*lost)(struct core *core, struct slice key);
+    /* A snapshot lacks its version of the key. */
+    void (*gap)(struct core *core, struct slice key);
     /* A commit has listed a body as missing. If `key` is not empty, an fsync waits for that one. */
     void (*body_wanted)(struct core *core, struct slice key);
     /* The data directory is of a time before that start of this node, which is over. */

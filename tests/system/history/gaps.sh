@@ -43,7 +43,8 @@ done
 wait_for 30 named || fail "history: $(toystore history)"
 wait_for 10 warned || fail "status: $(toystore status)"
 toystore history --json | grep -q '"gaps": true' || fail "history --json: $(toystore history --json)"
-grep -q "lost its version of \"dir/${lost[0]}\"" "$work/n1.log" || fail "the log does not name the file"
+wait_for 10 grep -q "lost its version of \"dir/${lost[0]}\"" "$work/n1.log" ||
+    fail "the log does not name the file"
 
 has_kept() { # WHAT: the standard input names every file that was kept
     local text name
