@@ -102,6 +102,7 @@ toystore_so = shared_library('toystore', link_whole: node_libs, dependencies: no
   link_depends: toystore_map)
 
 jansson = dependency('jansson')
+subdir('verdict')
 subdir('http')
 subdir('s3')
 

@@ -298,6 +298,7 @@ core_names = [
   'core/report/health_last_check.c',
   'core/report/paths.c',
   'core/report/report.c',
+  'core/report/report_cluster.c',
   'core/report/report_disks.c',
   'core/report/report_look.c',
   'core/report/report_move.c',

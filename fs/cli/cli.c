@@ -6,8 +6,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+static char last_complaint[400];
+
+const char *cli_last_complaint(void)
+{
+    return last_complaint;
+}
+
 int cli_complain(const char *what, const char *why)
 {
+    snprintf(last_complaint, sizeof last_complaint, "%s: %s", what[0] ? what : "/", why);
     fprintf(stderr, "toystore: %s: %s\n", what[0] ? what : "/", why);
     return EXIT_NO_QUORUM;
 }

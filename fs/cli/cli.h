@@ -65,6 +65,7 @@ static inline struct toystore_bytes cli_key(const char *text)
 
 /* "toystore: WHAT: WHY"; EXIT_NO_QUORUM. */
 int cli_complain(const char *what, const char *why);
+const char *cli_last_complaint(void); /* "WHAT: WHY", or "" */
 /* The same of a file of this machine, standard output for instance; `error` is a negative errno.
  * EXIT_NO: it is not the cluster's fault. */
 int cli_complain_of_file(const char *file, int error);
@@ -112,11 +113,12 @@ const char *class_usage_problem(const struct cli *cli); /* or NULL */
 int run_report(struct cli *cli); /* the report named like the command */
 int run_ring(struct cli *cli);
 int run_repair(struct cli *cli);
-int run_status(struct cli *cli);
 int run_leave(struct cli *cli);
 int run_join(struct cli *cli);
 int run_remove(struct cli *cli);
 int run_replace(struct cli *cli);
+/* status.c: */
+int run_status(struct cli *cli);
 /* secret.c: */
 int run_secret(struct cli *cli);
 /* key.c: */

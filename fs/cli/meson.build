@@ -20,6 +20,8 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'client/dial.c',
   'client/directory.c',
   'client/file_version.c',
+  'client/health.c',
+  'client/job_record.c',
   'client/lookup.c',
   'client/loss_guard.c',
   'client/loss_record.c',
@@ -49,8 +51,7 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'cmd/rewrite.c',
   'cmd/secret.c',
   'cmd/snapshot.c',
-  'cmd/status_losses.c',
-  'cmd/status_summary.c',
+  'cmd/status.c',
   'cmd/stripe.c',
   'cmd/value.c',
   'command.c',
@@ -62,4 +63,4 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'watch.c',
   )
 toystore_cli = executable('toystore', cli_sources, include_directories: include,
-  link_with: [s3_keys_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)
+  link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)

@@ -1,6 +1,6 @@
 /* control: serves .toystore/: the node's reports as JSON, as in a mount, and a health check for
  * monitoring programs. */
-#include "http/exchange.h"
+#include "http/cluster.h"
 
 #include "rules/loss_list.h"
 
@@ -115,11 +115,13 @@ void control_serve(struct exchange *exchange)
         serve_health(exchange);
         return;
     }
-    if (strcmp(name, "status") == 0)
+    if (strcmp(name, "cluster") == 0)
+        cluster_serve(exchange);
+    else if (strcmp(name, "status") == 0)
         exchange_submit(exchange, &losses, status_on_losses_read);
     else if (strcmp(name, "members") == 0 || strcmp(name, "ring") == 0)
         reply_report(exchange);
     else
         reply_problem(exchange, 404,
-                      "no such report; try members, ring, status, metrics or health");
+                      "no such report; try cluster, members, ring, status, metrics or health");
 }

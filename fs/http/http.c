@@ -1,6 +1,7 @@
 /* http: the life of one HTTP request, from its headers to its response. */
 #include "http/exchange.h"
 
+#include "http/cluster.h"
 #include "http/escape.h"
 #include "http/headers.h"
 #include "http/listener.h"
@@ -20,11 +21,17 @@ struct http {
     struct listener listener;
     struct admission admission;
     struct list exchanges;
+    struct cluster_cache *cluster;
 };
 
 struct toystore *http_node(struct http *http)
 {
     return http->node;
+}
+
+struct cluster_cache *http_cluster_cache(struct http *http)
+{
+    return http->cluster;
 }
 
 /* ---- one exchange ---- */
@@ -402,6 +409,7 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
     http->node = node;
     vfs_pool_init(&http->pool, &http->node, (struct vfs_config){0});
     list_init(&http->exchanges);
+    http->cluster = cluster_cache_new(&http->node);
     int status = listener_parse_address("--http", config->address, &address, error, error_size);
     if (status == 0) {
         snprintf(http->admission.host, sizeof http->admission.host, "%s", address.host);
@@ -446,5 +454,6 @@ void http_free(struct http *http)
     listener_stop(&http->listener);
     vfs_pool_abandon(&http->pool);
     admission_free(&http->admission);
+    cluster_cache_free(http->cluster);
     free(http);
 }

@@ -14,6 +14,7 @@ http_lib = static_library('toystore_http', files(
   'admission.c',
   'archive.c',
   'clients.c',
+  'cluster.c',
   'conditions.c',
   'control.c',
   'credentials.c',
@@ -25,6 +26,7 @@ http_lib = static_library('toystore_http', files(
   'listener.c',
   'listing.c',
   'metrics.c',
+  'metrics_cluster.c',
   'renewal.c',
   'snapshot_view.c',
   'upload.c',
@@ -32,5 +34,5 @@ http_lib = static_library('toystore_http', files(
   'vfs_pool.c',
   ), pages, include_directories: include,
   link_with: http_text_lib, dependencies: [jansson, microhttpd, gnutls, openssl])
-http_libs = [http_lib, fs_lib]
+http_libs = [http_lib, verdict_lib, fs_lib]
 http_deps = [jansson, microhttpd, gnutls]

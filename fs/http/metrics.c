@@ -2,20 +2,13 @@
  * the older text format, which differs in the names of counters. */
 #include "http/metrics.h"
 
-#include "http/exchange.h"
+#include "http/cluster.h"
 #include "http/headers.h"
-#include "rules/key.h"
-#include "rules/loss_list.h"
-#include "store/keys.h"
-#include "transfer/mirror_name.h"
 
-#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
-enum { BACKUP_MS = 1000 };
 static const char *const kind_words[] = {"gauge", "counter", "histogram"};
 
 static const struct metric {
@@ -49,8 +42,7 @@ void metrics_describe(struct metrics_page *page, const char *name, enum metric_k
     metrics_printf(page, "# TYPE toystore_%s%s %s\n", name, total, kind_words[kind]);
 }
 
-/* Appends an escaped label value; names may contain quotes and backslashes. */
-static void add_label(struct metrics_page *page, const char *text)
+void metrics_add_label(struct metrics_page *page, const char *text)
 {
     for (; text && *text; text++) {
         if (*text == '"' || *text == '\\')
@@ -169,7 +161,7 @@ static void add_troubles(struct metrics_page *page, const json_t *troubles)
     {
         metrics_printf(page, "toystore_trouble{what=\"%s\",text=\"",
                        json_string_value(json_object_get(trouble, "what")));
-        add_label(page, json_string_value(json_object_get(trouble, "text")));
+        metrics_add_label(page, json_string_value(json_object_get(trouble, "text")));
         metrics_printf(page, "\"} 1\n");
     }
 }
@@ -183,7 +175,7 @@ static void add_absent(struct metrics_page *page, const json_t *absent)
     json_array_foreach(absent, index, name)
     {
         metrics_printf(page, "toystore_member_absent{member=\"");
-        add_label(page, json_string_value(name));
+        metrics_add_label(page, json_string_value(name));
         metrics_printf(page, "\"} 1\n");
     }
 }
@@ -229,10 +221,10 @@ static void add_disk_metric(struct metrics_page *page, const struct metric *metr
             continue;
         metrics_printf(page, "toystore_%s%s{path=\"", metric->name,
                        metric->kind == COUNTER ? "_total" : "");
-        add_label(page, json_string_value(json_object_get(disk, "path")));
+        metrics_add_label(page, json_string_value(json_object_get(disk, "path")));
         if (json_is_string(value)) {
             metrics_printf(page, "\",%s=\"", metric->field);
-            add_label(page, json_string_value(value));
+            metrics_add_label(page, json_string_value(value));
         }
         metrics_printf(page, "\"} %lld\n",
                        json_is_integer(value) ? json_integer_value(value) : !json_is_false(value));
@@ -266,7 +258,7 @@ static void add_version(struct metrics_page *page, const json_t *version)
 {
     metrics_describe(page, "build_info", GAUGE, "The version of this program.");
     metrics_printf(page, "toystore_build_info{version=\"");
-    add_label(page, json_string_value(version));
+    metrics_add_label(page, json_string_value(version));
     metrics_printf(page, "\"} 1\n");
 }
 
@@ -328,50 +320,8 @@ static void add_report(struct metrics_page *page, struct toystore *node, const c
     free(text);
 }
 
-/* Returns true if the mirror's age counts from this snapshot: it is the confirmed one, or the
- * source has none yet. A first run that never completes must raise the alert too. */
-static bool gives_age(const struct history_settings *settings, const struct mirror_name *name)
-{
-    struct mirror_name other;
-    for (size_t i = 0; name->state == CUT_SENDING && i < settings->name_count; i++)
-        if (mirror_name_parse(settings->names[i].text, &other) && other.state == CUT_SENT &&
-            other.mirror == name->mirror && other.path == name->path)
-            return false;
-    return name->state != CUT_RECEIVING;
-}
-
-/* Adds the age of each mirror's last confirmed cut, from the encoded snapshot settings. */
-static void add_mirrors(struct metrics_page *page, struct slice history)
-{
-    struct history_settings *settings = base_alloc(sizeof *settings);
-    size_t count = history_settings_decode(history, settings) ? settings->name_count : 0;
-    bool described = false;
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    for (size_t i = 0; i < count; i++) {
-        const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
-        struct mirror_name name;
-        if (snapshot == NULL || !mirror_name_parse(settings->names[i].text, &name) ||
-            !gives_age(settings, &name))
-            continue;
-        if (!described)
-            metrics_describe(page, "mirror_age_seconds", GAUGE,
-                             "Age of a mirror's last confirmed cut.");
-        described = true;
-        metrics_printf(page,
-                       "toystore_mirror_age_seconds{mirror=\"%s-%08" PRIx32 "-%08" PRIx32
-                       "\",role=\"%s\"} %" PRId64 "\n",
-                       name.label, name.path, name.mirror,
-                       name.state == CUT_RECEIVED ? "receiver" : "source",
-                       (int64_t)now.tv_sec - (int64_t)(snapshot->time_us / 1000000));
-    }
-    free(settings);
-}
-
-/* Replies with the page of all metrics, as OpenMetrics if the client accepts that format.
- * `backup_s` is the time of the latest backup, or 0 if there is none. `history` has the encoded
- * snapshot settings, or is empty. */
-static void reply_metrics(struct exchange *exchange, uint64_t backup_s, struct slice history)
+/* Replies with the page of all metrics, as OpenMetrics if the client accepts that format. */
+static void reply_metrics(struct exchange *exchange, const struct cluster_view *cluster)
 {
     const char *accept = exchange_header(exchange, "Accept");
     struct metrics_page page = {.open_metrics =
@@ -384,14 +334,7 @@ static void reply_metrics(struct exchange *exchange, uint64_t backup_s, struct s
     add_http_times(&page);
     if (add_extension)
         add_extension(&page);
-    if (backup_s > 0) {
-        metrics_describe(&page, "last_backup_timestamp_seconds", GAUGE,
-                         "Start of the latest backup of the whole store, as Unix time.");
-        metrics_printf(&page, "toystore_last_backup_timestamp_seconds %llu\n",
-                       (unsigned long long)backup_s);
-    }
-    if (history.size > 0)
-        add_mirrors(&page, history);
+    metrics_add_cluster(&page, cluster);
     metrics_printf(&page, "# EOF\n");
     reply_text(exchange, 200,
                page.open_metrics ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
@@ -400,72 +343,7 @@ static void reply_metrics(struct exchange *exchange, uint64_t backup_s, struct s
     buf_free(&page.out);
 }
 
-/* A request for the page, while it waits for the cluster. */
-struct scrape {
-    struct exchange *exchange;
-    uint64_t backup_s;
-};
-
-/* Starts to read a key for the page. Returns false if the node does not accept the request. */
-static bool scrape_read(struct scrape *scrape, const char *key, toystore_done_fn *done)
-{
-    struct toystore_request request = {
-        .type = TOYSTORE_GET, .key = bytes_of(slice_str(key)), .deadline_ms = BACKUP_MS};
-    return toystore_submit(http_node(scrape->exchange->http), &request, done, scrape) == 0;
-}
-
-static struct slice value_of(const struct toystore_result *result)
-{
-    bool found = result->status == TOYSTORE_OK && result->version_count > 0;
-    return found ? slice_from(result->versions[0].value) : slice_str("");
-}
-
-static void scrape_end(struct scrape *scrape, struct slice history)
-{
-    struct exchange *exchange = scrape->exchange;
-    exchange_submit_done(exchange);
-    if (!exchange->gone)
-        reply_metrics(exchange, scrape->backup_s, history);
-    free(scrape);
-    exchange_wake(exchange);
-}
-
-static void scrape_on_history_read(void *arg, const struct toystore_result *result)
-{
-    scrape_end(arg, value_of(result));
-}
-
-/* The node notes the record of losses as it reads it. */
-static void scrape_on_losses_read(void *arg, const struct toystore_result *result)
-{
-    struct scrape *scrape = arg;
-    (void)result;
-    if (scrape->exchange->gone || !scrape_read(scrape, KEY_HISTORY, scrape_on_history_read))
-        scrape_end(scrape, slice_str(""));
-}
-
-static void scrape_on_backup_read(void *arg, const struct toystore_result *result)
-{
-    struct scrape *scrape = arg;
-    bool answers = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
-    if (value_of(result).size > 0)
-        number_read(value_of(result), &scrape->backup_s);
-    if (!answers || scrape->exchange->gone ||
-        !scrape_read(scrape, KEY_LOSSES, scrape_on_losses_read))
-        scrape_end(scrape, slice_str(""));
-}
-
-/* Serves the metrics page, after reading the losses and the times of the latest backup and of the
- * mirrors from the cluster. All other metrics are local, and are reported even if the cluster does
- * not answer. */
 void metrics_serve(struct exchange *exchange)
 {
-    struct scrape *scrape = base_copy(&(struct scrape){.exchange = exchange}, sizeof *scrape);
-    if (!scrape_read(scrape, KEY_BACKUP, scrape_on_backup_read)) {
-        free(scrape);
-        reply_metrics(exchange, 0, slice_str(""));
-        return;
-    }
-    exchange->asked++;
-    exchange->waits = true;
+    cluster_peek(exchange, reply_metrics);
 }

@@ -18,6 +18,8 @@ void metrics_describe(struct metrics_page *page, const char *name, enum metric_k
                       const char *help);
 void metrics_printf(struct metrics_page *page, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Appends an escaped label value; names may contain quotes and backslashes. */
+void metrics_add_label(struct metrics_page *page, const char *text);
 
 /* A histogram of request durations. */
 enum { DURATION_BOUNDS = 13 };

@@ -35,6 +35,12 @@ void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_S
              state_words[name->state]);
 }
 
+void mirror_name_title(const struct mirror_name *name, char ret[MIRROR_TITLE_SIZE])
+{
+    snprintf(ret, MIRROR_TITLE_SIZE, "%s-%08" PRIx32 "-%08" PRIx32, name->label, name->path,
+             name->mirror);
+}
+
 void mirror_part_format(const struct mirror_name *name, uint32_t receiver,
                         char ret[SNAPSHOT_NAME_SIZE_MAX + 1])
 {

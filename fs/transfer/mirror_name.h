@@ -7,7 +7,7 @@
 
 #include "rules/history_settings.h"
 
-enum { MIRROR_LABEL_SIZE_MAX = 16, MIRROR_EPOCH_MAX = 0xfff };
+enum { MIRROR_LABEL_SIZE_MAX = 16, MIRROR_EPOCH_MAX = 0xfff, MIRROR_TITLE_SIZE = 40 };
 
 enum cut_state {
     CUT_SENDING,   /* the receiver has not confirmed it, as far as the source knows */
@@ -28,6 +28,8 @@ struct mirror_name {
 /* Returns a name with the label and the path hash of `directory`, a normalized key. */
 struct mirror_name mirror_name_of(const char *directory);
 void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_SIZE_MAX + 1]);
+/* Formats LABEL-PATH-MIRROR, which names the mirror in `toystore status` and in metrics. */
+void mirror_name_title(const struct mirror_name *name, char ret[MIRROR_TITLE_SIZE]);
 /* Returns false if `text` is not the name of a mirror's snapshot. */
 bool mirror_name_parse(const char *text, struct mirror_name *ret);
 

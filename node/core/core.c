@@ -38,12 +38,14 @@
 #include "core/report/health.h"
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
+#include "core/report/report_cluster.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
+#include "rules/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,6 +161,11 @@ void core_ask_always(struct core *core, bool always)
     core->config.asks_always = always;
 }
 
+void core_set_secrets(struct core *core, const struct secret_ids *secrets)
+{
+    core->reports->secrets = *secrets;
+}
+
 /* ---- calls of the embedding API ---- */
 
 static void reply(struct core *core, uint64_t call, const struct toystore_result *result)
@@ -184,6 +191,12 @@ static void call_done(struct core *core, uint64_t call, const struct toystore_re
     leave_when_idle(core);
 }
 
+static bool asks_for_cluster_report(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_GET &&
+           slice_equal(slice_public(request->key), slice_str(KEY_CLUSTER_REPORT));
+}
+
 static void on_call(struct core *core, const struct core_event *event)
 {
     if (core->stopping)
@@ -193,7 +206,10 @@ static void on_call(struct core *core, const struct core_event *event)
                      "this node has not joined its cluster yet");
     else if (core->calls_open >= CALLS_MAX)
         reply_failed(core, event->call, TOYSTORE_BUSY, "too many requests under way");
-    else {
+    else if (asks_for_cluster_report(event->request)) {
+        if (!report_cluster_ask(core, reply, event->call))
+            reply_failed(core, event->call, TOYSTORE_BUSY, "too many reports are in progress");
+    } else {
         core->calls_open++;
         if (event->request->attributes.flags & REQUEST_OF_HOLDER)
             delegate_ask(core, event->request, call_done, event->call);

@@ -25,6 +25,9 @@ uint64_t core_deadline(const struct core *core); /* in now_us; UINT64_MAX: none 
 void core_free(struct core *core);
 /* Gets are not answered from memory (PROTOCOL 10). */
 void core_ask_always(struct core *core, bool always);
+/* Sets what the report "status" says about this process's secrets. */
+struct secret_ids;
+void core_set_secrets(struct core *core, const struct secret_ids *secrets);
 
 /* Of TOYSTORE_META: a driver keeps a copy of these pairs where the loss of the store does not reach,
  * as new as the last durable commit, and gives it back as core_config.start. */

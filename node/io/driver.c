@@ -439,6 +439,7 @@ void driver_guard(struct driver *driver, struct guard *guard)
 {
     guard_free(driver->guard);
     driver->guard = guard;
+    core_set_secrets(driver->core, guard ? guard_secret_ids(guard) : &(struct secret_ids){0});
     if (driver->running)
         tcp_guard_changed(&driver->tcp);
 }

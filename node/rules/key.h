@@ -17,6 +17,8 @@
 /* Then FILEID: an owner of that counts for a quota, and nothing stands there. */
 #define KEY_QUOTA_USE ".toystore/quotas/"
 #define KEY_BACKUP   ".toystore/backup" /* when the last whole one was begun, in seconds */
+/* Nothing stands here: a get by the embedding process returns the report "cluster". */
+#define KEY_CLUSTER_REPORT ".toystore/reports/cluster"
 #define KEY_DIRS     ".toystore/dirs/"  /* then FILEID, then the name of an entry */
 
 /* The sequence in a chunk's name has 4 bits of format, 20 bits of salt, with which a clone finds the

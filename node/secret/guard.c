@@ -62,6 +62,21 @@ static SSL_CTX *context_new(const SSL_METHOD *method)
     return context;
 }
 
+static bool derive_ids(struct guard *guard)
+{
+    static_assert((int)SECRET_IDS_MAX == (int)SECRETS_MAX, "an id for each secret");
+    const struct secrets *secrets = &guard->secrets;
+    guard->ids = (struct secret_ids){.count = secrets->count, .open = secrets->open};
+    for (unsigned i = 0; i < secrets->count; i++) {
+        uint8_t bytes[sizeof(uint32_t)];
+        if (!secret_derive(secrets->texts[i], "secret id", slice_str(""), bytes, sizeof bytes))
+            return false;
+        for (size_t at = 0; at < sizeof bytes; at++)
+            guard->ids.ids[i] = guard->ids.ids[i] << 8 | bytes[at];
+    }
+    return true;
+}
+
 struct guard *guard_new(const struct secrets *secrets, const char *host, char *error,
                         size_t error_size)
 {
@@ -70,7 +85,7 @@ struct guard *guard_new(const struct secrets *secrets, const char *host, char *e
     guard->accepts = context_new(TLS_server_method());
     guard->calls = context_new(TLS_client_method());
     if (guard->accepts && guard->calls && trust_all(guard) && use_own_certificate(guard, host) &&
-        seal_init(guard))
+        seal_init(guard) && derive_ids(guard))
         return guard;
     snprintf(error, error_size,
              "cannot create a certificate: OpenSSL lacks Ed25519, HKDF or AES-GCM");
@@ -91,4 +106,9 @@ void guard_free(struct guard *guard)
 bool guard_is_open(const struct guard *guard)
 {
     return guard->secrets.open;
+}
+
+const struct secret_ids *guard_secret_ids(const struct guard *guard)
+{
+    return &guard->ids;
 }

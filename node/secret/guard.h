@@ -4,6 +4,7 @@
 #define TOYSTORE_SECRET_GUARD_H
 
 #include "base/buf.h"
+#include "rules/secret_ids.h"
 #include "secret/secrets.h"
 
 struct guard;
@@ -15,6 +16,7 @@ struct guard *guard_new(const struct secrets *secrets, const char *host, char *e
 void guard_free(struct guard *guard);
 /* Whether peers without a secret are also accepted, as callers and as servers. */
 bool guard_is_open(const struct guard *guard);
+const struct secret_ids *guard_secret_ids(const struct guard *guard);
 
 /* ---- tls.c: connections, TLS 1.3 with a certificate on both sides ---- */
 

@@ -10,6 +10,7 @@ enum { SEAL_SALT_SIZE = 16, SEAL_KEY_SIZE = 16 };
 
 struct guard {
     struct secrets secrets;
+    struct secret_ids ids;
     SSL_CTX *accepts, *calls;
     uint8_t salt[SEAL_SALT_SIZE]; /* random, so that no two processes encrypt with the same key */
     uint8_t key[SEAL_KEY_SIZE];

@@ -6,6 +6,7 @@
 #include "cli/backup/chain.h"
 #include "cli/backup/index_file.h"
 #include "cli/backup/passes.h"
+#include "cli/client/job_record.h"
 #include "cli/client/loss_guard.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
@@ -13,6 +14,7 @@
 
 #include "rules/key.h"
 #include "transfer/pax.h"
+#include "verdict/job_failures.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -319,5 +321,7 @@ int backup_command(struct cli *cli)
                      : EXIT_NO;
     index_file_close(&command.index_file);
     index_free(&command.index);
+    if (*directory == '\0' && cli->at == NULL)
+        job_record_end(cli, JOB_BACKUP, "", status);
     return status;
 }

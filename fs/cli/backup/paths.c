@@ -1,6 +1,8 @@
 /* Paths inside an archive; see paths.h. */
 #include "cli/backup/paths.h"
 
+#include "cli/cli.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -27,7 +29,7 @@ char *path_clean(const char *name)
 
 void report_path(const char *path, const char *cause)
 {
-    fprintf(stderr, "toystore: %s: %s\n", *path ? path : ".", cause);
+    cli_complain(*path ? path : ".", cause);
 }
 
 char *path_join(const char *directory, const char *name)

@@ -91,6 +91,7 @@ struct delivery {
     struct record_call call;
     struct loss_list spooled, record;
     struct loss_list *undelivered;
+    size_t delivered_files;
 };
 
 static bool deliver_file(void *arg, struct slice bytes)
@@ -107,10 +108,11 @@ static bool deliver_file(void *arg, struct slice bytes)
     }
     if (call->status != TOYSTORE_OK)
         loss_list_merge(delivery->undelivered, &delivery->spooled);
+    delivery->delivered_files += call->status == TOYSTORE_OK;
     return call->status == TOYSTORE_OK;
 }
 
-void loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
+bool loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
                          struct loss_list *undelivered)
 {
     struct delivery *delivery = base_alloc(sizeof *delivery);
@@ -120,5 +122,7 @@ void loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char
     loss_spool_take_all(cluster, deliver_file, delivery);
     loss_list_clear(&delivery->spooled);
     loss_list_clear(&delivery->record);
+    bool has_delivered = delivery->delivered_files > 0;
     free(delivery);
+    return has_delivered;
 }

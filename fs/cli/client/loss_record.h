@@ -17,8 +17,8 @@ enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_m
 enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
                                              struct loss_list *list);
 /* Delivers the losses that mounts of the cluster with this id have left on this machine. Adds those
- * that it cannot deliver to *undelivered. */
-void loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
+ * that it cannot deliver to *undelivered. Returns true if it has delivered any. */
+bool loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
                          struct loss_list *undelivered);
 
 #endif

@@ -1,8 +1,8 @@
 /* change: enters from toystore.c, leaves to a node by remote.h and to the terminal by watch.h. */
 #include "change.h"
 
-#include "cli/render.h"
 #include "cli/watch.h"
+#include "verdict/fields.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -18,8 +18,7 @@ enum {
     UNKNOWN = 4,
     POLL_MS = 250,
     JOIN_S = 60,
-    FORCE_NO_WAIT_MS = 10000,
-    LAST_ASK_MS = 2000
+    FORCE_NO_WAIT_MS = 10000
 };
 
 static void pause_a_little(void)
@@ -28,49 +27,10 @@ static void pause_a_little(void)
     nanosleep(&pause, NULL);
 }
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static int lost(const char *node, const struct remote *remote)
 {
     fprintf(stderr, "toystore: %s: %s\n", node, remote_error(remote));
     return NO_NODE;
-}
-
-/* ---- status ---- */
-
-/* For people, on a terminal, one line; for who reads standard output all that the node knows, and
- * the line on standard error. Programs that want JSON are told of what is the matter alone. */
-static void print_status(const struct health *health, const struct change_options *options)
-{
-    bool terminal = isatty(STDOUT_FILENO) && !options->json;
-    if (!health->alive || !health->status)
-        return;
-    if ((!terminal || options->verbose) && (options->json || !render(health->status)))
-        puts(health->status);
-    fflush(stdout);
-    if (terminal && health->last_check[0] != 0)
-        puts(health->last_check);
-    if (terminal)
-        puts(health->verdict);
-    else if (!options->json)
-        fprintf(stderr, "toystore: %s\n", health->verdict);
-}
-
-static void say_all(const struct health *health)
-{
-    const char *key;
-    json_t *line;
-    json_object_foreach(health->notes, key, line)
-        fprintf(stderr, "toystore: %s\n", json_string_value(line));
-    json_object_foreach(health->troubles, key, line)
-        fprintf(stderr, "toystore: %s\n", json_string_value(line));
-    if (health->why[0] != 0)
-        fprintf(stderr, "toystore: %s\n", health->why);
 }
 
 /* What is left to do behind a change. */
@@ -79,53 +39,8 @@ static void say_troubles(struct remote *remote)
     struct health health;
     fflush(stdout);
     health_ask(remote, &health);
-    health.why[0] = 0;
-    say_all(&health);
+    health_print_warnings(&health, WITHOUT_CONDITIONS);
     health_free(&health);
-}
-
-/* In a terminal a movement is watched to its end, below the status, and the verdict comes once more
- * behind it; whoever does not want that has Ctrl-C and --no-wait. With --wait the status comes
- * behind it. */
-int change_status(struct remote *remote, const char *node, const struct change_options *options)
-{
-    int64_t end = now_ms() + (options->wait ? remote_left_ms() : 0);
-    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
-    bool live = watch.terminal && !options->json && !options->wait && !options->no_wait;
-    bool printed = false;
-    struct health health;
-    for (;;) {
-        if (options->wait && remote_left_ms() < LAST_ASK_MS)
-            remote_give_up_after(LAST_ASK_MS); /* a node that is well gets to say so */
-        health_ask(remote, &health);
-        bool waits =
-            options->wait && (health.why[0] != 0 || health.ends) && !health.holds && now_ms() < end;
-        if (!health.alive || !(waits || (live && health.moves)))
-            break;
-        if (live && !printed)
-            print_status(&health, options);
-        printed = live;
-        if (!options->json)
-            watch_show(&watch, &health);
-        health_free(&health);
-        pause_a_little();
-    }
-    watch_end(&watch);
-    if (!printed)
-        print_status(&health, options);
-    else if (health.alive && health.status)
-        puts(health.verdict);
-    fflush(stdout);
-    bool well = health.why[0] == 0 && json_object_size(health.troubles) == 0;
-    int status = well ? DONE : NOT_WELL;
-    if (!health.alive || !health.status)
-        status = lost(node, remote);
-    else
-        say_all(&health);
-    if (status == NOT_WELL && health.tolerance[0] != 0)
-        fprintf(stderr, "toystore: %s\n", health.tolerance);
-    health_free(&health);
-    return status;
 }
 
 /* ---- leave and remove ---- */
@@ -151,12 +66,12 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
                         const struct change_options *options, enum toystore_status *ret_status,
                         char **ret_message)
 {
-    int64_t end = now_ms() + FORCE_NO_WAIT_MS;
+    uint64_t end = watch_now_ms() + FORCE_NO_WAIT_MS;
     for (unsigned tries = 0;; tries++) {
         if (!remote_change(remote, what, member, options->force, options->accept_loss, ret_status,
                            ret_message))
             return false;
-        if (*ret_status != TOYSTORE_BUSY || !options->force || (options->no_wait && now_ms() > end))
+        if (*ret_status != TOYSTORE_BUSY || !options->force || (options->no_wait && watch_now_ms() > end))
             return true;
         if (tries == 1000 / POLL_MS && !options->no_wait)
             fprintf(stderr, "toystore: %s: waiting: %s\n", member, *ret_message);
@@ -192,17 +107,17 @@ static int ask(struct remote *remote, const char *node, const char *what, const 
 
 static bool has_left(const struct health *health)
 {
-    return strcmp(health->place, "left") == 0 || strcmp(health->place, "removed") == 0;
+    return field_is(health->status, "place", "left") || field_is(health->status, "place", "removed");
 }
 
 static bool has_joined(const struct health *health)
 {
-    return strcmp(health->place, "in") == 0 && !health->moves;
+    return field_is(health->status, "place", "in") && !health->verdict.moves;
 }
 
 static bool is_settled(const struct health *health)
 {
-    return !health->moves;
+    return !health->verdict.moves;
 }
 
 /* The wish is durable and goes on without us: whoever loses the node may simply ask again. */
@@ -218,24 +133,23 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
             pause_a_little();
         health_ask(remote, &health);
         watch_show(&watch, &health);
-        bool over = !health.alive || !health.status || done(&health);
-        if (over && (!health.alive || !health.status)) {
+        bool over = !health.status || done(&health);
+        if (over && !health.status) {
             status = lost(node, remote);
             fprintf(stderr,
                     "toystore: the change was accepted and continues in the cluster; to follow it, "
                     "run %s\n",
                     again);
         }
-        if (over && status == DONE && health.lacks_chunks && done != has_left) {
-            health.why[0] = 0;
-            say_all(&health);
+        if (over && status == DONE && health.verdict.lacks_chunks && done != has_left) {
+            health_print_warnings(&health, WITHOUT_CONDITIONS);
             fputs("toystore: the change is made, but some chunks could not be copied yet; see "
                   "toystore disks\n",
                   stderr);
             status = NOT_WELL;
         }
-        if (!over && !health.moves && health.why[0] != 0 && !explained) {
-            fprintf(stderr, "toystore: waiting: %s\n", health.why);
+        if (!over && !health.verdict.moves && *health_condition(&health) && !explained) {
+            fprintf(stderr, "toystore: waiting: %s\n", health_condition(&health));
             explained = true;
         }
         health_free(&health);
@@ -443,13 +357,13 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     return result;
 }
 
-static int wait_for(struct remote *remote, const char *node, const char *newcomer, int64_t end)
+static int wait_for(struct remote *remote, const char *node, const char *newcomer, uint64_t end)
 {
     bool alive = true, said = false;
     while (!in_ring(remote, newcomer, &alive)) {
         if (!alive)
             return lost(node, remote);
-        if (now_ms() >= end) {
+        if (watch_now_ms() >= end) {
             fprintf(stderr,
                     "toystore: %s has not joined the ring; start it with --seed and an empty data "
                     "directory\n",
@@ -468,7 +382,7 @@ static int wait_for(struct remote *remote, const char *node, const char *newcome
 int change_replace(struct remote *remote, const char *node, const char *member,
                    const char *newcomer, const struct change_options *options)
 {
-    int64_t end = now_ms() + (options->wait ? (int64_t)options->wait_s : JOIN_S) * 1000;
+    uint64_t end = watch_now_ms() + (options->wait ? (uint64_t)options->wait_s : JOIN_S) * 1000;
     int status = may_replace(remote, member, newcomer, false);
     if (status == DONE)
         status = wait_for(remote, node, newcomer, end);
@@ -499,7 +413,7 @@ static size_t copies_wanted; /* by this command */
 
 static bool has_copies(const struct health *health)
 {
-    return !health->moves && health->copies == copies_wanted;
+    return !health->verdict.moves && health->verdict.copies == copies_wanted;
 }
 
 /* Asks before going below three replicas. A current node refuses a change that would lose the
@@ -508,7 +422,9 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
 {
     struct health health;
     health_ask(remote, &health);
-    size_t now = health.copies;
+    size_t now = health.verdict.copies;
+    char down[sizeof health.verdict.down];
+    memcpy(down, health.verdict.down, sizeof down);
     health_free(&health);
     if (copies == 0 || copies > 2)
         return DONE;
@@ -516,12 +432,12 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
         return cannot_check(remote, node, "the present number of copies");
     if (copies >= now)
         return DONE;
-    if (health.down[0] != 0) {
+    if (down[0] != 0) {
         fprintf(
             stderr,
             "toystore: cannot change copies to %zu while %s is down: some keys would lose their "
             "quorum, and the change could not be undone; start or remove that member first\n",
-            copies, health.down);
+            copies, down);
         return NOT_WELL;
     }
     fprintf(stderr, "toystore: %s\n",

@@ -1,5 +1,4 @@
-/* change: the commands that watch a cluster and change who owns: status, leave, join, remove,
- * replace, config copies.
+/* change: the commands that change a cluster's layout: leave, join, remove, replace, config copies.
  * Each returns the exit status of toystore(1). */
 #ifndef TOYSTORE_FS_CHANGE_H
 #define TOYSTORE_FS_CHANGE_H
@@ -7,13 +6,12 @@
 #include "cli/client/remote.h"
 
 struct change_options {
-    bool json, force, accept_loss, no_wait;
+    bool force, accept_loss, no_wait;
     bool verbose; /* status: all that is known, on a terminal too */
     bool wait;    /* status: until all is well, wait_s at most */
     unsigned wait_s;
 };
 
-int change_status(struct remote *remote, const char *node, const struct change_options *options);
 /* Makes a node that has left a storing member again. */
 int change_join(struct remote *remote, const char *node, const struct change_options *options);
 int change_leave(struct remote *remote, const char *node, const struct change_options *options);

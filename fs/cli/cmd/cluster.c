@@ -99,13 +99,7 @@ int run_repair(struct cli *cli)
     return check_after_repair(cli) == EXIT_DONE ? scrubbed : EXIT_NO;
 }
 
-/* ---- status, leave, remove ---- */
-
-int run_status(struct cli *cli)
-{
-    cli->change.json = cli->json;
-    return change_status(cli->remote, cli->node, &cli->change);
-}
+/* ---- leave, remove ---- */
 
 int run_leave(struct cli *cli)
 {

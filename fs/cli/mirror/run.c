@@ -1,6 +1,9 @@
 /* The beginning and the end of a run; see run.h. */
 #include "cli/mirror/run.h"
 
+#include "base/hash.h"
+#include "base/text.h"
+#include "cli/client/job_record.h"
 #include "cli/client/snapshot_settings.h"
 
 #include <signal.h>
@@ -12,8 +15,39 @@
 
 struct progress run_progress;
 
+static struct {
+    const struct cli *cli;
+    const uint32_t *mirror;
+} recorded;
+
+void run_record_end_of(const struct cli *cli, const uint32_t *mirror)
+{
+    recorded.cli = cli;
+    recorded.mirror = mirror;
+}
+
+/* A job is known by its machine and its state file, because a first run that fails keeps no id. */
+void run_record_end(int status)
+{
+    const struct cli *cli = recorded.cli;
+    char host[65] = "", job[60], title[MIRROR_TITLE_SIZE];
+    if (cli == NULL)
+        return;
+    recorded.cli = NULL;
+    struct mirror_name name = mirror_name_of(cli->argv[1]);
+    name.mirror = *recorded.mirror;
+    mirror_name_title(&name, title);
+    char *path = text_path(cli->mirror.state);
+    gethostname(host, sizeof host - 1);
+    snprintf(job, sizeof job, "mirror-%016llx-%016llx", (unsigned long long)hash64(slice_str(host)),
+             (unsigned long long)hash64(slice_str(path)));
+    free(path);
+    job_record_end(cli, job, title, status);
+}
+
 void run_exit(int status)
 {
+    run_record_end(status);
     _exit(status); /* requests in progress still own memory */
 }
 

@@ -23,6 +23,12 @@ struct run {
 /* Fills in `run` for the directory in cli->argv[1], and checks that the cluster can mirror. */
 void run_begin(struct run *run, struct cli *cli);
 
+/* From now on, the end of the process is recorded as that of a run of the sender whose mirror has
+ * the id *mirror by then. With NULL, nothing is recorded. */
+void run_record_end_of(const struct cli *cli, const uint32_t *mirror);
+/* Records the end now, for a caller that does not end with run_exit(). */
+void run_record_end(int status);
+
 /* Prints "toystore: OBJECT: MESSAGE" and ends the process with `status`. */
 _Noreturn void run_stop(int status, const char *object, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -301,6 +301,7 @@ int run_mirror(struct cli *cli)
     struct sender sender = {0};
     /* Directory times must include the changes that ended before this command began. */
     uint64_t settled_ms = run_now_ms() + directory_time_lag_ms;
+    run_record_end_of(cli, &sender.file.state.mirror);
     state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
     run_begin(&sender.run, cli);
     int status = loss_guard_check(cli, "mirror");
@@ -314,6 +315,7 @@ int run_mirror(struct cli *cli)
     send_cut(&sender, take_cut(&sender.run));
     link_send(sender.link, (struct message){.type = MESSAGE_BYE});
     link_close(sender.link);
+    run_record_end(EXIT_DONE);
     close(sender.file.fd);
     return EXIT_DONE;
 }

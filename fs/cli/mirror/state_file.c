@@ -20,11 +20,14 @@ void state_file_open(struct state_file *file, const char *name, const char *dire
         run_stop(EXIT_NO, name, "cannot open the state file: %s", strerror(errno));
     if (!S_ISREG(attr.st_mode))
         run_stop(EXIT_NO, name, "the state file must be a regular file");
-    if (flock(file->fd, LOCK_EX | LOCK_NB) != 0)
-        run_stop(EXIT_NO, name, "%s",
-                 errno == EWOULDBLOCK
-                     ? "another run of toystore mirror is using this state file; wait until it ends"
-                     : strerror(errno));
+    int error = flock(file->fd, LOCK_EX | LOCK_NB) != 0 ? errno : 0;
+    if (error == EWOULDBLOCK) {
+        run_record_end_of(NULL, NULL); /* the mirror is not failing */
+        run_stop(EXIT_NO, name,
+                 "another run of toystore mirror is using this state file; wait until it ends");
+    }
+    if (error != 0)
+        run_stop(EXIT_NO, name, "%s", strerror(error));
     ssize_t size = pread(file->fd, bytes, sizeof bytes, 0);
     if (size < 0)
         run_stop(EXIT_NO, name, "cannot read the state file: %s", strerror(errno));

@@ -20,6 +20,7 @@
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
 #include "core/report/paths.h"
+#include "core/report/report_cluster.h"
 #include "core/delegate/delegate.h"
 #include "core/report/health.h"
 #include "core/retire/retire.h"
@@ -50,6 +51,7 @@ struct reports *reports_new(void)
     pool_init(&reports->samples, report_sample_size, REPORTS_MAX);
     pool_init(&reports->drains, sizeof(struct rpc_origin), REPORTS_MAX);
     pool_init(&reports->surveys, sizeof(struct rpc_origin), REPORTS_MAX);
+    report_cluster_init(&reports->collections);
     return reports;
 }
 
@@ -71,6 +73,7 @@ void reports_free(struct reports *reports)
     clear(&reports->stats, report_stat_clear);
     clear(&reports->plans, report_plan_clear);
     clear(&reports->samples, report_sample_clear);
+    clear(&reports->collections, report_cluster_clear);
     pool_free(&reports->drains);
     pool_free(&reports->surveys);
     free(reports);
@@ -176,6 +179,16 @@ static void put_address(struct json *json, const char *name, const struct addres
     json_text(json, name, text);
 }
 
+static void put_secrets(const struct secret_ids *secrets, struct json *json)
+{
+    json_open(json, "secrets", '[');
+    for (unsigned i = 0; i < secrets->count; i++)
+        json_format(json, NULL, "%08x", secrets->ids[i]);
+    if (secrets->open)
+        json_text(json, NULL, "open");
+    json_close(json, ']');
+}
+
 static void report_status(struct core *core, struct json *json, const struct survey_result *survey)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
@@ -205,6 +218,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
         report_tolerance_fields(core, json, survey);
     rpc_refusal(core, refusal, sizeof refusal);
     json_text(json, "refused_by", refusal);
+    put_secrets(&core->reports->secrets, json);
     put_clocks(core, json);
     put_disk(json, &core->condition);
     json_u64(json, "partitions_owned", counts.owned);
@@ -422,6 +436,10 @@ void report_handle(struct core *core, const struct rpc_request *request)
     }
     if (slice_equal(ask.what, slice_str("plan"))) {
         report_plan(core, request, ask.argument);
+        return;
+    }
+    if (slice_equal(ask.what, slice_str("cluster"))) {
+        report_cluster_handle(core, &request->origin, ask.argument);
         return;
     }
     if (slice_equal(ask.what, slice_str("moments")) && core->started) {

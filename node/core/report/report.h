@@ -4,6 +4,7 @@
 
 #include "base/pool.h"
 #include "core/rpc/rpc.h"
+#include "rules/secret_ids.h"
 
 struct reports;
 struct corrupt_files;
@@ -19,6 +20,8 @@ struct reports {
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */
     struct pool surveys;               /* likewise (report_tolerance.c) */
+    struct pool collections;           /* of report_cluster.c */
+    struct secret_ids secrets;
 };
 struct reports *reports_new(void);
 void reports_free(struct reports *reports);

@@ -1,0 +1,25 @@
+/* health: collects the evidence for the cluster's verdict through the connected node. */
+#ifndef TOYSTORE_CLI_CLIENT_HEALTH_H
+#define TOYSTORE_CLI_CLIENT_HEALTH_H
+
+#include "cli/client/remote.h"
+#include "verdict/verdict.h"
+
+struct health {
+    /* The status report of the connected node, with the fault tolerance. NULL: the node has not
+     * answered, and the verdict is empty. */
+    json_t *status;
+    struct verdict verdict;
+};
+
+/* Also delivers the losses that wait on this machine. */
+void health_ask(struct remote *remote, struct health *ret);
+void health_free(struct health *health);
+
+enum health_warnings { ALL_WARNINGS, WITHOUT_CONDITIONS };
+/* Prints a line for each warning on standard error, the advisory ones first. */
+void health_print_warnings(const struct health *health, enum health_warnings which);
+/* Returns what the cluster is waiting for or working on, or "". */
+const char *health_condition(const struct health *health);
+
+#endif

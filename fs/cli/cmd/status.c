@@ -1,0 +1,117 @@
+/* status: `toystore status` prints the cluster's verdict and the report of one node, at once, after
+ * a rebalance, or when the cluster is healthy. */
+#include "cli/cli.h"
+#include "cli/render.h"
+#include "cli/watch.h"
+#include "verdict/fields.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { POLL_MS = 250, LAST_ASK_MS = 2000 };
+
+/* Scripts search the node's report for its keys, so the verdict comes last, and without the list of
+ * members, which has many of those keys. */
+static void print_report(const struct health *health, bool as_json)
+{
+    json_t *report = json_copy(health->status);
+    if (as_json) {
+        json_t *verdict = json_copy(health->verdict.json);
+        json_object_del(verdict, "members");
+        json_object_del(verdict, "snapshots");
+        json_object_set_new(report, "health", verdict);
+    }
+    char *text = json_dumps(report, JSON_COMPACT);
+    if (text != NULL && (as_json || !render(text)))
+        puts(text);
+    free(text);
+    json_decref(report);
+    fflush(stdout);
+}
+
+static void print_ages(const json_t *verdict, FILE *out, const char *prefix)
+{
+    const json_t *mirrors = json_object_get(verdict, "mirrors");
+    fprintf(out, "%s%s\n", prefix, field_text(json_object_get(verdict, "last_check"), "text"));
+    fprintf(out, "%s%s\n", prefix, field_text(json_object_get(verdict, "backup"), "text"));
+    if (!json_is_array(mirrors))
+        fprintf(out, "%smirrors: unknown\n", prefix);
+    for (size_t i = 0; i < json_array_size(mirrors); i++)
+        fprintf(out, "%s%s\n", prefix, field_text(json_array_get(mirrors, i), "text"));
+}
+
+/* A terminal shows the summary first. A pipe gets the node's report, and standard error the summary
+ * in its released wording, which lacks the fault tolerance. */
+static void print_status(const struct health *health, const struct cli *cli)
+{
+    const json_t *verdict = health->verdict.json;
+    if (cli->json) {
+        print_report(health, true);
+    } else if (!isatty(STDOUT_FILENO)) {
+        print_report(health, false);
+        print_ages(verdict, stderr, "toystore: ");
+        fprintf(stderr, "toystore: %s\n", health->verdict.brief);
+    } else if (cli->change.verbose) {
+        print_report(health, false);
+        print_ages(verdict, stdout, "");
+        puts(field_text(verdict, "summary"));
+    } else {
+        puts(field_text(verdict, "summary"));
+        print_ages(verdict, stdout, "");
+    }
+}
+
+static void print_tolerance(const json_t *tolerance)
+{
+    long long replicated = field_number(tolerance, "replicated");
+    if (!json_is_integer(json_object_get(tolerance, "replicated")))
+        return;
+    fprintf(stderr, "toystore: replicated data can lose %lld more node%s", replicated,
+            replicated == 1 ? "" : "s");
+    if (json_object_get(tolerance, "coded") != NULL)
+        fprintf(stderr, ", and coded data %lld", field_number(tolerance, "coded"));
+    fputc('\n', stderr);
+}
+
+/* On a terminal, a rebalance is followed to its end below the status, and the summary is then
+ * repeated. With --wait, the status comes after the progress. */
+int run_status(struct cli *cli)
+{
+    const struct change_options *options = &cli->change;
+    uint64_t end_ms = watch_now_ms() + (options->wait ? remote_left_ms() : 0);
+    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
+    bool follows = watch.terminal && !cli->json && !options->wait && !options->no_wait;
+    bool is_printed = false;
+    struct health health;
+    for (;;) {
+        if (options->wait && remote_left_ms() < LAST_ASK_MS)
+            remote_give_up_after(LAST_ASK_MS); /* a healthy node gets to say so */
+        health_ask(cli->remote, &health);
+        bool waits = options->wait && health.verdict.may_recover && watch_now_ms() < end_ms;
+        if (!waits && !(follows && health.verdict.moves))
+            break;
+        if (follows && !is_printed)
+            print_status(&health, cli);
+        is_printed = follows;
+        if (!cli->json)
+            watch_show(&watch, &health);
+        health_free(&health);
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+    }
+    watch_end(&watch);
+    if (health.status == NULL) {
+        const char *why = remote_error(cli->remote);
+        return cli_complain(cli->node, *why ? why : "the node returned no status report");
+    }
+    if (is_printed)
+        puts(field_text(health.verdict.json, "summary"));
+    else
+        print_status(&health, cli);
+    fflush(stdout);
+    health_print_warnings(&health, ALL_WARNINGS);
+    bool is_healthy = health.verdict.healthy;
+    if (!is_healthy)
+        print_tolerance(json_object_get(health.verdict.json, "tolerance"));
+    health_free(&health);
+    return is_healthy ? EXIT_DONE : EXIT_NO;
+}

@@ -1,0 +1,242 @@
+/* cluster: see cluster.h. A *refresh* reads the cluster's records and the report "cluster", and
+ * then makes a verdict. A request is served by the first refresh that is recent enough for it.
+ *
+ * A scrape gives a refresh GRACE_MS to end. Once a refresh has taken longer, scrapes do not wait at
+ * all, and refreshes repeat in the background until one is quick again, or nothing scrapes. */
+#include "http/cluster.h"
+
+#include "rules/key.h"
+#include "store/backend_node.h"
+
+#include <stdlib.h>
+
+enum {
+    GRACE_MS = 500,
+    RECORDS_DEADLINE_MS = 2000,
+    REUSE_MAX_MS = 5000,
+    CURRENT_MS = 20000, /* older evidence counts as unknown */
+    BACKGROUND_PAUSE_MS = 3000,
+    BACKGROUND_MS = 5 * 60000 /* after the last scrape */
+};
+
+struct waiter {
+    struct list link;
+    struct exchange *exchange;
+    cluster_reply_fn *reply;
+    uint64_t since_ms; /* a refresh that began then, or later, is recent enough */
+    uint64_t timer;    /* ends a scrape's wait; else 0 */
+    struct cluster_cache *cache;
+};
+
+struct cluster_cache {
+    struct toystore **node;
+    struct list waiters;
+    unsigned open_steps; /* of the running refresh; 0: there is none */
+    uint64_t began_ms;   /* of the latest refresh */
+    json_t *evidence;    /* of the running refresh */
+    struct verdict_records records;
+    uint64_t records_ms; /* the start of the refresh that has read them */
+    struct verdict verdict;
+    uint64_t verdict_ms; /* likewise */
+    bool was_slow;       /* the last refresh took longer than GRACE_MS */
+    uint64_t scraped_ms, background_timer;
+};
+
+static uint64_t now_ms(void)
+{
+    return toystore_now_ns() / 1000000;
+}
+
+struct cluster_cache *cluster_cache_new(struct toystore **node)
+{
+    struct cluster_cache *cache = base_alloc(sizeof *cache);
+    cache->node = node;
+    list_init(&cache->waiters);
+    return cache;
+}
+
+/* The node has ended all requests, and with them all waits. */
+void cluster_cache_free(struct cluster_cache *cache)
+{
+    json_decref(cache->evidence);
+    verdict_records_clear(&cache->records);
+    verdict_clear(&cache->verdict);
+    free(cache);
+}
+
+/* ---- replies ---- */
+
+static struct cluster_view current_view(const struct cluster_cache *cache)
+{
+    static const struct verdict_records unknown;
+    uint64_t now = now_ms(), age_ms = now - cache->verdict_ms;
+    return (struct cluster_view){.verdict = age_ms <= CURRENT_MS ? cache->verdict.json : NULL,
+                                 .age_s = (double)age_ms / 1000,
+                                 .records = now - cache->records_ms <= CURRENT_MS ? &cache->records
+                                                                                  : &unknown};
+}
+
+static void waiter_end(struct waiter *waiter)
+{
+    struct exchange *exchange = waiter->exchange;
+    struct cluster_view view = current_view(waiter->cache);
+    if (waiter->timer != 0)
+        toystore_cancel(*waiter->cache->node, waiter->timer);
+    list_remove(&waiter->link);
+    exchange_submit_done(exchange);
+    if (!exchange->gone)
+        waiter->reply(exchange, &view);
+    free(waiter);
+    exchange_wake(exchange);
+}
+
+static void waiter_on_timer(void *arg)
+{
+    struct waiter *waiter = arg;
+    waiter->timer = 0;
+    waiter_end(waiter);
+}
+
+/* ---- refreshing ---- */
+
+static void refresh_start(struct cluster_cache *cache);
+
+static void background_on_timer(void *arg)
+{
+    struct cluster_cache *cache = arg;
+    cache->background_timer = 0;
+    refresh_start(cache);
+}
+
+static json_t *load_report(struct toystore *node, const char *what)
+{
+    char *text = toystore_report(node, what);
+    json_t *report = text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
+    free(text);
+    return report;
+}
+
+/* For a node that cannot ask the others, as before it has joined. They then count as unknown. */
+static json_t *load_local_evidence(struct toystore *node)
+{
+    json_t *status = load_report(node, "status"), *members = load_report(node, "members");
+    json_t *ring = load_report(node, "ring");
+    json_t *evidence =
+        verdict_local_evidence(status, members, ring, toystore_wall_ns() / 1000000000);
+    json_decref(status);
+    json_decref(members);
+    json_decref(ring);
+    return evidence;
+}
+
+static void refresh_end_step(struct cluster_cache *cache)
+{
+    if (--cache->open_steps > 0)
+        return;
+    if (cache->evidence == NULL)
+        cache->evidence = load_local_evidence(*cache->node);
+    verdict_clear(&cache->verdict);
+    verdict_make(&(struct verdict_evidence){cache->evidence, &cache->records, NULL},
+                 &cache->verdict);
+    json_decref(cache->evidence);
+    cache->evidence = NULL;
+    cache->verdict_ms = cache->began_ms;
+    cache->was_slow = now_ms() - cache->began_ms > GRACE_MS;
+    LIST_EACH(link, &cache->waiters)
+    {
+        struct waiter *waiter = container_of(link, struct waiter, link);
+        if (waiter->since_ms <= cache->began_ms)
+            waiter_end(waiter);
+    }
+    if (!list_empty(&cache->waiters))
+        refresh_start(cache);
+    else if (cache->was_slow && cache->background_timer == 0 && cache->scraped_ms != 0 &&
+             now_ms() - cache->scraped_ms < BACKGROUND_MS)
+        cache->background_timer =
+            toystore_after(*cache->node, BACKGROUND_PAUSE_MS, background_on_timer, cache);
+}
+
+static void refresh_on_records(void *arg)
+{
+    struct cluster_cache *cache = arg;
+    cache->records_ms = cache->began_ms;
+    refresh_end_step(cache);
+}
+
+static void refresh_on_evidence(void *arg, const struct toystore_result *result)
+{
+    struct cluster_cache *cache = arg;
+    if (result->status == TOYSTORE_OK && result->version_count > 0)
+        cache->evidence = json_loadb(result->versions[0].value.data, result->versions[0].value.size,
+                                     JSON_ALLOW_NUL, NULL);
+    refresh_end_step(cache);
+}
+
+/* Does nothing while a refresh runs. If the node is stopping, the refresh ends at once. */
+static void refresh_start(struct cluster_cache *cache)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET,
+                                   .key = slice_to_public(slice_str(KEY_CLUSTER_REPORT))};
+    if (cache->open_steps > 0)
+        return;
+    cache->began_ms = now_ms();
+    cache->open_steps = 1;
+    cache->open_steps += verdict_records_read(&cache->records, backend_node(cache->node),
+                                              RECORDS_DEADLINE_MS, refresh_on_records, cache);
+    cache->open_steps += toystore_submit(*cache->node, &get, refresh_on_evidence, cache) == 0;
+    refresh_end_step(cache);
+}
+
+/* ---- requests ---- */
+
+/* Returns how long a verdict serves new requests. Every member may be scraped, and each refresh
+ * asks all members, so this grows with the square: 4 ms for 3 members, and 5 s for 100. */
+static uint64_t reuse_ms(const struct cluster_cache *cache)
+{
+    size_t members = json_array_size(json_object_get(cache->verdict.json, "members"));
+    return min_u64(members * members / 2, REUSE_MAX_MS);
+}
+
+static void await_verdict(struct exchange *exchange, cluster_reply_fn *reply, bool is_scrape)
+{
+    struct cluster_cache *cache = http_cluster_cache(exchange->http);
+    uint64_t now = now_ms(), since_ms = now - min_u64(reuse_ms(cache), now);
+    struct waiter *waiter = base_alloc(sizeof *waiter);
+    *waiter =
+        (struct waiter){.exchange = exchange, .reply = reply, .since_ms = since_ms, .cache = cache};
+    list_push_back(&cache->waiters, &waiter->link);
+    exchange->asked++;
+    exchange->waits = true;
+    bool is_recent = cache->verdict.json != NULL && cache->verdict_ms >= since_ms;
+    bool is_slow = cache->was_slow || (cache->open_steps > 0 && now - cache->began_ms > GRACE_MS);
+    if (is_recent || (is_scrape && is_slow))
+        waiter_end(waiter);
+    else if (is_scrape)
+        waiter->timer = toystore_after(*cache->node, GRACE_MS, waiter_on_timer, waiter);
+    if (!is_recent)
+        refresh_start(cache);
+}
+
+void cluster_peek(struct exchange *exchange, cluster_reply_fn *reply)
+{
+    http_cluster_cache(exchange->http)->scraped_ms = now_ms();
+    await_verdict(exchange, reply, true);
+}
+
+static void reply_verdict(struct exchange *exchange, const struct cluster_view *view)
+{
+    json_t *verdict = json_deep_copy(view->verdict);
+    json_object_set_new(verdict, "age_seconds", json_integer((json_int_t)view->age_s));
+    char *text = verdict ? json_dumps(verdict, JSON_COMPACT) : NULL;
+    if (text != NULL)
+        reply_text(exchange, 200, "application/json", slice_str(text));
+    else
+        reply_problem(exchange, 503, "this node was too slow to collect a verdict; try again");
+    free(text);
+    json_decref(verdict);
+}
+
+void cluster_serve(struct exchange *exchange)
+{
+    await_verdict(exchange, reply_verdict, false);
+}

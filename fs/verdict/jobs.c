@@ -1,0 +1,244 @@
+/* jobs: the part of a verdict about backups, mirrors and snapshots. All its warnings are advisory.
+ *
+ * A run that fails records that. One that is killed, hangs or never starts cannot, and shows as
+ * overdue. The limits are those of the alerts ToystoreBackupOld and ToystoreMirrorOld. */
+#include "verdict/verdict_priv.h"
+
+#include "transfer/mirror_name.h"
+#include "verdict/job_failures.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { BACKUP_OVERDUE_S = 2 * 86400, MIRROR_OVERDUE_S = 2 * 3600 };
+
+/* Returns NULL if the record is unknown or malformed. The caller frees the settings. */
+static struct history_settings *load_settings(const struct verdict_records *records)
+{
+    const struct verdict_record *record = &records->items[RECORD_SNAPSHOTS];
+    struct history_settings *settings = base_alloc(sizeof *settings);
+    history_settings_init(settings);
+    if (record->state == RECORD_ABSENT ||
+        (record->state == RECORD_FOUND &&
+         history_settings_decode(buf_slice(&record->value), settings)))
+        return settings;
+    free(settings);
+    return NULL;
+}
+
+static json_t *load_failures(const struct verdict_records *records, int64_t now_s)
+{
+    const struct verdict_record *record = &records->items[RECORD_FAILURES];
+    if (record->state == RECORD_ABSENT)
+        return json_object();
+    return record->state == RECORD_FOUND ? job_failures_decode(buf_slice(&record->value), now_s)
+                                         : NULL;
+}
+
+static void set_failure(json_t *job, json_t *failure)
+{
+    json_object_set_new(job, "state", json_string("failing"));
+    json_object_set(job, "failure", failure);
+}
+
+/* ---- backups ---- */
+
+/* The record is a time in decimal. Returns 0 if there is none. */
+static int64_t backup_time_s(const struct verdict_record *record)
+{
+    struct slice text = buf_slice(&record->value);
+    json_t *number = record->state == RECORD_FOUND
+                         ? json_loadb((const char *)text.data, text.size, JSON_DECODE_ANY, NULL)
+                         : NULL;
+    int64_t time_s = json_integer_value(number);
+    json_decref(number);
+    return time_s > 0 ? time_s : 0;
+}
+
+json_t *verdict_backup(const struct verdict_records *records, int64_t now_s)
+{
+    const struct verdict_record *record = &records->items[RECORD_BACKUP];
+    int64_t time_s = backup_time_s(record);
+    char age[AGE_TEXT_SIZE];
+    json_t *backup;
+    if (time_s > 0) {
+        int64_t age_s = now_s - time_s;
+        format_age(age_s, age);
+        backup = json_pack("{s:s, s:I, s:I, s:o}", "state",
+                           llabs(age_s) > BACKUP_OVERDUE_S ? "overdue" : "ok", "age_seconds",
+                           (json_int_t)age_s, "time_s", (json_int_t)time_s, "text",
+                           json_sprintf("last backup: %s", age));
+    } else {
+        const char *state = record->state == RECORD_ABSENT ? "none" : "unknown";
+        backup = json_pack("{s:s, s:n, s:n, s:o}", "state", state, "age_seconds", "time_s", "text",
+                           json_sprintf("last backup: %s", state));
+    }
+    json_t *failures = load_failures(records, now_s);
+    if (json_object_get(failures, JOB_BACKUP) != NULL)
+        set_failure(backup, json_object_get(failures, JOB_BACKUP));
+    json_decref(failures);
+    return backup;
+}
+
+/* ---- mirrors ---- */
+
+/* Returns true if the mirror's age counts from this snapshot: it is the confirmed one, or the
+ * source has none yet. A first run that never completes must become overdue too. */
+static bool gives_age(const struct history_settings *settings, const struct mirror_name *name)
+{
+    struct mirror_name other;
+    for (size_t i = 0; name->state == CUT_SENDING && i < settings->name_count; i++)
+        if (mirror_name_parse(settings->names[i].text, &other) && other.state == CUT_SENT &&
+            other.mirror == name->mirror && other.path == name->path)
+            return false;
+    return name->state != CUT_RECEIVING;
+}
+
+static json_t *describe_cut(const struct mirror_name *cut, int64_t age_s)
+{
+    char name[MIRROR_TITLE_SIZE], age[AGE_TEXT_SIZE];
+    const char *role = cut->state == CUT_RECEIVED ? "receiver" : "source";
+    bool is_first = cut->state == CUT_SENDING;
+    const char *state = is_first ? "first_run" : "ok";
+    mirror_name_title(cut, name);
+    format_age(age_s, age);
+    return json_pack("{s:s, s:s, s:s, s:I, s:o}", "name", name, "role", role, "state",
+                     llabs(age_s) > MIRROR_OVERDUE_S ? "overdue" : state, "age_seconds",
+                     (json_int_t)age_s, "text",
+                     json_sprintf("mirror %s (%s): %s %s", name, role,
+                                  is_first ? "no cut yet, first run began" : "last cut", age));
+}
+
+/* Returns the entry for the source of this mirror, which is added if it has no snapshot. */
+static json_t *find_source(json_t *mirrors, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(mirrors); i++) {
+        json_t *mirror = json_array_get(mirrors, i);
+        if (field_is(mirror, "name", name) && field_is(mirror, "role", "source"))
+            return mirror;
+    }
+    json_t *mirror =
+        json_pack("{s:s, s:s, s:n, s:n, s:o}", "name", name, "role", "source", "state",
+                  "age_seconds", "text", json_sprintf("mirror %s (source): no cut", name));
+    json_array_append_new(mirrors, mirror);
+    return mirror;
+}
+
+json_t *verdict_mirrors(const struct verdict_records *records, int64_t now_s)
+{
+    struct history_settings *settings = load_settings(records);
+    if (settings == NULL)
+        return null_value();
+    json_t *mirrors = json_array(), *failures = load_failures(records, now_s), *failure;
+    const char *job;
+    for (size_t i = 0; i < settings->name_count; i++) {
+        const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
+        struct mirror_name cut;
+        if (snapshot != NULL && mirror_name_parse(settings->names[i].text, &cut) &&
+            gives_age(settings, &cut))
+            json_array_append_new(
+                mirrors, describe_cut(&cut, now_s - (int64_t)(snapshot->time_us / 1000000)));
+    }
+    json_object_foreach(failures, job, failure)
+    {
+        if (strcmp(job, JOB_BACKUP) != 0)
+            set_failure(find_source(mirrors, field_text(failure, "subject")), failure);
+    }
+    json_decref(failures);
+    free(settings);
+    return mirrors;
+}
+
+/* ---- snapshots ---- */
+
+static json_t *list_named(const struct history_settings *settings)
+{
+    json_t *named = json_array();
+    for (size_t i = 0; i < settings->name_count; i++) {
+        const char *name = settings->names[i].text;
+        const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
+        struct mirror_name cut;
+        uint32_t receiver;
+        if (snapshot != NULL && !mirror_name_parse(name, &cut) &&
+            !mirror_part_parse(name, &cut, &receiver))
+            json_array_append_new(named,
+                                  json_pack("{s:o, s:I}", "name", string_of_bytes(name), "time_s",
+                                            (json_int_t)(snapshot->time_us / 1000000)));
+    }
+    return named;
+}
+
+static json_t *describe_snapshots(const struct verdict_records *records)
+{
+    struct history_settings *settings = load_settings(records);
+    uint64_t count = 0, oldest_s = UINT64_MAX, newest_s = 0;
+    if (settings == NULL)
+        return null_value();
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        if (settings->snapshots[i].state != SNAPSHOT_SEALED)
+            continue;
+        count++;
+        oldest_s = min_u64(oldest_s, settings->snapshots[i].time_us / 1000000);
+        newest_s = max_u64(newest_s, settings->snapshots[i].time_us / 1000000);
+    }
+    json_t *snapshots = json_pack(
+        "{s:b, s:I, s:o, s:o, s:o}", "enabled", settings->minute_us != 0, "count",
+        (json_int_t)count, "oldest_s", count ? json_integer((json_int_t)oldest_s) : null_value(),
+        "newest_s", count ? json_integer((json_int_t)newest_s) : null_value(), "named",
+        list_named(settings));
+    free(settings);
+    return snapshots;
+}
+
+/* ---- warnings ---- */
+
+static void warn_of_failure(struct judgement *judgement, const char *id, const char *kind,
+                            const json_t *job)
+{
+    const json_t *failure = json_object_get(job, "failure");
+    long long runs = field_number(failure, "runs");
+    char times[60] = "";
+    if (runs > 1)
+        snprintf(times, sizeof times, " %lld times in a row", runs);
+    warning_add(judgement, id, WARNING_ADVISORY, NULL,
+                "%s%s has failed%s on %s (%s); remove the cause, and run it again", kind,
+                field_text(job, "name"), times, field_text(failure, "host"),
+                field_text(failure, "reason"));
+}
+
+static void judge_mirror(struct judgement *judgement, const json_t *mirror)
+{
+    if (field_is(mirror, "state", "failing"))
+        warn_of_failure(judgement, "mirror_failing", "the mirror ", mirror);
+    else if (field_is(mirror, "state", "overdue"))
+        warning_add(judgement, "mirror_overdue", WARNING_ADVISORY, NULL,
+                    "the mirror %s has no confirmed cut of the last 2 hours at its %s; check the "
+                    "timer and the log of its source (journalctl -u 'toystore-mirror@*'), or end "
+                    "it as toystore-mirror(7) describes",
+                    field_text(mirror, "name"), field_text(mirror, "role"));
+}
+
+void judge_jobs(struct judgement *judgement)
+{
+    const struct verdict_records *records = judgement->evidence->records;
+    json_t *backup = verdict_backup(records, judgement->now_s);
+    json_t *mirrors = verdict_mirrors(records, judgement->now_s);
+    json_t *failures = load_failures(records, judgement->now_s);
+    if (field_is(backup, "state", "failing"))
+        warn_of_failure(judgement, "backup_failing", "the backup", backup);
+    else if (field_is(backup, "state", "overdue"))
+        warning_add(judgement, "backup_overdue", WARNING_ADVISORY, NULL,
+                    "no backup of the whole store has succeeded in the last 2 days; check its "
+                    "timer and its log (journalctl -u toystore-backup)");
+    for (size_t i = 0; i < json_array_size(mirrors); i++)
+        judge_mirror(judgement, json_array_get(mirrors, i));
+    if (records->items[RECORD_LOSSES].state != RECORD_UNKNOWN &&
+        (field_is(backup, "state", "unknown") || json_is_null(mirrors) || failures == NULL))
+        warning_add(judgement, "jobs_unknown", WARNING_ADVISORY, NULL,
+                    "cannot read the records of backups and mirrors, so their state is unknown; "
+                    "try again");
+    json_decref(failures);
+    json_object_set_new(judgement->verdict->json, "snapshots", describe_snapshots(records));
+    json_object_set_new(judgement->verdict->json, "backup", backup);
+    json_object_set_new(judgement->verdict->json, "mirrors", mirrors);
+}

@@ -1,0 +1,291 @@
+/* members: the members of a judgement, and the warnings about those that give no full report: they
+ * are down, do not answer, are refused, or run an older release. */
+#include "verdict/verdict_priv.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+bool verdict_member_is_up(const json_t *member)
+{
+    return field_is(member, "state", "alive") || field_is(member, "state", "suspect");
+}
+
+static int compare_members(const void *one, const void *other)
+{
+    const struct judged_member *a = one, *b = other;
+    int by_name = strcmp(a->name, b->name);
+    return by_name != 0 ? by_name : strcmp(a->id, b->id);
+}
+
+/* Returns NULL unless `report` is the status of the member `id`. Another process may have taken
+ * over its address. */
+static json_t *parse_status(json_t *report, const char *id)
+{
+    json_t *status = json_is_string(report) ? json_loads(text_of(report), JSON_ALLOW_NUL, NULL)
+                                            : json_incref(report);
+    if (field_is(status, "id", id))
+        return status;
+    json_decref(status);
+    return NULL;
+}
+
+void members_load(struct judgement *judgement)
+{
+    const json_t *cluster = judgement->evidence->cluster;
+    const json_t *entries = json_object_get(cluster, "members");
+    judgement->member_count = json_array_size(entries);
+    judgement->members = base_alloc((judgement->member_count + 1) * sizeof *judgement->members);
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *entry = json_array_get(entries, i);
+        const char *id = field_text(entry, "id");
+        judgement->members[i] = (struct judged_member){
+            .entry = entry,
+            .status = parse_status(json_object_get(json_object_get(cluster, "reports"), id), id),
+            .id = id,
+            .name = field_text(entry, "name"),
+            .is_storing = field_is_true(entry, "storing"),
+            .is_up = verdict_member_is_up(entry)};
+        if (field_is(cluster, "id", id))
+            judgement->own = judgement->members[i].status;
+    }
+    qsort(judgement->members, judgement->member_count, sizeof *judgement->members, compare_members);
+}
+
+void members_release(struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++)
+        json_decref(judgement->members[i].status);
+    free(judgement->members);
+}
+
+struct judged_member *member_with(const struct judgement *judgement, const char *field,
+                                  const char *value)
+{
+    for (size_t i = 0; i < judgement->member_count; i++)
+        if (field_is(judgement->members[i].entry, field, value))
+            return &judgement->members[i];
+    return NULL;
+}
+
+bool member_is_too_old(const struct judged_member *member)
+{
+    return member->status != NULL && json_object_get(member->status, "secrets") == NULL;
+}
+
+/* A process that restarts without its data directory is a new member with the old name or address.
+ */
+static const struct judged_member *member_successor(const struct judgement *judgement,
+                                                    const struct judged_member *old)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        bool same_address =
+            field_is(member->entry, "host", field_text(old->entry, "host")) &&
+            field_number(member->entry, "rpc_port") == field_number(old->entry, "rpc_port");
+        if (member != old && member->is_up && member->is_storing == old->is_storing &&
+            (same_address || strcmp(member->name, old->name) == 0))
+            return member;
+    }
+    return NULL;
+}
+
+bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member)
+{
+    return !member->is_storing && member->status == NULL &&
+           !field_is(member->entry, "state", "left") && member_successor(judgement, member) == NULL;
+}
+
+/* ---- storage nodes that are away ---- */
+
+/* Returns the names of the storage nodes that any storage node, or the collector, cannot reach. */
+static json_t *list_absent(const struct judgement *judgement)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        const json_t *absent = json_object_get(member->status, "absent");
+        if (!member->is_storing && member->status != judgement->own)
+            continue;
+        for (size_t at = 0; at < json_array_size(absent); at++)
+            if (!list_has_text(names, text_of(json_array_get(absent, at))))
+                json_array_append(names, json_array_get(absent, at));
+    }
+    return names;
+}
+
+/* If the one absent member has a successor, only their ids tell the two apart. */
+static bool judge_successor(struct judgement *judgement, const char *name)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *old = &judgement->members[i];
+        bool is_absent =
+            !old->is_up && field_is_true(old->entry, "in_ring") && strcmp(old->name, name) == 0;
+        const struct judged_member *successor = is_absent ? member_successor(judgement, old) : NULL;
+        if (successor == NULL)
+            continue;
+        warning_add(judgement, "member_absent", WARNING_CONDITION, old,
+                    "%s (%s) does not answer, and a new member (%s) has its name or address; if "
+                    "the old data directory is lost for good, run: toystore --node %s replace %s "
+                    "%s --force",
+                    name, old->id, successor->id, field_text(judgement->own, "rpc_address"),
+                    old->id, successor->id);
+        return true;
+    }
+    return false;
+}
+
+static void judge_absent(struct judgement *judgement, const json_t *absent)
+{
+    const char *first = text_of(json_array_get(absent, 0));
+    char names[NAMES_SIZE];
+    format_names(absent, names);
+    snprintf(judgement->verdict->down, sizeof judgement->verdict->down, "%s", first);
+    if (json_array_size(absent) > 1)
+        warning_add(judgement, "member_absent", WARNING_CONDITION, NULL,
+                    "%s do not answer: start them again; if they will never come back, see "
+                    "toystore-trouble(7)",
+                    names);
+    else if (json_array_size(absent) == 1 && !judge_successor(judgement, first))
+        warning_add(judgement, "member_absent", WARNING_CONDITION,
+                    member_with(judgement, "name", first),
+                    "%s does not answer: start it again, or replace it with a new node (toystore "
+                    "replace %s NEW)",
+                    first, first);
+}
+
+static void judge_storage_nodes(struct judgement *judgement)
+{
+    json_t *absent = list_absent(judgement);
+    judge_absent(judgement, absent);
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *member = &judgement->members[i];
+        member->is_marked = member->is_storing && member->is_up && member->status == NULL &&
+                            !list_has_text(absent, member->name);
+    }
+    warning_add_for_marked(judgement, "member_unknown", WARNING_CONDITION, "does", "do",
+                           " not answer; check the process, its machine and the network");
+    json_decref(absent);
+}
+
+/* A refusal is about the secret, the cluster or the version, which only a person changes. */
+static void judge_admission(struct judgement *judgement, struct judged_member *member)
+{
+    if (member->status == NULL)
+        return;
+    bool counts = member->is_storing || member->status == judgement->own;
+    if (field_is(member->status, "place", "left"))
+        return;
+    if (!field_is(member->status, "refused_by", ""))
+        warning_add(judgement, "member_refused", counts ? WARNING_HOLDS : WARNING_ADVISORY, member,
+                    "%s is refused by %s", member->name, field_text(member->status, "refused_by"));
+    else if (counts && !field_is_true(member->status, "ready"))
+        warning_add(judgement, "member_not_ready", WARNING_CONDITION, member, "%s is not ready",
+                    member->name);
+}
+
+/* ---- older releases ---- */
+
+/* The other reasons to wait are over within seconds, or have a warning of their own. */
+static json_t *list_upgrade_blockers(const struct judgement *judgement)
+{
+    static const char too_old[] = "speaks no newer version";
+    json_t *names = json_array();
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        const json_t *blockers = json_object_get(member->status, "protocol_waits_for");
+        for (size_t at = 0; member->is_storing && at < json_array_size(blockers); at++) {
+            const json_t *blocker = json_array_get(blockers, at);
+            if (strncmp(field_text(blocker, "why"), too_old, strlen(too_old)) == 0 &&
+                !list_has_text(names, field_text(blocker, "name")))
+                json_array_append(names, json_object_get(blocker, "name"));
+        }
+    }
+    return names;
+}
+
+static void judge_releases(struct judgement *judgement)
+{
+    static const char rest[] = " an older release, so the cluster cannot activate its newest "
+                               "protocol version; upgrade toystore there, and restart each node "
+                               "and mount";
+    json_t *blockers = list_upgrade_blockers(judgement);
+    for (size_t i = 0; i < json_array_size(blockers); i++) {
+        const char *name = text_of(json_array_get(blockers, i));
+        struct judged_member *member = member_with(judgement, "name", name);
+        if (member != NULL)
+            member->is_marked = true;
+        else /* a command that is connected to a node */
+            warning_add(judgement, "upgrade_waits", WARNING_ADVISORY, NULL, "%s runs%s", name,
+                        rest);
+    }
+    warning_add_for_marked(judgement, "upgrade_waits", WARNING_ADVISORY, "runs", "run", rest);
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *member = &judgement->members[i];
+        member->is_marked = member_is_too_old(member) && !list_has_text(blockers, member->name);
+    }
+    warning_add_for_marked(judgement, "member_too_old", WARNING_ADVISORY, "runs", "run",
+                           " an older release, which does not report all failures; upgrade "
+                           "toystore there, and restart each node and mount");
+    json_decref(blockers);
+}
+
+void judge_members(struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++)
+        judge_admission(judgement, &judgement->members[i]);
+    judge_storage_nodes(judgement);
+    if ((judgement->own == NULL || judgement->layout == NULL) &&
+        json_array_size(judgement->warnings) == 0)
+        warning_add(judgement, "member_unknown", WARNING_CONDITION, NULL,
+                    "the node returned no report of itself, its members or its ring; try again");
+    for (size_t i = 0; i < judgement->member_count; i++)
+        judgement->members[i].is_marked =
+            member_is_silent_client(judgement, &judgement->members[i]);
+    warning_add_for_marked(judgement, "client_unknown", WARNING_ADVISORY, "is a client that does",
+                           "are clients that do",
+                           " not answer; check the mount or program, and its machine. A dead "
+                           "client is forgotten after a minute");
+    judge_releases(judgement);
+}
+
+/* ---- the list of members ---- */
+
+static const char *describe_health(const struct judged_member *member)
+{
+    if (member->status == NULL)
+        return "unknown";
+    if (member->has_warning)
+        return "warning";
+    if (member_is_too_old(member))
+        return "unknown";
+    return member->has_advisory ? "advisory" : "well";
+}
+
+static void copy_fields(json_t *to, const json_t *from, const char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        json_t *value = json_object_get(from, names[i]);
+        json_object_set(to, names[i], value != NULL ? value : null_value());
+    }
+}
+
+json_t *describe_members(const struct judgement *judgement)
+{
+    static const char *const of_entry[] = {"name", "id", "zone", "storing", "in_ring", "state"};
+    static const char *const of_status[] = {"version",      "disk_bytes", "disk_free_bytes",
+                                            "full_percent", "fullest",    "disks"};
+    json_t *list = json_array();
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        const char *host = field_text(member->entry, "host");
+        json_t *one = json_object();
+        copy_fields(one, member->entry, of_entry, ARRAY_COUNT(of_entry));
+        json_object_set_new(one, "address",
+                            json_sprintf(strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
+                                         field_number(member->entry, "rpc_port")));
+        json_object_set_new(one, "health", json_string(describe_health(member)));
+        copy_fields(one, member->status, of_status, ARRAY_COUNT(of_status));
+        json_array_append_new(list, one);
+    }
+    return list;
+}

@@ -1,0 +1,12 @@
+# The health of the whole cluster, for the command line and the HTTP server.
+verdict_lib = static_library('toystore_verdict', files(
+  'job_failures.c',
+  'jobs.c',
+  'members.c',
+  'nodes.c',
+  'records.c',
+  'secrets.c',
+  'summary.c',
+  'verdict.c',
+  'warnings.c',
+  ), include_directories: include, link_with: [fs_lib, rules_lib, base_lib], dependencies: jansson)

@@ -1,0 +1,185 @@
+/* nodes: the part of a verdict that the members report about themselves: their health warnings, and
+ * the work that they have left to do. */
+#include "verdict/verdict_priv.h"
+
+#include "rules/loss_list.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NO_MEMBER "0000000000000000"
+
+/* ---- health warnings ---- */
+
+static enum warning_effect effect_of(const json_t *trouble)
+{
+    if (field_is_true(trouble, "advisory"))
+        return WARNING_ADVISORY;
+    if (field_is_true(trouble, "holds"))
+        return WARNING_HOLDS;
+    return field_is_true(trouble, "ends") ? WARNING_ENDS : WARNING_PLAIN;
+}
+
+/* Returns true if the verdict has a newer source for this warning than the member's memory. */
+static bool is_outdated(const struct judgement *judgement, const struct judged_member *member,
+                        const json_t *trouble)
+{
+    if (!member->is_storing && member->status != judgement->own)
+        return !field_is(trouble, "member", member->id);
+    if (!field_is(trouble, "member", NO_MEMBER))
+        return false;
+    if (field_is(trouble, "what", "data_lost"))
+        return judgement->evidence->records->items[RECORD_LOSSES].state != RECORD_UNKNOWN;
+    bool is_of_check = field_is(trouble, "what", "check_findings") ||
+                       field_is(trouble, "what", "check_overdue") ||
+                       field_is(trouble, "what", "space_leaked");
+    return is_of_check && member->status != judgement->checked;
+}
+
+/* Several members may report the same warning. `seen` has a key for each one that was added. */
+static void add_troubles(struct judgement *judgement, const struct judged_member *member,
+                         bool about_itself, json_t *seen)
+{
+    const json_t *troubles = json_object_get(member->status, "troubles");
+    for (size_t i = 0; i < json_array_size(troubles); i++) {
+        const json_t *trouble = json_array_get(troubles, i);
+        const char *what = field_text(trouble, "what"), *id = field_text(trouble, "member");
+        char key[100];
+        snprintf(key, sizeof key, "%s %s", what, id);
+        bool is_own = strcmp(id, member->id) == 0;
+        if (is_own != about_itself || is_outdated(judgement, member, trouble) ||
+            (!is_own && json_object_get(seen, key) != NULL))
+            continue;
+        json_object_set_new_nocheck(seen, key, json_true());
+        warning_add(judgement, what, effect_of(trouble), member_with(judgement, "id", id), "%s",
+                    field_text(trouble, "text"));
+    }
+}
+
+static void add_losses(struct judgement *judgement, const struct loss_list *list,
+                       const char *holder)
+{
+    char text[LOSS_TEXT_SIZE];
+    if (list == NULL || list->count == 0)
+        return;
+    loss_list_describe(list, holder, text);
+    warning_add(judgement, "data_lost", WARNING_PLAIN, NULL, "%s", text);
+}
+
+void judge_troubles(struct judgement *judgement)
+{
+    const struct verdict_record *record = &judgement->evidence->records->items[RECORD_LOSSES];
+    struct loss_list *recorded = base_alloc(sizeof *recorded);
+    json_t *seen = json_object();
+    if (record->state == RECORD_FOUND)
+        loss_list_decode(buf_slice(&record->value), recorded);
+    add_losses(judgement, recorded, NULL);
+    add_losses(judgement, judgement->evidence->undelivered, "this machine");
+    for (size_t i = 0; i < judgement->member_count; i++)
+        add_troubles(judgement, &judgement->members[i], true, seen);
+    for (size_t i = 0; i < judgement->member_count; i++)
+        add_troubles(judgement, &judgement->members[i], false, seen);
+    json_decref(seen);
+    loss_list_clear(recorded);
+    free(recorded);
+}
+
+/* ---- work in progress ---- */
+
+bool verdict_node_fetches_chunks(const json_t *status)
+{
+    const json_t *troubles = json_object_get(status, "troubles");
+    bool waits = json_array_size(json_object_get(status, "absent")) > 0;
+    for (size_t i = 0; i < json_array_size(troubles); i++)
+        waits = waits || field_is(json_array_get(troubles, i), "what", "chunks_no_space");
+    return field_number(status, "chunks_to_fetch") >
+           (waits ? field_number(status, "chunks_blocked") : 0);
+}
+
+static bool is_joining_or_leaving(const json_t *status)
+{
+    return field_is(status, "place", "leaving") || field_is(status, "place", "joining");
+}
+
+/* A node that is down receives nothing, and the others keep its data until it returns. */
+static bool moves_data(const json_t *status)
+{
+    const json_t *absent = json_object_get(status, "absent");
+    const json_t *movements = json_object_get(status, "movements");
+    if (field_is_true(status, "moving") ||
+        json_array_size(json_object_get(status, "leaving")) > 0 ||
+        field_number(status, "partitions_unheld") != 0 || is_joining_or_leaving(status) ||
+        verdict_node_fetches_chunks(status))
+        return true;
+    for (size_t i = 0; i < json_array_size(movements); i++)
+        if (!list_has_text(absent, field_text(json_array_get(movements, i), "name")))
+            return true;
+    return json_array_size(absent) == 0 && field_number(status, "keys_to_give") != 0;
+}
+
+/* Adds "NAME has 3 keys left", if the counter `field` is not zero. Returns true if it is not. */
+static bool add_count(struct judgement *judgement, struct judged_member *node, const char *field,
+                      const char *id, const char *verb, const char *noun, const char *rest)
+{
+    long long count = field_number(node->status, field);
+    if (count != 0)
+        warning_add(judgement, id, WARNING_CONDITION, node, "%s %s %lld %s%s %s", node->name, verb,
+                    count, noun, count == 1 ? "" : "s", rest);
+    return count != 0;
+}
+
+static void add_first_task(struct judgement *judgement, struct judged_member *node)
+{
+    const json_t *status = node->status;
+    const json_t *leaving = json_array_get(json_object_get(status, "leaving"), 0);
+    const json_t *receiving = json_array_get(json_object_get(status, "movements"), 0);
+    if (field_is_true(status, "moving"))
+        warning_add(judgement, "rebalance", WARNING_CONDITION, node,
+                    "%s: a rebalance is in progress", node->name);
+    else if (leaving != NULL)
+        warning_add(judgement, "rebalance", WARNING_CONDITION,
+                    member_with(judgement, "id", field_text(leaving, "id")),
+                    "%s is being decommissioned or removed",
+                    field_text(leaving, field_is(leaving, "name", "") ? "id" : "name"));
+    else if (add_count(judgement, node, "partitions_unheld", "catching_up", "has", "partition",
+                       "left to catch up on"))
+        return;
+    else if (field_number(status, "leases_forgotten_ms") != 0)
+        warning_add(judgement, "leases_expiring", WARNING_CONDITION, node,
+                    "%s delays writes until its earlier leases expire, as after a restart or the "
+                    "removal of a member",
+                    node->name);
+    else if (receiving != NULL)
+        warning_add(judgement, "catching_up", WARNING_CONDITION,
+                    member_with(judgement, "id", field_text(receiving, "id")),
+                    "%s is still receiving partitions", field_text(receiving, "name"));
+    else if (is_joining_or_leaving(status))
+        warning_add(judgement, "rebalance", WARNING_CONDITION, node,
+                    "%s has not finished joining or leaving", node->name);
+    else if (!add_count(judgement, node, "chunks_to_fetch", "fetching_chunks", "has", "chunk",
+                        "left to fetch from other nodes") &&
+             !add_count(judgement, node, "keys_to_give", "rebalance", "has", "key",
+                        "left to hand over to other nodes"))
+        add_count(judgement, node, "hints", "hints_pending", "holds", "write",
+                  "that other nodes have missed (hinted handoff)");
+}
+
+/* Most tasks follow from another one, or from a member that is away. So only the first is named. */
+void judge_work(struct judgement *judgement)
+{
+    struct verdict *verdict = judgement->verdict;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *node = &judgement->members[i];
+        const json_t *status = node->status;
+        if (status == NULL || (!node->is_storing && status != judgement->own))
+            continue;
+        verdict->moves |= moves_data(status);
+        verdict->lacks_chunks |= field_number(status, "chunks_to_fetch") != 0;
+        if (json_array_size(verdict->conditions) == 0)
+            add_first_task(judgement, node);
+        if (field_is(status, "conversion", "running") && field_number(status, "keys") != 0)
+            warning_add(judgement, "conversion_running", WARNING_ADVISORY, node,
+                        "%s is converting its chunks to pack files: %lld %% done", node->name,
+                        field_number(status, "conversion_permille") / 10);
+    }
+}

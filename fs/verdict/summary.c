@@ -1,0 +1,167 @@
+/* summary: the fields that sum up a verdict: nodes, copies, usage, fault tolerance, the last check,
+ * and the line that is made of them. */
+#include "verdict/verdict_priv.h"
+
+#include <stdio.h>
+
+static size_t count_of(const json_t *report, const char *name)
+{
+    long long value = field_number(report, name);
+    return value > 0 ? (size_t)value : 0;
+}
+
+/* Returns how full the device is that stops this node's writes first, or -1. An older node reports
+ * only the total of its disks. */
+static int node_percent_full(const json_t *status)
+{
+    size_t size = count_of(status, "disk_bytes"), free = count_of(status, "disk_free_bytes");
+    if (json_is_integer(json_object_get(status, "full_percent")))
+        return (int)min_size(count_of(status, "full_percent"), 100);
+    return size > 0 && free <= size ? (int)((double)(size - free) * 100 / (double)size) : -1;
+}
+
+static int percent_full(const struct judgement *judgement)
+{
+    int fullest = -1;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        int full = node_percent_full(judgement->members[i].status);
+        fullest = full > fullest ? full : fullest;
+    }
+    return fullest;
+}
+
+/* Counts the nodes of the live layouts that are dead, or have not answered. */
+static size_t count_absent(const struct judgement *judgement)
+{
+    size_t absent = json_array_size(json_object_get(judgement->own, "absent"));
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        absent += member->is_up && member->status == NULL &&
+                  field_is_true(member->entry, "in_ring") &&
+                  !list_has_text(json_object_get(judgement->own, "absent"), member->name);
+    }
+    return absent;
+}
+
+static const json_t *survey_of(const struct judgement *judgement)
+{
+    return json_object_get(judgement->evidence->cluster, "tolerance");
+}
+
+/* Returns NULL if all data can be read. Without a survey, as from an older node, the stripe is
+ * compared with the nodes that answer. */
+static const char *describe_failing_reads(const struct judgement *judgement, size_t absent)
+{
+    const json_t *layout = judgement->layout;
+    const char *reads = json_string_value(json_object_get(survey_of(judgement), "reads"));
+    size_t members = json_array_size(json_object_get(layout, "members"));
+    size_t stripe = count_of(layout, "stripe");
+    if (reads == NULL && stripe != 0) {
+        size_t shards = min_size(stripe + count_of(layout, "replicas") - 1, members);
+        if (shards < stripe + absent)
+            reads = "too_few_shards";
+        else if (judgement->verdict->lacks_chunks || warning_count(judgement, "disk_absent") > 0)
+            reads = "uncertain";
+    }
+    if (reads == NULL || strcmp(reads, "ok") == 0)
+        return warning_count(judgement, "copies_damaged") > 0 ? "some reads may fail" : NULL;
+    if (strcmp(reads, "too_few_shards") == 0)
+        return "reads of coded data fail";
+    return strcmp(reads, "no_quorum") == 0 ? "some reads and writes fail" : "some reads may fail";
+}
+
+/* Describes whether reads and writes succeed. Each key has `copies` replicas among the members. */
+static const char *describe_availability(const struct judgement *judgement, size_t absent)
+{
+    const json_t *layout = judgement->layout;
+    size_t members = json_array_size(json_object_get(layout, "members"));
+    size_t copies = min_size(count_of(layout, "replicas"), members);
+    size_t writes = count_of(layout, "write_quorum"), reads = count_of(layout, "read_quorum");
+    if (members < count_of(layout, "replicas")) /* reads need only overlap every write */
+        reads = copies + 1 - min_size(writes, copies);
+    size_t quorum = max_size(writes, reads);
+    size_t wanted = min_size(max_size(copies / 2 + 1, quorum), copies);
+    if (absent + wanted > copies)
+        return copies == members || members - absent < wanted ? "reads and writes fail"
+                                                              : "some reads and writes fail";
+    const char *failing_reads = describe_failing_reads(judgement, absent);
+    if (failing_reads != NULL)
+        return failing_reads;
+    if (absent + warning_count(judgement, "disk_full") + wanted > copies)
+        return "some writes fail";
+    return "reads and writes go on";
+}
+
+static json_t *describe_tolerance(const json_t *survey)
+{
+    if (json_object_get(survey, "can_lose_replicated") == NULL)
+        return json_pack("{s:n, s:n, s:s}", "can_fail", "replicated", "text",
+                         "fault tolerance unknown");
+    json_t *coded = json_object_get(survey, "can_lose_coded");
+    size_t replicated = count_of(survey, "can_lose_replicated");
+    size_t least = coded ? min_size(replicated, count_of(survey, "can_lose_coded")) : replicated;
+    return json_pack("{s:I, s:I, s:O*, s:o}", "can_fail", (json_int_t)least, "replicated",
+                     (json_int_t)replicated, "coded", coded, "text",
+                     json_sprintf("%zu more node%s can fail", least, least == 1 ? "" : "s"));
+}
+
+static json_t *describe_last_check(const json_t *status)
+{
+    json_t *result = json_object_get(status, "check_result");
+    json_t *age_s = json_object_get(status, "check_age_seconds"), *text;
+    char age[AGE_TEXT_SIZE];
+    format_age((int64_t)count_of(status, "check_age_seconds"), age);
+    if (age_s == NULL)
+        text = json_sprintf("last check: %s", result != NULL ? text_of(result) : "unknown");
+    else
+        text = json_sprintf(
+            "last check: %s, %s%s", age,
+            field_is(status, "check_result", "damage") ? "damage found" : "no damage",
+            field_is_true(status, "check_incomplete") ? "; a later one was not complete" : "");
+    return json_pack("{s:O?, s:O?, s:o}", "result", result, "age_seconds", age_s, "text", text);
+}
+
+static void write_brief(const struct judgement *judgement, size_t nodes, size_t absent, int full)
+{
+    struct verdict *verdict = judgement->verdict;
+    size_t copies = min_size(verdict->copies, nodes);
+    size_t advisories = json_array_size(judgement->advisories);
+    char disks[40] = "", advice[60] = "";
+    if (nodes == 0) {
+        snprintf(verdict->brief, sizeof verdict->brief, "not in a cluster yet");
+        return;
+    }
+    if (full >= 0)
+        snprintf(disks, sizeof disks, " %d %% full,", full);
+    if (verdict->healthy && advisories > 0)
+        snprintf(advice, sizeof advice, ", %zu advisory warning%s", advisories,
+                 advisories == 1 ? "" : "s");
+    snprintf(verdict->brief, sizeof verdict->brief, "%zu of %zu node%s, %zu cop%s,%s %s%s",
+             nodes - absent, nodes, nodes == 1 ? "" : "s", copies, copies == 1 ? "y" : "ies", disks,
+             verdict->healthy && advisories == 0 ? "all is well"
+                                                 : describe_availability(judgement, absent),
+             advice);
+}
+
+void write_summary(struct judgement *judgement)
+{
+    struct verdict *verdict = judgement->verdict;
+    size_t nodes = json_array_size(json_object_get(judgement->layout, "members"));
+    size_t absent = min_size(count_absent(judgement), nodes);
+    int full = percent_full(judgement);
+    json_t *tolerance = describe_tolerance(survey_of(judgement));
+    const char *healthy_state = json_array_size(judgement->advisories) > 0 ? "advisory" : "well";
+    verdict->copies = count_of(judgement->layout, "replicas");
+    write_brief(judgement, nodes, absent, full);
+    json_t *summary = nodes == 0
+                          ? json_string(verdict->brief)
+                          : json_sprintf("%s; %s", verdict->brief, field_text(tolerance, "text"));
+    json_object_update_new(
+        verdict->json, json_pack("{s:s, s:b, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "state",
+                                 verdict->healthy ? healthy_state : "warning", "healthy",
+                                 verdict->healthy, "summary", summary, "nodes", (json_int_t)nodes,
+                                 "nodes_up", (json_int_t)(nodes - absent), "copies",
+                                 (json_int_t)min_size(verdict->copies, nodes), "percent_full",
+                                 full >= 0 ? json_integer(full) : null_value(), "tolerance",
+                                 tolerance, "last_check", describe_last_check(judgement->checked)));
+}

@@ -1,0 +1,83 @@
+/* verdict_priv: the state of one judgement, and its steps. */
+#ifndef TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
+#define TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
+
+#include "verdict/fields.h"
+#include "verdict/verdict.h"
+
+enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40 };
+
+enum warning_effect {
+    WARNING_ADVISORY,  /* leaves the cluster healthy */
+    WARNING_PLAIN,     /* lasts until an administrator acts */
+    WARNING_ENDS,      /* may end by itself */
+    WARNING_CONDITION, /* likewise, and is about a member that is away or at work */
+    WARNING_HOLDS      /* keeps the others from ending */
+};
+
+struct judged_member {
+    const json_t *entry; /* of the report "members" */
+    json_t *status;      /* NULL: the member has not answered */
+    const char *id, *name;
+    bool is_storing, is_up;
+    bool has_warning, has_advisory;
+    bool is_marked; /* for the next warning_add_for_marked() */
+};
+
+struct judgement {
+    const struct verdict_evidence *evidence;
+    struct verdict *verdict;
+    struct judged_member *members; /* by name, so that every node comes to the same result */
+    size_t member_count;
+    const json_t *own;     /* the status of the member that has collected the evidence */
+    const json_t *layout;  /* the newest */
+    const json_t *checked; /* the status that has the latest check of the store */
+    int64_t now_s;
+    json_t *warnings, *advisories;
+    bool ends, holds;
+};
+
+/* ---- warnings.c ---- */
+
+/* Adds a warning about `member`, or about the cluster if that is NULL. Its remedy follows the first
+ * "; " outside parentheses. */
+__attribute__((format(printf, 5, 6))) void warning_add(struct judgement *judgement, const char *id,
+                                                       enum warning_effect effect,
+                                                       struct judged_member *member,
+                                                       const char *format, ...);
+/* Adds one warning about all marked members, if there are any, and unmarks them. Its text is their
+ * names, then `verb_one` or `verb_many`, then `rest`. */
+void warning_add_for_marked(struct judgement *judgement, const char *id, enum warning_effect effect,
+                            const char *verb_one, const char *verb_many, const char *rest);
+/* Returns the number of warnings with this id that are not advisory. */
+size_t warning_count(const struct judgement *judgement, const char *id);
+/* Formats a list of names as "a, b and 7 others". */
+void format_names(const json_t *names, char ret[NAMES_SIZE]);
+/* Formats an age as "3 hours ago". */
+void format_age(int64_t age_s, char ret[AGE_TEXT_SIZE]);
+/* Returns a JSON string. If `text` is not UTF-8, as a path may be, only its ASCII is kept. */
+json_t *string_of_bytes(const char *text);
+
+/* ---- members.c ---- */
+
+void members_load(struct judgement *judgement);
+void members_release(struct judgement *judgement);
+struct judged_member *member_with(const struct judgement *judgement, const char *field,
+                                  const char *value);
+/* Returns true if the member's report is of a release that lacks some of the evidence. */
+bool member_is_too_old(const struct judged_member *member);
+/* Returns true if the member is a client that has neither answered, stopped nor restarted. */
+bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member);
+/* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
+void judge_members(struct judgement *judgement);
+json_t *describe_members(const struct judgement *judgement);
+
+/* ---- the other steps ---- */
+
+void judge_troubles(struct judgement *judgement); /* nodes.c: the members' own warnings */
+void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-up, hints */
+void judge_secrets(struct judgement *judgement);
+void judge_jobs(struct judgement *judgement);    /* also sets "backup", "mirrors" and "snapshots" */
+void write_summary(struct judgement *judgement); /* sets all fields that sum up the others */
+
+#endif

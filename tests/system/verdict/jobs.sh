@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Status shows the ages of the last backup, of each mirror's cut and of the last check. A job that fails
+# is an advisory warning until it succeeds again.
+# shellcheck source=/dev/null
+. "$(dirname "$0")/common.sh"
+: "${work:?}"
+mirror() { ts 1 mirror photos --state "$work/$1.state" -- "${@:2}" 2>>"$work/mirror.log"; }
+receive=(toystore --node "$(host 1)" receive copy)
+
+start_node 1 --http "$(host 1):8001"
+wait_for 30 settled 1 1 || die "no node"
+ts 1 put photos/cat meow || die "cannot write"
+comes_to_say 0 'all is well'
+has_said '^toystore: last backup: none$'
+
+# ---- a mirror that has never worked, and one that has stopped working ----
+for _ in 1 2; do mirror site /no/such/receiver && fail "a mirror without a receiver succeeds"; done
+says 0 'the mirror photos-.* has failed 2 times in a row on .*/no/such/receiver' --wait 600 ||
+    fail "a mirror that has never worked is not shown"
+has_said 'mirror photos-.* \(source\): no cut$'
+has_said ', 1 advisory warning$'
+come_to_agree "advisory 0 mirror_failing:" 1
+
+mirror site "${receive[@]}" || die "the mirror fails"
+comes_to_say 0 'all is well'
+has_said 'mirror photos-.* \(source\): last cut [0-9] min ago$'
+has_said 'mirror copy-.* \(receiver\): last cut [0-9] min ago$'
+
+flock "$work/site.state" toystore --node "$(host 1)" mirror photos --state "$work/site.state" -- \
+    "${receive[@]}" 2>/dev/null && fail "two runs at once"
+says 0 'all is well' || fail "a run that gives way to another one counts as a failure"
+
+mirror site false && fail "a mirror to false(1) succeeds"
+mirror other toystore --node "$(host 1)" receive second || fail "the second mirror fails"
+says 0 'the mirror photos-.* has failed on ' || fail "the success of one mirror hides the failure of another"
+[ "$(grep -c '(source): last cut' "$work/said")" = 2 ] || fail "not two sources: $(cat "$work/said")"
+mirror site "${receive[@]}" || fail "the mirror fails"
+
+# ---- backups ----
+ts 1 backup "$work/none/all.tar" 2>/dev/null && fail "a backup into no directory succeeds"
+says 0 'the backup has failed on .*all.tar: No such file or directory' || fail "a failing backup is not shown"
+ts 1 backup "$work/photos.tar" photos || fail "backup of a directory: $?"
+come_to_agree "advisory 0 backup_failing:" 1
+ts 1 backup "$work/all.tar" || fail "backup: $?"
+ts 1 check >/dev/null 2>&1 || fail "check: $?"
+comes_to_say 0 'all is well'
+has_said '^toystore: last backup: [0-9] min ago$'
+has_said '^toystore: last check: [0-9] min ago, no damage$'
+exit 0

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# A mount of an older release holds an upgrade back: status names it, and exits with 0.
+# shellcheck source=/dev/null
+. "$(dirname "$0")/common.sh"
+: "${work:?}"
+
+TOYSTORED=${OLD_TOYSTORED:-$BUILD/tests/system/toystored_old} start_node 1
+wait_for 30 settled 1 1 || die "no node"
+MOUNT_TOYSTORE=${OLD_MOUNT:-$BUILD/tests/system/mount_old} start_mount o --name old-mount --seed "$(host 1)"
+stop_node 1
+start_node 1 --http "$(host 1):8001"
+comes_to_say 0 '^toystore: old-mount runs an older release, so the cluster cannot activate'
+come_to_agree "advisory 0 upgrade_waits:old-mount" 1
+umount "$work/o"
+comes_to_say 0 'all is well'
+exit 0
