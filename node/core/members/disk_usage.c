@@ -1,13 +1,12 @@
 /* disk_usage: the disk size and free space of each storage node, for every node's reports. Each
  * gossip datagram carries the values of its sender. */
-#include "core/members/members_priv.h"
+#include "core/members/disk_usage.h"
 
-/* A disk is full when its free space is below both 1/FULL_SHARE of its size and FULL_BYTES. */
-enum { FULL_SHARE = 64, FULL_BYTES = 64 << 20 };
+#include "core/members/members_priv.h"
 
 void condition_heard(struct condition *known, const struct condition *said)
 {
-    uint64_t least = min_u64(said->disk_size / FULL_SHARE, FULL_BYTES);
+    uint64_t least = disk_full_below(said->disk_size);
     /* Hysteresis, so that the temporary space of a compaction does not toggle the flag. */
     bool full = said->disk_free < (known->disk_full ? 2 * least : least);
     *known = *said;

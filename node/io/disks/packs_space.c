@@ -1,5 +1,6 @@
 /* packs_space: the size and free space of a node's disks, as last measured, and how far background
  * work may fill them. A file system that several disks share counts once. */
+#include "core/members/disk_usage.h"
 #include "io/disks/packs.h"
 
 enum { MARGIN_SHARE = 100 }; /* background work stops this far before snapshots expire */
@@ -46,15 +47,23 @@ static struct pool_space bodies_space(const struct packs *packs, struct pool_spa
     return all;
 }
 
+/* Returns the free space that disks of `size` bytes may claim beside a nearly full data directory.
+ * Other members know only these totals, and must find them full exactly when the directory is. */
+static uint64_t free_beside(struct pool_space metadata, uint64_t size)
+{
+    uint64_t share = (uint64_t)((double)size * (double)metadata.free / (double)metadata.size);
+    return metadata.free < disk_full_below(metadata.size) ? min_u64(share, metadata.free)
+                                                          : max_u64(share, metadata.free);
+}
+
 void packs_space(struct bodies *bodies, uint64_t *size, uint64_t *free)
 {
     const struct packs *packs = container_of(bodies, struct packs, bodies);
     struct pool_space all = bodies_space(packs, (struct pool_space){*size, *free});
     if (all.size == 0) /* no disk works; that is reported as such, and not as a full disk */
         return;
-    /* The node is as full as its metadata disk, once that is nearly full. */
     if (*free < *size / SPACE_SHORT_SHARE && all.size != *size)
-        all.free = min_u64(all.free, (uint64_t)((double)all.size * (double)*free / (double)*size));
+        all.free = min_u64(all.free, free_beside((struct pool_space){*size, *free}, all.size));
     *size = all.size;
     *free = all.free;
 }

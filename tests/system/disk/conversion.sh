@@ -51,6 +51,9 @@ head -c 24M /dev/urandom >"$work/large"
 ts 1 put large <"$work/large" || die "put: status $?"
 wait_for 60 grep -q -- '--disk is not used yet' "$work/n2.log" || fail "the log does not say why --disk is unused"
 [ -z "$(ls -A "$work/hdd")" ] && [ ! -e "$work/d2/packs" ] || fail "packs were used before the upgrade"
+ts 2 disks >"$work/disks"
+grep -qE "^n2 +$work/hdd .* unused " "$work/disks" && grep -qE "^n2 +$work/d2 .* unknown +ok " "$work/disks" ||
+    fail "the list omits the waiting disk, or miscounts the chunks: $(cat "$work/disks")"
 
 # ---- a disk that fills up during the conversion, and stays as full as puts may make it ----
 stop_node 1

@@ -349,6 +349,12 @@ static void space_counts_each_file_system_once(void **state)
     size = 1000, free = 0; /* the metadata disk is full */
     packs_space(fixture.bodies, &size, &free);
     assert_int_equal(free, 0);
+    size = 1 << 30, free = 1 << 20; /* full too, although its share of the disks would be 4 GiB */
+    packs_space(fixture.bodies, &size, &free);
+    assert_int_equal(free, 1 << 20);
+    size = 1ULL << 60, free = 1ULL << 40; /* not full, although that share would be 4 MiB */
+    packs_space(fixture.bodies, &size, &free);
+    assert_int_equal(free, 1ULL << 40);
 }
 
 /* Gives each disk a file system of its own, of 1000 MiB with so many free, until the next probe. */
