@@ -120,7 +120,8 @@ static void add_disk(json_t *rows, const json_t *node, const json_t *disk)
         return;
     }
     /* Until they are converted, chunks are files of the database, which the node does not count. */
-    bool is_counted = !is(disk, "role", "both") || is(node, "conversion", "done");
+    bool is_counted = !is(disk, "role", "both") || is(node, "conversion", "done") ||
+                      number(disk, "chunk_bytes") > 0;
     json_object_set_new(
         row, "data", is_counted ? size_cell(number(disk, "chunk_bytes")) : json_string("unknown"));
     json_object_set_new(row, "missing", json_integer(number(disk, "missing_chunks")));

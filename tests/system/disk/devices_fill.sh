@@ -35,6 +35,7 @@ fill ssd 81
 reports 1 '81 <= node["full_percent"] == disk["data"]["full_percent"] < 85 and
     node["fullest"].endswith("/data") and not warnings' || fail "at 81 %"
 shows 0 "^n1 +$data +120.0 MiB +8[1-4]% +metadata +ok " ts 1 disks || fail "the data directory's row"
+shows 0 ' 8[1-4] % full, all is well' ts 1 status || fail "the summary at 81 %"
 fill ssd 86
 shows 0 "data directory $data of n1 is over 85 % full" ts 1 status || fail "no advice at 86 %"
 shows 0 '^toystore_full_percent 8[6-9]$' metrics 1 || fail "the metric of fullness"
