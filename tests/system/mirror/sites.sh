@@ -32,5 +32,5 @@ start_site() { # NUMBER NAME [node options]
 run_python() {
     local here
     here=$(dirname "$0")
-    PYTHONPATH=$here/../backup:$here/../snapshots/soak python3 -B "$here/$1" "$work" "${@:2}"
+    PYTHONPATH=$here/../backup:$here/../snapshots/soak:$here/../s3 python3 -B "$here/$1" "$work" "${@:2}"
 }

@@ -16,15 +16,16 @@ source, target = Site('near', 'tree'), Site('far', 'tree')
 
 def start_workloads(stop):
     soak = types.SimpleNamespace(work=WORK, brief=True, random=lambda name: random.Random(f'{SEED} {name}'))
+    names = [name for name, (_, mount) in workloads.WORKLOADS.items() if mount]
     for mount in 'a', 'b':
         os.symlink('near', f'{WORK}/{mount}')
-    for name in workloads.WORKLOADS:
+    for name in names:
         os.makedirs(f'{source.path}/{name}')
     for directory, size in workloads.QUOTAS.items():
         source.run('quota', directory, size)
     source.run('class', 'tree/image', '--snapshots', 'off')
     threads = [threading.Thread(target=workloads.run_workload, args=(name, soak, stop), daemon=True)
-               for name in workloads.WORKLOADS]
+               for name in names]
     for thread in threads:
         thread.start()
     return threads

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# soak.sh [SECONDS]: runs workloads, snapshots, holds, quotas and backups under continuous faults, and
-# checks them against a journal outside the mounts. Runs for 20 s, or 40 minutes if TOYSTORE_LONG is
-# set. SEED repeats the choice of operations and faults. SOAK_OPTIONS has options for all mounts, such
-# as delegate. See soak/main.py.
+# soak.sh [SECONDS]: runs workloads through mounts and S3, snapshots, holds, quotas, backups, a mirror and
+# repairs under continuous faults, and checks them against a journal outside the mounts. Runs for 20 s, or
+# 40 minutes if TOYSTORE_LONG is set. SEED repeats the choice of operations and faults. SOAK_OPTIONS has
+# options for all mounts, such as delegate. See soak/main.py.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 seconds=20
@@ -10,6 +10,6 @@ seconds=20
 seconds=${1:-$seconds}
 seed=${SEED:-$RANDOM}
 repeat="SEED=$seed SOAK_OPTIONS=${SOAK_OPTIONS:-} $0 $seconds"
-python3 -B "$(dirname "$0")/soak/main.py" "$work" "$seconds" "$seed" && exit 0
+PYTHONPATH=$(dirname "$0")/../s3 python3 -B "$(dirname "$0")/soak/main.py" "$work" "$seconds" "$seed" && exit 0
 [ -z "${SOAK_LOGS:-}" ] || cp "$work"/*.log "$work"/*.journal "$SOAK_LOGS"
 die "the soak test found problems"

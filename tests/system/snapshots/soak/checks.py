@@ -3,26 +3,26 @@ while the workloads go on. after_faults() runs once at the end, when they have s
 import collections
 import contextlib
 import errno
-import glob
 import io
 import os
 import re
 import shutil
 import signal
+import subprocess
 import tarfile
 import time
 
+from bucket import Bucket
 from cluster import Failure, describe, say, wait_for
 from faults import FULL_DISKS_UNTIL
 from oracle import digest
-from workloads import CODED, WORKLOADS
+from workloads import WORKLOADS
 
 CLOCK_SLACK_S = 6  # a timestamp may follow a clock that is up to 5 s ahead
 PROGRESS_S = 60
 NAMED_MAX = 6
 CHAIN_LENGTH = 6
-FILE_BYTES_MAX = 3 * 1600000  # the largest file of a workload, with its copies
-FREE_S = {True: 120, False: 1200}  # by whether the run is brief
+FAR = "far"  # the node of the mirror's cluster
 
 
 def read_archive(archive):
@@ -63,7 +63,10 @@ class Check:
         pass
 
     def compare(self, what, tree, interval):
-        differences = self.soak.oracle.differences(tree, *interval)
+        """A write that a sloppy quorum has accepted enters snapshots only once it has reached its replicas."""
+        earliest, latest = interval
+        earliest = min([earliest, *(start for start, end in self.soak.outages if earliest <= end)])
+        differences = self.soak.oracle.differences(tree, earliest, latest)
         if differences:
             raise Failure(f"{what} differs from the journal in {len(differences)} files: {differences[:4]}")
 
@@ -113,7 +116,7 @@ class Snapshots(Check):
             self.counts["taken within 2 s" if time.time() - began < 2 else "taken slowly"] += 1
 
     def release_surplus(self, listed):
-        names = [name for snapshot in listed for name in snapshot["names"]]
+        names = [name for snapshot in listed for name in snapshot["names"] if not name.startswith("mirror-")]
         if len(names) > NAMED_MAX:
             name = self.random.choice(names[1:])  # the oldest stays for the whole run
             self.named.pop(name, None)
@@ -261,47 +264,66 @@ class Backups(Check):
         self.restore_chain()
 
 
-class Space(Check):
-    """Converts the coded directory while it is in use. At the end, deletes everything, which must free all chunks.
-    It is the last check."""
-    interval_s, brief_interval_s = 90, 8
+class Mirror(Check):
+    """Mirrors the tree to another cluster, and kills some runs. After a run that exits with status 0, the
+    receiver's cut must match the journal at a time during the run."""
+    interval_s, brief_interval_s = 40, 4
+
+    def __init__(self, soak):
+        super().__init__(soak)
+        self.cluster.start_node(FAR, seeds=[])
+        wait_for(60, lambda: self.cluster.is_settled(FAR, 1), "the mirror's node")
+        receiver = self.cluster.command("receive", "tree", node=FAR)
+        self.words = ["mirror", "tree", "--state", f"{soak.work}/mirror.state", "--", *receiver]
+
+    def kill_run(self):
+        with subprocess.Popen(self.cluster.command(*self.words), stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                              start_new_session=True) as sender:
+            time.sleep(self.random.uniform(0.1, 2))
+            self.counts["killed"] += sender.poll() is None
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(sender.pid, signal.SIGKILL)
+
+    def mirror(self):
+        began = time.time()
+        result = self.cluster.run(*self.words)
+        self.counts["confirmed" if result.returncode == 0 else "failed"] += 1
+        if result.returncode == 0:
+            interval = began, time.time()
+            cut = re.search(r"mirror-\S+\.received", self.cluster.must("history", node=FAR).decode())[0]
+            self.compare(f"the mirror's cut {cut}",
+                         read_archive(self.cluster.must("backup", "--at", cut, "-", "tree", node=FAR)), interval)
+        else:
+            say(f"mirror: {describe(result)}")
+        return result
 
     def during_faults(self):
-        self.counts["converted" if self.cluster.run("class", CODED, "--rewrite").returncode == 0 else "cut short"] += 1
-
-    def pack_bytes(self):
-        total = 0
-        for node in self.cluster.members:
-            disks = [self.cluster.data(node), *self.cluster.disks(node)]
-            for path in [path for disk in disks for path in glob.glob(f"{disk}/packs/*")]:
-                with contextlib.suppress(FileNotFoundError):
-                    total += os.stat(path).st_blocks * 512
-        return total
-
-    def is_freed(self):
-        """A killed mount may leave one file for good, and unpublished chunks for longer than a brief run waits."""
-        self.counts["bytes left"] = self.pack_bytes()
-        if self.counts["bytes left"] <= self.soak.mounts_killed * (4 if self.soak.brief else 1) * FILE_BYTES_MAX:
-            return True
-        self.cluster.run("repair")
-        return False
+        if self.random.random() < 0.3:
+            self.kill_run()
+            self.cluster.run("repair", node=FAR)  # the next run needs the staged files
+        else:
+            self.mirror()
 
     def after_faults(self):
-        self.cluster.must("class", CODED, "--rewrite")
-        self.compare("the converted tree", read_directory(f"{self.soak.work}/fresh/tree"), (time.time(), time.time()))
-        if self.pack_bytes() == 0:
-            raise Failure("no pack files were found")
-        shutil.rmtree(f"{self.soak.work}/fresh/tree")
-        for name in ("a", "b", "reader", "fresh"):
-            self.cluster.stop(name, signal.SIGTERM)
-        for snapshot in self.list_snapshots():
-            for name in snapshot["names"]:
-                self.cluster.must("snapshot", "--release", name)
-        # A snapshot whose command was interrupted may not be listed yet. The refusal names it.
-        for name in re.findall(r"\bs\d+\b", describe(self.cluster.run("config", "history", "off"))):
-            self.cluster.must("snapshot", "--release", name)
-        self.cluster.must("config", "history", "off")
-        wait_for(FREE_S[self.soak.brief], self.is_freed, "all space to return")
+        result = self.mirror()
+        if result.returncode != 0:
+            raise Failure(f"mirror of a healthy cluster: {describe(result)}")
 
 
-CHECKS = [Workloads, Snapshots, Holds, Backups, Space]
+class Uploads(Check):
+    """A multipart upload stays unfinished through all faults and repairs, and is then completed."""
+    KEY = "unfinished"
+
+    def __init__(self, soak):
+        super().__init__(soak)
+        self.bucket = Bucket(soak.work)
+        self.parts = [self.random.randbytes(size) for size in (5 << 20, 300000)]
+        self.upload = self.bucket.upload(self.KEY, self.parts)
+
+    def after_faults(self):
+        self.cluster.run("repair")
+        self.bucket.complete(self.KEY, *self.upload)
+        if self.bucket.request("GET", self.KEY).body != b"".join(self.parts):
+            raise Failure("the completed upload differs from its parts")
+        self.bucket.request("DELETE", self.KEY)
+        self.counts["aborted"] = self.bucket.abort_uploads()

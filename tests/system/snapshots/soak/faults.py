@@ -1,10 +1,12 @@
 """The faults. Each function breaks something, waits, and repairs it before it returns."""
+import contextlib
 import os
 import signal
 import subprocess
 import time
 
 from cluster import NODES, SETTLE_S, STRIPE, Failure, mount_new_disk, say, wait_for
+from workloads import CODED
 
 WRITING_MOUNTS = ("a", "b")
 FULL_DISKS_UNTIL = 0.4  # of the run; holds yield to a full disk, and are checked afterwards
@@ -30,20 +32,37 @@ def pause_process(soak, rand):
 
 def kill_mount(soak, rand):
     name = rand.choice(WRITING_MOUNTS)
-    soak.mounts_killed += 1
     soak.cluster.stop(name)
     soak.cluster.start_mount(name)
+
+
+def kill_command(soak, rand):
+    """Kills a put that has stored chunks, but has no end of its input. Its node may die with it."""
+    cluster, node = soak.cluster, rand.choice(soak.cluster.members)
+    command = cluster.command("put", f"{rand.choice([CODED, 'tree'])}/never-published", node=node)
+    with subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0) as put:
+        with contextlib.suppress(BrokenPipeError):
+            put.stdin.write(rand.randbytes(6 << 20))
+        put.kill()
+    if rand.random() < 0.5:
+        cluster.stop(node)
+        cluster.start_node(node)
 
 
 def restart_all_nodes(soak, rand):
     """The first node runs alone for a while, without a quorum for reading its settings."""
     cluster = soak.cluster
     how = rand.choice([signal.SIGKILL, signal.SIGTERM])
+    soak.outages.append([time.time(), float("inf")])
     for node in cluster.members:
         cluster.stop(node, how)
     for node in rand.sample(cluster.members, len(cluster.members)):
         cluster.start_node(node)
         linger(soak, rand, 10)
+    cluster.wait_until_settled()
+    wait_for(SETTLE_S, lambda: all((cluster.report("status", node=node) or {}).get("hints") == 0
+                                   for node in cluster.members), "hinted handoff")
+    soak.outages[-1][1] = time.time()
 
 
 def collect_tombstones(soak, _rand):
@@ -133,6 +152,7 @@ FAULTS = {  # function -> how often it occurs in one round
     kill_node: 4,
     pause_process: 4,
     kill_mount: 2,
+    kill_command: 2,
     collect_tombstones: 2,
     restart_all_nodes: 1,
     set_wrong_clock: 1,
@@ -142,7 +162,7 @@ FAULTS = {  # function -> how often it occurs in one round
     replace_node: 1,
     change_replication_factor: 1,
 }
-ALWAYS = [pull_disk, add_or_remove_node, restart_all_nodes]  # even the shortest run includes these
+ALWAYS = [kill_command, pull_disk, add_or_remove_node, restart_all_nodes]  # even the shortest run includes these
 
 
 def inject_faults(soak):

@@ -4,24 +4,27 @@ The cluster keeps its default snapshot settings. To cover another feature, add t
 
     workloads.WORKLOADS   changes files and records each operation in a journal
     faults.FAULTS         breaks something and repairs it; one fault is active at a time
-    checks.CHECKS         compares what the cluster returns with the journals (oracle.py)
+    CHECKS                compares what the cluster returns with the journals (oracle.py)
 
 While faults are active a request may fail, but it must never return wrong data. After the last fault
 every request must succeed."""
 import multiprocessing
 import os
 import random
+import re
 import sys
 import threading
 import time
 import traceback
 
-from checks import CHECKS
+from checks import Backups, Holds, Mirror, Snapshots, Uploads, Workloads
 from cluster import NODES, STRIPE, Cluster, Failure, say
 from faults import inject_faults
 from oracle import Oracle
+from references import References, Space
 from workloads import CODED, QUOTAS, WORKLOADS, run_workload
 
+CHECKS = [Uploads, Workloads, Snapshots, Holds, Backups, Mirror, References, Space]
 BRIEF_S = 120  # a shorter run detects dead nodes sooner and pauses less
 FINISH_S = 180  # for the operations that are in progress at the end
 
@@ -36,7 +39,7 @@ class Soak:
         self.oracle = Oracle(work, WORKLOADS)
         self.began = time.time()
         self.last_full_disk = 0  # when a disk was last full: holds yield to that
-        self.mounts_killed = 0
+        self.outages = []  # [start, end]: most replicas were down, or lacked the writes of that time
         self.problems = []
 
     def random(self, purpose):
@@ -68,6 +71,7 @@ def set_up(soak):
     for name in WORKLOADS:
         os.makedirs(f"{soak.work}/a/tree/{name}")
     cluster.must("class", CODED, "coded")
+    os.environ.update(re.findall(r"^(AWS_\w+)=(.*)$", cluster.must("key", "add", "soak").decode(), re.MULTILINE))
     for directory, size in QUOTAS.items():
         cluster.must("quota", directory, size)
 

@@ -7,6 +7,7 @@ import os
 import shutil
 import time
 
+from bucket import Bucket
 from oracle import Journal, digest
 
 RETRY_S = 0.5
@@ -50,6 +51,7 @@ class QuotaExceeded(Exception):
 class Worker:
     def __init__(self, name, mount, soak):
         self.name, self.directory = name, f"{soak.work}/{mount}/tree/{name}"
+        self.bucket = Bucket(soak.work)
         self.random = soak.random(name)
         self.journal = Journal(soak.work, name)
 
@@ -200,7 +202,23 @@ def fill_quota(worker):
         yield 5
 
 
-WORKLOADS = {  # name -> (generator, mount)
+def s3_objects(worker):
+    """Puts, uploads and deletes objects. Each request goes to another node."""
+    bucket = worker.bucket
+    while True:
+        name, draw = f"o{worker.random.randrange(6)}", worker.random.random()
+        key = f"{worker.name}/{name}"
+        content = worker.random.randbytes(worker.random.choice([10, 20000, 100000, 1200000]))
+        if draw < 0.2:
+            worker.perform(lambda: bucket.request("DELETE", key), {name: None})
+        elif draw < 0.5:
+            worker.perform(lambda: bucket.complete(key, *bucket.upload(key, [content])), {name: content})
+        else:
+            worker.perform(lambda: bucket.request("PUT", key, body=content), {name: content})
+        yield 3
+
+
+WORKLOADS = {  # name -> (generator, mount or None)
     "small": (small_files, "a"),
     "image": (disk_image, "a"),
     "build": (build_trees, "a"),
@@ -209,6 +227,7 @@ WORKLOADS = {  # name -> (generator, mount)
     "coded": (clone_files, "b"),
     "log": (log_file, "b"),
     "capped": (fill_quota, "b"),
+    "objects": (s3_objects, None),
 }
 CODED = "tree/coded"
 QUOTAS = {"tree": "500M", "tree/capped": "200K"}
