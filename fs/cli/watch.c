@@ -56,7 +56,7 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
 {
     size_t index;
     json_t *item;
-    char line[256];
+    char line[256 + VERDICT_WAIT_SIZE], wait[VERDICT_WAIT_SIZE];
     json_array_foreach(json_object_get(own, "leaving"), index, item)
     {
         const char *name = field_text(item, "name"); /* none of one that was removed for good */
@@ -74,15 +74,17 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
         add_absence(out, own, field_text(item, "name"));
     }
     if (verdict_node_fetches_chunks(own)) {
-        snprintf(line, sizeof line, "%s has %lld chunks to fetch", field_text(own, "name"),
-                 field_number(own, "chunks_to_fetch"));
+        snprintf(line, sizeof line, "%s has %lld chunks to fetch%s", field_text(own, "name"),
+                 field_number(own, "chunks_to_fetch"),
+                 verdict_node_wait(own, "chunks_to_fetch", wait));
         add(out, line);
     }
     if (field_number(own, "keys_to_give") != 0 || field_number(own, "hints") != 0) {
         snprintf(line, sizeof line,
-                 terminal ? "%s has %lld keys to hand over and %lld hints to deliver"
-                          : "%s has %lld keys to give up and %lld hints to deliver",
-                 field_text(own, "name"), field_number(own, "keys_to_give"), field_number(own, "hints"));
+                 terminal ? "%s has %lld keys to hand over and %lld hints to deliver%s"
+                          : "%s has %lld keys to give up and %lld hints to deliver%s",
+                 field_text(own, "name"), field_number(own, "keys_to_give"),
+                 field_number(own, "hints"), verdict_node_wait(own, "keys_to_give", wait));
         add(out, line);
     }
 }

@@ -96,6 +96,18 @@ bool verdict_node_fetches_chunks(const json_t *status)
            (waits ? field_number(status, "chunks_blocked") : 0);
 }
 
+const char *verdict_node_wait(const json_t *status, const char *field, char out[VERDICT_WAIT_SIZE])
+{
+    bool gives = strcmp(field, "keys_to_give") == 0;
+    const char *key = field_text(status, gives ? "give_waits_for" : "fetch_waits_for");
+    const char *replica = gives ? field_text(status, "give_waits_on") : "";
+    if (key[0] == 0 || (!gives && strcmp(field, "chunks_to_fetch") != 0))
+        return "";
+    snprintf(out, VERDICT_WAIT_SIZE, " (it waits for %.200s%s%.100s)", key,
+             replica[0] != 0 ? " to reach " : "", replica);
+    return out;
+}
+
 static bool is_joining_or_leaving(const json_t *status)
 {
     return field_is(status, "place", "leaving") || field_is(status, "place", "joining");
@@ -122,9 +134,11 @@ static bool add_count(struct judgement *judgement, struct judged_member *node, c
                       const char *id, const char *verb, const char *noun, const char *rest)
 {
     long long count = field_number(node->status, field);
+    char wait[VERDICT_WAIT_SIZE];
     if (count != 0)
-        warning_add(judgement, id, WARNING_CONDITION, node, "%s %s %lld %s%s %s", node->name, verb,
-                    count, noun, count == 1 ? "" : "s", rest);
+        warning_add(judgement, id, WARNING_CONDITION, node, "%s %s %lld %s%s %s%s", node->name,
+                    verb, count, noun, count == 1 ? "" : "s", rest,
+                    verdict_node_wait(node->status, field, wait));
     return count != 0;
 }
 
@@ -155,7 +169,8 @@ static void add_first_task(struct judgement *judgement, struct judged_member *no
                     "%s is still receiving partitions", field_text(receiving, "name"));
     else if (is_joining_or_leaving(status))
         warning_add(judgement, "rebalance", WARNING_CONDITION, node,
-                    "%s has not finished joining or leaving", node->name);
+                    "%s has not finished joining or leaving%s", node->name,
+                    verdict_node_wait(status, "keys_to_give", (char[VERDICT_WAIT_SIZE]){0}));
     else if (!add_count(judgement, node, "chunks_to_fetch", "fetching_chunks", "has", "chunk",
                         "left to fetch from other nodes") &&
              !add_count(judgement, node, "keys_to_give", "rebalance", "has", "key",

@@ -47,5 +47,9 @@ bool verdict_member_is_up(const json_t *member);
 /* Returns true if the node of this status report is fetching chunks, and is not just waiting for a
  * dead node or for space. */
 bool verdict_node_fetches_chunks(const json_t *status);
+/* Returns " (it waits for KEY ...)" if a key delays the work that the counter `field` of this
+ * status report stands for, and otherwise an empty string. */
+enum { VERDICT_WAIT_SIZE = 400 };
+const char *verdict_node_wait(const json_t *status, const char *field, char out[VERDICT_WAIT_SIZE]);
 
 #endif

@@ -21,9 +21,11 @@
 #include "core/move/move.h"
 #include "core/quota/counter.h"
 #include "core/repair/body_status.h"
+#include "core/repair/chunk_use.h"
 #include "core/repair/convert.h"
 #include "core/repair/entropy.h"
 #include "core/repair/filler.h"
+#include "core/repair/orphans.h"
 #include "core/repair/sum_serve.h"
 #include "core/repair/survey_serve.h"
 #include "core/replica/grave.h"
@@ -95,6 +97,8 @@ struct core *core_new(const struct core_config *config)
     core->audited = audited_new();
     core->unsettled = unsettled_new();
     core->filler = filler_new();
+    core->orphans = orphans_new();
+    core->chunk_uses = chunk_uses_new();
     core->convert = convert_new();
     core->body_status = body_status_new();
     core->collect = collect_new();
@@ -127,6 +131,8 @@ void core_free(struct core *core)
     sum_serves_free(core->sum_serves);
     survey_serves_free(core->survey_serves);
     filler_free(core->filler);
+    orphans_free(core->orphans);
+    chunk_uses_free(core->chunk_uses);
     convert_free(core->convert);
     body_status_free(core->body_status);
     entropy_free(core->entropy);

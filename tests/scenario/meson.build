@@ -20,6 +20,7 @@ foreach name : [
   'interleavings',
   'lead',
   'lease',
+  'incomplete',
   'level',
   'list',
   'move',

@@ -117,7 +117,7 @@ static void a_chunk_that_no_file_uses_is_no_loss(void **state)
     request = (struct toystore_request){.type = TOYSTORE_FETCH, .key = request.key};
     assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_IO);
     cluster_run_ms(SETTLE_MS);
-    assert_true(cluster_says(0, "disks", "\"chunks_lost\": 1"));
+    assert_true(cluster_says(0, "disks", "\"chunks_lost\": 0"));
     assert_int_equal(count_recorded(0), 0);
 }
 

@@ -1,5 +1,6 @@
 /* node: a process of the simulated cluster: starts a core on its disk, hands it events, carries out
  * its actions in order, and ends it between any two of them. */
+#include "core/retire/in_use.h"
 #include "core/state/state.h"
 #include "sim/sim.h"
 
@@ -343,6 +344,15 @@ static void sync_log(struct sim *sim, struct sim_event *event)
     sim_at_node(sim, sim->now_us + SECOND, sync_log, node);
 }
 
+/* files.c and snapshots/write.c store chunks of files that have no record, under sessions of one
+ * byte. Such files count as open and unlinked, so that the cluster must keep their chunks. */
+static bool has_no_record(void *arg, const struct toystore_op *file)
+{
+    static const uint8_t zeros[SESSION_SIZE - 1];
+    (void)arg;
+    return memcmp(file->session + 1, zeros, sizeof zeros) == 0;
+}
+
 void node_start(struct sim *sim, struct sim_node *node)
 {
     assert(node->state != NODE_UP);
@@ -361,6 +371,7 @@ void node_start(struct sim *sim, struct sim_node *node)
     rot_start(node);
     clients_on_start(sim);
     node->core = core_new(&node->config);
+    in_use_set_open_files(node->core, has_no_record, NULL);
     sim_at_node(sim, sim->now_us + SECOND, sync_log, node);
     struct actions out = {0};
     core_start(node->core, node_now(sim, node), read_wall(sim, node), &out);

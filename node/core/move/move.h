@@ -53,6 +53,9 @@ bool move_shrunk(const struct core *core);
 bool move_is_postponed(const struct core *core, char *reason, size_t reason_size);
 /* The same for a change that would move partitions to members that are down. */
 bool move_waits_for_members(const struct core *core, char *reason, size_t reason_size);
+/* Returns a key that kept this node from handing over a partition in its last round, or an empty
+ * slice. `*ret_replica` is the node that has not confirmed the key, or 0. */
+struct slice move_give_wait(const struct core *core, node_id *ret_replica);
 /* Is this member on its way out of the layout, as far as this node has heard? */
 bool move_unwanted(const struct core *core, node_id id);
 void move_on_member(struct core *core, const struct member *member);

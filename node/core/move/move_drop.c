@@ -70,7 +70,7 @@ static void key_on_done(struct core *core, struct replica_work *work)
     struct give *give = give_of(core, work->handle);
     const struct give_item *item = &give->page[work->index];
     if (!item->is_safe || work->status != 0)
-        give->changed = true;
+        give_fail_at(core, give, item->key, item->lacking);
     else if (!give->keeps)
         hash128_xor(&give->root, &item->digest);
     page_continue(core, give);
@@ -94,12 +94,16 @@ static void count_confirmations(struct give *give, const struct rpc_answer *answ
     struct keeps_reply reply;
     if (answer->status != TOYSTORE_OK || !keeps_reply_decode(answer->result, &reply) ||
         reply.status != TOYSTORE_OK)
-        return;
+        reply = (struct keeps_reply){0};
     struct cursor results = cursor_of(reply.results.items);
     for (size_t i = 0; i < give->page_count; i++) {
         uint32_t result;
-        if (key_is_immutable(blob_slice(give->page[i].key)) && wire_get_U32(&results, &result))
-            give->page[i].confirmations += result == TOYSTORE_OK;
+        if (!key_is_immutable(blob_slice(give->page[i].key)))
+            continue;
+        if (wire_get_U32(&results, &result) && result == TOYSTORE_OK)
+            give->page[i].confirmations++;
+        else
+            give->page[i].lacking = answer->from;
     }
 }
 
@@ -151,7 +155,8 @@ static void page_on_scanned(struct core *core, const struct core_event *event, s
         struct hash128 digest;
         struct slice key;
         if (token_decode(event->pairs[i].value, &digest, &key))
-            give->page[give->page_count++] = (struct give_item){blob_copy(key), digest, 0, false};
+            give->page[give->page_count++] =
+                (struct give_item){.key = blob_copy(key), .digest = digest};
         else
             give->changed = true;
     }

@@ -39,6 +39,21 @@ void give_end(struct core *core, struct give *give, bool succeeded)
         move_wake(core);
 }
 
+void give_fail_at(struct core *core, struct give *give, struct blob *key, node_id replica)
+{
+    struct gives *gives = core->move->gives;
+    give->changed = true;
+    if (gives->obstacle.key == NULL)
+        gives->obstacle = (struct give_obstacle){blob_ref(key), replica};
+}
+
+struct slice move_give_wait(const struct core *core, node_id *ret_replica)
+{
+    const struct give_obstacle *obstacle = &core->move->gives->last_obstacle;
+    *ret_replica = obstacle->replica;
+    return blob_slice(obstacle->key);
+}
+
 bool give_is_allowed(struct core *core, uint32_t partition)
 {
     return view_oldest(core) == view_newest(core) && !view_learning(core) &&
@@ -97,7 +112,7 @@ static void key_compared(struct core *core, struct give_key *item, bool stored)
     struct give *give = give_of(core, item->attempt);
     uint64_t sync = item->sync;
     if (give && !stored)
-        give->changed = true;
+        give_fail_at(core, give, item->key, give->owners[give->owner]);
     key_free(core, item);
     sync_next(core, sync);
 }
@@ -265,6 +280,9 @@ static void round_end(struct core *core, struct gives *gives)
     uint64_t pause_us = gives->progress ? 0 : max_u64(GIVE_RETRY_MS * 1000ull, took_us);
     gives->next_round_us = core->now_us + pause_us;
     gives->round_began_us = 0;
+    blob_unref(&gives->last_obstacle.key);
+    gives->last_obstacle = gives->obstacle;
+    gives->obstacle = (struct give_obstacle){0};
 }
 
 static bool has_capacity(const struct gives *gives)
@@ -312,6 +330,8 @@ void move_give_free(struct move *move)
     {
         give_clear(give);
     }
+    blob_unref(&move->gives->obstacle.key);
+    blob_unref(&move->gives->last_obstacle.key);
     pool_free(&move->gives->keys);
     pool_free(&move->gives->attempts);
     free(move->gives);

@@ -11,6 +11,7 @@ struct give_item {
     struct blob *key;
     struct hash128 digest;
     size_t confirmations; /* replicas that durably keep the chunk */
+    node_id lacking;      /* one that does not; 0: none */
     bool is_safe;         /* other nodes have everything that this node has of the key */
 };
 
@@ -33,6 +34,12 @@ struct give {
     unsigned open;      /* keys of the page whose operation is running */
 };
 
+/* A key that has ended an attempt, and the replica that lacked it, or 0. */
+struct give_obstacle {
+    struct blob *key;
+    node_id replica;
+};
+
 /* A round tries each partition once, several at a time. */
 struct gives {
     struct pool attempts, keys;
@@ -40,12 +47,15 @@ struct gives {
     uint64_t key_count;  /* of the running attempts */
     bool progress;       /* an attempt of this round has succeeded */
     uint64_t round_began_us, next_round_us;
+    struct give_obstacle obstacle, last_obstacle; /* the first of this round, and of the last one */
 };
 
 /* Whether this node may drop its copy of the partition: it is a replica of it in no layout that is
  * live or that it has heard of, and every replica has caught up. */
 bool give_is_allowed(struct core *core, uint32_t partition);
 void give_end(struct core *core, struct give *give, bool succeeded);
+/* Makes the attempt fail because of this key, and remembers the key for the status. */
+void give_fail_at(struct core *core, struct give *give, struct blob *key, node_id replica);
 
 /* Runs the second half of a handover, after the comparisons with the replicas: deletes the
  * partition's keys page by page or, if give->keeps is set, only checks that the replicas have the

@@ -44,6 +44,11 @@ static uint64_t count_on_absent_disks(const struct body_report *report)
     return min_u64(count, report->missing);
 }
 
+static uint64_t count_unneeded(const struct filler_status *filler)
+{
+    return filler->skipped + filler->unpublished + filler->abandoned;
+}
+
 /* Updates the count of corrupt bodies that have been repaired. The store does not say why a body is
  * missing. A corrupt body therefore counts as repaired only if a body was fetched after it was
  * found, and fewer are still missing than were corrupt. */
@@ -52,7 +57,7 @@ static void count_repairs(struct body_status *status, struct filler_status fille
     const struct body_report *report = &status->report;
     uint64_t listed = report->missing - count_on_absent_disks(report);
     uint64_t unrepaired = report->corrupt - min_u64(status->repaired, report->corrupt);
-    uint64_t open = min_u64(unrepaired, listed - min_u64(filler.skipped, listed));
+    uint64_t open = min_u64(unrepaired, listed - min_u64(count_unneeded(&filler), listed));
     status->fills = min_u64(status->fills + filler.filled - status->filled, unrepaired);
     status->filled = filler.filled;
     uint64_t repairs = min_u64(status->fills, unrepaired - open);
@@ -85,7 +90,8 @@ struct body_counts body_status_counts(const struct core *core)
                                  .unverified = report->unverified};
     uint64_t listed = report->missing - counts.on_absent_disks;
     counts.lost = min_u64(filler.lost, listed);
-    counts.to_fetch = listed - min_u64(counts.lost + filler.skipped, listed);
+    counts.to_fetch = listed - min_u64(counts.lost + count_unneeded(&filler), listed);
+    counts.unneeded = min_u64(filler.unpublished + filler.abandoned, listed);
     counts.missing = counts.on_absent_disks + counts.lost + counts.to_fetch;
     counts.blocked =
         min_u64(filler.no_space ? UINT64_MAX : filler.unavailable + filler.paused, counts.to_fetch);

@@ -2,10 +2,12 @@
  * head, asks the replicas and then all other storage nodes in turn, verifies the body against the
  * head, and attaches it if the head is still there. A body that nobody supplies stays listed, and
  * the next pass tries again. For a coded chunk it gathers k shards, decodes and verifies the value,
- * and computes this node's own shard. */
+ * and computes this node's own shard. A pass ends by asking orphans.c which of the bodies that it
+ * could not fetch are needed at all. */
 #include "core/repair/filler.h"
 
 #include "core/members/members.h"
+#include "core/repair/orphans.h"
 #include "core/repair/spare_copies.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
@@ -44,10 +46,11 @@ struct lost_keys {
     size_t count;
     struct blob **unreadable; /* see filler_unreadable_key(); NULL while there are none */
     size_t unreadable_count;
+    struct blob *waiting; /* see filler_waiting_key() */
 };
 
 struct filler {
-    enum { PASS_IDLE, PASS_LISTING, PASS_FILLING, PASS_ENDING } state;
+    enum { PASS_IDLE, PASS_LISTING, PASS_FILLING, PASS_ENDING, PASS_EXAMINING } state;
     struct pool fills;
     struct map by_key; /* key -> struct fill, queued or running */
     struct list queue;
@@ -80,6 +83,7 @@ static void lost_clear(struct lost_keys *lost)
         blob_unref(&lost->unreadable[--lost->unreadable_count]);
     free(lost->unreadable);
     lost->unreadable = NULL;
+    blob_unref(&lost->waiting);
 }
 
 static void note_unreadable(struct filler *filler, struct blob *key)
@@ -145,25 +149,51 @@ static bool is_only_in_snapshots(const struct fill *fill)
     return deleted;
 }
 
+static void note_waiting(struct filler *filler, struct blob *key)
+{
+    if (filler->pass_lost.waiting == NULL && filler->state != PASS_IDLE)
+        filler->pass_lost.waiting = blob_ref(key);
+}
+
+static void count_unfetched(struct core *core, const struct unfetched *chunk)
+{
+    struct filler *filler = core->filler;
+    struct filler_status *pass = &filler->pass;
+    struct lost_keys *lost = &filler->pass_lost;
+    if (chunk->need == CHUNK_ABANDONED) {
+        pass->abandoned++;
+        if (chunk->cause == UNFETCHED_NOWHERE && key_is_coded(blob_slice(chunk->key)))
+            replica_note_undecodable(core, blob_slice(chunk->key));
+    } else if (chunk->need != CHUNK_NEEDED) {
+        pass->unpublished++;
+        if (chunk->need == CHUNK_ABANDONING)
+            filler->again = AGAIN_NOW;
+    } else if (chunk->cause == UNFETCHED_UNANSWERED) {
+        pass->unavailable++;
+        note_waiting(filler, chunk->key);
+    } else if (pass->lost++ < FILLER_LOST_MAX) {
+        lost->keys[lost->count++] = blob_ref(chunk->key);
+    }
+}
+
 static void fill_fail(struct core *core, struct fill *fill)
 {
     struct filler *filler = core->filler;
-    struct lost_keys *lost = &filler->pass_lost;
-    /* A writer that failed leaves a few shards, which a snapshot may keep for a long time. They
-     * must not hold up a decommission. */
-    if (!fill->unanswered && !fill->on_absent_disk && key_is_coded(blob_slice(fill->key)) &&
-        is_only_in_snapshots(fill))
+    struct unfetched chunk = {.key = fill->key, .is_deleted = is_only_in_snapshots(fill)};
+    if (fill->unanswered || fill->on_absent_disk)
+        chunk.cause = fill->unanswered ? UNFETCHED_UNANSWERED : UNFETCHED_ABSENT_DISK;
+    /* A deleted chunk cannot be completed or restored, and a snapshot may keep it for a long time.
+     * It must not hold up a decommission. */
+    if (chunk.cause == UNFETCHED_NOWHERE && chunk.is_deleted && key_is_coded(blob_slice(fill->key)))
         replica_note_undecodable(core, blob_slice(fill->key));
-    if (!fill->unanswered && !fill->on_absent_disk)
+    if (chunk.cause == UNFETCHED_NOWHERE)
         note_unreadable(filler, fill->key);
-    if (filler->state == PASS_IDLE)
+    if (filler->state == PASS_IDLE || filler->state == PASS_EXAMINING)
         filler_wake(core);
-    else if (fill->unanswered)
-        filler->pass.unavailable++;
-    else if (is_only_in_snapshots(fill))
+    else if (chunk.is_deleted && !fill->unanswered)
         filler->pass.skipped++;
-    else if (filler->pass.lost++ < FILLER_LOST_MAX)
-        lost->keys[lost->count++] = blob_ref(fill->key);
+    else if (!orphans_add(core, &chunk))
+        count_unfetched(core, &chunk);
     fill_end(core, fill);
 }
 
@@ -180,6 +210,7 @@ static void fill_on_spare_copies(struct core *core, uint64_t handle,
     struct fill *fill = pool_get(&core->filler->fills, handle);
     if (!fill->is_urgent && spare_copies_exist(blob_slice(fill->head), answers, count)) {
         core->filler->pass.paused++;
+        note_waiting(core->filler, fill->key);
         fill_end(core, fill);
         return;
     }
@@ -210,6 +241,8 @@ static void fill_on_stored(struct core *core, struct replica_work *work)
         filler->pass.unavailable++;
     else
         filler->pass.no_space = true;
+    if (work->status != 0)
+        note_waiting(filler, fill->key);
     fill_end(core, fill);
 }
 
@@ -325,8 +358,10 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     bool lacks = work->status == 0 && !work->has_body && chunk_body_size(work->entry.record) > 0;
     if (!lacks || electorate_index(&replicas, core->id) < 0 ||
         replica_is_undecodable(core, work->key)) {
-        core->filler->pass.skipped += lacks;
-        if (lacks && replica_is_undecodable(core, work->key))
+        bool is_given_up = lacks && replica_is_undecodable(core, work->key);
+        core->filler->pass.skipped += lacks && !is_given_up;
+        core->filler->pass.abandoned += is_given_up;
+        if (is_given_up)
             note_unreadable(core->filler, fill->key);
         fill_end(core, fill);
         return;
@@ -393,7 +428,8 @@ static void pass_end(struct core *core)
 {
     struct filler *filler = core->filler;
     const struct filler_status *pass = &filler->pass;
-    bool failed = pass->lost > 0 || pass->unavailable > 0 || pass->paused > 0 || pass->no_space;
+    bool failed = pass->lost > 0 || pass->unavailable > 0 || pass->paused > 0 || pass->no_space ||
+                  pass->unpublished + pass->abandoned > 0;
     if (pass->lost > filler->status.lost)
         core_log(core, LOG_ERROR,
                  "no node has a readable copy of %llu chunks; `toystore repair` names the files",
@@ -402,6 +438,8 @@ static void pass_end(struct core *core)
     filler->status.unavailable = pass->unavailable;
     filler->status.paused = pass->paused;
     filler->status.skipped = pass->skipped;
+    filler->status.unpublished = pass->unpublished;
+    filler->status.abandoned = pass->abandoned;
     filler->status.no_space = pass->no_space;
     filler->status.passes++;
     lost_clear(&filler->lost);
@@ -421,6 +459,13 @@ static void pass_end(struct core *core)
         filler_retry(core);
     else if (filler->again == AGAIN_SOON)
         filler_wake(core);
+}
+
+static void pass_on_examined(struct core *core, const struct unfetched *chunks, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        count_unfetched(core, &chunks[i]);
+    pass_end(core);
 }
 
 static void pump(struct core *core)
@@ -446,7 +491,9 @@ static void pump(struct core *core)
         body_list_missing(core, blob_slice(filler->after), FILL_PAGE,
                           resume_to(list_on_page, 0, 0));
     } else if (filler->state == PASS_ENDING && filler->running == 0) {
-        pass_end(core);
+        filler->state = PASS_EXAMINING;
+        if (!orphans_examine(core, pass_on_examined))
+            pass_end(core);
     }
 }
 
@@ -519,6 +566,12 @@ struct slice filler_lost_key(const struct core *core, size_t index)
 {
     const struct lost_keys *lost = &core->filler->lost;
     return index < lost->count ? blob_slice(lost->keys[index]) : slice_of(NULL, 0);
+}
+
+struct slice filler_waiting_key(const struct core *core)
+{
+    const struct blob *key = core->filler->lost.waiting;
+    return key != NULL ? blob_slice(key) : filler_lost_key(core, 0);
 }
 
 size_t filler_unreadable_count(const struct core *core)

@@ -14,7 +14,8 @@ struct filler_status {
     uint64_t unavailable; /* in the last pass: no node supplied it, but some did not answer */
     uint64_t skipped; /* in the last pass: this node is no replica, or a deleted chunk is lost */
     uint64_t paused;  /* in the last pass: it has a spare copy, and would make snapshots expire */
-    bool no_space;    /* the last pass stopped because the disks are full or failing */
+    uint64_t unpublished, abandoned; /* in the last pass: no file needs it; see enum chunk_need */
+    bool no_space; /* the last pass stopped because the disks are full or failing */
     bool running;
 };
 
@@ -34,8 +35,10 @@ struct filler_status filler_status(const struct core *core);
 /* Returns the key of one of the first FILLER_LOST_MAX bodies that filler_status.lost counts, or an
  * empty slice after the last. The slice is valid until the next event. */
 struct slice filler_lost_key(const struct core *core, size_t index);
-/* The same for the bodies that no node had in the last pass, even on an absent disk, including
- * those of deleted chunks. At most FILLER_UNREADABLE_MAX are listed. */
+/* Returns the key of a needed body that the last pass could not fetch, or an empty slice. */
+struct slice filler_waiting_key(const struct core *core);
+/* Like filler_lost_key(), for the bodies that no node had in the last pass, even on an absent disk,
+ * including those of deleted chunks. At most FILLER_UNREADABLE_MAX are listed. */
 size_t filler_unreadable_count(const struct core *core);
 struct slice filler_unreadable_key(const struct core *core, size_t index);
 

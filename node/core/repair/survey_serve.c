@@ -59,14 +59,19 @@ static void describe_partitions(struct core *core, struct buf *out)
 }
 
 /* A chunk that seemed lost may be on an absent disk of the leaver, so it counts as blocked. While
- * the filler runs, the bodies that its last pass has skipped may have given way to others. A
- * node with a failing device claims no complete copy. */
-static void count_missing(const struct core *core, struct survey_reply *reply)
+ * the filler runs, the bodies that its last pass has skipped may have given way to others. A chunk
+ * that no file needs does not lower the tolerance, but a removal waits for a writer that may still
+ * publish it. A node with a failing device claims no complete copy. */
+static void count_missing(const struct core *core, bool removes, struct survey_reply *reply)
 {
     struct body_counts counts = body_status_counts(core);
-    uint64_t missing = filler_status(core).running ? body_status_report(core)->missing : 0;
+    struct filler_status filler = filler_status(core);
+    uint64_t listed = body_status_report(core)->missing;
+    uint64_t unneeded = removes ? 0 : counts.unneeded;
+    uint64_t missing = filler.running ? listed - unneeded : 0;
+    uint64_t wanted = counts.missing + (removes ? min_u64(filler.unpublished, listed) : 0);
     reply->blocked = counts.blocked + counts.lost + counts.on_absent_disks;
-    reply->untried = max_u64(missing, counts.missing) - reply->blocked + counts.unverified;
+    reply->untried = max_u64(missing, wanted) - reply->blocked + counts.unverified;
     reply->blocked += body_status_on_failing_devices(core);
 }
 
@@ -78,7 +83,7 @@ static void serve_reply(struct core *core, uint64_t handle, enum toystore_status
     if (view_oldest(core)->number != serve->request.oldest ||
         view_newest(core)->number != serve->request.newest)
         reply.status = TOYSTORE_STALE;
-    count_missing(core, &reply);
+    count_missing(core, serve->request.leaver != 0, &reply);
     reply.removals.count = survey_note_removal(core, serve->request.leaver, &removals);
     reply.removals.items = buf_slice(&removals);
     survey_reply_encode(&out, &reply);

@@ -10,10 +10,11 @@
 #include "base/json.h"
 #include "core/losses/losses.h"
 #include "core/repair/body_status.h"
+#include "core/repair/chunk_use.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
-#include "core/report/chunk_use.h"
 #include "core/report/paths.h"
+#include "core/report/report.h"
 #include "core/view/view.h"
 #include "rules/delegation.h"
 #include "rules/key.h"
@@ -175,7 +176,7 @@ static void examine_on_use(struct core *core, enum chunk_user user, struct slice
     if (user == USER_UNKNOWN) {
         lost->at = lost->end;
         lost->retry_us = core->now_us + RETRY_MS * 1000ULL;
-    } else if (user == USER_NONE) {
+    } else if (user == USER_NONE || user == USER_NO_FILE) {
         settle(lost, &lost->unused);
     } else {
         add_file(lost, user == USER_FILE ? LOSS_UNREADABLE : LOSS_SNAPSHOT, name);
@@ -205,7 +206,8 @@ static void examine_next(struct core *core)
             while (lost->end < lost->count &&
                    is_of_same_file(key, blob_slice(lost->keys[lost->end])))
                 lost->end++;
-            chunk_use_find(core, lost->keys + lost->at, lost->end - lost->at, examine_on_use);
+            chunk_use_find(core, SEARCH_OF_LOSSES, lost->keys + lost->at, lost->end - lost->at,
+                           examine_on_use);
             return;
         }
         if (holds_data(key))

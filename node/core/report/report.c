@@ -15,7 +15,6 @@
 #include "core/repair/entropy.h"
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"
-#include "core/report/chunk_use.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
@@ -44,7 +43,6 @@ struct reports *reports_new(void)
     reports->paths = paths_new();
     reports->lost = lost_data_new();
     reports->gaps = gap_log_new();
-    reports->use = chunk_use_new();
     reports->troubles = health_checks_new();
     pool_init(&reports->stats, report_stat_size, REPORTS_MAX);
     pool_init(&reports->plans, report_plan_size, REPORTS_MAX);
@@ -65,7 +63,6 @@ static void clear(struct pool *pool, void (*clear_one)(void *object))
 void reports_free(struct reports *reports)
 {
     paths_free(reports->paths);
-    chunk_use_free(reports->use);
     lost_data_free(reports->lost);
     gap_log_free(reports->gaps);
     corrupt_files_free(reports->damage);

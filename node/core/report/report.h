@@ -15,7 +15,6 @@ struct reports {
     struct paths *paths; /* one for each enum paths_user */
     struct lost_data *lost;
     struct gap_log *gaps;
-    struct chunk_use *use;
     struct health_checks *troubles;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */

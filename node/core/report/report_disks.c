@@ -118,6 +118,9 @@ void report_disk_fields(const struct core *core, struct json *json)
     json_u64(json, "chunks_to_fetch", counts.to_fetch);
     json_u64(json, "chunks_blocked", counts.blocked);
     json_u64(json, "chunks_lost", counts.lost);
+    json_u64(json, "chunks_unneeded", counts.unneeded);
+    if (counts.blocked + counts.lost > 0 && filler_waiting_key(core).size > 0)
+        json_bytes(json, "fetch_waits_for", filler_waiting_key(core));
     json_u64(json, "chunks_fetched", filler_status(core).filled);
     put_lost_files(core, json);
     json_text(json, "conversion", conversions[conversion.state]);

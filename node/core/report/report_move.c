@@ -84,4 +84,10 @@ void report_movements(struct core *core, struct json *json)
     for (uint32_t p = 0; core->config.storing && p < view_partition_count(core); p++)
         to_give += view_owner(core, p, core->id) ? 0 : tree_key_count(core, p);
     json_u64(json, "keys_to_give", to_give);
+    node_id lacking;
+    struct slice key = move_give_wait(core, &lacking);
+    if (to_give > 0 && key.size > 0)
+        json_bytes(json, "give_waits_for", key);
+    if (to_give > 0 && key.size > 0 && members_find(core, lacking) != NULL)
+        json_text(json, "give_waits_on", members_find(core, lacking)->name);
 }

@@ -135,6 +135,8 @@ struct core {
     struct audited *audited;
     struct unsettled *unsettled;
     struct filler *filler;
+    struct orphans *orphans;
+    struct chunk_use *chunk_uses;
     struct convert *convert;
     struct body_status *body_status;
     struct survey_serves *survey_serves;

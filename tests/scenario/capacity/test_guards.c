@@ -3,6 +3,7 @@
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
+#include "../published.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 #ifdef TOYSTORE_BREAKABLE
@@ -115,9 +116,10 @@ static bool a_removal_waits_until_the_replicas_are_equal(void)
 {
     static const enum wire_method repairs[] = {METHOD_FETCH, METHOD_TRANSFER, METHOD_HINT_PUT};
     start(3);
+    chunk_request(TOYSTORE_FETCH, 0, chunk_key);
+    publish_chunk(0, chunk_key);
     kill_and_wait(0);
     chunk_load_run(1, TOYSTORE_STORE, 1, 1);
-    chunk_request(TOYSTORE_FETCH, 0, chunk_key);
     kill_and_wait(2);
     for (size_t i = 0; i < ARRAY_COUNT(repairs); i++)
         cluster_lose(repairs[i], true);

@@ -42,7 +42,7 @@ def kill_command(soak, rand):
     command = cluster.command("put", f"{rand.choice([CODED, 'tree'])}/never-published", node=node)
     with subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0) as put:
         with contextlib.suppress(BrokenPipeError):
-            put.stdin.write(rand.randbytes(6 << 20))
+            put.stdin.write(rand.randbytes(8192) * (9 << 10))  # a command buffers 64 MiB
         put.kill()
     if rand.random() < 0.5:
         cluster.stop(node)
@@ -162,7 +162,7 @@ FAULTS = {  # function -> how often it occurs in one round
     replace_node: 1,
     change_replication_factor: 1,
 }
-ALWAYS = [kill_command, pull_disk, add_or_remove_node, restart_all_nodes]  # even the shortest run includes these
+ALWAYS = [kill_command, restart_all_nodes, pull_disk, add_or_remove_node]  # even the shortest run includes these
 
 
 def inject_faults(soak):

@@ -1,0 +1,213 @@
+/* chunk_use: see chunk_use.h. Extents of the record may override those of its pages. A chunk in an
+ * overridden extent still counts as used, as it does for the sweep. */
+#include "core/repair/chunk_use.h"
+
+#include "core/ask/ask_priv.h"
+#include "rules/key.h"
+#include "wire/file_names.h"
+#include "wire/file_pieces.h"
+
+#include <stdlib.h>
+
+struct chunk_use {
+    enum chunk_search search;
+    struct blob *const *keys;
+    size_t count;
+    chunk_use_done_fn *done;
+    struct op_id file;
+    uint64_t at_us; /* the snapshot that is being read; UINT64_MAX: the present */
+    bool exists_now;
+
+    struct blob **unread; /* the siblings of that time that are still to be examined */
+    size_t unread_count;
+    struct blob *record; /* the last version that was examined */
+    struct file_pieces pieces;
+    uint32_t page; /* the next one to fetch */
+};
+
+struct chunk_use *chunk_uses_new(void)
+{
+    return base_alloc(CHUNK_SEARCHES * sizeof(struct chunk_use));
+}
+
+static void unread_clear(struct chunk_use *use)
+{
+    while (use->unread_count > 0)
+        blob_unref(&use->unread[--use->unread_count]);
+    free((void *)use->unread);
+    use->unread = NULL;
+}
+
+void chunk_uses_free(struct chunk_use *uses)
+{
+    for (size_t i = 0; i < CHUNK_SEARCHES; i++) {
+        unread_clear(&uses[i]);
+        blob_unref(&uses[i].record);
+    }
+    free(uses);
+}
+
+static struct toystore_bytes record_key(const struct chunk_use *use, char text[PART_KEY_SIZE_MAX])
+{
+    return key_part(text, KEY_FILES, &use->file, NULL);
+}
+
+static void search_end(struct core *core, struct chunk_use *use, enum chunk_user user)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct slice name = slice_public(record_key(use, text));
+    struct blob *record = use->record;
+    struct arena arena = {0};
+    struct file_names names;
+    unread_clear(use);
+    use->record = NULL; /* `done` may begin the next search */
+    if (record != NULL && file_names_open(&arena, blob_slice(record), &names) == 0)
+        for (size_t i = names.count; i-- > 0;)
+            name = file_name_is_bucket(names.items[i].key) ? name : names.items[i].key;
+    use->done(core, user, name);
+    arena_free(&arena);
+    blob_unref(&record);
+}
+
+static void search_end_used(struct core *core, struct chunk_use *use)
+{
+    search_end(core, use, use->at_us == UINT64_MAX ? USER_FILE : USER_SNAPSHOT);
+}
+
+static int compare_with_key(const void *wanted, const void *key)
+{
+    return slice_compare(*(const struct slice *)wanted, blob_slice(*(struct blob *const *)key));
+}
+
+static bool is_wanted(const struct chunk_use *use, const char *prefix, const struct op_id *part)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct slice key = slice_public(key_part(text, prefix, &use->file, part));
+    return bsearch(&key, use->keys, use->count, sizeof(struct blob *), compare_with_key) != NULL;
+}
+
+/* Returns true if the extents use one of the keys, or are malformed. */
+static bool may_use(const struct chunk_use *use, struct slice extents, size_t patch_size)
+{
+    struct file_extent extent;
+    while (extents.size > 0)
+        if (file_extent_take(&extents, patch_size, &extent) != 0 ||
+            (extent.chunk.sequence != 0 && is_wanted(use, KEY_CHUNKS, &extent.chunk)))
+            return true;
+    return false;
+}
+
+static void record_on_read(struct core *core, uint64_t search,
+                           const struct toystore_result *result);
+
+/* Reads the record in the snapshot before the one that was read last. */
+static void read_earlier(struct core *core, struct chunk_use *use)
+{
+    const struct retention *plan = &core->retention;
+    char text[PART_KEY_SIZE_MAX];
+    size_t count = plan->time_count;
+    while (count > 0 && plan->times[count - 1] >= use->at_us)
+        count--;
+    if (!plan->known || count == 0) {
+        enum chunk_user nobody = use->exists_now ? USER_NONE : USER_NO_FILE;
+        search_end(core, use, plan->known ? nobody : USER_UNKNOWN);
+        return;
+    }
+    use->at_us = plan->times[count - 1];
+    struct toystore_request get = {
+        .type = TOYSTORE_GET_AT, .key = record_key(use, text), .op.sequence = use->at_us};
+    ask_snapshot(core, &get, !plan->incomplete[count - 1], record_on_read, use->search);
+}
+
+static void examine_next(struct core *core, struct chunk_use *use);
+
+static void page_on_fetched(struct core *core, uint64_t search,
+                            const struct toystore_result *result)
+{
+    struct chunk_use *use = &core->chunk_uses[search];
+    bool is_read = result->status == TOYSTORE_OK && result->version_count == 1;
+    if (is_read ? may_use(use, slice_public(result->versions[0].value), 0)
+                : result->status == TOYSTORE_IO)
+        search_end_used(core, use);
+    else if (is_read)
+        examine_next(core, use);
+    else
+        search_end(core, use, USER_UNKNOWN); /* or the version was replaced meanwhile */
+}
+
+/* Makes the next sibling the current version. Returns true if its own extents use a key. */
+static bool next_version_may_use(struct chunk_use *use)
+{
+    struct blob *version = use->unread[--use->unread_count];
+    if (use->record != NULL && slice_equal(blob_slice(version), blob_slice(use->record))) {
+        blob_unref(&version);
+        return false;
+    }
+    blob_unref(&use->record);
+    use->record = version;
+    use->page = 0;
+    return file_pieces_open(blob_slice(use->record), &use->pieces) != 0 ||
+           may_use(use, use->pieces.extents, use->pieces.patches.size);
+}
+
+/* Goes on with the next page, the next sibling, or the next snapshot. */
+static void examine_next(struct core *core, struct chunk_use *use)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct file_page page;
+    while (use->page == use->pieces.page_count) {
+        if (use->unread_count == 0) {
+            read_earlier(core, use);
+            return;
+        }
+        if (next_version_may_use(use)) {
+            search_end_used(core, use);
+            return;
+        }
+    }
+    file_page_at(&use->pieces, use->page++, &page);
+    struct toystore_request fetch = {.type = TOYSTORE_FETCH,
+                                     .key = key_part(text, KEY_PAGES, &use->file, &page.page)};
+    if (is_wanted(use, KEY_PAGES, &page.page))
+        search_end_used(core, use);
+    else
+        ask(core, &fetch, NULL, page_on_fetched, use->search);
+}
+
+static void record_on_read(struct core *core, uint64_t search, const struct toystore_result *result)
+{
+    struct chunk_use *use = &core->chunk_uses[search];
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    bool is_absent = result->status == TOYSTORE_NOT_FOUND || result->status == TOYSTORE_EXPIRED ||
+                     (result->status == TOYSTORE_IO && use->at_us != UINT64_MAX);
+    if (!exists && !is_absent) {
+        blob_unref(&use->record);
+        search_end(core, use, result->status == TOYSTORE_IO ? USER_FILE : USER_UNKNOWN);
+        return;
+    }
+    unread_clear(use);
+    if (use->at_us == UINT64_MAX)
+        use->exists_now = exists;
+    if (exists)
+        use->unread = (struct blob **)base_alloc(result->version_count * sizeof(struct blob *));
+    for (size_t i = exists ? result->version_count : 0; i-- > 0;)
+        if (result->versions[i].kind != TOYSTORE_TOMBSTONE)
+            use->unread[use->unread_count++] = blob_copy(slice_public(result->versions[i].value));
+    examine_next(core, use);
+}
+
+void chunk_use_find(struct core *core, enum chunk_search search, struct blob *const *keys,
+                    size_t count, chunk_use_done_fn *done)
+{
+    struct chunk_use *use = &core->chunk_uses[search];
+    char text[PART_KEY_SIZE_MAX];
+    assert(use->record == NULL && use->unread == NULL);
+    *use = (struct chunk_use){.search = search,
+                              .keys = keys,
+                              .count = count,
+                              .done = done,
+                              .file = key_file(blob_slice(keys[0])),
+                              .at_us = UINT64_MAX};
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = record_key(use, text), .strict = 1};
+    ask(core, &get, NULL, record_on_read, search);
+}

@@ -1,0 +1,30 @@
+/* chunk_use: finds out whether a file, or one of its snapshots, uses any of some chunks or extent
+ * pages. It reads the file record and its pages, first as they are now, and then in each snapshot.
+ */
+#ifndef TOYSTORE_CORE_REPAIR_CHUNK_USE_H
+#define TOYSTORE_CORE_REPAIR_CHUNK_USE_H
+
+#include "core/state/state.h"
+
+enum chunk_user {
+    USER_UNKNOWN, /* too few replicas answered */
+    USER_NONE,
+    USER_NO_FILE, /* like USER_NONE, and the file has no record now; a mount may have it open */
+    USER_FILE,    /* also if a corrupt record or page leaves that open */
+    USER_SNAPSHOT
+};
+
+/* One search of each kind may run at a time. */
+enum chunk_search { SEARCH_OF_LOSSES, SEARCH_OF_ORPHANS, CHUNK_SEARCHES };
+
+/* `name` is a key of the file's names, or else of its record. It is borrowed. */
+typedef void chunk_use_done_fn(struct core *core, enum chunk_user user, struct slice name);
+
+struct chunk_use *chunk_uses_new(void);
+void chunk_uses_free(struct chunk_use *uses);
+/* The keys belong to one file, are sorted, and must last until `done` is called, which is never
+ * before this returns. */
+void chunk_use_find(struct core *core, enum chunk_search search, struct blob *const *keys,
+                    size_t count, chunk_use_done_fn *done);
+
+#endif

@@ -1,0 +1,271 @@
+/* Coded chunks with too few shards (PROTOCOL 8, "Incomplete chunks"). Each story returns whether a
+ * decommission has kept the shard of a chunk that may be needed, and then checks that it ends once
+ * the chunk is not. */
+#include "cluster.h"
+
+#include "../file_bytes.h"
+#include "../sim/body_model.h"
+#include "core/move/survey.h"
+#include "core/retire/in_use.h"
+#include "rules/key.h"
+#ifdef TOYSTORE_BREAKABLE
+#include "sim/broken.h"
+#endif
+
+enum { NODES = 6, SHARDS_LEFT = 3, CHUNK_SIZE = 256 << 10, LEAVE_MS = 40000 };
+
+static const struct op_id file = {{{7}}, 1};
+static const struct session ended_command = {{7}};
+static uint8_t content[CHUNK_SIZE];
+static char chunk_key[PART_KEY_SIZE_MAX];
+static struct op_id chunk;
+static unsigned mount;
+static bool is_open;
+
+static bool file_is_open(void *arg, const struct toystore_op *asked)
+{
+    (void)arg;
+    struct op_id id = op_from_public(*asked);
+    return is_open && op_id_equal(&id, &file);
+}
+
+static void start(void)
+{
+    cluster_start(NODES);
+    assert_int_equal(cluster_want("stripe", 0, "4"), TOYSTORE_OK);
+    cluster_run_ms(15000);
+    mount = cluster_join_client();
+    is_open = false;
+    in_use_set_open_files(cluster_core(mount), file_is_open, NULL);
+}
+
+static void store(struct session writer)
+{
+    chunk = (struct op_id){writer, 2 | CHUNK_CODED | CHUNK_UNCOMPRESSED};
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = key_part(chunk_key, KEY_CHUNKS, &file, &chunk),
+                                       .value = {content, sizeof content}};
+    assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
+    cluster_run_ms(1000);
+}
+
+static void lose_shards(void)
+{
+    for (unsigned node = SHARDS_LEFT; node < NODES; node++)
+        cluster_body(node, chunk_key)->state = MODEL_BAD;
+    for (unsigned node = SHARDS_LEFT; node < NODES; node++)
+        cluster_report_bodies(node);
+    cluster_run_ms(1000);
+}
+
+/* Puts a file record that refers to the chunk, or to none; or deletes the record. */
+static void put_record(enum toystore_change change, bool has_chunk)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct buf bytes = {0};
+    file_put_head(&bytes, has_chunk, 0);
+    if (has_chunk)
+        file_put_extent(&bytes, 0, &chunk, slice_of(content, sizeof content));
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = key_part(key, KEY_FILES, &file, NULL),
+                                   .change = change,
+                                   .exclusive = true,
+                                   .kind = TOYSTORE_INTERNAL};
+    if (change == TOYSTORE_SET)
+        put.value = slice_to_public(buf_slice(&bytes));
+    assert_int_equal(cluster_call(0, &put)->status, TOYSTORE_OK);
+    buf_free(&bytes);
+}
+
+static bool has_left(void)
+{
+    return cluster_says(0, "status", "\"left\"");
+}
+
+static void begin_leaving(void)
+{
+    cluster_join();
+    assert_int_equal(cluster_change(0, "leave", 0, false, false), TOYSTORE_OK);
+    cluster_run_ms(LEAVE_MS);
+}
+
+/* A wait must name its key. */
+static bool keeps_shard(void)
+{
+    bool keeps = cluster_body(0, chunk_key) != NULL;
+    assert_int_equal(has_left(), !keeps);
+    assert_int_equal(cluster_says(0, "status", "give_waits_on"), keeps);
+    assert_int_equal(cluster_says(0, "status", chunk_key), keeps);
+    return keeps;
+}
+
+static void expect_to_leave(unsigned within_ms)
+{
+    for (unsigned ms = 0; !has_left(); ms += 1000) {
+        assert_true(ms < within_ms);
+        cluster_run_ms(1000);
+    }
+    cluster_stop();
+}
+
+static bool file_refers_to_it(void)
+{
+    start();
+    store(ended_command);
+    put_record(TOYSTORE_SET, true);
+    lose_shards();
+    assert_int_equal(cluster_says(NODES - 1, "status", "fetch_waits_for"),
+                     !cluster_says(NODES - 1, "status", "\"chunks_lost\": 0"));
+    begin_leaving();
+    bool kept = keeps_shard();
+    put_record(TOYSTORE_DELETE, false);
+    expect_to_leave(LEAVE_MS);
+    return kept;
+}
+
+static bool is_kept_until_closed(void)
+{
+    store(ended_command);
+    is_open = true;
+    lose_shards();
+    begin_leaving();
+    bool kept = keeps_shard();
+    is_open = false;
+    cluster_lose(METHOD_IN_USE, false);
+    expect_to_leave(2 * LEAVE_MS);
+    return kept;
+}
+
+static bool unlinked_file_is_open(void)
+{
+    start();
+    return is_kept_until_closed();
+}
+
+static bool mount_does_not_answer(void)
+{
+    start();
+    cluster_lose(METHOD_IN_USE, true);
+    return is_kept_until_closed();
+}
+
+static bool writer_is_running(void)
+{
+    start();
+    store(cluster_core(mount)->session);
+    put_record(TOYSTORE_SET, false);
+    is_open = true;
+    lose_shards();
+    begin_leaving();
+    cluster_run_ms(150000);
+    bool kept = keeps_shard();
+    is_open = false; /* it has failed to delete the chunk, and runs on */
+    expect_to_leave(200000);
+    return kept;
+}
+
+#ifdef TOYSTORE_BREAKABLE
+#define STORY(story, rule)                                                                         \
+    static void test_##story(void **state)                                                         \
+    {                                                                                              \
+        (void)state;                                                                               \
+        broken_rule = 1 + BROKEN_##rule;                                                           \
+        assert_false(story());                                                                     \
+        broken_rule = 0;                                                                           \
+    }
+#else
+#define STORY(story, rule)                                                                         \
+    static void test_##story(void **state)                                                         \
+    {                                                                                              \
+        (void)state;                                                                               \
+        assert_true(story());                                                                      \
+    }
+#endif
+
+STORY(file_refers_to_it, orphan_referenced)
+STORY(unlinked_file_is_open, orphan_open)
+STORY(mount_does_not_answer, orphan_silent_mount)
+STORY(writer_is_running, orphan_writer_runs)
+
+static struct survey_result surveyed;
+static bool is_surveyed;
+
+static void on_surveyed(struct core *core, uint64_t handle, const struct survey_result *result)
+{
+    (void)core, (void)handle;
+    surveyed = *result;
+    is_surveyed = true;
+}
+
+static void start_survey(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    assert_true(survey_start(core, SURVEY_QUICK, 0, on_surveyed, 0));
+}
+
+static int coded_tolerance(void)
+{
+    struct timer timer = {0}; /* the core sends only during a step */
+    is_surveyed = false;
+    timer_set(cluster_core(1), &timer, 0, start_survey);
+    cluster_run_until(&is_surveyed, 30000);
+    return surveyed.now.coded;
+}
+
+static void an_unpublished_chunk_is_no_loss(void **state)
+{
+    (void)state;
+    start();
+    store(cluster_core(mount)->session);
+    lose_shards();
+    assert_true(cluster_says(NODES - 1, "status", "\"chunks_lost\": 0"));
+    assert_true(cluster_says(NODES - 1, "status", "\"chunks_missing\": 0"));
+    assert_int_equal(coded_tolerance(), 2);
+    put_record(TOYSTORE_SET, true);
+    cluster_run_ms(35000);
+    assert_true(cluster_says(NODES - 1, "status", "\"chunks_lost\": 1"));
+    assert_true(coded_tolerance() < 0);
+    cluster_stop();
+}
+
+/* The file is open, but its record does not refer to the chunk. */
+static void the_chunk_of_a_killed_writer_does_not_block_a_decommission(void **state)
+{
+    (void)state;
+    start();
+    store(ended_command);
+    put_record(TOYSTORE_SET, false);
+    is_open = true;
+    lose_shards();
+    cluster_join();
+    assert_int_equal(cluster_change(0, "leave", 0, false, false), TOYSTORE_OK);
+    expect_to_leave(20000);
+}
+
+static void nor_the_removal_of_the_node_that_died_with_the_writer(void **state)
+{
+    (void)state;
+    start();
+    store(cluster_core(0)->session);
+    node_id dead = cluster_id(0);
+    cluster_kill(0);
+    lose_shards();
+    cluster_run_ms(40000);
+    assert_int_equal(coded_tolerance(), 1);
+    assert_int_equal(cluster_change(1, "remove", dead, true, false), TOYSTORE_OK);
+    cluster_stop();
+}
+
+int main(void)
+{
+    cluster_keeps_past(false);
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_file_refers_to_it),
+        cmocka_unit_test(test_unlinked_file_is_open),
+        cmocka_unit_test(test_mount_does_not_answer),
+        cmocka_unit_test(test_writer_is_running),
+        cmocka_unit_test(an_unpublished_chunk_is_no_loss),
+        cmocka_unit_test(the_chunk_of_a_killed_writer_does_not_block_a_decommission),
+        cmocka_unit_test(nor_the_removal_of_the_node_that_died_with_the_writer)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
