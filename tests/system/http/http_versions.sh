@@ -5,6 +5,10 @@
 secret_file=$work/secret
 (umask 077 && toystore secret >"$secret_file")
 login=toystore:$(toystore --secret-file "$secret_file" secret --http)
+echo 0 >"$work/clock"
+for i in 1 2 3; do
+    within[$i]="env LD_PRELOAD=$BUILD/tests/system/libfaults.so FAULTS_CLOCK=$work/clock ASAN_OPTIONS=verify_asan_link_order=0"
+done
 start_cluster 2 --secret-file "$secret_file"
 start_node 3 --secret-file "$secret_file" --http 8001
 wait_for 30 ts 3 status --wait 5 || die "the cluster is not healthy"
@@ -101,9 +105,38 @@ expect 401 "$url/pub/small$first"
 login=$admin
 
 ts 1 snapshot --release first >/dev/null || fail "the snapshot is not released"
-is_gone() { [ "$(curl -s -u "$login" -o /dev/null -w '%{http_code}' "$url/pub/small$first")" = 410 ]; }
-wait_for 20 is_gone || fail "a released snapshot is still served"
+is_gone() { [ "$(curl -sI -u "$login" -o /dev/null -w '%{http_code}' "$1")" = 410 ]; }
+wait_for 20 is_gone "$url/pub/small$first" || fail "a released snapshot is still served"
 has_versions pub/small three two
+
+# A download keeps its automatic snapshot, until the client disconnects.
+truncate -s 10G m/pub/sparse
+next_minute() { echo $(($(<clock) + 59 - (EPOCHSECONDS + $(<clock)) % 60)) >clock.new && mv clock.new clock; }
+automatic_snapshots() { ts 3 history --json | grep -o '"names": \[\]' | wc -l; }
+# Moves the clocks on until the number of automatic snapshots passes the test.
+until_automatic() { # OPERATOR NUMBER
+    local tries
+    for ((tries = 0; tries < 30; tries++)); do
+        next_minute
+        wait_for 3 has_automatic "$@" >/dev/null && return
+    done
+    die "the number of automatic snapshots is $(automatic_snapshots), not $*"
+}
+has_automatic() { test "$(automatic_snapshots)" "$@"; }
+until_automatic -eq 0 # the cluster may have taken one at its start
+ts 1 config retention default >/dev/null || die "no automatic snapshots"
+until_automatic -ge 1
+rm m/pub/sparse
+held=$url/pub/sparse$(queries pub/sparse)
+curl -s -u "$login" --limit-rate 100k -o sparse "$held" &
+download=$!
+wait_for 20 test -s sparse || die "the download does not begin"
+until_automatic -ge 2
+ts 1 config retention none >/dev/null || die "automatic snapshots stay on"
+until_automatic -le 1
+expect 200 -I "$held"
+kill $download
+until_automatic -eq 0
 
 # Without a quorum, the list is refused and not shortened.
 stop_node 1
