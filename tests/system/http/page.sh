@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# The page of a node in a real browser, opened by an address that has the password: names and zones
-# that are markup stay text, and the page shows what the reports say. Skipped where there is no Chromium.
+# The status page and the file browser in a real browser, opened by an address that has the password.
+# This script builds the cluster, and page.py has the checks. Skipped where there is no Chromium.
 for name in chromium chromium-browser google-chrome; do
     chromium=$(command -v $name) && break
 done
 [ -n "$chromium" ] || exit 77
+# shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 image='<img src=x onerror=alert(1)>'
@@ -15,48 +16,33 @@ secret_file=$work/secret
 password=$(toystore --secret-file "$secret_file" secret --http) || die "there is no password"
 start_node 1 --name "$image" --zone "$bold" --secret-file "$secret_file" --http 8001
 wait_for 20 settled 1 1 || die "node 1 does not come up"
-start_node 2 --name "$script" --zone "'><svg onload=alert(2)>" --secret-file "$secret_file"
+mkdir "$work/hdd"
+mount -t tmpfs -o size=340M hdd "$work/hdd" || die "no disk"
+second=(--name "$script" --zone "'><svg onload=alert(2)>" --secret-file "$secret_file" --disk "$work/hdd")
+start_node 2 "${second[@]}"
 start_node 3 --name 'a plain one' --secret-file "$secret_file"
 for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layout"; done
+ts 1 config retention none >/dev/null || die "automatic snapshots stay on"
+
+mkdir -p "$work"/tree/{docs/subdirectory,many}
+(cd "$work/tree/many" && seq 1100 | xargs touch)
+touch "$work/tree/docs/$(printf '<img src=x>\377')" "$work/tree/docs/$(printf 'long%.0s' {1..40})"
+head -c 2000000 /dev/urandom >"$work/tree/docs/photo.jpg"
+printf gone >"$work/tree/docs/deleted #1"
+tar -C "$work/tree" -cf - . | ts 1 restore - >/dev/null || die "no files"
+ts 1 put docs/report.txt one && ts 1 snapshot '<b id=evil>' >/dev/null &&
+    ts 1 put docs/report.txt second && ts 1 snapshot before-upgrade >/dev/null &&
+    ts 1 put docs/report.txt third && ts 1 rm 'docs/deleted #1' || die "no versions"
+ts 1 backup "$work/backup.tar" >/dev/null || die "no backup"
+start_node 9 --seed "$(host 9)"
+wait_for 20 toystore --node "$(host 9)" status || die "the other cluster does not come up"
+ts 1 mirror docs --state "$work/mirror" -- toystore --node "$(host 9)" receive docs >/dev/null || die "no mirror"
 wait_for 30 ts 1 status || die "not all is well"
 
-# What stands in the document after some seconds, its own script and style left out. In the test's
-# namespaces everybody is root, and for root Chromium starts only without its sandbox.
-look() {
-    timeout 60 "$chromium" --headless --no-sandbox --disable-gpu --no-first-run --disable-sync \
-        --disable-background-networking --disable-component-update --user-data-dir="$work/browser" \
-        --virtual-time-budget=5000 --dump-dom "http://toystore:$password@127.0.0.1:8001/" 2>"$work/browser.log" |
-        sed -e '/^<style>/,/^<\/style>/d' -e '/^<script>/,/^<\/script>/d' >"$work/dom"
-    [ -s "$work/dom" ] || die "no document"
-}
-shows() { grep -qF -- "$1" "$work/dom" || fail "the page does not show: $1"; }
-hides() { ! grep -qF -- "$1" "$work/dom" || fail "the page has: $1"; }
-only_text() {
-    shows '&lt;img src=x onerror=alert(1)&gt;<small>127.0.0.2:3001</small>'
-    shows "&lt;/table&gt;&lt;script&gt;document.title='broken'&lt;/script&gt;<small>127.0.0.3:3001"
-    shows '<td>"&gt;&lt;b id=evil&gt;&amp;lt;</td>'
-    shows "<td>'&gt;&lt;svg onload=alert(2)&gt;</td>"
-    hides '<img'
-    hides '<script'
-    hides '<b id'
-    hides '<svg onload'
-}
+PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/page.py" "$chromium" "$work" \
+    "http://toystore:$password@127.0.0.1:8001/" "${pid_of[1]}" "${pid_of[2]}" || die "the page fails a check"
 
-look
-only_text
-shows '<title>All is well - toystore</title>'
-shows 'role="status" class="good">All is well</p>'
-shows 'href="?list"'
-[ "$(grep -o '<tr><th scope="row">' "$work/dom" | wc -l)" = 3 ] || fail "not three members"
-[ "$(grep -o 'class="arc pale"' "$work/dom" | wc -l)" = 3 ] || fail "not three arcs"
-shows "$work/d1<small>last scrub: never</small></th><td class=\"good\">ok"
-
-# Their names come in sentences, too.
-kill_node 2
-dead() { ts 1 --json members | grep -q '"dead"'; }
-wait_for 30 dead || die "nobody notices that node 2 is dead"
-look
-only_text
-shows "&lt;/table&gt;&lt;script&gt;document.title='broken'&lt;/script&gt; does not answer</p>"
-shows '<td class="bad">dead<'
-
+wait "${pid_of[1]}" "${pid_of[2]}" 2>/dev/null # page.py has killed them
+start_node 1 --name "$image" --zone "$bold" --secret-file "$secret_file"
+start_node 2 "${second[@]}"
+check_store 3

@@ -1,0 +1,122 @@
+/* The sections that come from /.toystore/cluster. They only display that report: every state and
+ * warning is the server's. A value of null, or a missing one, is shown as unknown. */
+const UNKNOWN = "unknown";
+const known = (value, format) => value === null || value === undefined ? UNKNOWN : format(value);
+const percent = (number) => `${number}\u00a0%`;
+const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+const item = (...children) => html("li", {}, ...children);
+const line = (...children) => html("div", {class: "line"}, ...children);
+const note = (text) => html("small", {}, text);
+
+/* The colours of the state words in the report. Other words get no colour. */
+const KINDS = {well: "good", ok: "good", advisory: "busy", draining: "busy", overdue: "busy",
+               unknown: "busy", warning: "bad", absent: "bad", failed: "bad", failing: "bad",
+               dead: "bad"};
+const state_word = (word) => html("span", {class: KINDS[word] || "faint"}, word.replace("_", " "));
+
+/* ---- warnings and overview ---- */
+
+function warning_item(warning) {
+    const label = (warning.advisory ? "Advisory" : "Warning") + (warning.node ? `: ${warning.node}` : "");
+    const element = html("li", {class: warning.advisory ? "busy" : "bad"}, html("b", {}, label),
+                         html("p", {class: "problem"}, warning.text));
+    if (warning.remedy)
+        element.append(html("p", {class: "remedy"}, html("b", {}, "Remedy: "), warning.remedy));
+    return element;
+}
+
+function show_overview(report) {
+    const {can_fail, replicated, coded} = report.tolerance;
+    const classes = `replicated: ${known(replicated, count)}, erasure-coded: ${known(coded, count)}`;
+    show("overview",
+         fact("Storage nodes up", `${count(report.nodes_up)} of ${count(report.nodes)}`, ""),
+         fact("Nodes that can fail", known(can_fail, count), coded === undefined ? "" : classes),
+         fact("Copies", known(report.copies, count), ""),
+         fact("Full", known(report.percent_full, percent), "where writes would stop first"));
+}
+
+/* ---- disks ---- */
+
+const ROLES = {metadata: "metadata", chunks: "chunks", both: "metadata and chunks"};
+
+function gauge(full_percent) {
+    const bar = html("div", {});
+    bar.style.width = `${full_percent}%`;
+    return html("div", {class: "gauge", "aria-hidden": true}, bar);
+}
+
+/* Members before protocol version 6 report only the sizes. */
+function percent_full(disk) {
+    if (disk.full_percent !== undefined)
+        return disk.full_percent;
+    return disk.size_bytes > 0 ? Math.round(100 * (1 - disk.free_bytes / disk.size_bytes)) : null;
+}
+
+function disk_item(disk) {
+    const full = percent_full(disk), notes = [];
+    const use = full === null ? `use ${UNKNOWN}` : `${percent(full)} of ${size(disk.size_bytes)}`;
+    if (disk.problem)
+        notes.push(disk.problem);
+    if (disk.write_errors > 0)
+        notes.push(plural(disk.write_errors, "write error", "write errors"));
+    if (disk.missing_chunks > 0)
+        notes.push(plural(disk.missing_chunks, "missing chunk", "missing chunks"));
+    if (disk.file_system && disk.file_system !== disk.path)
+        notes.push(`same file system as ${disk.file_system}`);
+    if (disk.role !== "metadata")
+        notes.push(`last scrub: ${disk.last_scrub_s ? date(disk.last_scrub_s) : "never"}`);
+    return html("li", {class: "disk"}, line(html("span", {}, disk.path), state_word(disk.state)),
+                full === null ? "" : gauge(full), line(note(ROLES[disk.role] || ""), note(use)),
+                ...notes.map(note));
+}
+
+function disk_items(member) {
+    if (!member.disks)
+        return [item(`Disks ${UNKNOWN}: this node has sent no report`)];
+    if (member.disks.length === 0)
+        return [item("This node reports no disk")];
+    const items = member.disks.map(disk_item);
+    if (member.disks.every((disk) => disk.role === undefined))
+        items.push(item(line(html("span", {}, "Data directory"), state_word(UNKNOWN)),
+                        note("upgrade this node to have it measured separately")));
+    return items;
+}
+
+function node_card(member) {
+    const state = member.state === "alive" ? member.health : member.state;
+    return html("div", {class: "node"},
+                line(html("h3", {}, called(member)), state_word(state === "left" ? "stopped" : state)),
+                html("ul", {}, ...disk_items(member)));
+}
+
+/* ---- snapshots, backups and mirrors ---- */
+
+function snapshot_items(snapshots) {
+    if (!snapshots)
+        return [item(state_word(UNKNOWN))];
+    if (!snapshots.enabled)
+        return [item("Off. To turn them on, run ", html("code", {}, "toystore config history on"))];
+    const dated = (label, time_s) => item(line(label, note(known(time_s, date))));
+    const range = snapshots.count === 0 ? [] :
+        [dated(note("newest"), snapshots.newest_s), dated(note("oldest"), snapshots.oldest_s)];
+    return [item(plural(snapshots.count, "snapshot", "snapshots")), ...range,
+            ...snapshots.named.map((named) => dated(html("span", {}, named.name), named.time_s))];
+}
+
+const job_item = (job) => item(line(html("span", {}, sentence(job.text)), state_word(job.state)));
+
+function mirror_items(mirrors) {
+    if (!mirrors)
+        return [item(state_word(UNKNOWN))];
+    return mirrors.length === 0 ? [item("No mirror is set up")] : mirrors.map(job_item);
+}
+
+function show_cluster(report) {
+    document.getElementById("warnings-section").hidden = report.warnings.length === 0;
+    show("warnings", ...report.warnings.map(warning_item));
+    show_overview(report);
+    show("disks", ...report.members.filter((member) => member.storing).map(node_card));
+    show("snapshots", ...snapshot_items(report.snapshots));
+    show("backups", job_item(report.backup), item(sentence(report.last_check.text)));
+    show("mirrors", ...mirror_items(report.mirrors));
+}
