@@ -88,20 +88,19 @@ subdir('quotas')
 subdir('transfer')
 fs_sources = files(fs_names) + transfer_sources
 fs_lib = static_library('toystore_fs', fs_sources, include_directories: include,
-  link_with: [rules_lib, wire_lib, base_lib], pic: true)
+  link_with: [rules_lib, wire_lib, base_lib], dependencies: jansson, pic: true)
 
 # The embedding API: the programs link it statically, others find libtoystore.so.
 node_lib = static_library('node', node_sources, files('store/backend_node.c'), include_directories: include,
   link_with: [fs_lib, io_lib, options_lib, core_lib, rules_lib, store_lib, wire_lib, base_lib],
   dependencies: [threads], pic: true)
 node_libs = [node_lib, fs_lib, io_lib, secret_lib, options_lib, store_lib, core_lib, rules_lib, wire_lib, base_lib]
-node_deps = [zstd, isal, uv, openssl, rocksdb, xxhash, threads]
+node_deps = [zstd, isal, uv, openssl, rocksdb, xxhash, jansson, threads]
 toystore_so = shared_library('toystore', link_whole: node_libs, dependencies: node_deps, install: true,
   version: meson.project_version(), soversion: '0',
   link_args: '-Wl,--version-script=' + meson.project_source_root() / 'node/libtoystore.map',
   link_depends: toystore_map)
 
-jansson = dependency('jansson')
 subdir('verdict')
 subdir('http')
 subdir('s3')

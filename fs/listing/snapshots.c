@@ -1,51 +1,42 @@
 /* The directory .toystore/at; see snapshots.h. An entry is only the top of a snapshot: the mount
  * serves what is below it from a file system of its own.
  *
- * The list is the JSON of the "moments" report. We produce it ourselves: a name contains no
- * quotation mark, and each snapshot begins with its time. */
+ * The list is the JSON of the "moments" report, which nodes of every release send. */
 #include "listing/snapshots.h"
 #include "listing/control.h"
 #include "store/snapshot.h"
 
-#include <stdio.h>
+#include <jansson.h>
 #include <stdlib.h>
 
-enum { MOMENT_NAME_SIZE = 80, DOTS = 2 };
+enum { DOTS = 2 };
 
-static const char *find_after(const char *text, const char *words)
+/* Calls `each` for the time and for every name of each snapshot, until `each` returns false.
+ * Returns -EIO if `list` is no list of snapshots. */
+static int each_name(const char *list, bool (*each)(void *arg, const char *name, uint64_t us),
+                     void *arg)
 {
-    const char *found = text ? strstr(text, words) : NULL;
-    return found ? found + strlen(words) : NULL;
-}
-
-/* Copies the text up to the closing quotation mark. Returns the position after that mark, or
- * NULL. */
-static const char *read_quoted(const char *text, char ret[MOMENT_NAME_SIZE])
-{
-    const char *end = text ? strchr(text, '"') : NULL;
-    if (end == NULL || end - text >= MOMENT_NAME_SIZE)
-        return NULL;
-    snprintf(ret, MOMENT_NAME_SIZE, "%.*s", (int)(end - text), text);
-    return end + 1;
-}
-
-/* Parses the JSON list of snapshots, and calls `each` for the time and for every name of each
- * snapshot, until `each` returns false. */
-static void each_name(const char *list, bool (*each)(void *arg, const char *name, uint64_t us),
-                      void *arg)
-{
-    const char *at = find_after(list, "\"moments\": [");
+    json_t *report = json_loads(list, 0, NULL);
+    const json_t *snapshots = json_object_get(report, "moments");
+    int error = json_is_array(snapshots) ? 0 : -EIO;
     bool more = true;
-    char name[MOMENT_NAME_SIZE];
-    while (more && (at = read_quoted(find_after(at, "\"time\": \""), name)) != NULL) {
-        const char *number = find_after(at, "\"us\": "), *names = find_after(at, "\"names\": [");
-        uint64_t us = number ? strtoull(number, NULL, 10) : 0;
-        more = us != 0 && names && each(arg, name, us);
-        while (more && names && names[0] == '"' && (names = read_quoted(names + 1, name)) != NULL) {
-            more = each(arg, name, us);
-            names += strncmp(names, ", ", 2) == 0 ? 2 : 0;
+    for (size_t i = 0; more && error == 0 && i < json_array_size(snapshots); i++) {
+        const char *time;
+        json_int_t us;
+        json_t *names;
+        if (json_unpack(json_array_get(snapshots, i), "{s:s, s:I, s:o}", "time", &time, "us", &us,
+                        "names", &names) != 0) {
+            error = -EIO;
+            break;
+        }
+        more = each(arg, time, (uint64_t)us);
+        for (size_t n = 0; more && n < json_array_size(names); n++) {
+            const char *name = json_string_value(json_array_get(names, n));
+            more = name == NULL || each(arg, name, (uint64_t)us);
         }
     }
+    json_decref(report);
+    return error;
 }
 
 /* ---- reading the list ---- */
@@ -108,7 +99,11 @@ static void lookup_on_list(struct moments_call *request, const char *list)
 {
     struct fs *fs = request->directory->fs;
     struct inode *inode = inode_at(fs, request->key);
-    each_name(list, find_name, request);
+    int error = each_name(list, find_name, request);
+    if (error < 0) {
+        answer_error(error, request->done, request->arg);
+        return;
+    }
     if (request->found_us == 0) {
         /* ENOENT would tell a program in the middle of the snapshot that a file was not in it. */
         answer_error(inode && inode->moment_entered ? -ESTALE : -ENOENT, request->done,
@@ -167,8 +162,11 @@ static void readdir_on_list(struct moments_call *request, const char *list)
         free(handle->text);
         handle->text = base_string(slice_str(list));
     }
-    each_name(list, list_name, request);
-    answer_ok(request->done, request->arg);
+    int error = each_name(list, list_name, request);
+    if (error < 0)
+        answer_error(error, request->done, request->arg);
+    else
+        answer_ok(request->done, request->arg);
 }
 
 void snapshots_readdir(struct handle *handle, uint64_t offset, bool renew, fs_entry_fn *entry,

@@ -30,6 +30,11 @@ snapshot s
 rows=$(python3 -c "import sqlite3; print(*sqlite3.connect('file:$at/s/d/app.db?mode=ro', uri=True).execute('select count(*) from t').fetchone())")
 [ "$rows" = 3 ] || fail "SQLite reads '$rows' rows"
 
+odd='a "final" \ one'
+snapshot "$odd"
+[ "$(cat "$at/$odd/d/f")" = first ] || fail "a snapshot with quotes in its name: $(ls "$at")"
+snapshot --release "$odd"
+
 mkdir "$work/new" "$work/part"
 mount.toystore "$work/new" --seed "$(host 3)" && ls "$work/new/.toystore/at" >"$work/listed" || fail "a new mount"
 grep -qx s "$work/listed" || fail "a new mount lists: $(cat "$work/listed")"
