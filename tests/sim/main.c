@@ -5,11 +5,13 @@
  *     --sloppy             no plan is strict: sloppy puts, hints and siblings in every seed
  *     --flavour NAME       every plan is about this (sim.h)
  *     --seconds S          like --minutes
- *     --break NAME         a broken core (broken.def). With --caught a failure is success, and no
- *                          failure in time skips the test; TOYSTORE_LONG allows it an hour
+ *     --break NAME         a broken core (broken.def). With --caught a failure is success, if
+ *                          its seed passes without the break. No failure in time skips the test;
+ *                          TOYSTORE_LONG allows it an hour
  *     --jobs J             processes
  *     --hash               the hash of each trace: a change that must change nothing leaves them
- *     --long               if TOYSTORE_SIM_MINUTES is set: for so long, whatever else was said */
+ *     --long               if TOYSTORE_SIM_MINUTES is set: for so long, whatever else was said,
+ *                          and from the seed TOYSTORE_SIM_SEED if that is set */
 #include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
@@ -64,7 +66,7 @@ struct worker {
 
 struct board {
     uint64_t next; /* the next to take, as an index */
-    uint64_t failures;
+    uint64_t failures, failed_seed;
     bool stop;
     struct worker workers[JOBS_MAX];
 };
@@ -112,6 +114,7 @@ static bool run_task(const struct options *options, const struct task *task, str
 static void report(struct board *board, uint64_t seed, const char *reason)
 {
     board->failures++;
+    board->failed_seed = seed;
     printf("seed %llu FAILED: %s\n", (unsigned long long)seed, reason);
     fflush(stdout);
 }
@@ -216,6 +219,19 @@ static void supervise(const struct options *options, struct board *board)
     }
 }
 
+/* A seed that also fails without the break has found a real fault, and has caught nothing. */
+static bool passes_control(const struct options *options, uint64_t seed)
+{
+    static struct sim sim;
+    static struct options whole;
+    whole = *options;
+    broken_rule = whole.broken = 0;
+    if (run_once(&whole, &(struct task){seed, options->flavour}, &sim))
+        return true;
+    printf("seed %llu also fails without the break: %s\n", (unsigned long long)seed, sim.reason);
+    return false;
+}
+
 static int run_all(const struct options *options)
 {
     struct board *board =
@@ -236,7 +252,10 @@ static int run_all(const struct options *options)
            (unsigned long long)board->failures);
     printf("%llu reads of snapshots were checked\n", (unsigned long long)snapshot_reads);
     bool failed = board->failures > 0;
+    uint64_t failed_seed = board->failed_seed;
     munmap(board, sizeof *board);
+    if (options->caught && failed)
+        return passes_control(options, failed_seed) ? 0 : 1;
     if (options->caught && !failed && options->seconds && getenv("TOYSTORE_LONG") == NULL) {
         printf("not caught in the time: tests/sim/seek says where to begin\n");
         return SKIPPED;
@@ -345,7 +364,9 @@ static bool read_option(struct options *options, int option, const char *value)
     case 'L':
         if (getenv("TOYSTORE_SIM_MINUTES") != NULL) {
             options->seconds = 60 * (unsigned)atoi(getenv("TOYSTORE_SIM_MINUTES"));
-            options->last = UINT32_MAX;
+            const char *first = getenv("TOYSTORE_SIM_SEED");
+            options->first = first != NULL ? strtoull(first, NULL, 10) : options->first;
+            options->last = options->first + UINT32_MAX;
         }
         return true;
     default:
