@@ -3,7 +3,7 @@
 # first release. A file that was only moved counts as old. Without the git history the test is skipped.
 top=$1 build=$2 release=3154f3d
 cd "$top" || exit 1
-git cat-file -e "$release^{commit}" 2>/dev/null || exit 77
+git cat-file -e "$release^{commit}" 2>/dev/null || { echo "this checkout has no history" && exit 77; }
 # git does not recognize a file that was moved into a subfolder and has also changed much.
 was_moved() { # FILE
     local name=${1##*/}

@@ -60,6 +60,11 @@ die() {
     exit 1
 }
 
+skip() { # REASON
+    echo "$*"
+    exit 77
+}
+
 now_ms() {
     local t=$EPOCHREALTIME
     echo $((${t%.*} * 1000 + 10#${t#*.} / 1000))

@@ -2,7 +2,8 @@
 # export_nfs.sh: a mount is exported by nfs-ganesha, as toystore-exports(7) has it. A client that is in the middle
 # of a file goes on when the mount was made anew below the server, and when another machine takes over.
 . "$(dirname "$0")/../lib.sh"
-[ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] || exit 77 # only root opens by handle
+[ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] ||
+    skip "only root can open a file by its handle"
 command -v ganesha.nfsd rpcbind nfs-cat >/dev/null || die "nfs-ganesha and its client are not there: fs/packages"
 start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come up"

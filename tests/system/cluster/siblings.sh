@@ -4,7 +4,7 @@
 # NAME.conflict-TIME-NODE. cp of one over the name and rm of the conflict resolve it, or mv alone.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib/net.sh"
-net_begin || exit 77
+net_begin || skip "this kernel has no bridge or no veth"
 left=(1 2 3 101) right=(4 5 102)
 name_of() { case $1 in 101) echo a ;; 102) echo b ;; *) echo "$1" ;; esac; }
 for i in 1 2 3 4 5 101 102; do net_place "$(name_of $i)" "$i"; done

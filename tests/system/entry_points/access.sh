@@ -3,7 +3,8 @@
 # its original does. The kernel judges, for several users, in a mount with ACLs.
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "$0")/../s3/lib.sh"
-[ -n "$(awk '$1 <= 1000 && $1 + $3 > 2000' /proc/self/uid_map)" ] || exit 77 # no other user here
+[ -n "$(awk '$1 <= 1000 && $1 + $3 > 2000' /proc/self/uid_map)" ] ||
+    skip "this user namespace has no second user"
 chmod 711 "$work"
 start_s3_cluster 1 --http "$(host 1):8080"
 start_mount m --seed "$(host 1)" -o acl,allow_other

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Access control lists: with -o acl they do what they do on a disk, without it they are refused.
 . "$(dirname "$0")/../lib.sh"
-[ -n "$(awk '$1 <= 1000 && $1 + $3 > 2000' /proc/self/uid_map)" ] || exit 77 # no other user here
+[ -n "$(awk '$1 <= 1000 && $1 + $3 > 2000' /proc/self/uid_map)" ] ||
+    skip "this user namespace has no second user"
 chmod 711 "$work"
 mkdir -m 755 "$work/disk"
 start_mount m --store memory -o acl

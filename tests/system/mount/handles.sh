@@ -2,7 +2,8 @@
 # -o export: a handle leads to its file when the kernel has forgotten it, in a new mount, and on another machine,
 # wherever the file was moved meanwhile. Without it, one of an earlier mount leads to nothing, and to no other file.
 . "$(dirname "$0")/../lib.sh"
-[ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] || exit 77 # only root opens by handle
+[ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] ||
+    skip "only root can open a file by its handle"
 program=$(dirname "$0")/handles.py m=$work/m other=$work/other
 start_cluster 3
 mount_m() { start_mount m --seed "$(host 1)" --host "$(host "$1")" "${@:2}"; }
