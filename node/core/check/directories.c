@@ -13,8 +13,10 @@ struct directory_node *directories_get(struct directories *directories, struct s
     if (node == NULL || !slice_equal(node->prefix, prefix))
         node = map_get(&directories->by_prefix, prefix);
     if (node == NULL) {
-        node = base_alloc(sizeof *node);
-        node->prefix = slice_of(base_string(prefix), prefix.size);
+        node = base_alloc(sizeof *node + prefix.size + 1);
+        if (prefix.size > 0)
+            memcpy(node + 1, prefix.data, prefix.size);
+        node->prefix = slice_of(node + 1, prefix.size);
         map_put(&directories->by_prefix, prefix, node);
     }
     directories->last = node;
@@ -251,7 +253,6 @@ void directories_free(struct directories *directories)
     {
         struct directory_node *node = entry->value;
         drop_names(node, UINT32_MAX, 0);
-        free((void *)(uintptr_t)node->prefix.data);
         free(node);
     }
     map_free(&directories->by_prefix);
