@@ -103,7 +103,10 @@ function snapshot_items(snapshots) {
             ...snapshots.named.map((named) => dated(html("span", {}, named.name), named.time_s))];
 }
 
-const job_item = (job) => item(line(html("span", {}, sentence(job.text)), state_word(job.state)));
+function job_item(job) {
+    const is_in_text = job.text.endsWith(`: ${job.state}`); /* "last backup: none" */
+    return item(line(html("span", {}, sentence(job.text)), is_in_text ? "" : state_word(job.state)));
+}
 
 function mirror_items(mirrors) {
     if (!mirrors)

@@ -22,13 +22,12 @@ def toystore(*words):
 
 
 def shows(selector, *words):
-    found = texts(selector)
-    assert any(all(word in text for word in words) for text in found), f"no {selector} has {words}: {found}"
+    browser.wait(f"{selector} has {words}", lambda: any(all(word in text for word in words) for text in texts(selector)))
 
 
 def wait_for_banner(kind, headline):
-    browser.wait(headline, lambda: texts(f"#health.{kind} b") == [headline])
-    assert browser.evaluate("document.title") == f"{headline} - toystore"
+    browser.wait(headline, lambda: texts(f"#health.{kind} b") == [headline] and
+                 browser.evaluate("document.title") == f"{headline} - toystore")
 
 
 def has_no_markup_from_names():
@@ -55,8 +54,7 @@ def replace_report(body):
 def check_healthy_cluster():
     browser.open(url)
     wait_for_banner("good", "All is well")
-    browser.wait("the members", lambda: texts("#members tr"))
-    assert texts("#warnings-section") == []
+    browser.wait("members, and no warnings", lambda: texts("#members tr") and not texts("#warnings-section"))
     shows("#health", "3 of 3 nodes")
     shows("#overview div", "Nodes that can fail 1")
     assert len(texts(".node")) == 3 and browser.evaluate("document.querySelectorAll('.arc.pale').length") == 3
@@ -122,8 +120,8 @@ def check_file_browser():
 
     browser.open(url + "many/")
     first = texts("#entries bdi")
-    browser.check_layout("pages")
     browser.follow("a[rel=next]")
+    browser.check_layout("pages")
     second = texts("#entries bdi")
     assert len(first) == 1000 and sorted(map(int, first + second)) == list(range(1, 1101))
     assert texts("a[rel=next]") == []
@@ -136,9 +134,15 @@ def check_file_browser():
     assert texts("#entries bdi") == [wanted]
 
 
-def check_dead_disk_of_another_node():
+def check_failing_mirror():
     browser.open(url)
-    wait_for_banner("good", "All is well")
+    assert toystore("mirror", "docs", "--state", f"{work}/mirror", "--", "false").returncode != 0
+    wait_for_banner("busy", "Working, with advisory warnings")
+    shows("#warnings li.busy", "Advisory", "mirror docs-", "Remedy: ")
+    shows("#mirrors li", "source", "failing")
+
+
+def check_dead_disk_of_another_node():
     subprocess.run(["umount", "-l", f"{work}/hdd"], check=True)
     browser.wait("the dead disk", lambda: f"{work}/hdd absent" in texts(".disk .line"))
     wait_for_banner("bad", "Needs attention")
@@ -171,6 +175,7 @@ def check_dead_nodes():
 check_healthy_cluster()
 check_reports_that_cannot_be_trusted()
 check_file_browser()
+check_failing_mirror()
 check_dead_disk_of_another_node()
 check_dead_nodes()
 assert not browser.errors, json.dumps(browser.errors)
