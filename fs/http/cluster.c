@@ -227,7 +227,7 @@ static void reply_verdict(struct exchange *exchange, const struct cluster_view *
 {
     json_t *verdict = json_deep_copy(view->verdict);
     json_object_set_new(verdict, "age_seconds", json_integer((json_int_t)view->age_s));
-    char *text = verdict ? json_dumps(verdict, JSON_COMPACT) : NULL;
+    char *text = verdict ? json_dumps(verdict, 0) : NULL;
     if (text != NULL)
         reply_text(exchange, 200, "application/json", slice_str(text));
     else

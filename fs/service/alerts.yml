@@ -18,6 +18,20 @@ groups:
       - alert: ToystoreTrouble
         expr: max by (what, text) (toystore_trouble) > 0
         annotations: {summary: "{{ $labels.text }}"}
+      # With one copy, no node can ever fail.
+      - alert: ToystoreNoNodeCanFail
+        expr: max(toystore_cluster_can_fail_nodes) < 1 and max(toystore_cluster_copies) > 1
+        for: 15m
+        annotations: {summary: "the failure of one more node may lose data; run toystore status"}
+      # The other warnings have alerts of their own, or are about work in progress.
+      - alert: ToystoreClusterWarning
+        expr: max by (id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits"}) > 0
+        for: 30m
+        annotations: {summary: "warning {{ $labels.id }} {{ $labels.node }}; run toystore status"}
+      - alert: ToystoreVerdictUnknown
+        expr: max(toystore_cluster_verdict_known) == 0
+        for: 5m
+        annotations: {summary: "no member has a current verdict about the cluster; run toystore status"}
       - alert: ToystoreDataLost
         expr: max(toystore_losses) > 0
         annotations: {summary: "acknowledged data was lost; run toystore losses"}

@@ -48,6 +48,19 @@ static const json_t *survey_of(const struct judgement *judgement)
     return json_object_get(judgement->evidence->cluster, "tolerance");
 }
 
+/* A cluster with a stripe may have no coded data: writers fall back to copies during a rebalance.
+ * An older node does not count its coded chunks. */
+static bool shows_coded_data(const struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (field_number(member->status, "coded_chunks") > 0 ||
+            (member->is_storing && member_is_too_old(member)))
+            return true;
+    }
+    return false;
+}
+
 /* Returns NULL if all data can be read. Without a survey, as from an older node, the stripe is
  * compared with the nodes that answer. */
 static const char *describe_failing_reads(const struct judgement *judgement, size_t absent)
@@ -65,7 +78,7 @@ static const char *describe_failing_reads(const struct judgement *judgement, siz
     }
     if (reads == NULL || strcmp(reads, "ok") == 0)
         return warning_count(judgement, "copies_damaged") > 0 ? "some reads may fail" : NULL;
-    if (strcmp(reads, "too_few_shards") == 0)
+    if (strcmp(reads, "too_few_shards") == 0 && shows_coded_data(judgement))
         return "reads of coded data fail";
     return strcmp(reads, "no_quorum") == 0 ? "some reads and writes fail" : "some reads may fail";
 }
@@ -87,8 +100,11 @@ static const char *describe_availability(const struct judgement *judgement, size
     const char *failing_reads = describe_failing_reads(judgement, absent);
     if (failing_reads != NULL)
         return failing_reads;
-    if (absent + warning_count(judgement, "disk_full") + wanted > copies)
+    size_t unwritable = absent + warning_count(judgement, "disk_full");
+    if (unwritable + wanted > copies)
         return "some writes fail";
+    if (unwritable + warning_count(judgement, "disk_failing") + wanted > copies)
+        return "some writes may fail";
     return "reads and writes go on";
 }
 

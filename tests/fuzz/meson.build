@@ -23,16 +23,18 @@ fuzz_targets = {
   'right': [rules_lib],
   'secret': [secret_lib, base_lib],
   'swim': [core_lib],
+  'verdict': [verdict_lib],
   'xattr': [fs_lib, wire_lib],
 }
 fuzz_include = [include, include_directories('../unit'), include_directories('..')]
 fuzz_also = {'core': files('../sim/body_model.c', '../sim/disk.c')}
+fuzz_dependencies = {'secret': openssl, 'verdict': jansson}
 libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
 fuzz_programs = []
 foreach name, libs : fuzz_targets
   target = executable('fuzz_' + name, 'fuzz_' + name + '.c', fuzz_also.get(name, []),
     libfuzzer ? 'fuzz_libfuzzer.c' : 'fuzz_main.c', include_directories: fuzz_include,
-    link_with: libs, dependencies: name == 'secret' ? openssl : [], link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
+    link_with: libs, dependencies: fuzz_dependencies.get(name, []), link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
   fuzz_programs += target
   test('fuzz ' + name, target, suite: 'fuzz', timeout: 60,
     args: libfuzzer ? ['-max_len=8192'] : [])

@@ -87,6 +87,8 @@ test('output', executable('test_output', 'test_output.c', '../../fs/cli/backup/t
                           '../../fs/cli/backup/checksum.c', '../../fs/transfer/pax.c',
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
+test('verdict', executable('test_verdict', 'test_verdict.c', include_directories: include,
+                           link_with: verdict_lib, dependencies: [cmocka, jansson]), suite: 'unit')
 subdir('cli')
 subdir('disks')
 subdir('entry_points')

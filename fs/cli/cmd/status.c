@@ -21,7 +21,7 @@ static void print_report(const struct health *health, bool as_json)
         json_object_del(verdict, "snapshots");
         json_object_set_new(report, "health", verdict);
     }
-    char *text = json_dumps(report, JSON_COMPACT);
+    char *text = json_dumps(report, 0); /* with the spaces of the node's own text */
     if (text != NULL && (as_json || !render(text)))
         puts(text);
     free(text);
@@ -29,19 +29,20 @@ static void print_report(const struct health *health, bool as_json)
     fflush(stdout);
 }
 
-static void print_ages(const json_t *verdict, FILE *out, const char *prefix)
+static void print_ages(const json_t *verdict)
 {
     const json_t *mirrors = json_object_get(verdict, "mirrors");
-    fprintf(out, "%s%s\n", prefix, field_text(json_object_get(verdict, "last_check"), "text"));
-    fprintf(out, "%s%s\n", prefix, field_text(json_object_get(verdict, "backup"), "text"));
+    puts(field_text(json_object_get(verdict, "last_check"), "text"));
+    puts(field_text(json_object_get(verdict, "backup"), "text"));
     if (!json_is_array(mirrors))
-        fprintf(out, "%smirrors: unknown\n", prefix);
+        puts("mirrors: unknown");
     for (size_t i = 0; i < json_array_size(mirrors); i++)
-        fprintf(out, "%s%s\n", prefix, field_text(json_array_get(mirrors, i), "text"));
+        puts(field_text(json_array_get(mirrors, i), "text"));
+    fflush(stdout);
 }
 
-/* A terminal shows the summary first. A pipe gets the node's report, and standard error the summary
- * in its released wording, which lacks the fault tolerance. */
+/* A terminal shows the summary first. Otherwise the summary is the first line of standard error,
+ * where scripts expect it in its released wording, which lacks the fault tolerance. */
 static void print_status(const struct health *health, const struct cli *cli)
 {
     const json_t *verdict = health->verdict.json;
@@ -49,15 +50,15 @@ static void print_status(const struct health *health, const struct cli *cli)
         print_report(health, true);
     } else if (!isatty(STDOUT_FILENO)) {
         print_report(health, false);
-        print_ages(verdict, stderr, "toystore: ");
+        print_ages(verdict);
         fprintf(stderr, "toystore: %s\n", health->verdict.brief);
     } else if (cli->change.verbose) {
         print_report(health, false);
-        print_ages(verdict, stdout, "");
+        print_ages(verdict);
         puts(field_text(verdict, "summary"));
     } else {
         puts(field_text(verdict, "summary"));
-        print_ages(verdict, stdout, "");
+        print_ages(verdict);
     }
 }
 

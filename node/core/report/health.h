@@ -1,5 +1,5 @@
-/* health: the cluster's health warnings and their remedies, as this node sees them. This one list
- * feeds `status`, the log, the dashboard, the health endpoint and the metrics. */
+/* health: the health warnings and their remedies, as this node sees them. This one list feeds its
+ * status report, log, health endpoint and metrics. fs/verdict combines the lists of all members. */
 #ifndef TOYSTORE_CORE_REPORT_HEALTH_H
 #define TOYSTORE_CORE_REPORT_HEALTH_H
 

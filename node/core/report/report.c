@@ -13,6 +13,7 @@
 #include "core/move/move.h"
 #include "core/repair/body_status.h"
 #include "core/repair/entropy.h"
+#include "core/replica/grave.h"
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"
 #include "core/report/corrupt_files.h"
@@ -129,8 +130,15 @@ static void report_members(const struct core *core, struct json *json)
 
 struct partition_counts {
     size_t owned, held, mute, led;
-    uint64_t keys;
+    uint64_t keys, coded_chunks;
 };
+
+static uint64_t count_live_keys(struct core *core, uint32_t partition)
+{
+    struct grave_counts graves = grave_counts(core, partition);
+    uint64_t keys = tree_key_count(core, partition);
+    return keys - min_u64(keys, (uint64_t)graves.old + graves.fresh);
+}
 
 static struct partition_counts count_partitions(struct core *core)
 {
@@ -139,6 +147,8 @@ static struct partition_counts count_partitions(struct core *core)
     for (uint32_t p = 0; core->config.storing && p < view_partition_count(core); p++) {
         const struct partition *partition = view_partition(core, p);
         counts.keys += tree_key_count(core, p);
+        if (p >= view_ring_size(core))
+            counts.coded_chunks += count_live_keys(core, p);
         if (!view_owner(core, p, core->id))
             continue;
         counts.owned++;
@@ -227,6 +237,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
              bars_us > core->now_us ? (bars_us - core->now_us) / 1000 + 1 : 0);
     json_u64(json, "partitions_led", counts.led);
     json_u64(json, "keys", counts.keys);
+    json_u64(json, "coded_chunks", counts.coded_chunks);
     json_u64(json, "requests_served", core->rpc->served);
     json_u64(json, "copies_damaged_now", tree_marked_count(core) + body_status_counts(core).lost);
     json_u64(json, "conflicts_stored", core->replica->conflicts);

@@ -43,3 +43,13 @@ says 1 "needs 3 shards" --node "$(host 50):3700" remove n3 --force
 start_node 3 "${options[@]}"
 expect can_lose 1 0
 holds data archive/file
+
+# Without coded chunks, a stripe that lacks nodes makes no read fail.
+keep_no_snapshots "$(host 1)"
+says 0 "" rm archive/file
+has_no_coded_chunks() { [ "$(ts "$1" status --json 2>/dev/null | json_number coded_chunks)" = 0 ]; }
+for i in 1 2 3; do wait_for 90 has_no_coded_chunks "$i" || die "n$i keeps coded chunks"; done
+stop_node 3
+expect status_has 'n3 does not answer'
+status_has 'reads of coded data fail' && fail "reads fail without coded data"
+exit 0

@@ -20,7 +20,9 @@ tail -n 1 "$work/out" | grep -qx "$line, $well" || fail "no last line with -v: $
 
 ts 1 status >"$work/out" 2>"$work/err" || fail "status: $?"
 [ "$(head -c 5 "$work/out")" = "name " ] && ! grep -q 'all is well' "$work/out" || fail "standard output: $(cat "$work/out")"
-grep -qx "toystore: $line, all is well" "$work/err" || fail "standard error: $(cat "$work/err")"
+grep -q '^last backup: none$' "$work/out" || fail "no age of the backup: $(cat "$work/out")"
+grep -qx "toystore: $line, all is well" "$work/err" && [ "$(wc -l <"$work/err")" = 1 ] ||
+    fail "standard error: $(cat "$work/err")"
 ts 1 status --json >"$work/out" 2>"$work/err" || fail "status --json: $?"
 [ ! -s "$work/err" ] || fail "--json says on standard error: $(cat "$work/err")"
 

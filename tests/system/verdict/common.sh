@@ -9,9 +9,9 @@
 says() {
     local wanted=$1 pattern=$2 status
     shift 2
-    ts 1 status "$@" >/dev/null 2>"$work/said"
+    ts 1 status "$@" >"$work/said" 2>&1
     status=$?
-    cat "$work/said"
+    grep '^toystore: ' "$work/said"
     [ "$status" = "$wanted" ] && grep -qE -- "$pattern" "$work/said" &&
         { [ "$pattern" = 'all is well' ] || ! grep -q 'all is well' "$work/said"; }
 }

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # Status shows the ages of the last backup, of each mirror's cut and of the last check. A job that fails
-# is an advisory warning until it succeeds again.
+# or is overdue is an advisory warning.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/common.sh"
 : "${work:?}"
 mirror() { ts 1 mirror photos --state "$work/$1.state" -- "${@:2}" 2>>"$work/mirror.log"; }
 receive=(toystore --node "$(host 1)" receive copy)
 
-start_node 1 --http "$(host 1):8001"
+echo 0 >"$work/clock"
+FAULTS_CLOCK=$work/clock LD_PRELOAD=$BUILD/tests/system/libfaults.so start_node 1 --http "$(host 1):8001"
 wait_for 30 settled 1 1 || die "no node"
 ts 1 put photos/cat meow || die "cannot write"
 comes_to_say 0 'all is well'
-has_said '^toystore: last backup: none$'
+has_said '^last backup: none$'
 
 # ---- a mirror that has never worked, and one that has stopped working ----
 for _ in 1 2; do mirror site /no/such/receiver && fail "a mirror without a receiver succeeds"; done
@@ -44,6 +45,13 @@ come_to_agree "advisory 0 backup_failing:" 1
 ts 1 backup "$work/all.tar" || fail "backup: $?"
 ts 1 check >/dev/null 2>&1 || fail "check: $?"
 comes_to_say 0 'all is well'
-has_said '^toystore: last backup: [0-9] min ago$'
-has_said '^toystore: last check: [0-9] min ago, no damage$'
+has_said '^last backup: [0-9] min ago$'
+has_said '^last check: [0-9] min ago, no damage$'
+
+# ---- jobs that no longer run ----
+echo $((3 * 86400 + 60)) >"$work/clock"
+comes_to_say 0 '^toystore: no backup of the whole store has succeeded in the last 2 days'
+has_said '^last backup: 3 days ago$'
+has_said '^toystore: the mirror photos-.* has no confirmed cut of the last 2 hours'
+come_to_agree "advisory 0 backup_overdue: mirror_overdue:" 1
 exit 0

@@ -1,0 +1,53 @@
+/* Any bytes as a member's report and as each of the cluster's records: there is always a verdict.
+ */
+#include "fuzz.h"
+
+#include "verdict/fields.h"
+#include "verdict/job_failures.h"
+#include "verdict/verdict.h"
+
+#include <stdlib.h>
+
+enum { NOW_S = 1000000 };
+
+void fuzz_one(struct slice bytes)
+{
+    struct verdict_records records = {0};
+    struct verdict verdict;
+    json_t *report = json_stringn((const char *)bytes.data, bytes.size);
+    json_t *cluster =
+        json_pack("{s:s, s:i, s:[{s:s, s:s, s:s, s:b}], s:{s:[{s:[i], s:i}]}, s:{s:o?}}", "id", "1",
+                  "now_s", NOW_S, "members", "id", "1", "name", "n", "state", "alive", "storing", 1,
+                  "ring", "layouts", "members", 1, "replicas", 3, "reports", "1", report);
+    for (size_t i = 0; i < RECORD_COUNT; i++) {
+        records.items[i].state = RECORD_FOUND;
+        buf_append(&records.items[i].value, bytes.data, bytes.size);
+    }
+    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
+    char *text = json_dumps(verdict.json, 0);
+    assert(text != NULL && !field_is(verdict.json, "summary", ""));
+    free(text);
+
+    json_t *failures = job_failures_decode(bytes, NOW_S);
+    if (failures != NULL)
+        job_failures_add(failures, &(struct job_failure){JOB_BACKUP, "", "host", "\xff", NOW_S});
+    json_decref(failures);
+    verdict_clear(&verdict);
+    verdict_records_clear(&records);
+    json_decref(cluster);
+}
+
+void fuzz_example(struct prng *prng, struct buf *out)
+{
+    static const char *const examples[] = {
+        "999000",
+        "{\"backup\":{\"time_s\":999000,\"runs\":2,\"host\":\"h\",\"reason\":\"a: b\"},"
+        "\"mirror-1\":{\"subject\":\"m\",\"time_s\":999999,\"runs\":1}}",
+        "{\"id\":\"1\",\"ready\":true,\"secrets\":[\"a\",\"b\",\"open\"],\"absent\":[\"x\"],"
+        "\"disk_bytes\":9,\"disk_free_bytes\":1,\"hints\":3,\"check_result\":\"damage\","
+        "\"check_age_seconds\":77777,\"troubles\":[{\"what\":\"w\",\"member\":\"1\",\"text\":"
+        "\"a (b; c); d\"}],\"protocol_waits_for\":[{\"name\":\"n\",\"why\":\"speaks no newer "
+        "version than 5\"}]}"};
+    const char *example = examples[prng_below(prng, ARRAY_COUNT(examples))];
+    buf_append(out, example, strlen(example));
+}

@@ -1,0 +1,230 @@
+/* The verdict for evidence that real processes of this release cannot produce in a short test:
+ * older members, missing records, and ages of days. */
+#include "rules/history_settings.h"
+#include "transfer/mirror_name.h"
+#include "verdict/fields.h"
+#include "verdict/job_failures.h"
+#include "verdict/verdict.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+enum { NOW_S = 1800000000, HOUR_S = 3600, DAY_S = 86400 };
+
+static json_t *cluster;
+static struct verdict_records records;
+static struct verdict verdict;
+
+static json_t *report_of(const char *name)
+{
+    return json_object_get(json_object_get(cluster, "reports"), name);
+}
+
+static void add_member(const char *name, bool is_storing)
+{
+    json_array_append_new(json_object_get(cluster, "members"),
+                          json_pack("{s:s, s:s, s:s, s:s, s:b, s:b}", "id", name, "name", name,
+                                    "host", name, "state", "alive", "storing", is_storing,
+                                    "in_ring", is_storing));
+    json_object_set_new(json_object_get(cluster, "reports"), name,
+                        json_pack("{s:s, s:b, s:[s]}", "id", name, "ready", 1, "secrets", "old"));
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    cluster = json_pack("{s:s, s:i, s:[], s:{}, s:{s:[{s:[iii], s:i, s:i, s:i}]}, s:{s:i, s:s}}",
+                        "id", "n1", "now_s", NOW_S, "members", "reports", "ring", "layouts",
+                        "members", 1, 2, 3, "replicas", 3, "write_quorum", 2, "read_quorum", 2,
+                        "tolerance", "can_lose_replicated", 1, "reads", "ok");
+    add_member("n1", true);
+    add_member("n2", true);
+    add_member("n3", true);
+    add_member("m", false);
+    for (size_t i = 0; i < RECORD_COUNT; i++)
+        records.items[i].state = RECORD_ABSENT;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    json_decref(cluster);
+    verdict_records_clear(&records);
+    verdict_clear(&verdict);
+    return 0;
+}
+
+/* Expects the state, and then the ids of the warnings. */
+static void expect(const char *expected)
+{
+    char got[300];
+    verdict_clear(&verdict);
+    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
+    const json_t *warnings = json_object_get(verdict.json, "warnings");
+    size_t used = (size_t)snprintf(got, sizeof got, "%s", field_text(verdict.json, "state"));
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        used += (size_t)snprintf(got + used, sizeof got - used, " %s",
+                                 field_text(json_array_get(warnings, i), "id"));
+    assert_string_equal(got, expected);
+    assert_int_equal(strstr(verdict.brief, "all is well") != NULL, json_array_size(warnings) == 0);
+}
+
+static struct buf *replace_record(enum record_name name)
+{
+    records.items[name].state = RECORD_FOUND;
+    records.items[name].value.size = 0;
+    return &records.items[name].value;
+}
+
+static void set_record(enum record_name name, json_t *value)
+{
+    char *text = json_dumps(value, JSON_ENCODE_ANY);
+    buf_append(replace_record(name), text, strlen(text));
+    free(text);
+    json_decref(value);
+}
+
+static void an_older_member_is_unknown_and_stops_a_rotation(void **state)
+{
+    (void)state;
+    expect("well");
+    json_object_del(report_of("m"), "secrets");
+    expect("advisory member_too_old");
+    assert_true(
+        field_is(json_array_get(json_object_get(verdict.json, "members"), 0), "health", "unknown"));
+    static const char *const nodes[] = {"n1", "n2", "n3"};
+    for (size_t i = 0; i < ARRAY_COUNT(nodes); i++)
+        json_array_append_new(json_object_get(report_of(nodes[i]), "secrets"), json_string("new"));
+    expect("warning secret_unknown member_too_old");
+}
+
+static void missing_evidence_is_never_well(void **state)
+{
+    (void)state;
+    records.items[RECORD_FAILURES].state = RECORD_UNKNOWN;
+    expect("advisory jobs_unknown");
+    records.items[RECORD_LOSSES].state = RECORD_UNKNOWN;
+    expect("warning losses_unknown");
+    json_object_set_new(report_of("n2"), "id", json_string("another member"));
+    expect("warning member_unknown");
+    assert_int_equal(field_number(verdict.json, "nodes_up"), 2);
+    json_object_del(cluster, "tolerance");
+    expect("warning member_unknown");
+    assert_non_null(strstr(field_text(verdict.json, "summary"), "fault tolerance unknown"));
+    json_object_clear(cluster);
+    expect("warning member_unknown");
+}
+
+static void a_loss_is_no_advisory(void **state)
+{
+    (void)state;
+    set_record(RECORD_LOSSES, json_string("a malformed record may have held losses"));
+    expect("warning data_lost");
+}
+
+static void a_node_that_has_left_does_not_count(void **state)
+{
+    (void)state;
+    add_member("n4", true);
+    json_object_set_new(report_of("n4"), "ready", json_false());
+    expect("warning member_not_ready");
+    json_object_set_new(report_of("n4"), "place", json_string("left"));
+    expect("well");
+}
+
+static void a_backup_becomes_overdue_and_its_failure_expires(void **state)
+{
+    (void)state;
+    set_record(RECORD_BACKUP, json_integer(NOW_S - DAY_S));
+    expect("well");
+    set_record(RECORD_BACKUP, json_integer(NOW_S + 3 * DAY_S)); /* a wrong clock */
+    expect("advisory backup_overdue");
+    set_record(RECORD_BACKUP, json_integer(NOW_S - 4 * DAY_S));
+    expect("advisory backup_overdue");
+    set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - DAY_S));
+    expect("advisory backup_failing");
+    set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - 3 * DAY_S));
+    expect("advisory backup_overdue");
+}
+
+static void set_cut(enum cut_state state, uint64_t age_s)
+{
+    static struct history_settings settings;
+    struct mirror_name name = {.label = "docs", .path = 1, .mirror = 2, .cut = 3, .state = state};
+    uint64_t time_us = (NOW_S - age_s) * 1000000;
+    history_settings_init(&settings);
+    settings.generation = 1;
+    settings.minute_us = HISTORY_MINUTE_US;
+    settings.snapshot_count = settings.name_count = 1;
+    settings.snapshots[0] = (struct snapshot){.at_us = time_us, .time_us = time_us};
+    settings.names[0].at_us = time_us;
+    mirror_name_format(&name, settings.names[0].text);
+    history_settings_encode(&settings, replace_record(RECORD_SNAPSHOTS));
+}
+
+static void a_mirror_becomes_overdue(void **state)
+{
+    static const enum cut_state states[] = {CUT_SENDING, CUT_SENT, CUT_RECEIVED};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(states); i++) {
+        set_cut(states[i], HOUR_S);
+        expect("well");
+        set_cut(states[i], 3ULL * HOUR_S);
+        expect("advisory mirror_overdue");
+    }
+}
+
+static void coded_reads_fail_only_if_there_is_coded_data(void **state)
+{
+    (void)state;
+    json_object_del(json_object_get(cluster, "reports"), "n3");
+    json_object_set_new(json_object_get(cluster, "tolerance"), "reads",
+                        json_string("too_few_shards"));
+    expect("warning member_unknown");
+    assert_non_null(strstr(verdict.brief, "some reads may fail"));
+    json_object_set_new(report_of("n2"), "coded_chunks", json_integer(1));
+    expect("warning member_unknown");
+    assert_non_null(strstr(verdict.brief, "reads of coded data fail"));
+}
+
+static void delayed_writes_do_not_prove_a_restart(void **state)
+{
+    (void)state;
+    json_object_set_new(report_of("n2"), "leases_forgotten_ms", json_integer(900));
+    expect("warning leases_expiring");
+    assert_null(strstr(field_text(json_array_get(verdict.conditions, 0), "line"), "restarted"));
+}
+
+static void failing_disks_on_most_nodes_endanger_writes(void **state)
+{
+    static const char *const nodes[] = {"n1", "n2"};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(nodes); i++)
+        json_object_set_new(report_of(nodes[i]), "troubles",
+                            json_pack("[{s:s, s:s}]", "what", "disk_failing", "member", nodes[i]));
+    expect("warning disk_failing disk_failing");
+    assert_non_null(strstr(verdict.brief, "some writes may fail"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(an_older_member_is_unknown_and_stops_a_rotation),
+        TEST(missing_evidence_is_never_well),
+        TEST(a_loss_is_no_advisory),
+        TEST(a_node_that_has_left_does_not_count),
+        TEST(a_backup_becomes_overdue_and_its_failure_expires),
+        TEST(a_mirror_becomes_overdue),
+        TEST(coded_reads_fail_only_if_there_is_coded_data),
+        TEST(delayed_writes_do_not_prove_a_restart),
+        TEST(failing_disks_on_most_nodes_endanger_writes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
