@@ -72,7 +72,8 @@ static int write_draft(int dir, const char *text)
 }
 
 /* Tests whether the directory is writable, by writing, fsyncing and deleting a small file. Returns
- * 0 or a negative errno. A full disk is not a failing one, so it passes. */
+ * 0 or a negative errno. A full disk is not a failing one, so it passes. A disk that is failing,
+ * or may have been before this start, also gets a larger trial write. */
 static int test_write(struct disk_check *check, int dir)
 {
     int status = write_draft(dir, "probe\n");
@@ -82,12 +83,12 @@ static int test_write(struct disk_check *check, int dir)
         close(fd);
     }
     unlinkat(dir, DRAFT_FILE, 0);
-    if (check->is_failing) {
-        check->has_tried = true;
-        if (status == 0 || error_is_lack_of_space(status))
-            status = write_trial(dir, faccessat(dir, PACKS, F_OK, 0) == 0 ? PACKS : ".");
-        check->trial_status = status;
-    }
+    bool has_passed = status == 0 || error_is_lack_of_space(status);
+    check->has_tried = check->is_failing || (has_passed && check->purpose == CHECK_START);
+    bool is_among_packs = check->is_failing && faccessat(dir, PACKS, F_OK, 0) == 0;
+    if (check->has_tried && has_passed)
+        status = write_trial(dir, is_among_packs ? PACKS : ".");
+    check->trial_status = status;
     return error_is_lack_of_space(status) ? 0 : status;
 }
 

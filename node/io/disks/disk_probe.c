@@ -28,8 +28,11 @@ void disk_note_write_error(struct disk *disk, int status)
 static void note_trial(struct disk *disk, const struct disk_check *check)
 {
     struct packs *packs = disk->packs;
-    if (!check->has_tried || read_error_is_passing(check->trial_status) ||
-        !write_health_note_trial(&disk->health, check->trial_status, packs_tick_ms(&packs->bodies)))
+    if (!check->has_tried || read_error_is_passing(check->trial_status))
+        return;
+    if (check->trial_status < 0 && disk->health.error == 0)
+        disk_note_write_error(disk, check->trial_status);
+    if (!write_health_note_trial(&disk->health, check->trial_status, packs_tick_ms(&packs->bodies)))
         return;
     packs_log(packs, 2, "disk %s: writes work again", disk->path);
     packs->host.changed(packs->host.arg);

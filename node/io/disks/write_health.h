@@ -10,7 +10,7 @@ enum { RECOVERY_TICKS = 20 }; /* without an error, until a failing device counts
 
 struct write_health {
     int error;       /* the latest negative errno while the device is failing; otherwise 0 */
-    uint64_t errors; /* failed writes and fsyncs since the start, without those of trials */
+    uint64_t errors; /* failed writes and fsyncs since the start, without repeated trials */
     uint64_t error_ms;
 };
 

@@ -9,9 +9,12 @@
 export FAULTS_FILE=$work/fault
 
 # The short probe interval lets a device recover after 2 s.
-FAULTS_DIRECTORY=$work LD_PRELOAD=$BUILD/tests/system/libfaults.so \
-    start_node 1 --disk "$work/bad" --disk "$work/good" --http "$(host 1):8001" --partitions 16 \
-    --probe-interval 100
+start_faulty() {
+    FAULTS_DIRECTORY=$work LD_PRELOAD=$BUILD/tests/system/libfaults.so \
+        start_node 1 --disk "$work/bad" --disk "$work/good" --http "$(host 1):8001" \
+        --partitions 16 --probe-interval 100
+}
+start_faulty
 wait_for 30 settled 1 1 || die "node 1 does not come up"
 start_node 2
 for i in 1 2; do wait_for 60 settled "$i" 2 || die "node $i is not in the cluster"; done
@@ -46,6 +49,9 @@ shows 0 "^n1 +$work/bad .* failing " ts 2 disks || fail "the disk's row"
 shows 0 "^toystore_store_disk_write_errors_total\\{path=\"$work/bad\"\\} [1-9]" metrics 1 || fail "no metric"
 wait_for 60 reports 1 'node["chunks_missing"] == 0' || fail "the lost chunks are not fetched"
 can_lose 0 || fail "the tolerance counts the failing disk"
+stop_node 1
+start_faulty
+wait_for 30 reports 1 'disk["bad"]["state"] == "failing"' || fail "a restart hides the failure"
 recovers
 
 echo "only the pack files fail"
