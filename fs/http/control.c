@@ -2,8 +2,6 @@
  * monitoring programs. */
 #include "http/cluster.h"
 
-#include "rules/loss_list.h"
-
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,15 +38,27 @@ static void reply_report(struct exchange *exchange)
     free(text);
 }
 
-/* The node notes the record of losses as it reads it. After a failure it reports the last one. */
-static void status_on_losses_read(void *arg, const struct toystore_result *result)
+/* The node has noted the record of losses, if the verdict has read it in time. */
+static void reply_status(struct exchange *exchange, const struct cluster_view *cluster)
 {
-    struct exchange *exchange = arg;
-    (void)result;
-    exchange_submit_done(exchange);
-    if (!exchange->gone)
-        reply_report(exchange);
-    exchange_wake(exchange);
+    char *local = toystore_report(http_node(exchange->http), "status");
+    json_t *status = local ? json_loads(local, JSON_ALLOW_NUL, NULL) : NULL;
+    json_t *health = verdict_for_status(cluster->verdict);
+    json_object_set_new(health, "age_seconds", json_integer((json_int_t)cluster->age_s));
+    json_object_set_new(status, "health", health);
+    char *text = status ? json_dumps(status, 0) : NULL;
+    struct buf out = {0};
+    if (text != NULL) {
+        buf_append(&out, text, strlen(text));
+        buf_append(&out, "\n", 1);
+        reply_text(exchange, 200, "application/json", buf_slice(&out));
+    } else {
+        reply_problem(exchange, 503, "the node is still starting");
+    }
+    buf_free(&out);
+    free(text);
+    json_decref(status);
+    free(local);
 }
 
 static void health_on_get(void *arg, const struct toystore_result *result)
@@ -100,8 +110,6 @@ static void serve_health(struct exchange *exchange)
 
 void control_serve(struct exchange *exchange)
 {
-    const struct toystore_request losses = {
-        .type = TOYSTORE_GET, .key = {KEY_LOSSES, sizeof KEY_LOSSES - 1}, .deadline_ms = 1000};
     const char *name = exchange->path + strlen(".toystore/");
     if (exchange->method != HTTP_GET && exchange->method != HTTP_HEAD) {
         reply_error(exchange, -EPERM);
@@ -118,7 +126,7 @@ void control_serve(struct exchange *exchange)
     if (strcmp(name, "cluster") == 0)
         cluster_serve(exchange);
     else if (strcmp(name, "status") == 0)
-        exchange_submit(exchange, &losses, status_on_losses_read);
+        cluster_peek(exchange, reply_status);
     else if (strcmp(name, "members") == 0 || strcmp(name, "ring") == 0)
         reply_report(exchange);
     else

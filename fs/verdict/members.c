@@ -97,6 +97,17 @@ bool member_is_silent_client(const struct judgement *judgement, const struct jud
 
 /* ---- storage nodes that are away ---- */
 
+/* Keeps `names` sorted and without duplicates. */
+static void insert_name(json_t *names, json_t *name)
+{
+    size_t at = 0;
+    while (at < json_array_size(names) &&
+           strcmp(text_of(json_array_get(names, at)), text_of(name)) < 0)
+        at++;
+    if (!json_equal(json_array_get(names, at), name))
+        json_array_insert(names, at, name);
+}
+
 /* Returns the names of the storage nodes that any storage node, or the collector, cannot reach. */
 static json_t *list_absent(const struct judgement *judgement)
 {
@@ -107,8 +118,7 @@ static json_t *list_absent(const struct judgement *judgement)
         if (!member->is_storing && member->status != judgement->own)
             continue;
         for (size_t at = 0; at < json_array_size(absent); at++)
-            if (!list_has_text(names, text_of(json_array_get(absent, at))))
-                json_array_append(names, json_array_get(absent, at));
+            insert_name(names, json_array_get(absent, at));
     }
     return names;
 }
@@ -195,9 +205,8 @@ static json_t *list_upgrade_blockers(const struct judgement *judgement)
         const json_t *blockers = json_object_get(member->status, "protocol_waits_for");
         for (size_t at = 0; member->is_storing && at < json_array_size(blockers); at++) {
             const json_t *blocker = json_array_get(blockers, at);
-            if (strncmp(field_text(blocker, "why"), too_old, strlen(too_old)) == 0 &&
-                !list_has_text(names, field_text(blocker, "name")))
-                json_array_append(names, json_object_get(blocker, "name"));
+            if (strncmp(field_text(blocker, "why"), too_old, strlen(too_old)) == 0)
+                insert_name(names, json_object_get(blocker, "name"));
         }
     }
     return names;

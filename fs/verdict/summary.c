@@ -43,8 +43,14 @@ static size_t count_absent(const struct judgement *judgement)
     return absent;
 }
 
+/* Returns NULL if there is none. A client cannot tell whether an older node has caught up, so its
+ * survey would count that node as empty. */
 static const json_t *survey_of(const struct judgement *judgement)
 {
+    for (size_t i = 0; i < judgement->member_count; i++)
+        if (judgement->members[i].is_storing && member_is_too_old(&judgement->members[i]) &&
+            !field_is_true(judgement->own, "storing"))
+            return NULL;
     return json_object_get(judgement->evidence->cluster, "tolerance");
 }
 

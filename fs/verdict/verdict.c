@@ -63,6 +63,14 @@ void verdict_clear(struct verdict *verdict)
     *verdict = (struct verdict){0};
 }
 
+json_t *verdict_for_status(const json_t *verdict)
+{
+    json_t *health = verdict != NULL ? json_deep_copy(verdict) : null_value();
+    json_object_del(health, "members");
+    json_object_del(health, "snapshots");
+    return health;
+}
+
 json_t *verdict_local_evidence(json_t *status, json_t *members, json_t *ring, int64_t now_s)
 {
     const char *id = field_text(status, "id");

@@ -34,6 +34,10 @@ struct verdict {
 void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret);
 void verdict_clear(struct verdict *verdict);
 
+/* Returns the field "health" for a status report: a verdict's JSON, or null for NULL. It lacks the
+ * members and snapshots, because scripts search the report for keys that those have too. */
+json_t *verdict_for_status(const json_t *verdict);
+
 /* Returns the evidence that one node's own reports give, for a caller that cannot get the report
  * "cluster". Borrows them; each may be NULL. The caller may add to its "reports", by member id. */
 json_t *verdict_local_evidence(json_t *status, json_t *members, json_t *ring, int64_t now_s);

@@ -103,6 +103,18 @@ static void an_older_member_is_unknown_and_stops_a_rotation(void **state)
     expect("warning secret_unknown member_too_old");
 }
 
+static void a_client_cannot_count_older_nodes(void **state)
+{
+    (void)state;
+    json_object_del(report_of("n2"), "secrets");
+    json_object_set_new(report_of("n1"), "storing", json_true());
+    expect("advisory member_too_old");
+    assert_non_null(strstr(field_text(verdict.json, "summary"), "1 more node can fail"));
+    json_object_set_new(cluster, "id", json_string("m"));
+    expect("advisory member_too_old");
+    assert_non_null(strstr(field_text(verdict.json, "summary"), "fault tolerance unknown"));
+}
+
 static void missing_evidence_is_never_well(void **state)
 {
     (void)state;
@@ -217,6 +229,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_older_member_is_unknown_and_stops_a_rotation),
+        TEST(a_client_cannot_count_older_nodes),
         TEST(missing_evidence_is_never_well),
         TEST(a_loss_is_no_advisory),
         TEST(a_node_that_has_left_does_not_count),

@@ -86,8 +86,10 @@ static void judge(struct remote *remote, struct health *health, struct verdict_e
     evidence.cluster = ask_report(remote, "cluster", patience);
     if (evidence.cluster == NULL)
         evidence.cluster = ask_each_member(remote, health->status);
-    json_object_update(health->status, json_object_get(evidence.cluster, "tolerance"));
     verdict_make(&evidence, &health->verdict);
+    if (json_is_integer(
+            json_object_get(json_object_get(health->verdict.json, "tolerance"), "can_fail")))
+        json_object_update(health->status, json_object_get(evidence.cluster, "tolerance"));
     json_decref(evidence.cluster);
 }
 

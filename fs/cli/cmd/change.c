@@ -71,7 +71,8 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
         if (!remote_change(remote, what, member, options->force, options->accept_loss, ret_status,
                            ret_message))
             return false;
-        if (*ret_status != TOYSTORE_BUSY || !options->force || (options->no_wait && watch_now_ms() > end))
+        if (*ret_status != TOYSTORE_BUSY || !options->force ||
+            (options->no_wait && watch_now_ms() > end))
             return true;
         if (tries == 1000 / POLL_MS && !options->no_wait)
             fprintf(stderr, "toystore: %s: waiting: %s\n", member, *ret_message);

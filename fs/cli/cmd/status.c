@@ -10,17 +10,11 @@
 
 enum { POLL_MS = 250, LAST_ASK_MS = 2000 };
 
-/* Scripts search the node's report for its keys, so the verdict comes last, and without the list of
- * members, which has many of those keys. */
 static void print_report(const struct health *health, bool as_json)
 {
     json_t *report = json_copy(health->status);
-    if (as_json) {
-        json_t *verdict = json_copy(health->verdict.json);
-        json_object_del(verdict, "members");
-        json_object_del(verdict, "snapshots");
-        json_object_set_new(report, "health", verdict);
-    }
+    if (as_json)
+        json_object_set_new(report, "health", verdict_for_status(health->verdict.json));
     char *text = json_dumps(report, 0); /* with the spaces of the node's own text */
     if (text != NULL && (as_json || !render(text)))
         puts(text);

@@ -1,4 +1,4 @@
-"""agree.py HOST...: compares the verdicts of the command, the route and the metrics of each member.
+"""agree.py HOST...: compares the verdicts of the command, the two routes and the metrics of each member.
 
 Prints "STATE CAN_FAIL [ID:NODE ...]" if they are all the same, and fails otherwise.
 """
@@ -40,6 +40,11 @@ def of_route(host):
     return of_json(json.loads(fetch(host, "cluster")))
 
 
+def of_status(host):
+    verdict = json.loads(fetch(host, "status"))["health"]
+    return of_json(verdict) if verdict else "unknown"
+
+
 def of_metrics(host):
     text = fetch(host, "metrics")
     values = dict(re.findall(r"^toystore_cluster_(\w+) (\S+)$", text, re.M))
@@ -52,7 +57,7 @@ def of_metrics(host):
 
 with concurrent.futures.ThreadPoolExecutor(16) as pool:
     futures = {f"{ask.__name__} {host}": pool.submit(ask, host)
-               for host in sys.argv[1:] for ask in (of_command, of_route, of_metrics)}
+               for host in sys.argv[1:] for ask in (of_command, of_route, of_status, of_metrics)}
 results = {name: future.result() for name, future in futures.items()}
 if len(set(results.values())) != 1:
     sys.exit(str(results))

@@ -34,13 +34,9 @@ rm -r "$work/a2" "$work/b2" && mv "$work/a2.away" "$work/a2" && mv "$work/b2.awa
 start_node 2 --disk "$work/a2" --disk "$work/b2" --http "$(host 2):8001"
 come_to_agree "well 1" 1 2 3 9
 
-# ---- a stalled node is unknown, and holds no scrape up ----
+# ---- a stalled node is unknown ----
 kill -STOP "${pid_of[3]}"
-get 1 cluster >"$work/first" &
-asker=$!
-get 1 metrics >"$work/metrics" || fail "no metrics with a stalled node"
-kill -0 "$asker" || fail "the scrape has waited as long as the route"
-wait "$asker"
+get 1 cluster >"$work/first"
 python3 - "$work/first" <<'PYTHON' || fail "with a stalled node: $(cat "$work/first")"
 import json, sys
 verdict = json.load(open(sys.argv[1]))
@@ -56,4 +52,12 @@ come_to_agree "well 1" 1 2 3 9
 kill -STOP "${pid_of[m]}"
 says 0 '^toystore: m is a client that does not answer' >/dev/null || fail "a stalled mount: $(cat "$work/said")"
 kill -CONT "${pid_of[m]}"
+
+# ---- a scrape does not wait the 5 s for a stalled node that slow gossip takes to be alive ----
+for i in 5 6; do start_node "$i" --seed "$(host 5)" --partitions 16 --probe-interval 3000 --http "$(host "$i"):8001"; done
+come_to_agree "well 1" 5 6
+kill -STOP "${pid_of[6]}"
+curl -sf -m 4 "http://$(host 5):8001/.toystore/metrics" | grep -q '^toystore_keys ' || fail "the scrape waits"
+is_unhealthy() { get 5 metrics | grep -x 'toystore_cluster_healthy 0'; }
+wait_for 60 is_unhealthy || fail "the metrics keep the verdict from before the stall"
 exit 0
