@@ -4,6 +4,7 @@
 #include "cli/cmd/repair.h"
 
 #include "cli/watch.h"
+#include "verdict/verdict.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -168,8 +169,9 @@ static bool report_sweep(const json_t *p)
     if (is_done && undecided > 0)
         fprintf(stderr,
                 "toystore: %s: %lld chunks may be unreferenced, but a member does not answer or "
-                "their file records cannot be read; see toystore members, and repeat the command\n",
-                text(p, "name"), undecided);
+                "their file records (such as %s) cannot be read; see toystore members, and repeat "
+                "the command\n",
+                text(p, "name"), undecided, text(p, "undecided_record"));
     if (is_done && waiting > 0)
         fprintf(stderr,
                 "toystore: %s: %lld unreferenced chunks are kept for a mount that may still "
@@ -274,8 +276,10 @@ static bool is_mended(struct site *site, bool still)
     add_lost_files(site, report);
     if (missing > 0 && json_array_size(site->troubles) == 0)
         json_array_append_new(site->troubles,
-                              json_sprintf("%s still lacks %lld chunks; see toystore disks",
-                                           text(site->progress, "name"), missing));
+                              json_sprintf("%s still lacks %lld chunks%s; see toystore disks",
+                                           text(site->progress, "name"), missing,
+                                           verdict_node_wait(report, "chunks_to_fetch",
+                                                             (char[VERDICT_WAIT_SIZE]){0})));
     bool is_naming = json_is_null(json_object_get(report, "lost_files"));
     json_decref(report);
     return (!ends && !is_naming) || still;

@@ -107,6 +107,7 @@ struct sweep_repair {
     size_t examined;             /* of the list: the sessions whose records have been read */
     struct map ended;            /* the set of those with SESSION_ENDED_MARK */
     uint64_t kept[KEPT_REASONS]; /* by its last pass */
+    struct op_id undecided;      /* a file of which it kept a piece for lack of an answer */
 };
 
 /* One pass over the keys of this node. */

@@ -169,6 +169,8 @@ void sweep_keep(struct core *core, const struct sweep_piece *piece, enum sweep_r
     struct sweep *sweep = &core->retire->sweep;
     struct sweeping *session = sweeping(sweep, &piece->op.session);
     sweep->kept[reason]++;
+    if (sweep->repairs && (reason == KEPT_UNKNOWN || reason == KEPT_UNTIL_FENCED))
+        sweep->repair.undecided = piece->file;
     if (session != NULL)
         session->left = sweep->left = true;
 }

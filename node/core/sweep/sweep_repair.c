@@ -118,5 +118,9 @@ void sweep_repair_report(struct core *core, struct json *json)
     json_u64(json, "chunks_swept", sweep->deleted);
     json_u64(json, "chunks_in_grace", kept[KEPT_FOR_RETURN]);
     json_u64(json, "chunks_undecided", kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED]);
+    char key[PART_KEY_SIZE_MAX];
+    if (kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED] > 0)
+        json_text(json, "undecided_record",
+                  key_part(key, KEY_FILES, &sweep->repair.undecided, NULL).data);
     json_u64(json, "grace_seconds", retire_probes_us(core, 2 * SWEEP_PROBES) / 1000000);
 }
