@@ -2,6 +2,7 @@
  *
  * Enters from writes, publications and reads; leaves to store/submit.c. */
 #include "chunks/segments.h"
+#include "chunks/reclaim.h"
 #include "chunks/file_record.h"
 
 #include "base/hash.h"
@@ -212,8 +213,11 @@ static void sent(void *arg, const struct toystore_result *result)
         fs_log(fs, 1, "a chunk could not be stored: %s %s", toystore_status_word(result->status),
                result->message ? result->message : "");
     }
+    bool is_dropped = segment->refs == 1; /* its file was closed or truncated meanwhile */
     send_end(send, error);
     send_more(fs);
+    if (is_dropped)
+        reclaim_unnamed(fs);
 }
 
 static void send_one(struct send *send)
