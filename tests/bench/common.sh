@@ -18,6 +18,7 @@
 export BUILD
 . "$(dirname "${BASH_SOURCE[0]}")/../system/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/peers.sh"
+skip_final_check "benchmarks discard their clusters"
 
 load=$BUILD/tests/bench/file_load
 rpc=$BUILD/tests/bench/rpc_load

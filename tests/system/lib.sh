@@ -2,6 +2,7 @@
 #
 # A test runs in network, mount and process namespaces of its own: ports never clash, two runs do
 # not see each other, and whatever it leaves behind (mounts, processes) ends with it.
+# A test that kills a process ends with toystore check; see check_after_kills.
 # Needs BUILD, the build directory.
 
 set -u
@@ -20,9 +21,46 @@ export XDG_STATE_HOME=$work/state # notes of where data directories were mounted
 declare -A pid_of=() within=() # within[NODE or mount]: what runs its process somewhere else
 repeat= # the command that repeats this run, set by tests that draw a random seed
 
+system_tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
+
+# kill [-SIGNAL] PID...: the builtin, but it notes a SIGKILL, and how to start an ended node again.
+kill() {
+    local pid name words prefix
+    case $1 in
+    -9 | -KILL | -SEGV | -ABRT) note_kill ;;
+    -0 | -STOP | -CONT | -HUP) builtin kill "$@"; return ;;
+    esac
+    for pid in "$@"; do
+        mapfile -d '' words 2>/dev/null <"/proc/$pid/cmdline" || continue
+        prefix=
+        for name in "${!pid_of[@]}"; do
+            [[ ${pid_of[$name]} == "$pid" && ${within[$name]:-} == nsenter* ]] && prefix=${within[$name]}
+        done
+        printf '%s\0' "$prefix" "${words[@]}" >"$work/ended.$EPOCHREALTIME"
+    done
+    builtin kill "$@"
+}
+# For a test whose Python program or other helper does the killing.
+note_kill() { : >"$work/has-killed"; }
+
+# skip_final_check REASON: for a test that destroys data, or a cluster, on purpose.
+skip_final_check() { echo "${1:?a reason is required}" >"$work/no-final-check"; }
+
+# Runs when a test has passed. After a SIGKILL, it brings back the nodes that are paused, cut off or
+# ended, and fails unless toystore check finds nothing lost in any cluster (lib/check_stores.py).
+check_after_kills() {
+    [ -e "$work/has-killed" ] && [ ! -e "$work/no-final-check" ] || return 0
+    rm "$work/has-killed"
+    builtin kill -CONT "${pid_of[@]}" 2>/dev/null
+    ip route flush table local type blackhole
+    python3 -B "$system_tests/lib/check_stores.py" "$work" ${secret_file:+"$secret_file"} ||
+        fail "the check after the kills has failed"
+}
+
 finish() {
     local status=$?
     trap - EXIT
+    [ "$status" != 0 ] || has_failed || check_after_kills
     ! has_failed || status=1
     if [ "$status" != 0 ]; then
         for log in "$work"/*.log; do
@@ -37,8 +75,8 @@ finish() {
         umount -l "$m" 2>/dev/null
     done
     for p in "${pid_of[@]}"; do
-        kill -CONT "$p" 2>/dev/null
-        kill -9 "$p" 2>/dev/null
+        builtin kill -CONT "$p" 2>/dev/null
+        builtin kill -9 "$p" 2>/dev/null
     done
     wait 2>/dev/null
     umount -l "$work"/d* 2>/dev/null # a test's small disk
@@ -195,28 +233,9 @@ start_mount() {
 # A dead mount does not, and what is below it is no FUSE.
 answers() { [ "$(stat -f -c %t "$1")" = 65735546 ]; }
 
-# check_store NODE: for the end of a test, with all storage nodes running. Fails if toystore check
-# finds a lost file or a wrong link count, or cannot check everything. A killed writer may leave an
-# unreachable file, and a node that has just returned may still lack copies.
-check_store() {
-    wait_for 60 check_is_complete "$1" || fail "the store cannot be checked"
-    grep -Eq '"(lost|unavailable|wrong_links)": *[1-9]' "$work/check.json" &&
-        fail "the check finds damage: $(cat "$work/check.json")"
-    return 0
-}
-check_is_complete() {
-    ts "$1" check --json >"$work/check.json"
-    grep -q '"complete": *true' "$work/check.json"
-}
-
-# check_emptied_store NODE: like check_store, once all files and named snapshots are gone. Turns the
-# snapshots off, and fails unless every chunk goes.
+# check_emptied_store: for the end of a test. Deletes all files and snapshots, and fails if
+# toystore check finds damage before that, or if any chunk stays.
 check_emptied_store() {
-    check_store "$1"
-    ts "$1" config history off >/dev/null || fail "history stays on"
-    wait_for 90 has_no_chunks "$1" || fail "an emptied store keeps chunks"
-}
-has_no_chunks() {
-    check_is_complete "$1" && cat "$work/check.json" &&
-        [ "$(json_number stored_chunks <"$work/check.json")" = 0 ]
+    note_kill
+    TOYSTORE_LONG=1 check_after_kills
 }

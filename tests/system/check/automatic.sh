@@ -18,6 +18,7 @@ kill_node 4
 wait_for 60 ts 1 remove n4 --force --no-wait || die "cannot remove the node"
 wait_for 90 status_has 2 '"check_result": *"clean"' || fail "no check follows the forced removal"
 
+skip_final_check "a chunk is deleted on purpose"
 forge chunk file
 for i in 1 2 3; do stop_node "$i"; done
 echo $((6 * 86400)) >"$work/clock"

@@ -19,6 +19,8 @@ cp "$m/nameless" "$work/nameless"
 ts 1 snapshot first >/dev/null || die "no snapshot"
 run_check 0 2
 expect_result '(complete, files, directories, unreferenced_chunks, findings)' '(True, 10, 5, 0, [])'
+script -qec "toystore --node $(host 1) check" /dev/null </dev/null | grep -q 'checking *\[#*\] 100 %' ||
+    fail "a terminal shows no progress bar"
 
 # Lost data: in the live tree, under an earlier path, and only in a snapshot.
 forge chunk docs/old/ledger

@@ -1,4 +1,4 @@
-foreach name : ['automatic', 'copies', 'damage', 'incomplete', 'writers']
+foreach name : ['automatic', 'copies', 'damage', 'incomplete', 'interrupted', 'writers']
   test('check_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: system_env)
 endforeach

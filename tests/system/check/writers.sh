@@ -50,6 +50,4 @@ wait "${writers[@]}"
 [ -e "$m/lost+found" ] && fail "repair has taken a renamed file for unreachable"
 exec 7<&- 8>&-
 
-find "$m" -mindepth 1 -maxdepth 1 ! -name .toystore -exec rm -r {} + || fail "cannot empty the store"
-for name in first second; do ts 1 snapshot --release "$name" >/dev/null; done
-check_emptied_store 1
+check_emptied_store

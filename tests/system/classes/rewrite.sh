@@ -3,6 +3,7 @@
 # a snapshot. No file changes, and the last run converts the rest. Only SIGKILL leaves chunks behind.
 # shellcheck source=tests/system/classes/common.sh
 . "$(dirname "$0")/common.sh"
+note_kill
 start_cluster 4 "${options[@]}"
 says 0 "2+2" config stripe 2
 wait_for 120 settled 1 4 || die "the stripe does not settle"

@@ -86,6 +86,10 @@ for m in "$a" "$b"; do
     [ "$(cat "$m/$removed")" = "of a" ] || fail "a removal took a version that it had not seen"
 done
 [ "$(cat "$a/$same")" = "of both" ] || fail "what both wrote alike: $(cat "$a/$same")"
+wait_for 60 on_1 status || fail "the cluster does not settle"
+on_1 repair >/dev/null || fail "repair fails with siblings"
+on_1 check --json | grep -q '"unreferenced_chunks": *0' || fail "check takes a sibling for no reference"
+[ -e "$a/lost+found" ] && fail "repair takes a sibling for unreachable"
 tag=$(ls "$a/.toystore/conflicts/$big")
 shown=large other=small
 [ "$(head -c 4 "$a/$big")" = "of b" ] && shown=small other=large

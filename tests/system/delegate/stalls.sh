@@ -2,6 +2,7 @@
 # A mount with -o delegate is stopped, killed and unmounted while it has a backlog. See stalls.py.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+note_kill
 start_cluster 3
 start_mount plain --seed "$(host 1)"
 

@@ -80,6 +80,7 @@ check_keys 1 k 10
 check_keys 1 late 10
 stop_node 1
 
+skip_final_check "data directories are destroyed on purpose"
 # Somebody deletes it under a running node: within a second puts are refused, and the log says why.
 toystored --data "$work/d8" --host "$(host 8)" 2>"$work/n8.log" &
 pid_of[8]=$!

@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../s3/lib.sh"
 [ -n "$(awk '$1 <= 1000 && $1 + $3 > 2000' /proc/self/uid_map)" ] ||
     skip "this user namespace has no second user"
+note_kill
 chmod 711 "$work"
 start_s3_cluster 1 --http "$(host 1):8080"
 start_mount m --seed "$(host 1)" -o acl,allow_other

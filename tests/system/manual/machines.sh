@@ -28,9 +28,11 @@ unset XDG_STATE_HOME TMPDIR
 # The nodes must be gone before lib.sh removes their directories.
 end_machines() {
     local status=$? machine
+    [ "$status" != 0 ] || has_failed || check_after_kills
     for machine in /run/machines/*; do
         [ ! -e "$machine" ] || on "${machine##*/}" systemctl kill toystored
     done
+    rm -f "$work/has-killed"
     return "$status"
 }
 trap 'end_machines; finish' EXIT

@@ -15,6 +15,7 @@ follow operations.md "Checksums, scrub and repair" 02
 wait_for 60 on 10.0.0.2 toystore status || fail "the repaired node is not healthy"
 files_are_intact 10.0.0.2
 
+skip_final_check "two of three machines are destroyed"
 destroy_machine 10.0.0.2
 destroy_machine 10.0.0.3
 reports_outage() { on 10.0.0.1 toystore status 2>&1 | grep "1 of 3 nodes.*reads and writes fail"; }

@@ -25,3 +25,4 @@ follow operations.md "Change a node's address"
 # The files survive on the two replacements alone.
 on 10.0.0.1 systemctl kill toystored
 files_are_intact 10.0.0.9
+on 10.0.0.1 systemctl start toystored # for the final check

@@ -68,6 +68,7 @@ wait_for 60 is_alone || die "the nodes are not missed"
 says 3 "cannot read the record of losses" near backup chain/new.tar docs --index index
 
 # ---- the loss is accepted
+skip_final_check "two of three nodes are removed with their data"
 for name in n3 n4; do says 0 "" near remove "$name" --force --accept-loss --no-wait; done
 lists_both() { [ "$(near losses | grep -c " accepted: ")" = 2 ]; }
 wait_for 60 lists_both || die "the accepted losses are not recorded"

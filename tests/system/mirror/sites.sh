@@ -32,5 +32,6 @@ start_site() { # NUMBER NAME [node options]
 run_python() {
     local here
     here=$(dirname "$0")
+    note_kill # relay.py kills senders and receivers
     PYTHONPATH=$here/../backup:$here/../snapshots/soak:$here/../s3 python3 -B "$here/$1" "$work" "${@:2}"
 }

@@ -4,6 +4,7 @@
 here=$(realpath "$(dirname "$0")")
 # shellcheck source=tests/system/s3/lib.sh
 . "$here/../lib.sh"
+note_kill
 export WORK=$work
 
 note_pid() { echo "${pid_of[$1]}" >"$work/pid" && mv "$work/pid" "$work/pid$1"; }
