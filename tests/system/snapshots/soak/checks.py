@@ -26,8 +26,10 @@ FAR = "far"  # the node of the mirror's cluster
 
 
 def read_archive(archive):
+    """A snapshot in the middle of a rename has both names, and the second is a hard link."""
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
-        return {member.name: digest(tar.extractfile(member).read()) for member in tar if member.isreg()}
+        return {member.name: digest(tar.extractfile(member).read()) for member in tar
+                if member.isreg() or member.islnk()}
 
 
 def read_directory(path, dir_fd=None):
