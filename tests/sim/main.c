@@ -364,8 +364,8 @@ static bool read_option(struct options *options, int option, const char *value)
     case 'L':
         if (getenv("TOYSTORE_SIM_MINUTES") != NULL) {
             options->seconds = 60 * (unsigned)atoi(getenv("TOYSTORE_SIM_MINUTES"));
-            const char *first = getenv("TOYSTORE_SIM_SEED");
-            options->first = first != NULL ? strtoull(first, NULL, 10) : options->first;
+            const char *from = getenv("TOYSTORE_SIM_SEED");
+            options->first = from != NULL ? strtoull(from, NULL, 10) : options->first;
             options->last = options->first + UINT32_MAX;
         }
         return true;
