@@ -97,7 +97,8 @@ void disk_sync(struct disk *disk, uint64_t writes)
     while (safe < disk->undo_count && disk->undos[safe].write <= writes)
         free_undo(&disk->undos[safe++]);
     disk->undo_count -= safe;
-    memmove(disk->undos, disk->undos + safe, disk->undo_count * sizeof *disk->undos);
+    if (safe > 0)
+        memmove(disk->undos, disk->undos + safe, disk->undo_count * sizeof *disk->undos);
 }
 
 void disk_lose(struct disk *disk, uint64_t writes)

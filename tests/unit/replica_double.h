@@ -464,6 +464,8 @@ static void world_close(void)
     for (node_id id = 1; id <= CORES; id++) {
         replica_free(world.cores[id].replica);
         retained_free(world.cores[id].retained);
+        audited_free(world.cores[id].audited);
+        unsettled_free(world.cores[id].unsettled);
         syncs_free(world.cores[id].syncs);
         trees_free(world.cores[id].trees);
         graves_free(world.cores[id].graves);

@@ -3,6 +3,7 @@
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
+#include "../published.h"
 
 enum { SETTLE_MS = 3000 };
 
@@ -21,6 +22,7 @@ static void start(void)
     cluster_start(3);
     chunk_load_run(0, TOYSTORE_STORE, 1, 1);
     chunk_request(TOYSTORE_FETCH, 0, key);
+    publish_chunk(0, key);
     cluster_run_ms(100);
     for (unsigned node = 0; node < 3; node++)
         cluster_report_bodies(node);
