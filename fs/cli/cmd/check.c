@@ -68,6 +68,14 @@ static void print_count(FILE *out, const char *lead, const struct check_summary 
                 what);
 }
 
+static bool has_loss_in_snapshots(const struct check_report *report)
+{
+    for (size_t i = 0; i < report->finding_count; i++)
+        if (report->findings[i].kind == CHECK_LOST && report->findings[i].snapshots.count > 0)
+            return true;
+    return false;
+}
+
 static void print_findings(FILE *out, const char *lead, const struct check_report *report)
 {
     const struct check_summary *summary = &report->summary;
@@ -75,6 +83,12 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
         print_finding(out, lead, &report->findings[i]);
     print_count(out, lead, summary, summary->lost,
                 "lost; restore them (toystore restore, toystore undelete), or delete them");
+    if (has_loss_in_snapshots(report))
+        fprintf(out,
+                "%sa snapshot keeps its lost version until it expires; to clear the finding now, "
+                "release the named ones (toystore snapshot --release NAME), and run toystore "
+                "history --forget PATH, which removes all earlier versions of PATH\n",
+                lead);
     print_count(out, lead, summary, summary->unavailable,
                 "unreadable for now; reconnect the disks that toystore disks shows as absent");
     print_count(out, lead, summary, summary->degraded,
