@@ -114,6 +114,22 @@ static const char *describe_availability(const struct judgement *judgement, size
     return "reads and writes go on";
 }
 
+/* The survey measures when it is asked, so it can be ahead of the nodes' periodic checks. */
+void judge_tolerance(struct judgement *judgement)
+{
+    const json_t *survey = survey_of(judgement);
+    size_t nodes = json_array_size(json_object_get(judgement->layout, "members"));
+    size_t copies = min_size(count_of(judgement->layout, "replicas"), nodes);
+    if (json_array_size(judgement->warnings) > 0 || copies == 0 ||
+        json_object_get(survey, "can_lose_replicated") == NULL)
+        return;
+    if (count_of(survey, "can_lose_replicated") < (copies - 1) / 2 ||
+        !field_is(survey, "reads", "ok"))
+        warning_add(judgement, "tolerance_reduced", WARNING_CONDITION, NULL,
+                    "some data has fewer confirmed copies than it should; stop no node, and if "
+                    "this lasts, run toystore repair");
+}
+
 static json_t *describe_tolerance(const json_t *survey)
 {
     if (json_object_get(survey, "can_lose_replicated") == NULL)

@@ -45,6 +45,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
         json_array_size(ret->conditions) == 0)
         warning_add(&judgement, "losses_unknown", WARNING_CONDITION, NULL,
                     "cannot read the record of losses: too few of its replicas answered in time");
+    judge_tolerance(&judgement);
 
     ret->healthy = json_array_size(judgement.warnings) == 0;
     ret->may_recover = judgement.ends && !judgement.holds;

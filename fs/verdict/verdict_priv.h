@@ -76,6 +76,8 @@ json_t *describe_members(const struct judgement *judgement);
 
 void judge_troubles(struct judgement *judgement); /* nodes.c: the members' own warnings */
 void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-up, hints */
+/* summary.c: a survey that is worse than the layout promises, and that no warning explains */
+void judge_tolerance(struct judgement *judgement);
 void judge_secrets(struct judgement *judgement);
 void judge_jobs(struct judgement *judgement);    /* also sets "backup", "mirrors" and "snapshots" */
 void write_summary(struct judgement *judgement); /* sets all fields that sum up the others */

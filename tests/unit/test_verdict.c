@@ -132,6 +132,17 @@ static void missing_evidence_is_never_well(void **state)
     expect("warning member_unknown");
 }
 
+static void a_bad_survey_is_never_well(void **state)
+{
+    (void)state;
+    json_t *survey = json_object_get(cluster, "tolerance");
+    json_object_set_new(survey, "can_lose_replicated", json_integer(0));
+    expect("warning tolerance_reduced");
+    json_object_set_new(survey, "can_lose_replicated", json_integer(1));
+    json_object_set_new(survey, "reads", json_string("uncertain"));
+    expect("warning tolerance_reduced");
+}
+
 static void a_loss_is_no_advisory(void **state)
 {
     (void)state;
@@ -231,6 +242,7 @@ int main(void)
         TEST(an_older_member_is_unknown_and_stops_a_rotation),
         TEST(a_client_cannot_count_older_nodes),
         TEST(missing_evidence_is_never_well),
+        TEST(a_bad_survey_is_never_well),
         TEST(a_loss_is_no_advisory),
         TEST(a_node_that_has_left_does_not_count),
         TEST(a_backup_becomes_overdue_and_its_failure_expires),
