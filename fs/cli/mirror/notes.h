@@ -10,6 +10,7 @@
 
 #define NOTE_JOURNAL "journal" /* see journal.h */
 #define NOTE_DIGEST  "digest"  /* a cut and the version digest of its snapshot */
+#define NOTE_LOSSES  "losses"  /* see lost.h */
 #define NOTE_SOURCE  "source"  /* see struct source_record */
 
 /* Returns true if `name` is the file name of a note of this kind, and then sets *ret_path to the

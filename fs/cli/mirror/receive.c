@@ -4,11 +4,13 @@
 #include "cli/mirror/admit.h"
 #include "cli/mirror/lease.h"
 #include "cli/mirror/link.h"
+#include "cli/mirror/lost.h"
 #include "cli/mirror/notes.h"
 #include "cli/mirror/overwrite.h"
 #include "cli/mirror/stage.h"
 #include "store/keys.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 const char *receive_usage_problem(const struct cli *cli)
@@ -73,37 +75,67 @@ static void refuse_name(const struct run *run, const struct plan *plan, const ch
                  "the source has an entry named %s, which is reserved here; rename it", name);
 }
 
-static void receive_plan(struct link *link, struct goal *goal)
+/* Describes the last cut to the sender, and returns the message that follows. Lost files are shown
+ * with another modification time: a sender of any version then takes them for other files, and
+ * sends its own without a basis. The entries keep their numbers, so the plan fits the real cut. */
+static struct message describe_base(struct link *link, const struct tree *base,
+                                    const struct entry_list *lost)
 {
-    const struct run *run = goal->base->run;
-    const struct tree *base = &goal->base->tree;
-    link_send(link, (struct message){.type = MESSAGE_BASE, .a = tree_shape_digest(base)});
+    struct tree shown = *base; /* borrows the names */
+    if (lost->count > 0)
+        shown.entries = base_copy(base->entries, base->count * sizeof *base->entries);
+    for (size_t i = 0; i < lost->count; i++)
+        shown.entries[lost->items[i]].attr.mtime_ns ^= INT64_MAX;
+    for (uint32_t i = 0; lost->count > 0 && i < shown.count; i++)
+        shown.entries[i].attr = shown.entries[shown.entries[i].primary].attr;
+    link_send(link, (struct message){.type = MESSAGE_BASE, .a = tree_shape_digest(&shown)});
     struct message message = link_receive(link);
     if (message.type == MESSAGE_LIST) {
         struct buf bytes = {0};
-        plan_encode_listing(base, &bytes);
+        plan_encode_listing(&shown, &bytes);
         link_send(link, (struct message){.type = MESSAGE_LISTING, .bytes = buf_slice(&bytes)});
         buf_free(&bytes);
         message = link_receive(link);
     }
+    if (lost->count > 0)
+        free(shown.entries);
+    return message;
+}
+
+static void receive_plan(struct link *link, struct goal *goal, const struct entry_list *lost)
+{
+    const struct run *run = goal->base->run;
+    const struct tree *base = &goal->base->tree;
+    struct message message = describe_base(link, base, lost);
     if (message.type != MESSAGE_PLAN || !plan_decode(base, message.bytes, &goal->plan) ||
         !goal->plan.items[TREE_TOP].described)
         link_stop_malformed(link);
+    for (size_t i = 0; i < lost->count; i++)
+        if (goal->plan.successors[lost->items[i]] != TREE_NONE)
+            link_stop_malformed(link);
     refuse_name(run, &goal->plan, staging_name(run->name.mirror).text);
     if (*run->directory == '\0')
         refuse_name(run, &goal->plan, NAMES_RESERVED);
 }
 
-static void receive_cut(struct replica *replica, struct link *link, struct message begin)
+static void receive_cut(struct replica *replica, struct link *link, struct message begin,
+                        struct suspects *suspects)
 {
     if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX)
         link_stop_malformed(link);
-    if (begin.b == 0 || !replica_confirm_unchanged(replica, (uint32_t)begin.a)) {
+    if (begin.b == 0 || suspects->scope != SUSPECT_NOTHING ||
+        !replica_confirm_unchanged(replica, (uint32_t)begin.a)) {
+        struct entry_list lost;
         replica_require_cut(replica, false);
         struct goal goal = {.base = replica_base(replica), .journal.cut = (uint32_t)begin.a};
-        receive_plan(link, &goal);
+        lost_find(goal.base, suspects, &lost);
+        if (lost.count == 0) /* so that an interrupted run does not read the files again */
+            suspects_settle(&replica->run, suspects);
+        receive_plan(link, &goal, &lost);
         receive_files(link, &goal);
         replica_advance(replica, &goal);
+        suspects_settle(&replica->run, suspects);
+        free(lost.items);
         goal_free(&goal);
     }
     link_send(link, (struct message){.type = MESSAGE_CONFIRM, .a = begin.a});
@@ -115,12 +147,16 @@ static void serve_sender(struct replica *replica)
 {
     struct run *run = &replica->run;
     struct hello hello;
+    struct suspects suspects;
     uint32_t mirror;
     struct link *link = link_open_as_receiver(run);
     if (!hello_decode(link_expect(link, MESSAGE_HELLO), &hello))
         link_stop_malformed(link);
     run->lease = lease_acquire(run, LEASE_YIELDS);
     admit_sender(replica, &hello);
+    suspects_fetch(run, &suspects);
+    if (suspects.scope != SUSPECT_NOTHING)
+        lost_remove_names(replica_base(replica));
     uint32_t interrupted = replica_interrupted_cut(replica, &mirror);
     if (interrupted != 0 && mirror == run->name.mirror)
         replica_recover(replica, hello_offers(&hello, mirror, interrupted));
@@ -130,7 +166,8 @@ static void serve_sender(struct replica *replica)
     uint64_t accepted = (uint64_t)run->name.epoch << 32 | run->name.mirror;
     link_send(link, (struct message){MESSAGE_ACCEPT, accepted, replica->cut.name.cut, {0}});
     for (struct message message; (message = link_receive(link)).type != MESSAGE_BYE;)
-        receive_cut(replica, link, message);
+        receive_cut(replica, link, message, &suspects);
+    buf_free(&suspects.paths);
     link_close(link);
 }
 
@@ -139,6 +176,8 @@ static void promote(struct replica *replica)
 {
     struct run *run = &replica->run;
     struct cuts cuts;
+    struct suspects suspects;
+    struct entry_list lost;
     uint32_t mirror;
     run->lease =
         lease_acquire(run, LEASE_PREEMPTS); /* a dead site's receiver would wait for minutes */
@@ -157,6 +196,8 @@ static void promote(struct replica *replica)
     history_time_text(HISTORY_MINUTE_US, replica->cut.time_us, time);
     run->name.mirror = replica->cut.name.mirror;
     run->name.epoch = replica->cut.name.epoch;
+    suspects_fetch(run, &suspects);
+    lost_remove_names(replica_base(replica));
     if (replica_interrupted_cut(replica, &mirror) != 0 && mirror == run->name.mirror)
         replica_recover(replica, false);
     else
@@ -166,6 +207,12 @@ static void promote(struct replica *replica)
     cut_confirm(run, &replica->cut, CUT_SENT);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
            *run->directory ? run->directory : "/", time);
+    fflush(stdout); /* the search can take long, and the failover does not wait for it */
+    if (suspects.scope == SUSPECT_NOTHING)
+        return;
+    lost_find(replica_base(replica), &suspects, &lost);
+    free(lost.items);
+    buf_free(&suspects.paths);
 }
 
 int run_receive(struct cli *cli)

@@ -3,9 +3,9 @@
 
 #include "cli/mirror/apply.h"
 #include "cli/mirror/codec.h"
-#include "cli/mirror/diff.h"
 #include "cli/mirror/notes.h"
 #include "cli/mirror/ranges.h"
+#include "cli/mirror/repairs.h"
 #include "cli/mirror/stage.h"
 #include "store/keys.h"
 
@@ -36,14 +36,17 @@ void goal_free(struct goal *goal)
     free(goal->journal.staged);
 }
 
-/* Makes a goal of the last confirmed cut. `items` say what must be restored; NULL: nothing. */
-static void goal_of_cut(struct replica *replica, const struct plan_item *items, struct goal *ret)
+/* Makes a goal of the last confirmed cut. `audit` says what must be restored; NULL: nothing. */
+static void goal_of_cut(struct replica *replica, const struct audit *audit, struct goal *ret)
 {
     struct buf bytes = {0};
     *ret = (struct goal){.base = replica_base(replica), .journal.cut = replica->cut.name.cut};
     const struct tree *tree = &ret->base->tree;
-    struct plan_item *unchanged = items ? NULL : plan_items_unchanged(tree);
-    plan_encode(tree, tree, items ? items : unchanged, &bytes);
+    struct plan_item *unchanged = audit ? NULL : plan_items_unchanged(tree);
+    if (audit)
+        repairs_encode(audit, &bytes);
+    else
+        plan_encode(tree, tree, unchanged, &bytes);
     if (!plan_decode(tree, buf_slice(&bytes), &ret->plan))
         run_stop(EXIT_NO, cut_text(&replica->cut), "this snapshot's tree is inconsistent");
     buf_free(&bytes);
@@ -97,9 +100,12 @@ static void encode_digest(uint32_t cut, const struct tree *tree, struct buf *out
 static void confirm(struct replica *replica, struct cut cut, const struct tree *tree)
 {
     struct buf digest = {0};
+    bool is_return = cut.name.cut == replica->cut.name.cut;
     cut_confirm(&replica->run, &cut, CUT_RECEIVED);
     replica->cut = cut;
     note_remove(&replica->run, NOTE_JOURNAL);
+    if (is_return) /* it may lack lost files, so the next run must compare it with the sender's */
+        return;
     encode_digest(cut.name.cut, tree, &digest);
     note_write(&replica->run, NOTE_DIGEST, buf_slice(&digest));
     buf_free(&digest);
@@ -235,30 +241,16 @@ void replica_advance(struct replica *replica, struct goal *goal)
 
 /* ---- back to the last confirmed cut ---- */
 
-/* Works out which objects of the cut the directory has lost, or has with other attributes. */
 static void plan_repairs(struct replica *replica, struct goal *ret)
 {
     struct goal cut;
     struct inspection live;
     goal_of_cut(replica, NULL, &cut);
-    struct diff repairs = {.items = plan_items_unchanged(&cut.base->tree)};
     scan_live(replica, staging_name(replica->run.name.mirror).text, &live.view);
     audit_run(&cut, &live.view, AUDIT_COMPLETE, &live.audit);
-    for (uint32_t i = 0; i < cut.plan.tree.count; i++) {
-        const struct tree_entry *entry = &cut.plan.tree.entries[i];
-        if (entry->primary != i)
-            continue;
-        bool lost = live.audit.instances[i] == TREE_NONE;
-        repairs.items[i] =
-            (struct plan_item){.origin = lost ? TREE_NONE : i,
-                               .basis = lost && S_ISREG(entry->attr.mode) ? i : TREE_NONE,
-                               .described = lost || live.audit.altered[i]};
-    }
+    goal_of_cut(replica, &live.audit, ret);
     inspection_end(&live);
     goal_free(&cut);
-    diff_describe(&repairs, replica_base(replica));
-    goal_of_cut(replica, repairs.items, ret);
-    diff_free(&repairs);
 }
 
 /* Restores the directory from its snapshot, and replaces that with a snapshot of the result, in
@@ -276,6 +268,10 @@ static void roll_back(struct replica *replica)
     stage_open(&stage, goal.base, &goal.plan, 0);
     for (size_t i = 0; i < stage.needs.entries.count; i++) {
         struct stage_file file;
+        if (goal.plan.items[stage.needs.entries.items[i]].basis == TREE_NONE) {
+            stage_existing_file(&stage, stage.needs.entries.items[i]);
+            continue;
+        }
         stage_file_begin(&file, &stage, i);
         stage_file_keep(&file, 0, goal.plan.tree.entries[file.entry].attr.size);
         stage_file_end(&file);

@@ -6,8 +6,9 @@
  *   verify    a snapshot is taken, and compared with the plan
  *   confirm   the snapshot gets its name, and the old one is released, in one step
  *
- * Invariants: the snapshot that is named CUT_RECEIVED equals a cut of the source. Without a
- * journal, the directory has the objects of that snapshot, unless it was changed locally. */
+ * Invariants: the snapshot that is named CUT_RECEIVED equals a cut of the source, except for
+ * lost files (repairs.h). Without a journal, the directory has the objects of that snapshot, unless
+ * it was changed locally. */
 #ifndef TOYSTORE_CLI_MIRROR_REPLICA_H
 #define TOYSTORE_CLI_MIRROR_REPLICA_H
 

@@ -101,6 +101,15 @@ static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
     }
 }
 
+void stage_existing_file(struct stage *stage, uint32_t entry)
+{
+    struct short_name slot;
+    char *path = tree_path(&stage->plan->tree, entry, stage->view.run->directory);
+    vfs_link(stage->view.io.vfs, (struct vfs_path){.text = path}, stage_place(stage, entry, &slot),
+             VFS_EXCLUSIVE, reply_store, window_add(&stage->window, &stage->plan->tree, entry));
+    free(path);
+}
+
 /* Deletes the chunks that were stored but not published. Each failed run would otherwise leave
  * some, and a full receiver would never have space again. */
 static void stage_on_failure(struct tree_view *view)

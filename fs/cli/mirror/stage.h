@@ -27,6 +27,9 @@ void stage_open(struct stage *stage, struct tree_view *base, const struct plan *
 /* Waits until everything that was staged is durable, and frees the stage. */
 void stage_close(struct stage *stage);
 
+/* Stages a file of stage->needs as a hard link to the live file that has its name. */
+void stage_existing_file(struct stage *stage, uint32_t entry);
+
 /* Returns where a new object is staged. The result may borrow from `slot`. */
 struct vfs_path stage_place(const struct stage *stage, uint32_t entry, struct short_name *slot);
 /* Returns the existing directory whose storage class and snapshot setting a new object gets. */

@@ -6,7 +6,10 @@
 #include "cli/mirror/stage.h"
 
 #include "cli/mirror/lease.h"
+#include "cli/mirror/lost.h"
 #include "transfer/vfs_sync.h"
+
+#include <stdlib.h>
 
 enum {
     SMALL_SIZE_MAX = 1 << 20,
@@ -101,17 +104,23 @@ bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice byt
     return true;
 }
 
-/* Waits for a call that reads the basis. If that is corrupt, every run would fail in the same way.
- */
+/* Waits for a call that reads the basis. If that is lost, every run would fail in the same way. A
+ * copy reports a lost chunk like an outage, so only reading the basis gives the cause. */
 static void wait_for_basis(struct stage_file *file, struct tree_view *view, struct reply *reply)
 {
-    int error = view_try(view, reply);
-    if (error == -EIO || error == -ENOENT || error == -ESTALE)
-        run_stop(EXIT_NO, tree_path(&file->stage->plan->tree, file->entry, view->run->directory),
-                 "cannot read this file in the receiver's last cut: %s; to send all files again, "
-                 "release the mirror's snapshots on the source, and confirm the next run",
-                 reply->why);
-    view_wait(view, reply, &file->stage->plan->tree, file->entry);
+    struct stage *stage = file->stage;
+    uint32_t entry = stage->plan->items[file->entry].basis;
+    struct entry_list basis = {.items = &entry, .count = 1}, lost = {0};
+    if (store_io_wait(&view->io, reply) < 0 && view->io.state != STORE_IO_DISCONNECTED)
+        lost_select(stage->base, &basis, &lost);
+    free(lost.items);
+    if (lost.count > 0) {
+        suspects_add_everything(view->run);
+        run_stop(EXIT_NO, tree_path(&stage->base->tree, entry, view->run->directory),
+                 "lost on the receiver: no node can read this file in the last cut; repeat the "
+                 "command, which then does not use that copy");
+    }
+    view_wait(view, reply, &stage->plan->tree, file->entry);
 }
 
 bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)

@@ -94,6 +94,16 @@ uint32_t tree_child(const struct tree *tree, uint32_t directory, const char *nam
     return found ? (uint32_t)(found - tree->entries) : TREE_NONE;
 }
 
+uint32_t tree_lookup(const struct tree *tree, const char *path)
+{
+    char *copy = base_string(slice_str(path)), *rest = *copy != '\0' ? copy : NULL;
+    uint32_t entry = TREE_TOP;
+    while (rest != NULL)
+        entry = tree_child(tree, entry, strsep(&rest, "/"));
+    free(copy);
+    return entry;
+}
+
 uint32_t tree_find_file(const struct tree *tree, struct map *index, uint32_t directory,
                         const struct tree_entry *wanted)
 {

@@ -54,6 +54,8 @@ void tree_join_links(struct tree *tree);
 
 /* Returns the entry `name` of `directory`, or TREE_NONE. `directory` may be TREE_NONE. */
 uint32_t tree_child(const struct tree *tree, uint32_t directory, const char *name);
+/* Returns the entry at a path below the top, or TREE_NONE. The empty path is the top. */
+uint32_t tree_lookup(const struct tree *tree, const char *path);
 /* Returns the primary of the object that has the FILEID and the kind of `wanted`, an entry of
  * another tree of the same store, or TREE_NONE. Tries the same name in `directory` first. `index`
  * starts zeroed, is filled when it is first needed, and is freed by the caller. */

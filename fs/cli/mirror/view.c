@@ -42,6 +42,7 @@ void view_close(struct tree_view *view)
     for (uint32_t i = view->tree.count; i-- > 0;)
         vfs_node_unref(view->tree.entries[i].node);
     tree_free(&view->tree);
+    map_free(&view->corrupt);
     if (!store_io_close(&view->io))
         run_stop_disconnected(view->run);
     view->run = NULL;

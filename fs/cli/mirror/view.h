@@ -23,6 +23,8 @@ struct tree_view {
     struct tree tree; /* only the top until view_scan() */
     /* Runs before a failed call stops the run while the cluster still answers. May be NULL. */
     void (*on_failure)(struct tree_view *view);
+    struct map
+        corrupt; /* a set: the paths below the top of corrupt files that the scan has hidden */
 };
 
 /* Both open a view, which must not be moved afterwards. Changes to a live view are durable. */

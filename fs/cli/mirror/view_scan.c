@@ -63,6 +63,12 @@ static void add_unread_entry(struct tree_view *view, uint32_t directory, struct 
         add_entry(view, directory, &listed);
     } else if (view->damage != DAMAGE_HIDES) {
         view_wait(view, &reply, &view->tree, add_entry(view, directory, &listed));
+    } else if (reply.status == TOYSTORE_IO && !S_ISDIR(listed.attr.st_mode)) {
+        char *parent = tree_path(&view->tree, directory, ""),
+             *path = path_join(parent, listed.name);
+        map_put(&view->corrupt, slice_str(path), view);
+        free(parent);
+        free(path);
     }
     reply_clear(&reply);
 }
