@@ -86,7 +86,7 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
     if (has_loss_in_snapshots(report))
         fprintf(out,
                 "%sa snapshot keeps its lost version until it expires; to clear the finding now, "
-                "release the named ones (toystore snapshot --release NAME), and run toystore "
+                "run toystore "
                 "history --forget PATH, which removes all earlier versions of PATH\n",
                 lead);
     print_count(out, lead, summary, summary->unavailable,
