@@ -8,7 +8,8 @@ unset XDG_DATA_HOME
 # As root the data would go below /var/lib: not in a test.
 [ "$(id -u)" != 0 ] || { mkdir -p /var/lib/toystore && mount -t tmpfs none /var/lib/toystore; }
 
-quickstart() { BUILD=$BUILD/quickstart "$quickstart" "$@" </dev/null >"$work/out" 2>&1; }
+# Without optimization, the build takes a third of the time.
+quickstart() { CFLAGS="-O0 -g0" BUILD=$BUILD/quickstart "$quickstart" "$@" </dev/null >"$work/out" 2>&1; }
 commands() { sed -n "/^$1:/,/^[^ ]/ s/^    //p" "$work/out"; }
 
 quickstart || { cat "$work/out"; die "quickstart fails"; }
