@@ -25,18 +25,18 @@ system_tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 
 # kill [-SIGNAL] PID...: the builtin, but it notes a SIGKILL, and how to start an ended node again.
 kill() {
-    local pid name words prefix
+    local pid name command_line prefix
     case $1 in
     -9 | -KILL | -SEGV | -ABRT) note_kill ;;
     -0 | -STOP | -CONT | -HUP) builtin kill "$@"; return ;;
     esac
     for pid in "$@"; do
-        mapfile -d '' words 2>/dev/null <"/proc/$pid/cmdline" || continue
+        mapfile -d '' command_line 2>/dev/null <"/proc/$pid/cmdline" || continue
         prefix=
         for name in "${!pid_of[@]}"; do
             [[ ${pid_of[$name]} == "$pid" && ${within[$name]:-} == nsenter* ]] && prefix=${within[$name]}
         done
-        printf '%s\0' "$prefix" "${words[@]}" >"$work/ended.$EPOCHREALTIME"
+        printf '%s\0' "$prefix" "${command_line[@]}" >"$work/ended.$EPOCHREALTIME"
     done
     builtin kill "$@"
 }

@@ -93,6 +93,7 @@ secret_is cli "$two"
 restart_all other
 secret_is cli "$one"
 ts 1 get before/0 2>/dev/null && fail "the old secret still opens"
+secret_is cli "$two"
 
 # Files that others can read, or that have no secret, are refused.
 chmod 644 "$work/closed"

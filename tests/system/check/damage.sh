@@ -44,6 +44,9 @@ wait_for 20 status_has 1 data_lost || fail "status does not show the loss"
 ts 1 losses | grep -q docs/paged || fail "the record of losses lacks the path"
 acknowledge_losses 1
 forge stray other/fine
+# The chunks of a file that has just been written are no leak.
+finds_leak() { ts 1 check --json | grep -q '"unreferenced_chunks": *1'; }
+wait_for 60 finds_leak || fail "the check does not find the leak"
 run_check 1 1
 expect_result named "$lost"
 expect_result '(unreferenced_chunks, unreferenced_bytes >= 100000)' '(1, True)'
