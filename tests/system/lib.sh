@@ -36,7 +36,7 @@ kill() {
         for name in "${!pid_of[@]}"; do
             [[ ${pid_of[$name]} == "$pid" && ${within[$name]:-} == nsenter* ]] && prefix=${within[$name]}
         done
-        printf '%s\0' "$prefix" "${command_line[@]}" >"$work/ended.$EPOCHREALTIME"
+        printf '%s\0' "$prefix" "${command_line[@]}" >"$work/ended-process.$EPOCHREALTIME"
     done
     builtin kill "$@"
 }

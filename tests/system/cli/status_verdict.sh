@@ -28,7 +28,8 @@ ts 1 status --json >"$work/out" 2>"$work/err" || fail "status --json: $?"
 
 kill_node 3
 wait_for 30 shows "reads and writes go on; 0 more nodes can fail" || fail "with one dead: $(cat "$work/out")"
-wait_for 30 eval 'in_terminal; grep -q "n3 does not answer: start" "$work/out"' || fail "who is dead: $(cat "$work/out")"
+names_the_dead() { in_terminal; grep -q "n3 does not answer: start" "$work/out"; }
+wait_for 30 names_the_dead || fail "who is dead: $(cat "$work/out")"
 kill_node 2
 wait_for 30 shows "reads and writes fail; 0 more nodes can fail" || fail "with two dead: $(cat "$work/out")"
 exit 0

@@ -4,7 +4,7 @@
 for name in chromium chromium-browser google-chrome; do
     chromium=$(command -v $name) && break
 done
-[ -n "$chromium" ] || exit 77
+[ -n "$chromium" ] || { echo "Chromium is not installed" && exit 77; }
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -45,4 +45,4 @@ PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/page.py" "$chromium" "$work" 
 wait "${pid_of[1]}" "${pid_of[2]}" 2>/dev/null # page.py has killed them
 start_node 1 --name "$image" --zone "$bold" --secret-file "$secret_file"
 start_node 2 "${second[@]}"
-check_store 3
+note_kill

@@ -48,7 +48,7 @@ def restart_ended_nodes():
     def claims(words):
         return {option(words, "data"), (option(words, "host"), option(words, "rpc-port"))}
     taken = set().union(*map(claims, running_nodes().values()))
-    for path in sorted(glob.glob(f"{WORK}/ended.*"), reverse=True):
+    for path in sorted(glob.glob(f"{WORK}/ended-process.*"), reverse=True):
         with open(path, encoding="utf-8", errors="replace") as file:
             within, *words = file.read().split("\0")[:-1]
         data = option(words, "data") if words and is_storage_node(words) else None
