@@ -36,6 +36,7 @@ if python3 -c "import os, sys; os.setxattr(sys.argv[1], 'user.probe', b'')" "$FA
     for i in 1 2 3; do start_powered "$i"; done
 fi
 step all_is_kept
+check_after_kills
 step eight_days_later
 
 kill_node 2
@@ -43,7 +44,7 @@ kill_node 3
 step no_quorum
 kill_node 1
 
-rm -r "$work/d1"
+rm -r "$work"/d[123]
 mkdir "$work/d1"
 mount -t tmpfs -o size=160m tmpfs "$work/d1" || die "no tmpfs"
 start_s3_cluster 1
