@@ -45,4 +45,6 @@ PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/page.py" "$chromium" "$work" 
 wait "${pid_of[1]}" "${pid_of[2]}" 2>/dev/null # page.py has killed them
 start_node 1 --name "$image" --zone "$bold" --secret-file "$secret_file"
 start_node 2 "${second[@]}"
+stop_node 9 || fail "the node of the mirror ends with $?"
+rm -r "$work/d9" # its cluster has no secret, and none of its processes was killed
 note_kill
