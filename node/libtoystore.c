@@ -5,10 +5,10 @@
 #include "node_thread.h"
 #include "options.h"
 
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 #include "secret/secrets.h"
-#include "store/backend_node.h"
-#include "transfer/simple.h"
+#include "fs/core/store/backend_node.h"
+#include "vfs/simple.h"
 
 #include <sched.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
  * is left out. Any other error breaks the connection, so that a partial archive is recognizable. */
 #include "http/escape.h"
 #include "http/exchange.h"
-#include "store/acl.h"
-#include "transfer/pax.h"
+#include "fs/core/store/acl.h"
+#include "vfs/pax.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "http/cluster.h"
 
 #include "rules/key.h"
-#include "store/backend_node.h"
+#include "fs/core/store/backend_node.h"
 
 #include <stdlib.h>
 

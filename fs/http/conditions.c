@@ -4,7 +4,7 @@
  * refuses it if the file has changed in between. Of several conditional writers one wins. */
 #include "http/exchange.h"
 #include "http/headers.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 static bool reads(const struct exchange *exchange)
 {

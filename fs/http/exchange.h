@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "http/admission.h"
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 enum {
     VALUE_MAX = VFS_PUT_MAX, /* a body up to this size is received before the request is served */

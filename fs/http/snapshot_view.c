@@ -1,8 +1,8 @@
 /* A snapshot for one HTTP request; see snapshot_view.h. */
 #include "http/snapshot_view.h"
 
-#include "store/backend_snapshot.h"
-#include "store/snapshot.h"
+#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/snapshot.h"
 
 #include <stdlib.h>
 

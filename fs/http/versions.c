@@ -5,8 +5,8 @@
  * A version that is corrupt or was not kept gets a row with its error. Any other failure fails the
  * request, because a partial list would look complete. */
 #include "http/html.h"
-#include "store/snapshot.h"
-#include "transfer/vfs_fingerprint.h"
+#include "fs/core/store/snapshot.h"
+#include "vfs/vfs_fingerprint.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -4,8 +4,8 @@
 #ifndef TOYSTORE_FS_HTTP_VFS_POOL_H
 #define TOYSTORE_FS_HTTP_VFS_POOL_H
 
-#include "store/budget.h"
-#include "transfer/vfs.h"
+#include "fs/core/store/budget.h"
+#include "vfs/vfs.h"
 
 enum { VFS_POOL_IDLE_MAX = 32 };
 

@@ -5,7 +5,7 @@
 #include <toystore/toystore.h>
 
 #include "mount/remount.h"
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 
 #include "options.h"
 

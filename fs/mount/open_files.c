@@ -1,7 +1,7 @@
 /* open_files: see open_files.h. */
 #include "mount/open_files.h"
 
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 
 #include "io/open_files_hook.h"
 #include "node_thread.h"

@@ -1,8 +1,8 @@
 /* One snapshot in a mount; see past_view.h. */
 #include "mount/past_view.h"
-#include "store/fs_priv.h"
-#include "store/backend_snapshot.h"
-#include "store/snapshot.h"
+#include "fs/core/store/fs_priv.h"
+#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/snapshot.h"
 
 #include "base/hash.h"
 

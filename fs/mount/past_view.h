@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_MOUNT_PAST_VIEW_H
 #define TOYSTORE_FS_MOUNT_PAST_VIEW_H
 
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 
 enum { PAST_VIEWS_MAX = 255 }; /* a node has eight bits for the number of its view */
 

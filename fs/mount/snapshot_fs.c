@@ -10,7 +10,7 @@
 #include "mount/snapshot_fs.h"
 #include "mount/mount_table.h"
 #include "mount/past_view.h"
-#include "store/fs_priv.h"
+#include "fs/core/store/fs_priv.h"
 
 #include <stdlib.h>
 

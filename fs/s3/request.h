@@ -18,7 +18,7 @@
 #include "s3/names.h"
 #include "s3/operations.h"
 #include "s3/xml.h"
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 #define S3_BODY_MAX     (UINT64_C(5) << 30) /* bytes of one PUT or part */
 #define S3_SIZE_UNKNOWN UINT64_MAX

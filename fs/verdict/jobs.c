@@ -4,7 +4,7 @@
  * overdue. The limits are those of the alerts ToystoreBackupOld and ToystoreMirrorOld. */
 #include "verdict/verdict_priv.h"
 
-#include "transfer/mirror_name.h"
+#include "vfs/mirror_name.h"
 #include "verdict/job_failures.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_VERDICT_RECORDS_H
 
 #include "base/buf.h"
-#include "store/store_face.h"
+#include "fs/core/store/store_face.h"
 
 enum record_name { RECORD_LOSSES, RECORD_SNAPSHOTS, RECORD_BACKUP, RECORD_FAILURES, RECORD_COUNT };
 

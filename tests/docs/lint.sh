@@ -8,7 +8,8 @@ git cat-file -e "$release^{commit}" 2>/dev/null || { echo "this checkout has no 
 was_moved() { # FILE
     local name=${1##*/}
     case $1 in
-    fs/chunks/* | fs/cli/cmd/* | fs/cli/client/* | node/io/*/* | node/core/coord/*/*) ;;
+    fs/core/chunks/*) set -- "fs/${1#fs/core/}" ;;
+    fs/cli/cmd/* | fs/cli/client/* | node/io/*/* | node/core/coord/*/*) ;;
     tests/system/mount/*) name=mount_$name ;;
     tests/system/cli/* | tests/system/cluster/* | tests/system/disk/* | tests/system/entry_points/*) ;;
     tests/system/files/* | tests/system/lib/* | tests/system/platform/* | tests/system/upgrade/*) ;;

@@ -9,12 +9,12 @@ prefix=${folder#node}
 prefix=${prefix#/}
 [ "$prefix" != fs ] || prefix=
 # shellcheck disable=SC2016
-order=$(sed -n 's/^| `\([a-z0-9]*\)` |.*/\1/p' "$readme")
+order=$(sed -n 's/^| `\([a-z0-9/]*\)` |.*/\1/p' "$readme")
 place() { # ROOM: its floor; what stands beside the rooms is above them all
     echo "$order" | grep -nx "$1" | cut -d: -f1 | grep . || echo 99
 }
 bad=0
-for room in */; do
+for room in */ core/*/; do
     ls "$room"*.c >/dev/null 2>&1 || continue
     [ "$(place "${room%/}")" != 99 ] || { echo "$3 does not name the room $room"; bad=1; }
 done
@@ -22,7 +22,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 slash=${prefix:+$prefix/}
-grep -rho --include=*.[ch] -H "#include \"$slash[^\"]*\"" . | sed "s|^\./||; s|:#include \"$slash| |; s|\"\$||" >"$work/includes"
+grep -rho --include=*.[ch] -H "#include \"$slash[^\"]*\"" . | sed "s|^\./||; s|:#include \"$slash| |; s| fs/| |; s|\"\$||" >"$work/includes"
 # Those of other folders that look alike are none of the rooms'.
 while read -r from to; do
     [ ! -e "$to" ] || echo "$from $to"
@@ -42,7 +42,7 @@ awk 'NR == FNR { file[$1] = $2; next }
 for room in $order; do echo "$room $(place "$room")"; done >"$work/floors"
 cat "$work/arrows" "$work/calls" | awk '
     NR == FNR { level[$1] = $2; next }
-    function floor_of(path) { split(path, part, "/"); return path ~ "/" ? level[part[1]] : 99 }
+    function floor_of(path) { split(path, part, "/"); return path !~ "/" ? 99 : part[1] in level ? level[part[1]] : level[part[1] "/" part[2]] }
     floor_of($2) > floor_of($1) { print $1 " uses " $2 ", of a room above it"; bad = 1 }
     END { exit bad }' "$work/floors" - || bad=1
 exit $bad

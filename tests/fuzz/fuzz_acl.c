@@ -1,7 +1,7 @@
 /* Access control lists: a list and the mode that goes with it never say different things. */
 #include "fuzz.h"
 
-#include "store/acl.h"
+#include "fs/core/store/acl.h"
 
 #include <linux/posix_acl.h>
 

@@ -1,8 +1,8 @@
 /* File records, pages of extents and the moves of a name: the first byte says which. */
 #include "fuzz.h"
 
-#include "chunks/file_record.h"
-#include "identity/identity.h"
+#include "fs/core/chunks/file_record.h"
+#include "fs/core/identity/identity.h"
 
 #include "wire/file_names.h"
 

@@ -1,7 +1,7 @@
 /* Records of locks. */
 #include "fuzz.h"
 
-#include "locks/table.h"
+#include "fs/core/locks/table.h"
 
 void fuzz_one(struct slice bytes)
 {

@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "../unit/xattr_check.h"
-#include "store/xattr_list.h"
+#include "fs/core/store/xattr_list.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #define TOYSTORE_TEST_MOUNTED_H
 
 #include "cluster.h"
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 
 #include <fcntl.h>
 

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
-#include "transfer/simple.h"
+#include "vfs/simple.h"
 #include "wire/file_pieces.h"
 
 #include <stdio.h>

@@ -5,8 +5,8 @@
  *   - nothing is at two places;
  *   - the home of a directory says where it is. */
 #include "sim/movers.h"
-#include "entries/rename_intent.h"
-#include "inodes/inode.h"
+#include "fs/core/entries/rename_intent.h"
+#include "fs/core/inodes/inode.h"
 
 #include <stdio.h>
 #include <stdlib.h>

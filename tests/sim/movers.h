@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_SIM_MOVERS_H
 #define TOYSTORE_SIM_MOVERS_H
 
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 #include "base/list.h"
 #include "sim/sim.h"
 

@@ -6,8 +6,8 @@
 
 #include "fs_calls.h"
 
-#include "chunks/links.h"
-#include "entries/look.h"
+#include "fs/core/chunks/links.h"
+#include "fs/core/entries/look.h"
 
 /* ---- a mount that may be killed ---- */
 

@@ -84,7 +84,7 @@ test('api', executable('test_api', 'test_api.c', include_directories: include,
 test('resolve', executable('test_resolve', 'test_resolve.c', include_directories: include,
                            link_with: io_lib, dependencies: [cmocka, uv]), suite: 'unit')
 test('output', executable('test_output', 'test_output.c', '../../fs/cli/backup/tar_output.c',
-                          '../../fs/cli/backup/checksum.c', '../../fs/transfer/pax.c',
+                          '../../fs/cli/backup/checksum.c', '../../fs/vfs/pax.c',
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
 test('verdict', executable('test_verdict', 'test_verdict.c', include_directories: include,

@@ -4,8 +4,8 @@
 #ifndef TOYSTORE_TEST_STORE_DOUBLE_H
 #define TOYSTORE_TEST_STORE_DOUBLE_H
 
-#include "requests/fs.h"
-#include "store/fs_priv.h"
+#include "fs/core/requests/fs.h"
+#include "fs/core/store/fs_priv.h"
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/map.h"

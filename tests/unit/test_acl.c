@@ -1,5 +1,5 @@
 /* acl: what a list and a mode make of each other, as on ext4. */
-#include "store/acl.h"
+#include "fs/core/store/acl.h"
 
 #include <linux/posix_acl.h>
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "inodes/inode.h"
+#include "fs/core/inodes/inode.h"
 #include "store_double.h"
 
 #include <fcntl.h>

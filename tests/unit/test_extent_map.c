@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "chunks/chunk_refs.h"
-#include "store/keys.h"
+#include "fs/core/chunks/chunk_refs.h"
+#include "fs/core/store/keys.h"
 
 #include "base/prng.h"
 

@@ -1,6 +1,6 @@
 /* extents and file records: against a plain array of bytes that is changed in the same way. */
-#include "content/log.h"
-#include "chunks/file_record.h"
+#include "fs/core/content/log.h"
+#include "fs/core/chunks/file_record.h"
 
 #include "base/prng.h"
 

@@ -6,7 +6,7 @@
 
 #include "fs_calls.h"
 
-#include "chunks/segments.h"
+#include "fs/core/chunks/segments.h"
 
 enum { PIECE = 1 << 20, PIECES = 12, SIZE = PIECE * PIECES };
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "chunks/file_record.h"
+#include "fs/core/chunks/file_record.h"
 #include "wire/file_names.h"
 
 enum { FLAGS_AT = 1, PATCH = 11 };

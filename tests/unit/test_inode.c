@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "inodes/inode.h"
+#include "fs/core/inodes/inode.h"
 #include "fs_calls.h"
 
 enum { LARGE = 200000 };

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "chunks/file_record.h"
+#include "fs/core/chunks/file_record.h"
 
 enum { SIZE = 1 << 20, SMALL = 20000, CHUNKS = SIZE / CHUNK_SIZE_MAX, LONG_MS = 30 * 60 * 1000 };
 

@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "chunks/file_record.h"
+#include "fs/core/chunks/file_record.h"
 
 static struct fs *a, *b; /* mounts of one cluster */
 

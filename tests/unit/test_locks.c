@@ -7,7 +7,7 @@
 
 #include "fs_calls.h"
 
-#include "locks/table.h"
+#include "fs/core/locks/table.h"
 
 /* ---- the table ---- */
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "chunks/file_record.h"
+#include "fs/core/chunks/file_record.h"
 
 enum { SIZE = 2 << 20, PIECE_MAX = 5000, ROUNDS = 60, SEEDS = 6, LONG_MS = 30 * 60 * 1000 };
 

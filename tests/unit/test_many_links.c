@@ -9,8 +9,8 @@
 
 #include "link_file.h"
 
-#include "chunks/link_buckets.h"
-#include "chunks/segments.h"
+#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/segments.h"
 
 #define BUCKETS_ROOM ".toystore/names/"
 

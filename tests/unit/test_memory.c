@@ -8,7 +8,7 @@
 
 #include "fs_calls.h"
 
-#include "store/budget.h"
+#include "fs/core/store/budget.h"
 
 enum { PIECE = 500000 };
 

@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "changes/change_feed.h"
+#include "fs/core/changes/change_feed.h"
 #include "rules/key.h"
 #include "wire/file_pieces.h"
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "chunks/segments.h"
+#include "fs/core/chunks/segments.h"
 
 enum { CHUNKS = 211, SIZE = CHUNKS * CHUNK_SIZE_MAX, PART = 4096 };
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "chunks/file_record.h"
+#include "fs/core/chunks/file_record.h"
 #include "fs_calls.h"
 
 static struct fs *a, *b;

@@ -6,8 +6,8 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "chunks/segments.h"
-#include "rename/rename.h"
+#include "fs/core/chunks/segments.h"
+#include "fs/core/rename/rename.h"
 
 static uint8_t sessions[2] = {1, 2};
 static struct fs *a, *b;

@@ -1,7 +1,7 @@
 /* The verdict for evidence that real processes of this release cannot produce in a short test:
  * older members, missing records, and ages of days. */
 #include "rules/history_settings.h"
-#include "transfer/mirror_name.h"
+#include "vfs/mirror_name.h"
 #include "verdict/fields.h"
 #include "verdict/job_failures.h"
 #include "verdict/verdict.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "store/xattr_list.h"
+#include "fs/core/store/xattr_list.h"
 #include "base/prng.h"
 #include "xattr_check.h"
 

@@ -1,7 +1,7 @@
 /* ACLs in archives; see acl_text.h. libarchive parses the text form. */
 #include "cli/backup/acl_text.h"
 
-#include "store/acl.h"
+#include "fs/core/store/acl.h"
 
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>

@@ -13,7 +13,7 @@
 #include "cli/mirror/overlay.h"
 
 #include "rules/key.h"
-#include "transfer/pax.h"
+#include "vfs/pax.h"
 #include "verdict/job_failures.h"
 
 #include <stdio.h>

@@ -5,8 +5,8 @@
 #include "cli/backup/format.h"
 #include "cli/mirror/overlay.h"
 
-#include "transfer/pax.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/pax.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
 #include <unistd.h>

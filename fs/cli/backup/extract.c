@@ -8,7 +8,7 @@
 #include "cli/backup/deletions.h"
 #include "cli/backup/extract_job.h"
 
-#include "store/acl.h"
+#include "fs/core/store/acl.h"
 
 #include <stdio.h>
 #include <stdlib.h>

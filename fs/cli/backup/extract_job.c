@@ -4,7 +4,7 @@
 #include "cli/backup/deletions.h"
 #include "cli/backup/implied.h"
 
-#include "store/acl.h"
+#include "fs/core/store/acl.h"
 
 #include <stdio.h>
 #include <stdlib.h>

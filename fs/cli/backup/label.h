@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_BACKUP_LABEL_H
 
 #include "base/buf.h"
-#include "classes/class_list.h"
+#include "fs/core/classes/class_list.h"
 
 enum {
     FOLLOWS_MAX = 64,

@@ -1,7 +1,7 @@
 /* Reports what an automatic snapshot omits; see omissions.h. */
 #include "cli/backup/omissions.h"
 
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <jansson.h>
 #include <stdlib.h>

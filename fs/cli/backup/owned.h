@@ -3,7 +3,7 @@
 #define TOYSTORE_CLI_BACKUP_OWNED_H
 
 #include "base/map.h"
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 /* Like free(), for a const pointer, such as those in copies of the structs of vfs.h. */
 void free_const(const void *pointer);

@@ -5,7 +5,7 @@
 #include "cli/backup/format.h"
 #include "cli/backup/omissions.h"
 
-#include "store/fs_priv.h"
+#include "fs/core/store/fs_priv.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * second time as LIBARCHIVE.xattr.NAME. That second record shows which escaping is in use. */
 #include "cli/backup/pax_records.h"
 
-#include "transfer/pax.h"
+#include "vfs/pax.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CLI_BACKUP_PAX_RECORDS_H
 #define TOYSTORE_CLI_BACKUP_PAX_RECORDS_H
 
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 /* Values that override the ustar header. `set` has VFS_SET_UID, _GID, _ATIME and _MTIME bits. */
 struct pax_overrides {

@@ -2,8 +2,8 @@
 #include "cli/backup/scan.h"
 
 #include "cli/mirror/overlay.h"
-#include "store/fs_priv.h"
-#include "transfer/vfs_snapshots.h"
+#include "fs/core/store/fs_priv.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
 

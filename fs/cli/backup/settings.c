@@ -6,7 +6,7 @@
 #include "cli/cmd/quota.h"
 
 #include "rules/key.h"
-#include "transfer/pax.h"
+#include "vfs/pax.h"
 
 #include <stdlib.h>
 

@@ -9,8 +9,8 @@
 #include "cli/backup/owned.h"
 #include "cli/backup/paths.h"
 #include "cli/client/remote.h"
-#include "store/backend_snapshot.h"
-#include "transfer/vfs.h"
+#include "fs/core/store/backend_snapshot.h"
+#include "vfs/vfs.h"
 
 enum store_io_state {
     STORE_IO_WORKING,

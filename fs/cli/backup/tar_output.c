@@ -3,8 +3,8 @@
 
 #include "cli/backup/checksum.h"
 
-#include "store/acl.h"
-#include "transfer/pax.h"
+#include "fs/core/store/acl.h"
+#include "vfs/pax.h"
 
 #include <fcntl.h>
 #include <linux/limits.h>

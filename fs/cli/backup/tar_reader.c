@@ -9,8 +9,8 @@
 #include "cli/backup/tar_output.h"
 #include "cli/backup/tar_source.h"
 
-#include "store/acl.h"
-#include "transfer/pax.h"
+#include "fs/core/store/acl.h"
+#include "vfs/pax.h"
 
 #include <archive.h>
 #include <archive_entry.h>

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "cli/backup/label.h"
 #include "cli/backup/progress.h"
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 enum member_kind {
     MEMBER_FILE, /* of any kind: see attr.st_mode */

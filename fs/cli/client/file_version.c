@@ -1,7 +1,7 @@
 /* file_version: see file_version.h. */
 #include "cli/client/file_version.h"
 
-#include "chunks/file_record.h"
+#include "fs/core/chunks/file_record.h"
 #include "cli/client/lookup.h"
 #include "rules/key.h"
 

@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_CLIENT_LOOKUP_H
 
 #include "cli/cli.h"
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 /* Each kind follows symbolic links before the last component. */
 enum lookup_kind {

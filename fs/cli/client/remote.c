@@ -4,8 +4,8 @@
 
 #include "cli/client/dial.h"
 #include "cli/client/results.h"
-#include "store/backend_snapshot.h"
-#include "store/fs_types.h"
+#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/fs_types.h"
 
 #include "secret/guard.h"
 

@@ -6,7 +6,7 @@
 #include "cli/client/snapshot_time.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
-#include "store/snapshot.h"
+#include "fs/core/store/snapshot.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * record of the cluster's settings. */
 #include "cli/cmd/class.h"
 
-#include "classes/class_list.h"
+#include "fs/core/classes/class_list.h"
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
 #include "cli/cmd/class_snapshots.h"

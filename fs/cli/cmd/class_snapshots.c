@@ -4,7 +4,7 @@
 #include "cli/cmd/class_snapshots.h"
 
 #include "cli/backup/scan.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CLI_CMD_CLASS_SNAPSHOTS_H
 #define TOYSTORE_CLI_CMD_CLASS_SNAPSHOTS_H
 
-#include "classes/class_list.h"
+#include "fs/core/classes/class_list.h"
 #include "cli/cli.h"
 
 /* Applies `setting` to the directory and to those below it, except where another class of `list`

@@ -5,8 +5,8 @@
 #include "cli/cmd/class.h"
 
 #include "cli/backup/scan.h"
-#include "store/keys.h"
-#include "transfer/vfs_rewrite.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_rewrite.h"
 #include "wire/messages.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
 #include "cli/client/lookup.h"
 #include "s3/auth/access_keys.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -4,9 +4,9 @@
 #include "cli/cmd/lost_found.h"
 
 #include "cli/client/lookup.h"
-#include "identity/identity.h"
+#include "fs/core/identity/identity.h"
 #include "rules/key.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 #include "wire/file_names.h"
 
 #include <stdio.h>

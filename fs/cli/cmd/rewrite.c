@@ -10,7 +10,7 @@
 
 #include "cli/backup/progress.h"
 #include "cli/backup/scan.h"
-#include "transfer/vfs_rewrite.h"
+#include "vfs/vfs_rewrite.h"
 
 #include <inttypes.h>
 #include <signal.h>

@@ -4,7 +4,7 @@
  * still has protocol version 4, the command says so and waits until that minute is listed. */
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
-#include "store/snapshot.h"
+#include "fs/core/store/snapshot.h"
 
 #include "rules/delegation.h"
 

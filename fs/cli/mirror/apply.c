@@ -5,9 +5,9 @@
 #include "cli/mirror/staging.h"
 #include "cli/mirror/window.h"
 #include "rules/retention.h"
-#include "store/keys.h"
-#include "transfer/vfs_snapshots.h"
-#include "transfer/vfs_sync.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
 

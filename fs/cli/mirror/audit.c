@@ -5,8 +5,8 @@
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/staging.h"
 #include "cli/mirror/window.h"
-#include "store/acl.h"
-#include "store/keys.h"
+#include "fs/core/store/acl.h"
+#include "fs/core/store/keys.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/window.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * address that contains TOKEN, so another process there can tell that it has ended. */
 #include "cli/mirror/lease.h"
 
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <inttypes.h>
 #include <stddef.h>

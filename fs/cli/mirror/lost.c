@@ -7,8 +7,8 @@
 #include "cli/mirror/notes.h"
 #include "cli/mirror/staging.h"
 #include "cli/mirror/window.h"
-#include "store/keys.h"
-#include "transfer/vfs_sync.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 
 #include "cli/mirror/lease.h"
 #include "cli/mirror/view.h"
-#include "transfer/vfs_install.h"
+#include "vfs/vfs_install.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Finds the grafts of an overlay, and holds their snapshots; see overlay.h. */
 #include "cli/mirror/overlay_priv.h"
 
-#include "store/snapshot.h"
+#include "fs/core/store/snapshot.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "cli/mirror/overlay_priv.h"
 
 #include "cli/mirror/staging.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
 

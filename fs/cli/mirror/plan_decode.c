@@ -2,8 +2,8 @@
  * once, so the new tree has no more entries than the base and the records together. */
 #include "cli/mirror/plan_format.h"
 
-#include "store/keys.h"
-#include "store/xattr_list.h"
+#include "fs/core/store/keys.h"
+#include "fs/core/store/xattr_list.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 #include "cli/mirror/ranges.h"
 
 #include "base/hash.h"
-#include "store/keys.h"
-#include "transfer/vfs_sync.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
 

@@ -8,7 +8,7 @@
 #include "cli/mirror/notes.h"
 #include "cli/mirror/overwrite.h"
 #include "cli/mirror/stage.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -6,9 +6,9 @@
 #include "cli/mirror/source.h"
 #include "cli/mirror/staging.h"
 #include "rules/key.h"
-#include "store/keys.h"
-#include "transfer/vfs_install.h"
-#include "transfer/vfs_snapshots.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_install.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
 

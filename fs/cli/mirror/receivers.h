@@ -6,7 +6,7 @@
 #define TOYSTORE_CLI_MIRROR_RECEIVERS_H
 
 #include "cli/backup/store_io.h"
-#include "transfer/mirror_name.h"
+#include "vfs/mirror_name.h"
 
 /* The snapshot of a receiver's last confirmed cut. */
 struct received_cut {

@@ -7,7 +7,7 @@
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/repairs.h"
 #include "cli/mirror/stage.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <stdlib.h>
 

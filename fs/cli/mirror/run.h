@@ -8,7 +8,7 @@
 
 #include "cli/backup/progress.h"
 #include "cli/cli.h"
-#include "transfer/mirror_name.h"
+#include "vfs/mirror_name.h"
 
 #include <stdio.h>
 

@@ -10,7 +10,7 @@
 #include "cli/mirror/send_files.h"
 #include "cli/mirror/state_file.h"
 #include "cli/parse/size.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <unistd.h>
 

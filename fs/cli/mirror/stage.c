@@ -2,7 +2,7 @@
 #include "cli/mirror/stage.h"
 
 #include "base/hash.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

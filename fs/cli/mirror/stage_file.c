@@ -7,7 +7,7 @@
 
 #include "cli/mirror/lease.h"
 #include "cli/mirror/lost.h"
-#include "transfer/vfs_sync.h"
+#include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #include "cli/mirror/staging.h"
 
 #include "cli/mirror/window.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

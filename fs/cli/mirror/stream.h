@@ -32,7 +32,7 @@
 
 #include "base/buf.h"
 #include "cli/mirror/source.h"
-#include "transfer/mirror_name.h"
+#include "vfs/mirror_name.h"
 
 #define GREETING_OF_SENDER   "toystore mirror, stream version 1\n"
 #define GREETING_OF_RECEIVER "toystore receive, stream version 1\n"

@@ -2,7 +2,7 @@
 #include "cli/mirror/tree.h"
 
 #include "base/hash.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 #include <stdlib.h>
 

@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 #include "base/map.h"
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 #define TREE_NONE UINT32_MAX
 enum { TREE_TOP = 0 };

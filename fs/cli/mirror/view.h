@@ -6,7 +6,7 @@
 #include "cli/mirror/overlay.h"
 #include "cli/mirror/run.h"
 #include "cli/mirror/tree.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 /* What happens to a file that cannot be read although the cluster answers. */
 enum view_damage {

@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MOUNT_FUSE_DENTRY_CACHE_H
 
 #include "mount/caller.h"
-#include "store/store_face.h"
+#include "fs/core/store/store_face.h"
 
 #include "base/waitq.h"
 #include "core/lease/lease_report.h"

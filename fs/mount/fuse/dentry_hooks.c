@@ -1,6 +1,6 @@
 /* dentry_hooks: see dentry_hooks.h. This file decides which entries the kernel may cache. */
 #include "mount/fuse/dentry_hooks.h"
-#include "inodes/inode.h"
+#include "fs/core/inodes/inode.h"
 #include "mount/fuse/dentry_cache.h"
 #include "mount/notify/notify.h"
 #include "mount/proc.h"

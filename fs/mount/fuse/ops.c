@@ -6,7 +6,7 @@
 #include "mount/identity.h"
 #include "mount/fuse/request.h"
 #include "mount/snapshot_fs.h"
-#include "store/acl.h"
+#include "fs/core/store/acl.h"
 
 #include <fcntl.h>
 #include <linux/fs.h>

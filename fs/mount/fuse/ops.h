@@ -7,7 +7,7 @@
 
 #include "mount/fuse/fuse_wire.h"
 #include "mount/fuse/ino32.h"
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 
 #include "base/list.h"
 

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MOUNT_SESSION_H
 #define TOYSTORE_FS_MOUNT_SESSION_H
 
-#include "requests/fs.h"
+#include "fs/core/requests/fs.h"
 
 struct session;
 

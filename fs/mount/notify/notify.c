@@ -5,8 +5,8 @@
 #include "mount/fuse/dentry_cache.h"
 #include "mount/notify/replay.h"
 #include "mount/notify/watch_scan.h"
-#include "requests/fs.h"
-#include "store/fs_priv.h"
+#include "fs/core/requests/fs.h"
+#include "fs/core/store/fs_priv.h"
 
 #include <pthread.h>
 #include <sched.h>

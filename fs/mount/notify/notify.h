@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_NOTIFY_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_NOTIFY_H
 
-#include "store/fs_types.h"
+#include "fs/core/store/fs_types.h"
 
 struct dentry_cache;
 struct notify;

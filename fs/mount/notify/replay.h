@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_REPLAY_H
 
-#include "changes/change_feed.h"
+#include "fs/core/changes/change_feed.h"
 
 struct replay;
 

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_WATCH_LIST_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_WATCH_LIST_H
 
-#include "changes/change_feed.h"
+#include "fs/core/changes/change_feed.h"
 
 #include "base/base.h"
 

@@ -1,6 +1,6 @@
 #include "s3/auth/keyring.h"
 
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 /* Together with the age that a request accepts, this bounds the time until a revocation takes
  * effect. */

@@ -8,7 +8,7 @@
 
 #include "base/list.h"
 #include "s3/auth/access_keys.h"
-#include "store/store_face.h"
+#include "fs/core/store/store_face.h"
 
 struct s3_keyring {
     const struct store_face *face;

@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_S3_BUCKET_SORTED_H
 #define TOYSTORE_FS_S3_BUCKET_SORTED_H
 
-#include "store/store_face.h"
+#include "fs/core/store/store_face.h"
 
 #include "base/base.h"
 

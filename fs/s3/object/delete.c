@@ -5,7 +5,7 @@
  * interrupted request therefore finishes its work. */
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
-#include "store/keys.h"
+#include "fs/core/store/keys.h"
 
 enum { KEYS_MAX = 1000, RUNNING_MAX = 16 };
 

@@ -6,7 +6,7 @@
  *   3. a hash of the file's version, followed by "-1", so that clients do not take it for an MD5.
  */
 #include "s3/object/object.h"
-#include "store/xattr_list.h"
+#include "fs/core/store/xattr_list.h"
 
 #include "base/hash.h"
 

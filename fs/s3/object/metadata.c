@@ -3,8 +3,8 @@
  * any bytes, so responses are checked on the way out as well. */
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
-#include "store/fs_priv.h"
-#include "store/xattr_list.h"
+#include "fs/core/store/fs_priv.h"
+#include "fs/core/store/xattr_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>

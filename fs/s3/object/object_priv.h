@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
 
 #include "s3/object/object.h"
-#include "transfer/vfs_install.h"
+#include "vfs/vfs_install.h"
 
 enum {
     S3_READ_SIZE = 512 * 1024,

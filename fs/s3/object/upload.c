@@ -2,7 +2,7 @@
 #include "s3/object/upload.h"
 
 #include "base/hash.h"
-#include "transfer/vfs_snapshots.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

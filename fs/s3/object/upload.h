@@ -12,7 +12,7 @@
 #define TOYSTORE_FS_S3_OBJECT_UPLOAD_H
 
 #include "s3/object/object_priv.h"
-#include "store/xattr_list.h"
+#include "fs/core/store/xattr_list.h"
 #include "s3/object/parts.h"
 
 #define S3_UPLOADS_DIRECTORY "uploads"

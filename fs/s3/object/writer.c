@@ -3,8 +3,8 @@
  * With conditions, the key is inspected first, and the installation is tied to the version that was
  * found. If another client is faster, the conditions are evaluated again for the new version. */
 #include "s3/object/object_priv.h"
-#include "store/keys.h"
-#include "store/xattr_list.h"
+#include "fs/core/store/keys.h"
+#include "fs/core/store/xattr_list.h"
 
 /* The error for If-Match on a missing object. -ENOENT means that the bucket is missing. */
 enum { NO_OBJECT = -ENODATA };

@@ -3,7 +3,7 @@
 
 #include "cli/backup/owned.h"
 #include "cli/backup/pax_records.h"
-#include "transfer/pax.h"
+#include "vfs/pax.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "cli/mirror/journal.h"
 #include "cli/mirror/source.h"
 #include "cli/mirror/state.h"
-#include "transfer/mirror_name.h"
+#include "vfs/mirror_name.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* builder: programs that make a directory and work below it, one call at a time. A builder leaves
  * its tree at the first error. */
 #include "sim/delegators/delegators.h"
-#include "inodes/inode.h"
+#include "fs/core/inodes/inode.h"
 
 #include <stdio.h>
 #include <stdlib.h>

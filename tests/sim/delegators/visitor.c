@@ -2,7 +2,7 @@
  * through a mount, which then races for the name "lock" or removes a directory. Some visits follow
  * a fault that is aimed at the tree. */
 #include "sim/delegators/delegators.h"
-#include "inodes/inode.h"
+#include "fs/core/inodes/inode.h"
 #include "rules/key.h"
 
 #include <stdio.h>

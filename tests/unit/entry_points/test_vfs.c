@@ -8,7 +8,7 @@
 
 #include "../store_double.h"
 
-#include "transfer/vfs.h"
+#include "vfs/vfs.h"
 
 #include <stdio.h>
 

@@ -8,7 +8,7 @@
 
 #include "../store_double.h"
 
-#include "transfer/vfs_install.h"
+#include "vfs/vfs_install.h"
 
 #include <stdio.h>
 

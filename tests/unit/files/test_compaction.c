@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "chunks/extents.h"
+#include "fs/core/chunks/extents.h"
 #include "fs_calls.h"
 
 enum { MIB = 1 << 20, SIZE_LARGEST = 20 * MIB, BLOCK = 4096, SETTLE_MS = 120000 };

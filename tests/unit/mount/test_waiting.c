@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "fs_calls.h"
-#include "inodes/inode.h"
+#include "fs/core/inodes/inode.h"
 
 static struct fs *mount, *other;
 static char trace[1 << 16];

@@ -1,0 +1,340 @@
+/* firm: names, file records, pages and chunks become durable at their owners, some thousand with
+ * each request: all keys of a large file would outgrow a frame.
+ *
+ * A chunk is marked, and the version of a name or record noted, once a SYNC that named it was
+ * answered, so that what is stored meanwhile is not taken for covered. Of a record it is noted,
+ * too, that all it names is durable: a file that was opened again is synced like one that was never
+ * closed, however large it is.
+ *
+ * Enters from requests/fsync.c, content/publish_record.c, rename/file.c; leaves to
+ * store/submit.c. */
+#include "fs/core/chunks/firm.h"
+#include "fs/core/chunks/record_load.h"
+#include "fs/core/chunks/segments.h"
+
+#include <stdlib.h>
+
+enum { FIRM_KEYS_MAX = 4096, FIRM_PAUSE_MS = 10000, FIRM_KNOWN_MAX = 4096 };
+
+/* What fs->chunks->durable knows of a key. */
+struct durable {
+    struct toystore_op version;
+    bool whole; /* and all that it names */
+};
+
+struct firm_key {
+    struct slice text;       /* owned */
+    struct durable becomes;  /* no version: there is one only, or what a quorum shows */
+    struct segment *segment; /* a reference; NULL: a name or a record */
+};
+
+struct firm {
+    struct fs *fs;
+    struct firm_key *keys;
+    size_t count, capacity;
+    size_t synced, asked;
+    bool pauses; /* all that try, when this one fails */
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+struct firm *firm_new(struct fs *fs)
+{
+    struct firm *firm = base_alloc(sizeof *firm);
+    firm->fs = fs;
+    return firm;
+}
+
+static struct firm_key *firm_add(struct firm *firm, struct slice text)
+{
+    if (firm->count == firm->capacity) {
+        firm->capacity = firm->capacity ? 2 * firm->capacity : 16;
+        firm->keys = base_realloc(firm->keys, firm->capacity * sizeof *firm->keys);
+    }
+    struct firm_key *key = &firm->keys[firm->count++];
+    *key = (struct firm_key){.text = slice_of(base_string(text), text.size)};
+    return key;
+}
+
+static const struct durable *known(const struct fs *fs, struct slice key,
+                                   const struct toystore_op *version)
+{
+    const struct durable *durable = map_get(&fs->chunks->durable, key);
+    return durable && !op_none(version) && op_equal(&durable->version, version) ? durable : NULL;
+}
+
+static void note_durable(struct fs *fs, struct slice key, const struct durable *becomes)
+{
+    struct durable *durable = map_get(&fs->chunks->durable, key);
+    if (op_none(&becomes->version))
+        return;
+    if (durable == NULL) {
+        if (fs->chunks->durable.count >= FIRM_KNOWN_MAX)
+            firm_forget(fs);
+        durable = base_alloc(sizeof *durable);
+        map_put(&fs->chunks->durable, key, durable);
+    }
+    *durable = *becomes;
+}
+
+void firm_forget(struct fs *fs)
+{
+    MAP_EACH(entry, &fs->chunks->durable)
+    free(entry->value);
+    map_free(&fs->chunks->durable);
+    fs->chunks->durable = (struct map){0};
+}
+
+void firm_stands(struct fs *fs, struct slice key, struct toystore_op version)
+{
+    note_durable(fs, key, &(struct durable){.version = version});
+}
+
+void firm_name(struct firm *firm, struct slice key, struct toystore_op version)
+{
+    if (!known(firm->fs, key, &version))
+        firm_add(firm, key)->becomes.version = version;
+}
+
+void firm_record(struct firm *firm, const struct toystore_op *file, struct toystore_op version)
+{
+    struct file_key key;
+    file_record_key(&key, file);
+    firm_name(firm, file_key_slice(&key), version);
+}
+
+void firm_segment(struct firm *firm, struct segment *segment)
+{
+    struct file_key key;
+    segment_key(segment, &key);
+    firm_add(firm, file_key_slice(&key))->segment = segment_ref(segment);
+}
+
+bool firm_is_whole(const struct fs *fs, const struct toystore_op *file,
+                   const struct toystore_op *version)
+{
+    struct file_key key;
+    file_record_key(&key, file);
+    const struct durable *durable = known(fs, file_key_slice(&key), version);
+    return durable && durable->whole;
+}
+
+/* The record comes last: when that is durable, all the others are. */
+void firm_whole(struct firm *firm, const struct toystore_op *file, struct toystore_op version,
+                const struct extent_map *map)
+{
+    if (firm_is_whole(firm->fs, file, &version))
+        return;
+    struct segments segments = {0};
+    struct file_key key;
+    file_record_key(&key, file);
+    extent_map_unsynced(map, SIZE_MAX, &segments);
+    for (size_t i = 0; i < segments.count; i++)
+        firm_segment(firm, segments.items[i]);
+    bool stands = segments.count == 0 && known(firm->fs, file_key_slice(&key), &version);
+    segments_free(&segments);
+    if (stands)
+        note_durable(firm->fs, file_key_slice(&key), &(struct durable){version, true});
+    else
+        firm_add(firm, file_key_slice(&key))->becomes = (struct durable){version, true};
+}
+
+bool firm_pauses(const struct fs *fs)
+{
+    return fs_clock_ns(fs) < fs->chunks->firm_again_ns;
+}
+
+void firm_pause(struct fs *fs)
+{
+    fs->chunks->firm_again_ns = fs_clock_ns(fs) + FIRM_PAUSE_MS * 1000000ull;
+}
+
+static void firm_end(struct firm *firm, int error)
+{
+    if (error < 0 && firm->pauses)
+        firm_pause(firm->fs);
+    for (size_t i = 0; i < firm->count; i++) {
+        slice_free(firm->keys[i].text);
+        if (firm->keys[i].segment)
+            segment_unref(firm->keys[i].segment);
+    }
+    free(firm->keys);
+    firm->done(firm->arg, error);
+    free(firm);
+}
+
+static void firm_next(struct firm *firm);
+
+static void firm_synced(void *arg, const struct toystore_result *result)
+{
+    struct firm *firm = arg;
+    if (result->status == TOYSTORE_INDETERMINATE) {
+        struct slice first = firm->keys[firm->synced].text;
+        fs_log(firm->fs, 1, "%.*s: %s", (int)first.size, (const char *)first.data, result->message);
+        for (size_t i = 0; i < result->entry_count; i++)
+            firm->fs->lost(firm->fs, LOSS_VANISHED, slice_from(result->entries[i].name),
+                           "its last version is on no replica; they probably all lost power before "
+                           "it was synced");
+        firm_end(firm, -EIO);
+        return;
+    }
+    if (result->status != TOYSTORE_OK) {
+        firm_end(firm, error_of(result));
+        return;
+    }
+    for (; firm->asked > 0; firm->asked--) {
+        struct firm_key *key = &firm->keys[firm->synced++];
+        if (key->segment)
+            key->segment->synced = true;
+        else
+            note_durable(firm->fs, key->text, &key->becomes);
+    }
+    firm_next(firm);
+}
+
+static bool is_at_or_below(struct slice key, struct slice name)
+{
+    return key.size >= name.size && memcmp(key.data, name.data, name.size) == 0 &&
+           (key.size == name.size || key.data[name.size] == '/');
+}
+
+static bool is_held(const struct firm *firm)
+{
+    LIST_EACH(link, &firm->fs->chunks->firm_holds)
+    {
+        const struct firm_hold *hold = container_of(link, struct firm_hold, link);
+        for (size_t i = firm->synced; i < firm->count; i++)
+            if (is_at_or_below(firm->keys[i].text, hold->names[0]) ||
+                is_at_or_below(firm->keys[i].text, hold->names[1]))
+                return true;
+    }
+    return false;
+}
+
+static void firm_on_released(void *arg, int error)
+{
+    (void)error;
+    firm_next(arg);
+}
+
+static void firm_next(struct firm *firm)
+{
+    size_t count = min_size(firm->count - firm->synced, FIRM_KEYS_MAX);
+    if (count == 0) {
+        firm_end(firm, 0);
+        return;
+    }
+    if (is_held(firm)) {
+        waitq_add(&firm->fs->chunks->firm_held, firm_on_released, firm);
+        return;
+    }
+    struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
+    struct toystore_op *ops = base_alloc(count * sizeof *ops);
+    for (size_t i = 0; i < count; i++) {
+        const struct firm_key *key = &firm->keys[firm->synced + i];
+        keys[i] = bytes_of(key->text);
+        ops[i] = key->becomes.version;
+    }
+    firm->asked = count;
+    struct toystore_request request = {
+        .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
+    fs_submit(firm->fs, &request, firm_synced, firm);
+    free(keys);
+    free(ops);
+}
+
+void firm_hold(struct fs *fs, struct firm_hold *hold)
+{
+    list_push_back(&fs->chunks->firm_holds, &hold->link);
+}
+
+bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
+{
+    LIST_EACH(link, &fs->chunks->firm_holds)
+    {
+        struct firm_hold *hold = container_of(link, struct firm_hold, link);
+        if (!slice_equal(key, hold->names[0]) && !slice_equal(key, hold->names[1]))
+            continue;
+        waitq_add(&hold->waiters, done, arg);
+        return true;
+    }
+    return false;
+}
+
+/* Those that wait for another rename, too, take their places again. */
+void firm_let(struct fs *fs, struct firm_hold *hold)
+{
+    list_remove(&hold->link);
+    waitq_wake(&fs->chunks->firm_held, 0);
+    waitq_wake(&hold->waiters, 0);
+}
+
+void firm_sync(struct firm *firm, void (*done)(void *arg, int error), void *arg)
+{
+    firm->done = done;
+    firm->arg = arg;
+    firm_next(firm);
+}
+
+void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg)
+{
+    if (firm_pauses(firm->fs)) {
+        firm->done = done;
+        firm->arg = arg;
+        firm_end(firm, -EAGAIN);
+        return;
+    }
+    firm->pauses = true;
+    firm_sync(firm, done, arg);
+}
+
+/* ---- a whole file, from its record ---- */
+
+struct firm_file {
+    struct fs *fs;
+    struct toystore_op file, version;
+    struct blob *value;
+    struct file_record record; /* borrows from it */
+    struct extent_map map;
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+static void file_end(void *arg, int error)
+{
+    struct firm_file *file = arg;
+    extent_map_free(&file->map);
+    file_record_free(&file->record);
+    blob_unref(&file->value);
+    file->done(file->arg, error);
+    free(file);
+}
+
+static void file_loaded(void *arg, int error)
+{
+    struct firm_file *file = arg;
+    if (error < 0) {
+        file_end(file, error);
+        return;
+    }
+    struct firm *firm = firm_new(file->fs);
+    firm_whole(firm, &file->file, file->version, &file->map);
+    firm_try(firm, file_end, file);
+}
+
+void firm_file(struct fs *fs, const struct seen *seen, void (*done)(void *arg, int error),
+               void *arg)
+{
+    struct firm_file *file = base_alloc(sizeof *file);
+    *file = (struct firm_file){.fs = fs,
+                               .file = seen->file,
+                               .version = seen->record_op,
+                               .value = blob_ref(seen->value),
+                               .done = done,
+                               .arg = arg};
+    if (file_record_decode(blob_slice(file->value), &file->file, &file->record) < 0) {
+        file_end(file, -EIO);
+        return;
+    }
+    record_load(fs, &file->file, &file->record, NULL, &file->map, file_loaded, file);
+}

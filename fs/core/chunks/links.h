@@ -1,0 +1,151 @@
+/* links: the names of a file that has a file record. The record lists them, and exists as long as
+ * one of them refers to the file. chunks/links.c has the rules. Each operation takes these steps:
+ *
+ *   - link: links_add(), put the reference, links_confirm(), reply.
+ *   - rename: links_add(), put the reference, links_confirm(), make the name and the record
+ *     durable, delete the old name, reply, links_settle() for the old name.
+ *   - unlink, and the file that a rename replaces: links_mark_in_doubt(), delete the name, reply,
+ *     links_settle().
+ *   - lookup, open: links_confirm() for a reference that its record does not list (links_lists());
+ *     links_orphan() for a reference without a record.
+ *   - stat: links_count(). */
+#ifndef TOYSTORE_FS_CHUNKS_LINKS_H
+#define TOYSTORE_FS_CHUNKS_LINKS_H
+
+#include "fs/core/store/fs_priv.h"
+
+#include "wire/file_names.h"
+
+enum {
+    /* After links_mark_in_doubt() or links_add(), the name must be deleted within half of this
+     * time, or links_mark_in_doubt() must be called again. */
+    LINKS_QUIET_MS = 5 * 60 * 1000
+};
+
+enum links_change { LINKS_ADD, LINKS_CONFIRM, LINKS_IN_DOUBT, LINKS_BUCKET_COUNT };
+
+/* A version of the file record that this mount has put. */
+struct links_record {
+    /* The previous version, which differs only in names and ctime. Content loaded from it becomes
+     * current by copying the names and sure_count. */
+    struct toystore_op before;
+    struct toystore_op op;
+    struct toystore_attributes attributes;
+    struct blob *value; /* borrowed until the callback returns */
+    int more;           /* change in the number of names that are not in doubt */
+};
+/* Updates `seen` to the version of its file record that a change of links has put. Does nothing if
+ * `record` is NULL. */
+void seen_take_links(struct seen *seen, const struct links_record *record);
+
+/* `record` is NULL after an error, and if nothing had to be put. */
+typedef void links_done_fn(void *arg, int error, const struct links_record *record);
+typedef void links_count_fn(void *arg, int error, unsigned count);
+
+/* The functions below use the members `file`, `record_op`, `attributes` and `value` of `file`, as
+ * read from the store. If `value` is NULL, they read the record. All arguments are copied. */
+
+/* Adds `key` to the names in the file record, marked as in doubt. Call this before putting the
+ * directory entry that refers to the file. For a rename, `leaves` is the old name; otherwise it is
+ * empty. Errors: -EMLINK for too many names; -ENOENT if the file was deleted. */
+void links_add(struct fs *fs, const struct seen *file, struct slice key, struct slice leaves,
+               links_done_fn *done, void *arg);
+/* Puts the file record again, with `key` listed, to confirm that the reference at `key` now exists.
+ * The record then keeps the name even if another mount has checked the names earlier. Call this
+ * before reporting the name to a caller, and before deleting another name. -ENOENT: the file was
+ * deleted meanwhile, and the reference must be deleted. */
+void links_confirm(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
+                   void *arg);
+/* Marks the name `key` as in doubt in the file record, before that name is deleted. Puts nothing if
+ * the file has no other name. May call `done` before returning. A deleted file is not an error. */
+void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
+                         links_done_fn *done, void *arg);
+
+/* Cleans up after the removal of `key`. An empty key means that some name was removed, or that the
+ * file never had one. Drops the names that do not refer to the file; if none is left, deletes the
+ * record and then its chunks. `done` (may be NULL) gets the number of names as soon as it is
+ * known. */
+void links_settle(struct fs *fs, const struct toystore_op *file, struct slice key,
+                  links_count_fn *done, void *arg);
+/* Deletes an unreadable file record (seen_lost()) after one of its names was removed. The other
+ * names are unreadable too, and are deleted when they are next read. */
+void links_delete_lost_record(struct fs *fs, const struct toystore_op *file);
+/* Computes st_nlink from an encoded file record. Calls `done` before returning if no request is
+ * needed. If the names cannot be read, all listed names count. */
+void links_count(struct fs *fs, const struct toystore_op *file, struct slice record_value,
+                 links_count_fn *done, void *arg);
+
+/* Returns true if the record itself lists `key`. For link buckets, see chunks/link_buckets.h. */
+bool links_lists(struct slice record_value, struct slice key);
+/* Deletes the reference at `key`, of version `name_op`, whose file record was not found, if a
+ * strict read shows that the record was deleted. `done` gets -ENOENT: the file was deleted, and now
+ * the name is too; -EAGAIN: the record exists, or the name has changed; or -EIO: there is no
+ * evidence of a deletion, and the name remains. */
+void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,
+                  const struct toystore_op *name_op, void (*done)(void *arg, int error), void *arg);
+
+/* ---- shared by chunks/links.c, chunks/link_count.c and chunks/burial.c ---- */
+
+/* A version of the record, with its names in an arena. */
+struct links_version {
+    struct toystore_op file, op;
+    struct toystore_attributes attributes;
+    struct blob *value;
+    struct arena arena;
+    struct file_names names;
+    struct blob *put; /* the value that links_put() has sent */
+};
+
+/* The reads of those names of a version that are in doubt. */
+struct name_reader {
+    struct fs *fs;
+    struct links_version *version;
+    int strict;
+    bool checks_buckets; /* also call links_check_key(): a killed mount may have emptied a bucket */
+    unsigned pending;
+    void (*done)(struct name_reader *reader);
+};
+
+/* Reads the directory entry of each name that is in doubt, records in the name whether it still
+ * refers to the file, and then calls reader->done, possibly before returning. */
+void name_reader_run(struct name_reader *reader);
+/* Starts a background cleanup that reads the file's in-doubt names, and confirms or drops each. The
+ * cleanup does nothing if the record was put within the last LINKS_QUIET_MS. */
+void links_recheck(struct fs *fs, const struct toystore_op *file);
+
+void links_get(struct fs *fs, const struct toystore_op *file, int strict, toystore_done_fn *done,
+               void *arg);
+/* Loads a get result into `version`. Returns 0, -ENOENT if the file was deleted, or another
+ * error. */
+int links_take(struct links_version *version, const struct toystore_result *result);
+/* Puts the record with its current list of names, conditional on `version`. */
+void links_put(struct fs *fs, struct links_version *version, toystore_done_fn *done, void *arg);
+/* Reports to the chunk garbage collector that version `op` has replaced `version` of the record.
+ * Call this after links_put() has succeeded. */
+void links_put_done(struct fs *fs, const struct links_version *version,
+                    const struct toystore_op *op);
+/* Throttles unlinks of one file. If its running cleanup already has many removed names, queues `go`
+ * to be called when that cleanup ends, and returns true. Otherwise returns false, and the removal
+ * may proceed. */
+bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, void *arg);
+void links_version_free(struct links_version *version);
+/* Adds `more` to the file record's count of the bucket's names. With `stands`, also lists the
+ * bucket again if the record has just dropped it. */
+void links_adjust_bucket_count(struct fs *fs, const struct seen *file,
+                               const struct toystore_op *bucket, int more, bool stands,
+                               links_done_fn *done, void *arg);
+/* Stores `count` in the file record as the bucket's exact number of names. The bucket must have
+ * been unchanged for some minutes. */
+void links_set_bucket_count(struct fs *fs, const struct toystore_op *bucket, size_t count,
+                            links_done_fn *done, void *arg);
+/* Returns true if the record or bucket was last put more than LINKS_QUIET_MS ago. This uses the
+ * clock of the mount that put it, so only st_nlink may depend on the result (chunks/links.c). */
+bool links_quiet(struct fs *fs, const struct toystore_version *version);
+/* Starts a background cleanup of a link bucket, unless one is running: drops the names that no
+ * longer refer to the file, and deletes the bucket if none is left. */
+void links_check(struct fs *fs, const struct toystore_op *bucket);
+void links_check_key(struct fs *fs, const struct toystore_op *file, struct slice bucket_key);
+/* Returns the FILEID to which a bucket belongs. */
+struct toystore_op links_file(const struct toystore_op *list);
+
+#endif

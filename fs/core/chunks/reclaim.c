@@ -1,0 +1,456 @@
+/* reclaim: chunks and pages that no version of a file names any more are deleted.
+ *
+ * A file record is replaced and deleted by conditional, exclusive puts alone: there are no siblings
+ * of it, a version that was replaced never comes back, and whoever still works on it is told
+ * CONFLICT. So once such a put was answered OK, what the old version named and the new one does not
+ * is garbage. It is deleted a few seconds later, for readers of other mounts that are in the middle
+ * of it, and not before this mount's own open files have let go of it.
+ *
+ * A power loss may bring a version back that was replaced by one that was not durable yet. So what
+ * has replaced it is made durable first, with its pieces, and then looked at: had it been lost
+ * before, the old one would be shown. Where one of both fails nothing is deleted. A crash in
+ * between leaves chunks that nothing names.
+ *
+ * Enters from content/publish_record.c (a record was replaced) and chunks/burial.c (it was
+ * deleted); leaves to store/submit.c. */
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/file_record.h"
+#include "fs/core/chunks/record_load.h"
+#include "fs/core/chunks/segments.h"
+
+#include <stdlib.h>
+
+enum {
+    RECLAIM_DELAY_MS = 5000,
+    RECLAIM_JOIN_MS = 1000, /* what versions of a file leave in this time goes together */
+    RECLAIM_STEP_MS = 1000,
+    RECLAIM_OPEN_MAX = 16,   /* requests under way */
+    RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
+    RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
+    RECLAIM_PAUSE_MAX_MS = 60000
+};
+
+/* A chunk or page to be deleted. */
+struct piece {
+    struct list link;
+    struct remains *remains;
+    struct toystore_op op;
+    bool page;
+};
+
+/* What a version of a file record leaves behind, or some that followed each other. */
+struct remains {
+    struct list link; /* in fs->chunks->garbage */
+    struct fs *fs;
+    struct toystore_op file;
+    uint64_t begun_ns; /* when the first one was replaced */
+    uint64_t since_ns; /* and the last one */
+    uint64_t due_ns;
+    struct extent_map needed; /* the version in its place, which may not be durable yet */
+    struct list garbage;
+    struct toystore_op durable_record; /* the version in its place, to be made durable; none: the
+                                          file is deleted */
+    struct toystore_op record;         /* the newest of those that this mount has put over it */
+    bool own;                          /* which is known not to name any of the garbage */
+    struct segments asked;             /* of `needed`: in the SYNC under way */
+    struct toystore_op asked_record;   /* `record` when a look began */
+    unsigned open;                     /* requests under way */
+    unsigned tries;
+    bool unnamed; /* of no version at all: nobody else knows of it */
+    bool anchored; /* this mount has durably put a version that uses none of the garbage */
+    bool synced;  /* what is in its place */
+    bool durable; /* and it was still there afterwards: the garbage may go */
+};
+
+static void reclaim_add(struct remains *remains, const struct segment *segment)
+{
+    struct piece *piece = base_alloc(sizeof *piece);
+    *piece = (struct piece){.remains = remains, .op = segment->chunk, .page = segment->page};
+    list_push_back(&remains->garbage, &piece->link);
+}
+
+static void remains_free(struct remains *remains)
+{
+    LIST_EACH(link, &remains->garbage)
+    free(container_of(link, struct piece, link));
+    extent_map_free(&remains->needed);
+    segments_free(&remains->asked);
+    list_remove(&remains->link);
+    free(remains);
+}
+
+/* Adds `more`, 1 or -1, to the requests in flight for these remains and for the mount. */
+static void count_requests(struct remains *remains, int more)
+{
+    remains->open += (unsigned)more;
+    remains->fs->chunks->reclaiming += (unsigned)more;
+}
+
+static void piece_key(struct file_key *ret, const struct piece *piece)
+{
+    if (piece->page)
+        page_key(ret, &piece->remains->file, &piece->op);
+    else
+        chunk_key(ret, &piece->remains->file, &piece->op);
+}
+
+/* ---- one version's remains: what replaced them becomes durable, then they are deleted ---- */
+
+/* Without a quorum there is no hurry, and at the end of a mount nobody to wait for. */
+static void failed(struct remains *remains)
+{
+    struct fs *fs = remains->fs;
+    uint64_t now_ns = fs_clock_ns(fs);
+    if (fs->chunks->finished) {
+        LIST_EACH(link, &fs->chunks->garbage)
+        {
+            container_of(link, struct remains, link)->tries = RECLAIM_TRIES;
+        }
+    } else if (remains->due_ns <= now_ns) { /* of requests that fail together one counts */
+        uint64_t pause_ms = (uint64_t)RECLAIM_STEP_MS << ++remains->tries;
+        remains->due_ns = now_ns + min_u64(pause_ms, RECLAIM_PAUSE_MAX_MS) * 1000000;
+    }
+}
+
+static void reclaim_synced(void *arg, const struct toystore_result *result)
+{
+    struct remains *remains = arg;
+    count_requests(remains, -1);
+    if (result->status == TOYSTORE_INDETERMINATE) { /* it is lost: what is in its place now? */
+        extent_map_free(&remains->needed);
+        remains->durable_record = (struct toystore_op){0};
+        remains->own = remains->anchored = false;
+        failed(remains);
+    } else if (result->status != TOYSTORE_OK) {
+        failed(remains);
+    } else {
+        for (size_t i = 0; i < remains->asked.count; i++)
+            remains->asked.items[i]->synced = true;
+        remains->synced = remains->asked.count < RECLAIM_KEYS_MAX - 1;
+    }
+    segments_free(&remains->asked);
+    reclaim_run(remains->fs);
+}
+
+/* The record, and as many of its pieces as one request takes. */
+static void sync(struct remains *remains)
+{
+    struct segments *asked = &remains->asked;
+    extent_map_unsynced(&remains->needed, RECLAIM_KEYS_MAX - 1, asked);
+    size_t count = 1 + asked->count;
+    struct file_key *texts = base_alloc(count * sizeof *texts);
+    struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
+    struct toystore_op *ops = base_alloc(count * sizeof *ops);
+    file_record_key(&texts[0], &remains->file);
+    ops[0] = remains->durable_record; /* deleted: what a quorum shows */
+    for (size_t i = 1; i < count; i++)
+        segment_key(asked->items[i - 1], &texts[i]);
+    for (size_t i = 0; i < count; i++)
+        keys[i] = bytes_of(file_key_slice(&texts[i]));
+    count_requests(remains, 1);
+    struct toystore_request request = {
+        .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
+    fs_submit(remains->fs, &request, reclaim_synced, remains);
+    free(ops);
+    free(keys);
+    free(texts);
+}
+
+/* So are, for what earlier versions have left, those that this one was built over. */
+static void now_durable(struct remains *remains)
+{
+    LIST_EACH(link, &remains->fs->chunks->garbage)
+    {
+        struct remains *earlier = container_of(link, struct remains, link);
+        if (earlier == remains)
+            break;
+        if (earlier->own && remains->own && op_equal(&earlier->file, &remains->file) &&
+            op_equal(&earlier->record, &remains->record))
+            earlier->synced = earlier->durable = true;
+    }
+    remains->durable = true;
+}
+
+/* The check that a version of another mount uses none of the garbage. It could if a power cut has
+ * brought back the replaced version, and that mount has built on it. */
+struct version_check {
+    struct remains *remains;
+    struct blob *value;
+    struct file_record record;
+    struct extent_map map;
+};
+
+static bool uses_garbage(const struct remains *remains, const struct extent_map *map)
+{
+    struct segments used = {0};
+    struct map keys = {0};
+    struct file_key key;
+    bool uses = false;
+    extent_map_new_chunks(map, &remains->needed, &used);
+    for (size_t i = 0; i < map->page_count; i++)
+        segments_add(&used, map->pages[i]->stored);
+    for (size_t i = 0; i < used.count; i++) {
+        segment_key(used.items[i], &key);
+        map_put(&keys, file_key_slice(&key), used.items[i]);
+    }
+    LIST_EACH(link, &remains->garbage)
+    {
+        piece_key(&key, container_of(link, struct piece, link));
+        uses = uses || map_get(&keys, file_key_slice(&key));
+    }
+    map_free(&keys);
+    segments_free(&used);
+    return uses;
+}
+
+static void check_on_loaded(void *arg, int error)
+{
+    struct version_check *check = arg;
+    struct remains *remains = check->remains;
+    count_requests(remains, -1);
+    if (error < 0)
+        failed(remains);
+    else if (uses_garbage(remains, &check->map))
+        remains->tries = RECLAIM_TRIES;
+    else
+        now_durable(remains);
+    extent_map_free(&check->map);
+    file_record_free(&check->record);
+    blob_unref(&check->value);
+    free(check);
+    reclaim_run(remains->fs);
+}
+
+static void check_version(struct remains *remains, const struct toystore_version *version)
+{
+    struct version_check *check = base_alloc(sizeof *check);
+    *check = (struct version_check){remains, .value = blob_copy(slice_from(version->value))};
+    count_requests(remains, 1);
+    if (file_record_decode(blob_slice(check->value), &remains->file, &check->record) < 0) {
+        check_on_loaded(check, -EIO);
+        return;
+    }
+    record_load(remains->fs, &remains->file, &check->record, &remains->needed, &check->map,
+                check_on_loaded, check);
+}
+
+static void reclaim_looked(void *arg, const struct toystore_result *result)
+{
+    struct remains *remains = arg;
+    const struct toystore_version *shown = result->status == TOYSTORE_OK ? result->versions : NULL;
+    bool answered = result->status == TOYSTORE_NOT_FOUND || (shown && result->version_count == 1);
+    struct toystore_op op = shown ? shown->op : (struct toystore_op){0};
+    count_requests(remains, -1);
+    bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
+    if (!answered || result->sloppy) {
+        failed(remains);
+    } else if (!ours && remains->anchored) { /* the replaced version cannot return */
+        remains->durable = true;
+    } else if (!ours && op_equal(&remains->record, &remains->asked_record)) { /* is it durable? */
+        remains->record = remains->durable_record = op;
+        remains->own = remains->synced = false;
+        failed(remains);
+    } else if (ours && shown && !remains->own) {
+        check_version(remains, shown);
+        return;
+    } else if (ours) {
+        now_durable(remains);
+    } /* else overtaken: by one of ours, or by who was faster */
+    reclaim_run(remains->fs);
+}
+
+static void reclaim_look_again(struct remains *remains)
+{
+    remains->asked_record = remains->record;
+    struct file_key key;
+    file_record_key(&key, &remains->file);
+    count_requests(remains, 1);
+    fs_get(remains->fs, file_key_slice(&key), 1, reclaim_looked, remains);
+}
+
+static void deleted(void *arg, const struct toystore_result *result)
+{
+    struct piece *piece = arg;
+    struct remains *remains = piece->remains;
+    count_requests(remains, -1);
+    if (result->status == TOYSTORE_OK) {
+        free(piece);
+    } else {
+        list_push_back(&remains->garbage, &piece->link);
+        failed(remains);
+    }
+    reclaim_run(remains->fs);
+}
+
+static void delete_one(struct remains *remains)
+{
+    struct piece *piece = container_of(remains->garbage.next, struct piece, link);
+    list_remove(&piece->link);
+    struct file_key key;
+    piece_key(&key, piece);
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = bytes_of(file_key_slice(&key)),
+                                       .change = TOYSTORE_DELETE,
+                                       .exclusive = true,
+                                       .kind = TOYSTORE_INTERNAL};
+    count_requests(remains, 1);
+    fs_submit(remains->fs, &request, deleted, piece);
+}
+
+/* ---- all of them ---- */
+
+static void reclaim_due(void *arg)
+{
+    struct fs *fs = arg;
+    fs->chunks->timer = 0;
+    reclaim_run(fs);
+}
+
+static void go_on(struct remains *remains)
+{
+    struct fs *fs = remains->fs;
+    bool at_once = fs->chunks->finished != NULL;
+    if (!at_once && (fs_clock_ns(fs) < remains->due_ns ||
+                     (!remains->unnamed && fs->shows(fs, &remains->file, remains->since_ns))))
+        return;
+    if (!remains->synced && remains->open == 0)
+        sync(remains);
+    else if (!remains->durable && remains->open == 0)
+        reclaim_look_again(remains);
+    while (remains->durable && fs->chunks->reclaiming < RECLAIM_OPEN_MAX &&
+           !list_empty(&remains->garbage))
+        delete_one(remains);
+}
+
+/* What was stored, and is let go of without ever having been named by a file record that was put: a
+ * write that failed, or was overwritten before it was published. */
+static struct remains *unnamed_of(struct fs *fs, const struct toystore_op *file)
+{
+    struct remains *last = container_of(fs->chunks->garbage.prev, struct remains, link);
+    if (!list_empty(&fs->chunks->garbage) && last->unnamed && op_equal(&last->file, file))
+        return last;
+    struct remains *remains = base_alloc(sizeof *remains);
+    *remains =
+        (struct remains){.fs = fs, .file = *file, .unnamed = true, .synced = true, .durable = true};
+    list_init(&remains->garbage);
+    list_push_back(&fs->chunks->garbage, &remains->link);
+    return remains;
+}
+
+static void take_unnamed(struct fs *fs)
+{
+    while (!list_empty(&fs->chunks->unnamed)) {
+        struct segment *segment = container_of(fs->chunks->unnamed.next, struct segment, cached);
+        struct remains *remains = unnamed_of(fs, &segment->file);
+        list_remove(&segment->cached);
+        reclaim_add(remains, segment);
+        free(segment);
+    }
+}
+
+void reclaim_unnamed(struct fs *fs)
+{
+    if (!list_empty(&fs->chunks->unnamed))
+        reclaim_run(fs);
+}
+
+void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg)
+{
+    waitq_add(&fs->chunks->unnamed_waiters, done, arg);
+    reclaim_run(fs);
+}
+
+void reclaim_run(struct fs *fs)
+{
+    bool deleting_unnamed = false;
+    take_unnamed(fs);
+    LIST_EACH(link, &fs->chunks->garbage)
+    {
+        struct remains *remains = container_of(link, struct remains, link);
+        bool over = list_empty(&remains->garbage) || remains->tries >= RECLAIM_TRIES;
+        if (remains->unnamed && remains->tries == 0 && (remains->open > 0 || !over))
+            deleting_unnamed = true;
+        if (remains->open == 0 && over)
+            remains_free(remains);
+        else if (fs->chunks->reclaiming < RECLAIM_OPEN_MAX && !over)
+            go_on(remains);
+    }
+    bool idle = fs->chunks->reclaiming == 0 && !list_empty(&fs->chunks->garbage);
+    if (idle && fs->chunks->timer == 0)
+        fs->chunks->timer = fs->face.after(fs->face.arg, RECLAIM_STEP_MS, reclaim_due, fs);
+    if (!deleting_unnamed)
+        waitq_wake(&fs->chunks->unnamed_waiters, 0);
+    if (fs->chunks->finished && fs->chunks->burials == 0 && list_empty(&fs->chunks->garbage)) {
+        void (*done)(void *arg) = fs->chunks->finished;
+        fs->chunks->finished = NULL;
+        done(fs->chunks->arg);
+    }
+}
+
+void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg)
+{
+    fs->chunks->finished = done;
+    fs->chunks->arg = arg;
+    reclaim_run(fs);
+}
+
+void reclaim_free(struct fs *fs)
+{
+    fs_cancel_timer(fs, &fs->chunks->timer);
+    take_unnamed(fs);
+    while (!list_empty(&fs->chunks->garbage))
+        remains_free(container_of(fs->chunks->garbage.next, struct remains, link));
+}
+
+/* ---- a version was replaced ---- */
+
+/* This mount goes on from the version that is in the place of others. The newest of these, if it
+ * was replaced just now: what comes to its remains is known to be garbage by the same proof. */
+static struct remains *follow(struct fs *fs, const struct toystore_op *file,
+                              const struct replaced_record *replaced)
+{
+    struct remains *last = NULL;
+    LIST_EACH(link, &fs->chunks->garbage)
+    {
+        struct remains *remains = container_of(link, struct remains, link);
+        if (!remains->own || remains->durable || !op_equal(&remains->file, file) ||
+            !op_equal(&remains->record, &replaced->old))
+            continue;
+        remains->record = replaced->now;
+        remains->anchored = remains->anchored || replaced->durable;
+        last = remains;
+    }
+    bool joins = last && !last->synced && last->open == 0 && last->tries == 0 &&
+                 last->anchored == replaced->durable &&
+                 fs_clock_ns(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
+    return joins ? last : NULL;
+}
+
+static struct remains *remains_new(struct fs *fs, const struct toystore_op *file)
+{
+    struct remains *remains = base_alloc(sizeof *remains);
+    *remains = (struct remains){.fs = fs, .file = *file, .own = true, .begun_ns = fs_clock_ns(fs)};
+    list_init(&remains->garbage);
+    list_push_back(&fs->chunks->garbage, &remains->link);
+    return remains;
+}
+
+void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
+                      const struct replaced_record *replaced)
+{
+    struct remains *remains = follow(fs, file, replaced);
+    if (replaced->gone->count == 0)
+        return;
+    if (remains == NULL)
+        remains = remains_new(fs, file);
+    remains->since_ns = fs_clock_ns(fs);
+    remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
+    remains->record = remains->durable_record = replaced->now;
+    remains->anchored = replaced->durable;
+    for (size_t i = 0; i < replaced->gone->count; i++)
+        reclaim_add(remains, replaced->gone->items[i]);
+    extent_map_free(&remains->needed);
+    extent_map_copy(&remains->needed, replaced->map);
+    reclaim_run(fs);
+}

@@ -1,0 +1,31 @@
+/* reclaim: the disk space of what was deleted and replaced comes back. */
+#ifndef TOYSTORE_FS_CHUNKS_RECLAIM_H
+#define TOYSTORE_FS_CHUNKS_RECLAIM_H
+
+#include "fs/core/store/fs_priv.h"
+
+/* A version of a file record and what is in its place. */
+struct replaced_record {
+    struct toystore_op old, now;  /* now: none: the record was deleted */
+    const struct segments *gone;  /* chunks and pages that `old` names and `now` does not */
+    const struct extent_map *map; /* what `now` shows */
+    bool durable;                 /* `now` was put durably */
+};
+
+/* It was replaced in an exclusive put that was answered OK. */
+void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
+                      const struct replaced_record *replaced);
+/* A name of the file is gone: if it was the last, so is its record, then its chunks. */
+void reclaim_file(struct fs *fs, const struct toystore_op *file);
+/* What was stored for nothing goes: to be called where segments may have been let go of. */
+void reclaim_unnamed(struct fs *fs);
+/* Like reclaim_unnamed(), and calls `done` when those chunks are deleted or a delete has failed,
+ * possibly before returning. */
+void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
+/* All that can go now goes, then `done`, which may come from inside. */
+void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
+void reclaim_free(struct fs *fs);
+void reclaim_run(
+    struct fs *fs); /* whatever can go on goes on; between chunks/burial.c and chunks/reclaim.c */
+
+#endif

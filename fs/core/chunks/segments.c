@@ -1,0 +1,406 @@
+/* segments: chunks and pages on their way out to the store, and back in.
+ *
+ * Enters from writes, publications and reads; leaves to store/submit.c. */
+#include "fs/core/chunks/segments.h"
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/chunks/file_record.h"
+
+#include "base/hash.h"
+#include "rules/key.h"
+
+#include <stdlib.h>
+
+enum {
+    PARTS_MIN = 4,
+    PART_COST = 64 * 1024, /* a partial read fetches one frame */
+    CODED_SIZE_MIN =
+        128 * 1024 /* smaller shards would cost more in heads and seeks than they save */
+};
+
+struct send {
+    struct list link;
+    struct fs *fs;
+    struct outbox *outbox;   /* a reference */
+    struct segment *segment; /* a reference */
+};
+
+struct chunks *chunks_new(struct fs_memory *memory)
+{
+    struct chunks *chunks = base_alloc(sizeof *chunks);
+    fs_memory_init(&chunks->own_memory);
+    chunks->memory = memory ? memory : &chunks->own_memory;
+    list_init(&chunks->send_queue);
+    list_init(&chunks->firm_holds);
+    list_init(&chunks->garbage);
+    list_init(&chunks->unnamed);
+    chunks->names_in_record = NAMES_IN_RECORD;
+    return chunks;
+}
+
+struct outbox *outbox_new(void)
+{
+    struct outbox *outbox = base_alloc(sizeof *outbox);
+    outbox->refs = 1;
+    return outbox;
+}
+
+struct outbox *outbox_ref(struct outbox *outbox)
+{
+    outbox->refs++;
+    return outbox;
+}
+
+void outbox_unref(struct outbox *outbox)
+{
+    if (--outbox->refs > 0)
+        return;
+    blob_unref(&outbox->directory);
+    free(outbox);
+}
+
+void outbox_set_directory(struct outbox *outbox, struct slice prefix)
+{
+    blob_unref(&outbox->directory);
+    outbox->directory = blob_copy(prefix);
+}
+
+uint64_t chunk_class_format(struct chunk_class class, size_t size)
+{
+    return (class.layout == LAYOUT_CODED && size >= CODED_SIZE_MIN ? CHUNK_CODED : 0) |
+           (class.uncompressed ? CHUNK_UNCOMPRESSED : 0);
+}
+
+void outbox_add(struct fs *fs, struct outbox *outbox, size_t bytes)
+{
+    outbox->unsent += bytes;
+    fs->chunks->memory->unsent += bytes;
+}
+
+void outbox_sent(struct fs *fs, struct outbox *outbox, size_t bytes)
+{
+    bytes = min_size(bytes, outbox->unsent);
+    outbox->unsent -= bytes;
+    fs->chunks->memory->unsent -= min_size(bytes, fs->chunks->memory->unsent);
+    if (bytes > 0)
+        waitq_wake(&fs->chunks->memory->room_waiters, 0);
+}
+
+void segment_key(const struct segment *segment, struct file_key *ret)
+{
+    if (segment->page)
+        page_key(ret, &segment->file, &segment->chunk);
+    else
+        chunk_key(ret, &segment->file, &segment->chunk);
+}
+
+void segment_wait(struct segment *segment, void (*done)(void *arg, int error), void *arg)
+{
+    waitq_add(&segment->waiters, done, arg);
+}
+
+void segment_forget(struct segment *segment)
+{
+    free(segment->data);
+    segment->data = NULL;
+    segment->capacity = 0;
+}
+
+/* ---- the cache: stored segments whose bytes are here, too ---- */
+
+static void uncache(struct segment *segment)
+{
+    if (!list_linked(&segment->cached))
+        return;
+    list_remove(&segment->cached);
+    *segment->cached_bytes -= segment->size;
+}
+
+static void trim_cache(struct segment_cache *cache)
+{
+    while (cache->bytes > cache->max) {
+        struct segment *oldest = container_of(cache->segments.next, struct segment, cached);
+        uncache(oldest);
+        segment_forget(oldest);
+    }
+}
+
+void segments_keep(struct fs *fs, uint64_t bytes)
+{
+    fs->chunks->memory->kept.max = (size_t)bytes;
+    trim_cache(&fs->chunks->memory->kept);
+}
+
+bool segment_is_read_randomly(const struct segment *segment)
+{
+    return segment->parts >= max_size(PARTS_MIN, segment->size / PART_COST);
+}
+
+/* Pages are kept by who reads a version, until all of them are there, and not after that. */
+static void segment_used(struct fs *fs, struct segment *segment)
+{
+    struct fs_memory *memory = fs->chunks->memory;
+    bool kept = segment_is_read_randomly(segment) && memory->kept.max > CACHED_MAX;
+    struct segment_cache *cache = kept ? &memory->kept : &memory->passing;
+    if (segment->state != SEGMENT_STORED || segment->data == NULL || segment->page)
+        return;
+    uncache(segment);
+    cache->bytes += segment->size;
+    segment->cached_bytes = &cache->bytes;
+    list_push_back(&cache->segments, &segment->cached);
+    trim_cache(cache);
+}
+
+/* ---- out ---- */
+
+static void send_more(struct fs *fs);
+
+/* Has chunks/reclaim.c delete the segment's chunk, which no file record names. */
+static void discard_name(struct fs *fs, const struct segment *segment)
+{
+    struct segment *old = base_alloc(sizeof *old);
+    *old = (struct segment){.file = segment->file, .chunk = segment->chunk};
+    list_push_back(&fs->chunks->unnamed, &old->cached);
+}
+
+static void give_name(struct fs *fs, struct segment *segment, uint64_t format)
+{
+    segment->chunk = fs->face.op_new(fs->face.arg);
+    segment->chunk.sequence |= segment->page ? 0 : format;
+}
+
+static void send_end(struct send *send, int error)
+{
+    struct fs *fs = send->fs;
+    struct segment *segment = send->segment;
+    struct outbox *outbox = send->outbox;
+    if (error < 0) { /* its bytes are in memory still */
+        segment->state = SEGMENT_FAILED;
+        outbox->failed = error;
+    } else if (!segment->page) {
+        outbox_sent(fs, outbox, segment->size);
+    }
+    waitq_wake(&segment->waiters, error);
+    segment_unref(segment);
+    outbox_unref(outbox);
+    free(send);
+    if (error < 0)
+        waitq_wake(&fs->chunks->memory->room_waiters, 0);
+}
+
+static void sent(void *arg, const struct toystore_result *result)
+{
+    struct send *send = arg;
+    struct fs *fs = send->fs;
+    struct segment *segment = send->segment;
+    int error = error_of(result);
+    fs->chunks->sending--;
+    fs->chunks->sending_bytes -= segment->size;
+    if (error < 0 && error != -ENOSPC && (segment->chunk.sequence & CHUNK_CODED)) {
+        discard_name(fs, segment);
+        give_name(fs, segment, segment->chunk.sequence & CHUNK_UNCOMPRESSED);
+        list_push_back(&fs->chunks->send_queue, &send->link);
+        send_more(fs);
+        return;
+    }
+    if (error == 0) {
+        segment->state = SEGMENT_STORED;
+        segment->synced = segment->durable && !result->sloppy;
+        segment_used(fs, segment);
+        if (segment->page)
+            segment_forget(segment);
+    } else if (send->outbox->failed == 0 &&
+               error != -ENOSPC) { /* content/publish.c tells of a full disk */
+        fs_log(fs, 1, "a chunk could not be stored: %s %s", toystore_status_word(result->status),
+               result->message ? result->message : "");
+    }
+    bool is_dropped = segment->refs == 1; /* its file was closed or truncated meanwhile */
+    send_end(send, error);
+    send_more(fs);
+    if (is_dropped)
+        reclaim_unnamed(fs);
+}
+
+static void send_one(struct send *send)
+{
+    struct fs *fs = send->fs;
+    struct file_key key;
+    segment_key(send->segment, &key);
+    struct toystore_request request = {
+        .type = TOYSTORE_STORE,
+        .key = bytes_of(file_key_slice(&key)),
+        .kind = TOYSTORE_INTERNAL,
+        .value = {send->segment->data, send->segment->size},
+        .durable = send->segment->durable,
+        .deadline_ms = fs->config.timeout_ms,
+    };
+    fs->chunks->sending++;
+    fs->chunks->sending_bytes += send->segment->size;
+    fs_submit(fs, &request, sent, send);
+}
+
+/* Behind one that failed the others of its file wait for the next attempt: a full disk is not asked
+ * a thousand times. */
+static void send_more(struct fs *fs)
+{
+    while (fs->chunks->sending < SENDING_MAX && fs->chunks->sending_bytes < SENDING_BYTES_MAX &&
+           !list_empty(&fs->chunks->send_queue)) {
+        struct send *send =
+            container_of(list_pop_front(&fs->chunks->send_queue), struct send, link);
+        if (send->outbox->failed == 0) {
+            send_one(send);
+            continue;
+        }
+        send->segment->unnamed = NULL; /* the store has nothing of it */
+        send_end(send, send->outbox->failed);
+    }
+}
+
+void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
+                  struct segment *segment)
+{
+    assert(segment->state == SEGMENT_MEMORY && segment->size > 0);
+    segment->state = SEGMENT_SENDING;
+    segment->file = *file;
+    give_name(fs, segment, chunk_class_format(outbox->class, segment->size));
+    segment->unnamed = &fs->chunks->unnamed;
+    segment->checksum = hash64(slice_of(segment->data, segment->size));
+    struct send *send = base_alloc(sizeof *send);
+    *send = (struct send){.fs = fs, .outbox = outbox_ref(outbox), .segment = segment_ref(segment)};
+    list_push_back(&fs->chunks->send_queue, &send->link);
+    send_more(fs);
+}
+
+void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
+                        struct segment *segment)
+{
+    assert(segment->data);
+    bool stored = segment->state == SEGMENT_STORED;
+    bool moves = !op_equal(&segment->file, file); /* nobody will read it under its old name */
+    if (segment->unnamed && (moves || !segment->named))
+        discard_name(fs, segment);
+    uncache(segment); /* what is sent must not be dropped */
+    segment->state = SEGMENT_MEMORY;
+    segment->synced = false;
+    if (stored)
+        outbox_add(fs, outbox, segment->size);
+    segment_send(fs, outbox, file, segment);
+}
+
+void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
+                      struct extent_page *page, bool durable)
+{
+    struct buf out = {0};
+    page_encode(&out, page->items, page->count);
+    if (page->stored)
+        segment_unref(page->stored);
+    page->stored = segment_of_bytes(buf_slice(&out));
+    page->stored->page = true;
+    page->stored->durable = durable;
+    page->durable = false;
+    segment_send(fs, outbox, file, page->stored);
+    buf_free(&out);
+}
+
+/* ---- shared ---- */
+
+struct chunk_link {
+    struct fs *fs;
+    struct toystore_op file;
+    struct segment *source; /* a reference, which keeps an unpublished chunk from being deleted */
+    void (*done)(void *arg, struct segment *linked);
+    void *arg;
+};
+
+static void link_on_stored(void *arg, const struct toystore_result *result)
+{
+    struct chunk_link link = *(struct chunk_link *)arg;
+    free(arg);
+    struct segment *linked =
+        segment_of_chunk(&link.file, &result->op, link.source->size, link.source->checksum);
+    segment_unref(link.source);
+    if (!op_none(&result->op)) /* after an error too, some replicas may have it */
+        linked->unnamed = &link.fs->chunks->unnamed;
+    if (result->status != TOYSTORE_OK) {
+        segment_unref(linked);
+        linked = NULL;
+    }
+    link.done(link.arg, linked);
+}
+
+void segment_link(struct fs *fs, const struct toystore_op *file, struct segment *source,
+                  void (*done)(void *arg, struct segment *linked), void *arg)
+{
+    enum { LINK_DEADLINE_MS = 5000 }; /* leaves the caller time to copy the bytes */
+    assert(source->state == SEGMENT_STORED && !source->page);
+    struct chunk_link link = {fs, *file, segment_ref(source), done, arg};
+    struct toystore_op name = fs->face.op_new(fs->face.arg);
+    struct file_key key;
+    struct file_key source_key;
+    chunk_key(&key, file, &name);
+    segment_key(source, &source_key);
+    struct toystore_request request = {.type = TOYSTORE_LINK,
+                                       .key = bytes_of(file_key_slice(&key)),
+                                       .op = name,
+                                       .kind = TOYSTORE_INTERNAL,
+                                       .value = bytes_of(file_key_slice(&source_key)),
+                                       .deadline_ms = LINK_DEADLINE_MS};
+    fs_submit(fs, &request, link_on_stored, base_copy(&link, sizeof link));
+}
+
+/* ---- in ---- */
+
+struct fetch {
+    struct fs *fs;
+    struct segment *segment;
+};
+
+static void fetched(void *arg, const struct toystore_result *result)
+{
+    struct fetch *fetch = arg;
+    struct fs *fs = fetch->fs;
+    struct segment *segment = fetch->segment;
+    free(fetch);
+    int error = error_of(result);
+    if (error == 0 && result->version_count == 0)
+        error = -EIO;
+    if (error == -ENOENT) /* a quorum has none of it: the version that named it was replaced */
+        error = -ESTALE;
+    if (error == 0) {
+        struct slice value = slice_from(result->versions[0].value);
+        if (value.size != segment->size || hash64(value) != segment->checksum) {
+            fs_log(fs, 0, "a chunk is not what its file says it is");
+            error = -EIO;
+        } else if (segment->data == NULL) {
+            segment->data = base_copy(value.data, value.size);
+            segment->capacity = segment->size;
+        }
+    }
+    segment->fetching = false;
+    if (error == 0)
+        segment_used(fs, segment);
+    waitq_wake(&segment->waiters, error);
+    segment_unref(segment);
+}
+
+void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *arg, int error),
+                   void *arg)
+{
+    if (segment->data) {
+        segment_used(fs, segment);
+        if (done)
+            done(arg, 0);
+        return;
+    }
+    if (done)
+        segment_wait(segment, done, arg);
+    if (segment->fetching)
+        return;
+    segment->fetching = true;
+    struct fetch *fetch = base_alloc(sizeof *fetch);
+    *fetch = (struct fetch){.fs = fs, .segment = segment_ref(segment)};
+    struct file_key key;
+    segment_key(segment, &key);
+    struct toystore_request request = {.type = TOYSTORE_FETCH,
+                                       .key = bytes_of(file_key_slice(&key))};
+    fs_submit(fs, &request, fetched, fetch);
+}

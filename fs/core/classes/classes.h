@@ -1,0 +1,22 @@
+/* classes: finds the storage class of a file that is being written (class_list.h).
+ *
+ * The list is read before the first write that makes an open file large, and again in the
+ * background every 5 s while files are written. If it cannot be read within a second, the previous
+ * list applies, or else the default: compressed copies, which is never less safe. */
+#ifndef TOYSTORE_FS_CLASSES_CLASSES_H
+#define TOYSTORE_FS_CLASSES_CLASSES_H
+
+#include "fs/core/content/content.h"
+
+void classes_new(struct fs *fs);
+void classes_free(struct fs *fs);
+
+/* Call before writing to the content up to offset `end`. Returns true if the list must be read
+ * first, and then calls `go` when that has ended, successfully or not. */
+bool classes_wait(struct content *content, uint64_t end, waitq_fn *go, void *arg);
+/* Like classes_wait(), but always reads the list, and passes `go` the error of that read. */
+void classes_read(struct fs *fs, waitq_fn *go, void *arg);
+/* Makes the content's next chunks follow the class of its directory in the cached list. */
+void classes_apply(struct content *content);
+
+#endif

@@ -1,0 +1,272 @@
+/* log: the log of unpublished changes to a file, and their application to an image of the file. */
+#include "fs/core/content/log.h"
+#include "fs/core/store/acl.h"
+#include "fs/core/store/keys.h"
+#include "fs/core/store/xattr_list.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+
+static bool joins(const struct change *last, const struct change *next)
+{
+    if (last->type != next->type || last->segment == NULL || last->segment != next->segment ||
+        last->start + last->size != next->start || last->awaited || next->awaited)
+        return false;
+    return next->type == CHANGE_APPEND ||
+           (next->type == CHANGE_WRITE && last->offset + last->size == next->offset);
+}
+
+void changes_add(struct changes *changes, struct change change, size_t frozen)
+{
+    if (changes->count > frozen) {
+        struct change *last = &changes->items[changes->count - 1];
+        if (joins(last, &change)) {
+            last->size += change.size;
+            last->time_ns = change.time_ns;
+            change_free(&change);
+            return;
+        }
+    }
+    if (changes->count == changes->capacity) {
+        changes->capacity = changes->capacity ? changes->capacity * 2 : 4;
+        changes->items = base_realloc(changes->items, changes->capacity * sizeof *changes->items);
+    }
+    changes->items[changes->count++] = change;
+}
+
+void change_free(struct change *change)
+{
+    if (change->segment)
+        segment_unref(change->segment);
+    blob_unref(&change->name);
+    blob_unref(&change->value);
+}
+
+void changes_restamp(struct changes *changes, size_t count, int64_t now_ns)
+{
+    for (size_t i = 0; i < count; i++)
+        changes->items[i].time_ns = now_ns;
+}
+
+void changes_drop(struct changes *changes, size_t count)
+{
+    assert(count <= changes->count);
+    for (size_t i = 0; i < count; i++)
+        change_free(&changes->items[i]);
+    if (count < changes->count)
+        memmove(changes->items, changes->items + count,
+                (changes->count - count) * sizeof *changes->items);
+    changes->count -= count;
+}
+
+bool changes_take_back(struct changes *changes, size_t count, size_t *ret_bytes)
+{
+    size_t kept = 0, before = changes->count;
+    *ret_bytes = 0;
+    for (size_t i = 0; i < before; i++) {
+        struct change *change = &changes->items[i];
+        if (i < count && change->awaited) {
+            *ret_bytes += change->size;
+            change_free(change);
+        } else {
+            changes->items[kept++] = *change;
+        }
+    }
+    changes->count = kept;
+    return kept < before;
+}
+
+bool changes_only_empty(const struct changes *changes)
+{
+    for (size_t i = 0; i < changes->count; i++) {
+        const struct change *change = &changes->items[i];
+        bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
+        if (!empties && !(change->type == CHANGE_SET && change->set == CLEAR_SET_ID))
+            return false;
+    }
+    return true;
+}
+
+void changes_free(struct changes *changes)
+{
+    changes_drop(changes, changes->count);
+    free(changes->items);
+    *changes = (struct changes){0};
+}
+
+/* Sets mtime and ctime after a change of the contents, and removes the extended attributes that
+ * describe the old contents: the ETag, and the times and checksums that rclone and s3cmd store and
+ * later trust. */
+static void modified(struct image *image, const struct change *change)
+{
+    static const char *const outdated[] = {XATTR_ETAG, "user.s3.meta.mtime",
+                                           "user.s3.meta.md5chksum", "user.s3.meta.s3cmd-attrs"};
+    image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
+    if (xattr_has(blob_slice(image->xattrs), XATTR_UPLOAD_KEY))
+        return; /* an upload's metadata describes the finished object */
+    for (size_t i = 0; i < ARRAY_COUNT(outdated); i++) {
+        struct slice old = blob_slice(image->xattrs);
+        struct blob *xattrs = NULL;
+        if (xattr_has(old, outdated[i]) &&
+            xattr_remove(old, slice_str(outdated[i]), &xattrs) == 0) {
+            blob_unref(&image->xattrs);
+            image->xattrs = xattrs;
+        }
+    }
+}
+
+static uint32_t without_set_id(uint32_t mode)
+{
+    mode &= ~(uint32_t)S_ISUID;
+    if (mode & S_IXGRP)
+        mode &= ~(uint32_t)S_ISGID;
+    return mode;
+}
+
+/* Updates the file's access ACL, if it has one, to match its new mode. */
+static void mode_was_set(struct image *image)
+{
+    struct slice acl, old = blob_slice(image->xattrs);
+    if (old.size == 0 || xattr_get(old, slice_str(ACL_ACCESS), &acl) < 0)
+        return;
+    struct blob *changed = acl_chmod(acl, image->attributes.mode), *xattrs = NULL;
+    int error = xattr_set(old, slice_str(ACL_ACCESS), blob_slice(changed), 0, &xattrs);
+    blob_unref(&changed);
+    if (error < 0)
+        return;
+    blob_unref(&image->xattrs);
+    image->xattrs = xattrs;
+}
+
+static void set_attributes(struct image *image, const struct change *change)
+{
+    struct toystore_attributes *to = &image->attributes;
+    const struct toystore_attributes *from = &change->attributes;
+    if (change->set & SET_MODE)
+        to->mode = (to->mode & (uint32_t)S_IFMT) | (from->mode & ~(uint32_t)S_IFMT);
+    if (change->set & SET_UID)
+        to->uid = from->uid;
+    if (change->set & SET_GID)
+        to->gid = from->gid;
+    if (change->set & SET_ATIME)
+        to->atime_ns = from->atime_ns;
+    if (change->set & SET_MTIME)
+        to->mtime_ns = from->mtime_ns;
+    if (change->set & SET_MODE)
+        mode_was_set(image);
+    if (change->set & CLEAR_SET_ID)
+        to->mode = without_set_id(to->mode);
+    to->ctime_ns = change->time_ns;
+}
+
+static void set_xattr(struct image *image, const struct change *change)
+{
+    struct slice old = blob_slice(image->xattrs), name = blob_slice(change->name);
+    struct blob *xattrs = NULL;
+    bool is_access = change->value && slice_equal(name, slice_str(ACL_ACCESS));
+    bool kept = change->value && (!is_access || acl_set_access(blob_slice(change->value),
+                                                               &image->attributes.mode) == 1);
+    int error = kept ? xattr_set(old, name, blob_slice(change->value), 0, &xattrs)
+                     : xattr_remove(old, name, &xattrs);
+    image->attributes.ctime_ns = change->time_ns;
+    if (is_access && (change->set & CLEAR_SET_GID))
+        image->attributes.mode &= ~(uint32_t)S_ISGID;
+    if (error < 0) /* it was already removed, or other attributes have used up the space */
+        return;
+    blob_unref(&image->xattrs);
+    image->xattrs = xattrs;
+}
+
+/* Leaves the times alone, and everything that was written since the change was logged. */
+static void swap_chunk(struct extent_map *map, const struct change *change)
+{
+    struct extent piece;
+    for (uint64_t at = change->offset;
+         extent_map_piece(map, at, &piece) && piece.offset < change->offset + change->length;
+         at = piece.offset + piece.size)
+        if (op_equal(&piece.segment->chunk, &change->swapped))
+            extent_map_write(map, piece.offset, piece.size, change->segment, piece.start);
+}
+
+void image_apply(struct image *image, const struct change *change)
+{
+    uint64_t *size = &image->attributes.size;
+    uint64_t at = change->type == CHANGE_APPEND ? *size : change->offset;
+    switch (change->type) {
+    case CHANGE_WRITE:
+    case CHANGE_APPEND:
+        extent_map_write(&image->extents, at, change->size, change->segment, change->start);
+        *size = max_u64(*size, at + change->size);
+        modified(image, change);
+        break;
+    case CHANGE_TRUNCATE:
+        extent_map_truncate(&image->extents, at);
+        *size = at;
+        modified(image, change);
+        break;
+    case CHANGE_GROW:
+        *size = max_u64(*size, at);
+        modified(image, change);
+        break;
+    case CHANGE_PUNCH:
+        extent_map_punch(&image->extents, at, change->length);
+        modified(image, change);
+        break;
+    case CHANGE_SET:
+        set_attributes(image, change);
+        break;
+    case CHANGE_XATTR:
+        set_xattr(image, change);
+        break;
+    case CHANGE_SWAP:
+        swap_chunk(&image->extents, change);
+        break;
+    }
+}
+
+void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to)
+{
+    for (size_t i = from; i < to; i++)
+        image_apply(image, &changes->items[i]);
+}
+
+void image_copy(struct image *to, const struct image *from)
+{
+    image_free(to);
+    to->attributes = from->attributes;
+    extent_map_copy(&to->extents, &from->extents);
+    to->xattrs = blob_ref(from->xattrs);
+}
+
+void image_free(struct image *image)
+{
+    extent_map_free(&image->extents);
+    blob_unref(&image->xattrs);
+}
+
+static bool same_bytes(const struct extent *a, const struct extent *b, uint64_t size)
+{
+    if (a->segment->chunk.sequence != 0 && b->segment->chunk.sequence != 0)
+        return a->start == b->start && op_equal(&a->segment->chunk, &b->segment->chunk);
+    if (a->segment->data == NULL || b->segment->data == NULL)
+        return false;
+    return memcmp(a->segment->data + a->start, b->segment->data + b->start, size) == 0;
+}
+
+/* Compares the two images extent by extent, up to the size of `shorter`. A hole in `shorter` must
+ * still be a hole in `longer`; a hole at its end gives false. */
+bool image_extends(const struct image *longer, const struct image *shorter)
+{
+    uint64_t at = 0, end = shorter->attributes.size;
+    struct extent a, b;
+    while (at < end) {
+        if (!extent_map_piece(&shorter->extents, at, &a) ||
+            !extent_map_piece(&longer->extents, at, &b) || a.offset != b.offset)
+            return false;
+        uint64_t size = min_u64(a.size, b.size);
+        if (!same_bytes(&a, &b, size))
+            return false;
+        at = a.offset + size;
+    }
+    return longer->attributes.size >= end;
+}

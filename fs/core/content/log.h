@@ -1,0 +1,82 @@
+/* log: the changes that this mount has made to a file since it was last published, in order, so
+ * that they can be replayed on a newer version. */
+#ifndef TOYSTORE_FS_CONTENT_LOG_H
+#define TOYSTORE_FS_CONTENT_LOG_H
+
+#include "fs/core/chunks/extent_map.h"
+
+#include "base/blob.h"
+
+/* The state of a file at one point in time. attributes.size is its length. */
+struct image {
+    struct toystore_attributes attributes;
+    struct extent_map extents;
+    struct blob *xattrs; /* encoded as in store/xattr_list.h; NULL: none */
+};
+
+enum change_type {
+    CHANGE_WRITE,    /* a piece of a segment at an offset */
+    CHANGE_APPEND,   /* a piece of a segment at the end of the file, wherever that is then */
+    CHANGE_TRUNCATE, /* to `offset` bytes */
+    CHANGE_GROW,     /* to `offset` bytes at least */
+    CHANGE_PUNCH,    /* `length` bytes at `offset` become a hole */
+    CHANGE_SET,      /* the attributes in `set` */
+    CHANGE_XATTR,    /* the extended attribute `name` has this value, or, NULL, is gone */
+    CHANGE_SWAP /* in `length` bytes at `offset`, `segment` replaces the equal chunk `swapped` */
+};
+
+/* Which attributes a CHANGE_SET sets. */
+enum {
+    SET_MODE = 1, /* permission bits */
+    SET_UID = 2,
+    SET_GID = 4,
+    SET_ATIME = 8,
+    SET_MTIME = 16,
+    CLEAR_SET_ID = 32, /* clear set-id bits, as a write by an ordinary user does */
+    CLEAR_SET_GID = 64 /* clear set-gid, as an ACL set by a non-member of the group does */
+};
+
+struct change {
+    enum change_type type;
+    uint64_t offset;
+    uint64_t length;
+    uint32_t size, start;
+    struct segment *segment; /* a reference, or NULL */
+    struct toystore_op swapped;
+    struct blob *name, *value; /* references, or NULL */
+    int flags;                 /* of setxattr(2) */
+    unsigned set;
+    struct toystore_attributes attributes;
+    int64_t time_ns; /* when it was made */
+    bool awaited;    /* its caller waits for the publication; if that fails, it is undone */
+};
+
+struct changes {
+    struct change *items;
+    size_t count, capacity;
+};
+
+/* Appends a change to the log, and takes over its references. A write that continues the last one
+ * in the same segment is merged into it, unless that is among the first `frozen` changes. */
+void changes_add(struct changes *changes, struct change change, size_t frozen);
+void changes_drop(struct changes *changes, size_t count); /* removes the first `count` changes */
+/* Removes the awaited changes among the first `count`, and sets *ret_bytes to the bytes that they
+ * wrote. Returns false if there were none. */
+bool changes_take_back(struct changes *changes, size_t count, size_t *ret_bytes);
+void changes_free(struct changes *changes);
+void change_free(struct change *change);
+/* Sets the time of the first `count` changes to `now_ns`, before they are replayed. */
+void changes_restamp(struct changes *changes, size_t count, int64_t now_ns);
+
+/* Returns true if the changes do nothing but truncate the file to 0 bytes and clear set-id bits. */
+bool changes_only_empty(const struct changes *changes);
+
+void image_apply(struct image *image, const struct change *change);
+void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to);
+void image_copy(struct image *to, const struct image *from); /* `to` is replaced */
+void image_free(struct image *image);
+/* Returns true if `longer` begins with all the data of `shorter`. Reads no chunks, so returns false
+ * if the data in memory does not prove it. */
+bool image_extends(const struct image *longer, const struct image *shorter);
+
+#endif

@@ -1,0 +1,441 @@
+/* publish: turns a file's log of changes into its next version, which other mounts can read.
+ *
+ * The put is conditional on the version to which the log applies. After a conflict, the newest
+ * version is loaded and the log is replayed on it, so that no append is lost. content/publish.h
+ * lists the steps. */
+#include "fs/core/content/publish.h"
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/content/file_id.h"
+#include "fs/core/content/pack.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LOSS_EVERY_NS (10 * 1000000000ull)
+
+static void publication_begin(struct content *content);
+
+void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg)
+{
+    bool settled = content->published >= content->logged || !content_dirty(content);
+    if (settled && !content->publication) {
+        if (done)
+            done(arg, 0);
+        return;
+    }
+    waitq_add_upto(&content->waiters, content->logged, done, arg);
+    if (!content->publication)
+        publication_begin(content);
+}
+
+void content_wait_published(struct content *content, waitq_fn *done, void *arg)
+{
+    assert(content->publication);
+    waitq_add(&content->waiters, done, arg);
+}
+
+/* A call of content_publish_with() that has not ended. */
+struct publish_request {
+    struct list link; /* in content->requests */
+    struct publish_options options;
+    waitq_fn *done;
+    void *arg;
+};
+
+static void request_on_published(void *arg, int error)
+{
+    struct publish_request *request = arg;
+    list_remove(&request->link);
+    request->done(request->arg, error);
+    free(request);
+}
+
+void content_publish_with(struct content *content, struct publish_options options, waitq_fn *done,
+                          void *arg)
+{
+    struct publish_request *request = base_alloc(sizeof *request);
+    *request = (struct publish_request){.options = options, .done = done, .arg = arg};
+    list_push_back(&content->requests, &request->link);
+    if (options.as_record && !content->base.reference && !content->as_record) {
+        content->as_record = true;
+        content->logged++;
+    }
+    content_publish(content, request_on_published, request);
+}
+
+struct publish_options publish_options_of(const struct content *content)
+{
+    struct publish_options all = {0};
+    LIST_EACH(link, &content->requests)
+    {
+        const struct publish_request *request = container_of(link, struct publish_request, link);
+        all.exclusive = all.exclusive || request->options.exclusive;
+        all.majority = all.majority || request->options.majority;
+        all.durable = all.durable || request->options.durable;
+    }
+    return all;
+}
+
+static void publish_due(void *arg)
+{
+    struct content *content = arg;
+    content->timer = 0;
+    content_ref(content);
+    content_publish(content, NULL, NULL);
+    content_unref(content);
+}
+
+void content_hold(struct content *content, struct toystore_op only_over)
+{
+    content->held = true;
+    content->only_over = only_over;
+    fs_cancel_timer(content->fs, &content->timer);
+}
+
+void content_require_xattr(struct content *content, const char *name)
+{
+    content->only_marked = name;
+}
+
+void content_publish_later(struct content *content, unsigned ms)
+{
+    struct store_face *face = &content->fs->face;
+    uint64_t due_ns = fs_now_ns(content->fs) + (uint64_t)ms * 1000000;
+    if (content->held || (content->timer && content->timer_ns <= due_ns))
+        return;
+    fs_cancel_timer(content->fs, &content->timer);
+    content->timer_ns = due_ns;
+    content->timer = face->after(face->arg, ms, publish_due, content);
+}
+
+/* ---- the first step and the last ---- */
+
+static void prepare(struct publication *publication)
+{
+    struct content *content = publication->content;
+    const struct image *target = &publication->target;
+    bool small = !content->base.reference && !content->as_record &&
+                 blob_slice(target->xattrs).size == 0 && target->attributes.size <= INLINE_SIZE_MAX;
+    if (content_is_unlinked(content))
+        publish_end(publication, 0);
+    else if (content->lock_lost)
+        publish_end(publication, -EIO);
+    else
+        publish_next(publication, small && extent_map_in_memory(&target->extents) ? PUBLISH_NAME
+                                                                                  : PUBLISH_CHUNKS);
+}
+
+static void take_over(struct publication *publication)
+{
+    struct content *content = publication->content;
+    image_free(&content->base.image);
+    content->base.image = publication->target;
+    publication->target = (struct image){0};
+    content_drop_log(content, content->frozen);
+    content->frozen = 0;
+    if (!publication->named)
+        chunk_refs_free(&content->base.named);
+    content_rebase(content);
+    content->known_ns = max_u64(content->known_ns, publication->from_ns);
+    content->put_ns = fs_now_ns(content->fs);
+}
+
+static const char *cause_of(int error)
+{
+    switch (error) {
+    case -ENOSPC:
+        return "a storage node's disk is full; see toystore status";
+    case -ETIMEDOUT:
+        return "the replicas did not answer within -o timeout; see toystore status";
+    case -EIO:
+        return "too few replicas answered, or a lock on the file was lost; see toystore status";
+    default:
+        return strerror(-error);
+    }
+}
+
+static const char *past_cause_of(int error)
+{
+    switch (error) {
+    case -ENOSPC:
+        return "a disk was full";
+    case -ETIMEDOUT:
+        return "the replicas did not answer in time";
+    case -EIO:
+        return "too few replicas answered, a lock was lost, or another mount removed the file";
+    case -EEXIST:
+    case -EISDIR:
+    case -ESTALE:
+        return "another mount has taken its name";
+    default:
+        return strerror(-error);
+    }
+}
+
+void content_report_loss(struct content *content, int error)
+{
+    char reason[LOSS_REASON_SIZE];
+    if (content_nameless(content))
+        return;
+    snprintf(reason, sizeof reason, "its last changes %s published: %s",
+             error == -ETIMEDOUT ? "may not have been" : "were not", past_cause_of(error));
+    content->fs->lost(content->fs, LOSS_UNPUBLISHED, content->key, reason);
+}
+
+/* Logs a failed publication, at most once in 10 s, because a full disk fails thousands of files. */
+static void log_loss(struct content *content, const char *why)
+{
+    struct fs *fs = content->fs;
+    char more[80] = "";
+    uint64_t now_ns = fs_now_ns(fs);
+    if (fs->contents->loss_told_ns && now_ns - fs->contents->loss_told_ns < LOSS_EVERY_NS) {
+        fs->contents->losses_untold++;
+        return;
+    }
+    if (fs->contents->losses_untold)
+        snprintf(more, sizeof more, " (and %zu more files since the last such message)",
+                 fs->contents->losses_untold);
+    fs_log(fs, 1,
+           "%.*s could not be published, so other mounts do not see its latest changes: %s%s",
+           (int)content->key.size, (const char *)content->key.data, why, more);
+    fs->contents->loss_told_ns = now_ns;
+    fs->contents->losses_untold = 0;
+}
+
+/* Keeps the log for a later publication after a transient error, such as a full disk or a lost
+ * quorum. Only the changes whose callers get the error now are taken back. */
+static void keep(struct content *content, int error)
+{
+    size_t bytes;
+    bool taken = changes_take_back(&content->log, content->frozen, &bytes);
+    content->frozen = 0;
+    content->outbox->failed = error;
+    if (taken && changes_only_empty(&content->log)) { /* the file that was to be replaced stays */
+        content_drop_all(content);
+    } else if (taken) {
+        content_rebase(content);
+        content_notify(content, CONTENT_LOST);
+    }
+    outbox_sent(content->fs, content->outbox, bytes);
+}
+
+/* Gives a new file another FILEID after a put with an unknown outcome. If that put was applied,
+ * another mount may have renamed the file since, so later writes go to a separate file. */
+static void is_another(struct content *content)
+{
+    content->file = file_id_successor(content->fs, &content->file);
+    content->base.record_op = content->orphan = (struct toystore_op){0};
+    content_notify(content, CONTENT_MOVED);
+}
+
+/* Drops the changes that could not be published, and records the error for their writers. */
+static void give_up(struct publication *publication, int error)
+{
+    struct content *content = publication->content;
+    content->failures++;
+    content->failure = error;
+    if (content->published < content->unwatched)
+        content_report_loss(content, error);
+    if (!content->base.born && content->log.count == content->frozen)
+        content->origin = ORIGIN_ABANDONED; /* the writer gets an error, so it must not appear */
+    content->lost_from = content->published;
+    content->lost = publication->upto;
+    content_drop_log(content, content->frozen);
+    content->frozen = 0;
+    content->outbox->failed = 0;
+    content->lock_lost = content->as_record = false;
+    if (!content->base.born && publication->last_try)
+        is_another(content);
+    content_rebase(content);
+    content_notify(content, CONTENT_LOST);
+}
+
+static bool is_passing(int error)
+{
+    return error == -ENOSPC || error == -EIO || error == -ETIMEDOUT;
+}
+
+/* Handles a failed publication. Returns true if its changes are dropped, and false if they are kept
+ * for a later one. */
+static bool end_failed(struct publication *publication, int error)
+{
+    struct content *content = publication->content;
+    struct published *base = &content->base;
+    if (base->name_pending) { /* the entry does not refer to the record */
+        base->reference = base->name_pending = false;
+        base->name_op = base->record_op = (struct toystore_op){0};
+    }
+    chunk_refs_free(&base->named); /* it may have been counted for what was to be published */
+    bool shared = publication->others_record; /* then another mount may put its name */
+    if (!shared)
+        content->orphan = publication->put_record;
+    bool keeps = is_passing(error) && !publication->last_try && !shared && content_keeps(content);
+    if (keeps)
+        keep(content, error);
+    else
+        give_up(publication, error);
+    if (error != -EISDIR && error != -EEXIST && op_none(&content->only_over))
+        log_loss(content, publication->why ? publication->why : cause_of(error));
+    return !keeps;
+}
+
+/* Drops the log of a file that has lost its last name. Its open handles keep the view. */
+static void keep_view(struct content *content)
+{
+    content_drop_log(content, content->log.count);
+    content->frozen = 0;
+    content->published = content->logged;
+}
+
+static void publication_free(struct publication *publication)
+{
+    compaction_release(publication->compaction, publication->error);
+    blob_unref(&publication->extra);
+    segments_free(&publication->chunks);
+    image_free(&publication->target);
+    free(publication);
+}
+
+static void publication_on_parent_checked(void *arg, int error)
+{
+    (void)error;
+    publish_next(arg, PUBLISH_DONE);
+}
+
+static void publication_end(struct publication *publication)
+{
+    struct fs *fs = publication->fs;
+    const struct content *content = publication->content;
+    if (publication->error == 0 && !publication->was_born && !content_is_unlinked(content))
+        fs->parent_check(fs, content->key, publication_on_parent_checked, publication);
+    else
+        publish_next(publication, PUBLISH_DONE);
+}
+
+static void publication_done(struct publication *publication)
+{
+    struct content *content = publication->content;
+    struct fs *fs = content->fs;
+    uint64_t upto = publication->upto;
+    int error = publication->error;
+    bool over = true;
+    publication->others_record = publication->others_record || publication->included;
+    publication->included = false;
+    if (content_is_unlinked(content)) {
+        keep_view(content);
+        if (!op_none(&publication->put_record) && !publication->others_record &&
+            !content->base.reference) /* no name will show it */
+            reclaim_file(fs, &content->file);
+    } else if (error < 0 && publish_options_of(content).exclusive) {
+        content->frozen = 0; /* it still has no name, and nothing is lost */
+    } else if (error < 0) {
+        over = end_failed(publication, error);
+    } else if (content->frozen > 0 || content->published < upto) {
+        take_over(publication);
+    }
+    content->publication = NULL; /* earlier waiters waited for the next one */
+    if (error == 0 && !content_is_unlinked(content))
+        content_notify(content, publication->was_born ? CONTENT_PUBLISHED : CONTENT_MADE);
+    if (over)
+        content->published = max_u64(content->published, upto);
+    if (!op_none(&publication->abandoned))
+        reclaim_file(fs, &publication->abandoned);
+    publication_free(publication);
+    waitq_wake_upto(&content->waiters, upto, error);
+    content->unlocking = content->unlocking && !waitq_empty(&content->waiters);
+    if (!content->publication && !waitq_empty(&content->waiters))
+        publication_begin(content);
+    else if (!content->publication && content_dirty(content) && content->writers > 0)
+        content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
+    content_unref(content);
+    reclaim_unnamed(fs);
+}
+
+/* ---- beginning ---- */
+
+static void freeze_log(struct publication *publication)
+{
+    struct fs *fs = publication->fs;
+    struct content *content = publication->content;
+    publication->upto = content->logged;
+    publication->was_born = content->base.born;
+    publication->from_ns = fs_now_ns(fs);
+    publication->until_ns = publication->from_ns + (uint64_t)fs->config.timeout_ms * 1000000;
+    content->frozen = content->log.count;
+    pack_frozen(content);
+    fs_cancel_timer(content->fs, &content->timer);
+    publication->mtime_ns = content->base.image.attributes.mtime_ns;
+    image_copy(&publication->target, &content->view);
+    content->outbox->failed = 0;
+    publish_next(publication, PUBLISH_PREPARE);
+}
+
+static void wait_on_timer(void *arg)
+{
+    struct publication *publication = arg;
+    publication->timer = 0;
+    publish_next(publication, PUBLISH_WAIT);
+}
+
+void publish_resume(struct publication *publication)
+{
+    struct store_face *face = &publication->fs->face;
+    if (publication->timer == 0)
+        return;
+    face->cancel(face->arg, publication->timer);
+    publication->timer = face->after(face->arg, 0, wait_on_timer, publication);
+}
+
+static void wait_on_woken(void *arg, int error)
+{
+    (void)error; /* after a failed load, the previous version is the base */
+    publish_next(arg, PUBLISH_WAIT);
+}
+
+/* Freezes the log once no load, local rename or delete is in progress. A load would replace the
+ * base unnoticed. An inline file that is being renamed has two names, and other mounts may continue
+ * from the new one. A record that is put again and again could not be deleted. */
+static void publication_wait(struct publication *publication)
+{
+    struct content *content = publication->content;
+    struct store_face *face = &content->fs->face;
+    unsigned doomed_ms = content_doomed_ms(content);
+    if (content_loading(content))
+        content_wait_loaded(content, wait_on_woken, publication);
+    else if (content->pin->count > 0 && !content->base.reference)
+        waitq_add(&content->pin->waiters, wait_on_woken, publication);
+    else if (doomed_ms > 0)
+        publication->timer = face->after(face->arg, doomed_ms, wait_on_timer, publication);
+    else
+        freeze_log(publication);
+}
+
+static void publication_begin(struct content *content)
+{
+    struct publication *publication = base_alloc(sizeof *publication);
+    *publication = (struct publication){.fs = content->fs, .content = content_ref(content)};
+    content->publication = publication;
+    publish_next(publication, PUBLISH_WAIT);
+}
+
+/* ---- the state machine ---- */
+
+/* No upload outlives its step, only a failed publication has an error, an inline file fits in its
+ * entry, and an entry refers only to a record that has been put. */
+static bool publication_invariant(const struct publication *publication)
+{
+    const struct content *content = publication->content;
+    unsigned state = publication->state;
+    return content->publication == publication && publication->upto <= content->logged &&
+           publication->pending == 0 && (publication->error == 0 || state >= PUBLISH_END) &&
+           (state != PUBLISH_NAME || publication->target.attributes.size <= INLINE_SIZE_MAX) &&
+           (state != PUBLISH_REFERENCE || !op_none(&publication->put_record));
+}
+
+FS_STATE_MACHINE(publication, PUBLISH_STATES, publication_invariant, content->key)
+
+void publish_next(struct publication *publication, enum publish_step step)
+{
+    content_check(publication->content);
+    publication_move(publication, step);
+}

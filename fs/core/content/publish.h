@@ -1,0 +1,176 @@
+/* publish: the state of a publication, and its steps. Each step starts an operation, and chooses
+ * the next step when that operation ends. */
+#ifndef TOYSTORE_FS_CONTENT_PUBLISH_H
+#define TOYSTORE_FS_CONTENT_PUBLISH_H
+
+#include "fs/core/chunks/compaction.h"
+#include "fs/core/chunks/firm.h"
+#include "fs/core/content/content.h"
+
+struct publication;
+typedef void publish_step_fn(struct publication *publication);
+
+/* A large file takes the steps in this order; an inline file goes from PREPARE to NAME.
+ *
+ *   WAIT         for a load, a local rename or a pending delete; then freezes the log
+ *   PREPARE      chooses between an inline file and a file record
+ *   CHUNKS       uploads the data that no chunk holds
+ *   ANEW         uploads again what was stored for another FILEID or session
+ *   PAGES        uploads the extent pages, if there are many extents
+ *   COMPACT      rewrites sparse chunks, if the file takes too much space
+ *   SYNC_DATA    makes the new chunks durable, if the record replaces another
+ *   RECORD       puts the file record
+ *   RIVAL        reads the record that was there instead of the expected one
+ *   SYNC_RECORD  makes a new record durable, if it replaces inline data
+ *   REFERENCE    puts the entry that refers to a new record
+ *   NAME         puts an inline file
+ *   CONFLICT     reads the entry that was there instead, and follows a renamed file
+ *   REBASE       replays the log on the version that was loaded
+ *   RETIRED      waits to learn whether the file's locks have survived their session
+ *   END          checks the parent of a new file
+ *   DONE         updates the content, and wakes the waiters */
+#define STATE(name) PUBLISH_##name
+#define TO(name)    (1u << PUBLISH_##name)
+#define PUBLISH_STATES(S)                                                                          \
+    S(NEW, NULL, TO(WAIT))                                                                         \
+    S(WAIT, publication_wait, TO(WAIT) | TO(PREPARE))                                              \
+    S(PREPARE, prepare, TO(NAME) | TO(CHUNKS) | TO(END))                                           \
+    S(CHUNKS, publish_chunks, TO(ANEW) | TO(END))                                                  \
+    S(ANEW, publish_anew, TO(PAGES) | TO(END))                                                     \
+    S(PAGES, publish_pages, TO(COMPACT) | TO(END))                                                 \
+    S(COMPACT, publish_compact, TO(SYNC_DATA))                                                     \
+    S(SYNC_DATA, publish_sync_data, TO(RECORD))                                                    \
+    S(RECORD, publish_record, TO(SYNC_RECORD) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))    \
+    S(RIVAL, publish_rival, TO(RECORD) | TO(CHUNKS) | TO(CONFLICT) | TO(REBASE) | TO(END))         \
+    S(SYNC_RECORD, publish_sync_record, TO(REFERENCE))                                             \
+    S(REFERENCE, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                               \
+    S(NAME, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                                    \
+    S(CONFLICT, publish_conflict, TO(CONFLICT) | TO(REBASE) | TO(RECORD) | TO(PREPARE) | TO(END))  \
+    S(REBASE, publish_rebase, TO(PREPARE) | TO(END))                                               \
+    S(RETIRED, publish_retired, TO(PREPARE) | TO(END))                                             \
+    S(END, publication_end, TO(DONE))                                                              \
+    S(DONE, publication_done, 0)
+enum publish_step { PUBLISH_STATES(OPERATION_ENUM) };
+
+/* One publication: applies the changes that were logged before it began to the newest version. */
+struct publication {
+    uint8_t state; /* enum publish_step */
+    struct fs *fs;
+    struct content *content; /* a reference */
+    struct image target;     /* the version to publish */
+    uint64_t upto;           /* changes of the content that it covers */
+    uint64_t from_ns, until_ns;
+    uint64_t timer;   /* WAIT: ends the wait for a pending delete; 0: none */
+    int64_t mtime_ns; /* of the version to which the log applies */
+    unsigned conflicts;
+    uint64_t looked_at; /* hash of the name that was looked at after a conflict */
+    struct trail trail;
+    size_t pending;  /* segments and pages under way */
+    int error;       /* of an upload, or of the whole publication */
+    const char *why; /* for the log, where the error does not say it */
+    bool last_try;   /* a retry would fail too, or apply the changes twice */
+    bool was_born;
+    bool durable;                  /* the put in flight is durable */
+    struct toystore_op unsynced;   /* that put, if its sync timed out */
+    toystore_done_fn *put_done;    /* gets the outcome of that put */
+    struct blob *extra;            /* of the entry that is being put */
+    bool replaces;                 /* the put of the record under way replaces the base's */
+    struct toystore_op made_from;  /* see chunks/file_record.h */
+    struct toystore_op put_record; /* a record that this publication has put for a small file */
+    struct toystore_op put_record_from; /* the version of the entry that it was made from */
+    bool included;                      /* the base already contains the frozen changes */
+    bool others_record;                 /* put_record replaced a record of another mount */
+    bool is_named;                      /* a name refers to the record */
+    struct toystore_op stale_record;    /* a record that is ours to replace, if the name agrees */
+    struct toystore_op abandoned;       /* the FILEID of a record that no name will show */
+    struct segments chunks; /* of the target; the version that is replaced has those in the pages
+                               that it shares with the target, and perhaps some of these */
+    size_t anew_at;         /* the first of them that content/publish_anew.c has not looked at */
+    bool named;             /* the published version's chunks are counted for the target */
+    struct compaction *compaction; /* NULL: the file was not near its limit */
+    uint64_t compact_ns;           /* when the step COMPACT began */
+    bool compacted;                /* the target uses rewritten chunks */
+};
+
+/* Checks and traces the transition, and runs the step, which may free the publication. */
+void publish_next(struct publication *publication, enum publish_step step);
+
+/* Ends the wait for a pending delete, if the publication is in it. */
+void publish_resume(struct publication *publication);
+/* Returns the options of all callers that are waiting for a publication, combined. */
+struct publish_options publish_options_of(const struct content *content);
+
+static inline void publish_end(struct publication *publication, int error)
+{
+    publication->error = error;
+    publish_next(publication, PUBLISH_END);
+}
+
+/* Counts a conflict, and returns true if the publication may retry. Otherwise ends it with
+ * -ETIMEDOUT. */
+static inline bool publish_again(struct publication *publication)
+{
+    if (++publication->conflicts <= CONFLICTS_MAX &&
+        fs_now_ns(publication->fs) <= publication->until_ns)
+        return true;
+    /* Another mount won each time, and may have put a name for our record. Publishing the changes
+     * again could then apply an append twice. */
+    publication->others_record = publication->others_record || !op_none(&publication->put_record);
+    publish_end(publication, -ETIMEDOUT);
+    return false;
+}
+
+/* If a caller waits for a sync, the put itself is made durable, which saves a separate sync. Like
+ * every other request it may take the whole timeout of the mount. */
+static inline void publish_durably(struct publication *publication,
+                                   struct toystore_request *request)
+{
+    /* After a compaction, a durable put proves that the old chunks may go (chunks/reclaim.c). */
+    request->durable = publish_options_of(publication->content).durable || publication->compacted;
+    publication->durable = request->durable;
+}
+
+/* Handles a durable put of `key` with an unknown outcome: reads the key to learn whether only the
+ * sync failed, passes the put's outcome to `done`, and returns true. Returns false, and does
+ * nothing, for any other result. */
+bool publish_unsynced(struct publication *publication, struct slice key,
+                      const struct toystore_result *result, toystore_done_fn *done);
+/* Records that a successful put of `key` is durable, if it was a durable put and not sloppy. */
+static inline void publish_stands(const struct publication *publication, struct slice key,
+                                  const struct toystore_result *result)
+{
+    if (publication->durable && !result->sloppy)
+        firm_stands(publication->fs, key, result->op);
+}
+
+/* Ends the publication with the error of a put. A put that may still be applied is not retried,
+ * because that could apply an append twice. */
+static inline void publish_end_put(struct publication *publication,
+                                   const struct toystore_result *result)
+{
+    publication->last_try =
+        result->status == TOYSTORE_INDETERMINATE || result->status == TOYSTORE_TIMEOUT;
+    publish_end(publication, error_of(result));
+}
+
+/* content/publish_name.c */
+publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
+/* The callback of a load: continues with REBASE, or ends with the error. */
+void publish_on_loaded(void *publication, int error);
+/* content/publish_chunks.c */
+publish_step_fn publish_chunks, publish_compact;
+/* content/publish_anew.c */
+publish_step_fn publish_anew;
+/* Returns true if the version that is being replaced uses the chunk. */
+bool publish_names(struct publication *publication, const struct segment *chunk);
+/* content/publish_pages.c */
+publish_step_fn publish_pages;
+/* Returns true if a new chunk or page was stored for another FILEID or session than the current
+ * ones, and must be uploaded again. */
+bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
+/* content/publish_firm.c */
+publish_step_fn publish_sync_data, publish_sync_record;
+/* content/publish_record.c */
+publish_step_fn publish_record, publish_rival;
+
+#endif

@@ -1,0 +1,135 @@
+/* publish_chunks: the publication step for data of a large file that is not in a chunk yet. A
+ * little data becomes patches in the file record; more is uploaded as chunks. Also has the step
+ * that rewrites sparse chunks (chunks/compaction.h). */
+#include "fs/core/content/pack.h"
+#include "fs/core/content/publish.h"
+
+/* With more patches, their overhead is no longer small compared with their data. */
+enum { PATCHES_MAX = 256 };
+
+static bool has_no_chunk(const struct extent *extent)
+{
+    return op_none(&extent->segment->chunk);
+}
+
+/* Returns how many bytes of patches (data stored in the file record itself) fit beside the extents.
+ * A record of up to INLINE_SIZE_MAX is cheap to put, and at least a quarter of that is available
+ * for patches. */
+static size_t patch_space(const struct extent_map *map)
+{
+    size_t index_bytes = map->page_count * FILE_PAGE_SIZE + map->top.count * FILE_EXTENT_SIZE;
+    return INLINE_SIZE_MAX - min_size(index_bytes, INLINE_SIZE_MAX / 4 * 3);
+}
+
+/* Copies the patches out of the tail segment, which stays open for later writes and may become a
+ * chunk at any time. */
+static void keep_patches(struct publication *publication)
+{
+    struct extents *top = &publication->target.extents.top;
+    for (size_t i = 0; i < top->count; i++) {
+        struct extent *extent = &top->items[i];
+        struct segment *open = extent->segment;
+        if (open != publication->content->tail)
+            continue;
+        extent->segment = segment_of_bytes(slice_of(open->data + extent->start, extent->size));
+        extent->start = 0;
+        segment_unref(open);
+    }
+}
+
+static void upload_as_chunks(struct publication *publication, size_t bytes)
+{
+    struct content *content = publication->content;
+    struct extents *top = &publication->target.extents.top;
+    /* Chunks must be durable before a record is replaced. A single one is stored durably; several
+     * are synced together later. */
+    struct pack pack = {.content = content,
+                        .bytes = bytes,
+                        .durable = content->base.reference && bytes <= CHUNK_SIZE_MAX};
+    for (size_t i = 0; i < top->count; i++)
+        if (has_no_chunk(&top->items[i]))
+            pack_add(&pack, &top->items[i]);
+    pack_end(&pack);
+}
+
+static void chunks_on_uploaded(void *arg, int error)
+{
+    struct publication *publication = arg;
+    int failed = publication->content->outbox->failed;
+    if (error < 0)
+        publication->error = error;
+    if (--publication->pending > 0)
+        return;
+    if (publication->error < 0)
+        publish_end(publication, failed ? failed : publication->error);
+    else
+        publish_next(publication, PUBLISH_ANEW);
+}
+
+void publish_chunks(struct publication *publication)
+{
+    struct content *content = publication->content;
+    struct extent_map *map = &publication->target.extents;
+    struct segments *chunks = &publication->chunks;
+    size_t bytes = 0, patches = 0;
+    for (size_t i = 0; i < map->top.count; i++)
+        if (has_no_chunk(&map->top.items[i])) {
+            bytes += map->top.items[i].size;
+            patches++;
+        }
+    publication->error = 0;
+    publication->pending = 1;
+    if (bytes > patch_space(map) || patches > PATCHES_MAX)
+        upload_as_chunks(publication, bytes);
+    else
+        keep_patches(publication);
+    segments_free(chunks);
+    extent_map_new_chunks(map, &content->base.image.extents, chunks);
+    publication->anew_at = 0;
+    for (size_t i = 0; i < chunks->count; i++) {
+        struct segment *chunk = chunks->items[i];
+        if (chunk->state == SEGMENT_FAILED) /* in an earlier attempt */
+            segment_send_again(content->fs, content->outbox, &content->file, chunk);
+        if (chunk->state == SEGMENT_FAILED)
+            publication->error = content->outbox->failed;
+        if (chunk->state != SEGMENT_SENDING)
+            continue;
+        publication->pending++;
+        segment_wait(chunk, chunks_on_uploaded, publication);
+    }
+    chunks_on_uploaded(publication, 0);
+}
+
+static void compact_on_done(void *arg, int error)
+{
+    struct publication *publication = arg;
+    /* The time was not the writer's, and must not use up its retries after a conflict. */
+    publication->until_ns += fs_now_ns(publication->fs) - publication->compact_ns;
+    if (error == 0) {
+        publication->compacted = true;
+        segments_free(&publication->chunks);
+        extent_map_new_chunks(&publication->target.extents,
+                              &publication->content->base.image.extents, &publication->chunks);
+    }
+    publish_next(publication, PUBLISH_SYNC_DATA);
+}
+
+void publish_compact(struct publication *publication)
+{
+    static const struct extent_map no_chunks;
+    struct published *base = &publication->content->base;
+    struct chunk_refs no_refs = {0};
+    struct compaction_input input = {.file = publication->content->file,
+                                     .base = base->reference ? &base->image.extents : &no_chunks,
+                                     .refs = base->reference ? &base->named : &no_refs,
+                                     .target = &publication->target.extents,
+                                     .chunks = &publication->chunks};
+    publication->compacted = false;
+    publication->compact_ns = publication->fs->face.now_ns(publication->fs->face.arg);
+    /* While the entry is pending, the base's counts may already be those of the target. */
+    if (base->name_pending || publication->named ||
+        !compaction_run(&publication->compaction, publication->fs, &input, compact_on_done,
+                        publication))
+        publish_next(publication, PUBLISH_SYNC_DATA);
+    chunk_refs_free(&no_refs);
+}

@@ -1,0 +1,145 @@
+/* dir_seal: seals an empty directory before it is removed (see dir_seal.h).
+ *
+ *   1. List the directory. This gives the usual -ENOTEMPTY before anything is changed.
+ *   2. Set FLAG_CLOSING in its record. A mount that creates an entry there now waits, or recreates
+ *      the directory.
+ *   3. List it again, and clear the flag if it has an entry. This listing needs no round trip if
+ *      the replicas have granted a lease on the directory. */
+#include "fs/core/entries/dir_seal.h"
+#include "fs/core/entries/rename_intent.h"
+#include "fs/core/entries/dir_prefix.h"
+
+#include <stdlib.h>
+
+enum { INTENTS_MAX = 100 }; /* rename intent records to wait for */
+
+struct seal {
+    struct fs *fs;
+    struct slice key;
+    struct seen *seen;
+    int error; /* result of the second listing */
+    unsigned intents;
+    void (*listed)(struct seal *seal, int error);
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+static void seal_end(struct seal *seal, int error)
+{
+    seal->done(seal->arg, error);
+    free(seal);
+}
+
+static void seal_submit_list(struct seal *seal);
+
+static void seal_on_intent_resolved(void *arg, int error)
+{
+    struct seal *seal = arg;
+    if (error < 0)
+        seal->listed(seal, error);
+    else
+        seal_submit_list(seal);
+}
+
+static bool has_only_intents(const struct toystore_result *result)
+{
+    for (size_t i = 0; i < result->entry_count; i++)
+        if (!(result->entries[i].attributes.flags & TOYSTORE_FLAG_MOVING))
+            return false;
+    return true;
+}
+
+/* Calls seal->listed with 0 if the listing is empty, and otherwise with -ENOTEMPTY or the listing's
+ * error. A rename intent record does not count as an entry, so it is resolved and the listing
+ * repeated: the rename that moved the last entry away may have returned before its cleanup, or its
+ * mount may have died. */
+static void seal_on_list_reply(void *arg, const struct toystore_result *result)
+{
+    struct seal *seal = arg;
+    struct file_key scratch;
+    struct slice key;
+    if (result->status != TOYSTORE_OK || result->entry_count == 0) {
+        seal->listed(seal, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
+    } else if (has_only_intents(result) && seal->intents++ < INTENTS_MAX &&
+               name_join(dir_prefix_of(seal->seen, seal->key, &scratch),
+                         slice_from(result->entries[0].name), &key) == 0) {
+        rename_intent_wait(seal->fs, key, seal_on_intent_resolved, seal);
+        slice_free(key);
+    } else {
+        seal->listed(seal, -ENOTEMPTY);
+    }
+}
+
+static void seal_submit_list(struct seal *seal)
+{
+    struct file_key scratch;
+    struct slice prefix = dir_prefix_of(seal->seen, seal->key, &scratch);
+    struct toystore_request request = {
+        .type = TOYSTORE_LIST, .key = bytes_of(prefix), .limit = NAMES_AT_ONCE};
+    fs_submit(seal->fs, &request, seal_on_list_reply, seal);
+}
+
+/* Lists the directory, and calls `listed` with 0 if it is empty. */
+static void seal_list(struct seal *seal, void (*listed)(struct seal *, int error))
+{
+    seal->listed = listed;
+    seal_submit_list(seal);
+}
+
+static void seal_put_flag(struct seal *seal, uint32_t flag, toystore_done_fn *done)
+{
+    const struct seen *seen = seal->seen;
+    struct match match;
+    match_of(&match, &seen->op, seen->equal);
+    struct toystore_request request = put_over(seal->key, TOYSTORE_DIRECTORY, &match);
+    request.attributes = seen->attributes;
+    request.attributes.file = seen->file;
+    request.attributes.flags =
+        (dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING) | flag;
+    request.extra = bytes_of(blob_slice(seen->extra));
+    fs_submit(seal->fs, &request, done, seal);
+}
+
+static void seal_on_flag_cleared(void *arg, const struct toystore_result *result)
+{
+    struct seal *seal = arg;
+    (void)result; /* if the flag remains, the next create in the directory clears it */
+    seal_end(seal, seal->error);
+}
+
+static void seal_on_second_listing(struct seal *seal, int error)
+{
+    seal->error = error;
+    if (seal->error == 0)
+        seal_end(seal, 0);
+    else
+        seal_put_flag(seal, 0, seal_on_flag_cleared);
+}
+
+static void seal_on_flag_set(void *arg, const struct toystore_result *result)
+{
+    struct seal *seal = arg;
+    if (result->status != TOYSTORE_OK) {
+        seal_end(seal, result->status == TOYSTORE_CONFLICT ? -EAGAIN : error_of(result));
+        return;
+    }
+    seal->seen->op = result->op;
+    blob_unref(&seal->seen->equal);
+    seal_list(seal, seal_on_second_listing);
+}
+
+static void seal_on_first_listing(struct seal *seal, int error)
+{
+    if (error == 0)
+        seal_put_flag(seal, FLAG_CLOSING, seal_on_flag_set);
+    else
+        seal_end(seal, error);
+}
+
+void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
+              void (*done)(void *arg, int error), void *arg)
+{
+    struct seal *seal = base_alloc(sizeof *seal);
+    *seal = (struct seal){.fs = fs, .key = key, .seen = seen, .done = done, .arg = arg};
+    seal_list(seal, seal_on_first_listing);
+}

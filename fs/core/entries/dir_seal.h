@@ -1,0 +1,13 @@
+/* dir_seal: checks that a directory is empty, and seals it, before rmdir or a rename removes it. */
+#ifndef TOYSTORE_FS_ENTRIES_DIR_SEAL_H
+#define TOYSTORE_FS_ENTRIES_DIR_SEAL_H
+
+#include "fs/core/store/fs_priv.h"
+
+/* Seals the directory `seen` at `key` against new entries, and checks that it is empty. On success
+ * `seen` is updated to the sealed version. Both must remain valid until `done`. Errors: -ENOTEMPTY;
+ * -EAGAIN if the directory was changed concurrently and must be read again. */
+void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
+              void (*done)(void *arg, int error), void *arg);
+
+#endif

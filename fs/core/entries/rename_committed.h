@@ -1,0 +1,25 @@
+/* rename_committed: the names of directory renames that this mount has committed and answered, but
+ * whose intent records still exist (rename/finish.c). Other mounts must wait at such a record, or
+ * clean it up; this mount knows the entry that will replace it. */
+#ifndef TOYSTORE_FS_ENTRIES_RENAME_COMMITTED_H
+#define TOYSTORE_FS_ENTRIES_RENAME_COMMITTED_H
+
+#include "fs/core/entries/rename_intent.h"
+
+struct committed_name {
+    struct list link; /* in fs->decided, until the put that replaces the intent record is sent */
+    struct slice key;
+    struct toystore_op mark;
+    const struct saved_entry *comes;
+};
+
+/* Returns the committed rename at `key`, or NULL. The result is valid until the next event. */
+struct committed_name *rename_committed_at(struct fs *fs, struct slice key);
+/* Returns the entry that will replace the intent record, without a version. The caller frees it. */
+void rename_committed_entry(const struct committed_name *decided, struct seen *ret);
+/* Checks whether the intent record still exists. If not, another mount has cleaned it up, and may
+ * have changed the name since. */
+void rename_committed_check(struct fs *fs, const struct committed_name *decided,
+                            void (*done)(void *arg, bool stands), void *arg);
+
+#endif

@@ -1,0 +1,292 @@
+/* dir_recreate: recreates a directory that was removed while an entry was created in it. After
+ * putting an entry, a mount checks the parent before it replies, so that no file is left in a
+ * removed directory.
+ *
+ *   1. Find the directory by its entries' prefix. A renamed directory still exists. If rmdir has
+ *      only sealed it (FLAG_CLOSING), remove the seal.
+ *   2. If it is gone, choose a name: its last one, or a new one beside it if that is taken.
+ *   3. Put the name in the location record (entries/dir_location.c). A mount that loses this race
+ *      starts again, so that two mounts cannot recreate the directory under two names.
+ *   4. Put the directory, and read the location record again. If that has another name by now,
+ *      delete the new entry.
+ *   5. Check the directory's own parent in the same way. */
+#include "fs/core/entries/rename_intent.h"
+#include "fs/core/inodes/inode.h"
+#include "fs/core/store/xattr_list.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { CHECK_TRIES = 20 };
+
+struct revival {
+    struct fs *fs;
+    struct blob *prefix;                      /* key prefix of the directory's entries */
+    struct inode *inode;                      /* held; NULL: not known here */
+    struct slice name;                        /* owned: the key at which it is recreated */
+    struct toystore_op location_op, entry_op; /* versions of the location record and our entry */
+    unsigned tries;
+    struct waitq waiters;      /* wait for the check in progress */
+    struct waitq next_waiters; /* wait for the next check: this one may predate their puts */
+};
+
+static void revival_free(struct revival *revival)
+{
+    if (revival->inode)
+        inode_release(revival->inode);
+    slice_free(revival->name);
+    blob_unref(&revival->prefix);
+    free(revival);
+}
+
+void parents_free(struct fs *fs)
+{
+    MAP_EACH(entry, &fs->inodes->parents)
+    {
+        struct revival *revival = entry->value;
+        waitq_discard(&revival->waiters);
+        waitq_discard(&revival->next_waiters);
+        revival_free(revival);
+    }
+    map_free(&fs->inodes->parents);
+}
+
+static void check_start(struct revival *revival);
+
+static void check_finish(struct revival *revival)
+{
+    struct waitq ended = {0};
+    waitq_move(&ended, &revival->waiters);
+    waitq_move(&revival->waiters, &revival->next_waiters);
+    if (!waitq_empty(&revival->waiters)) {
+        revival->tries = 0;
+        check_start(revival);
+    } else {
+        map_remove(&revival->fs->inodes->parents, blob_slice(revival->prefix));
+        revival_free(revival);
+    }
+    waitq_wake(&ended, 0);
+}
+
+static void check_retry(struct revival *revival)
+{
+    if (revival->tries < CHECK_TRIES)
+        check_start(revival);
+    else
+        check_finish(revival);
+}
+
+/* ---- recreating the directory ---- */
+
+static void recreate_on_parent_checked(void *arg, int error)
+{
+    (void)error;
+    check_finish(arg);
+}
+
+/* Gives the inode the recreated name, then checks the directory's own parent, which may be gone
+ * too. */
+static void recreate_finish(struct revival *revival)
+{
+    if (revival->inode)
+        inode_add_name(revival->inode, revival->name);
+    parent_check(revival->fs, revival->name, recreate_on_parent_checked, revival);
+}
+
+static void check_on_undo_put(void *arg, const struct toystore_result *result)
+{
+    (void)result; /* CONFLICT: it has been renamed since */
+    check_retry(arg);
+}
+
+/* Finishes the recreation, unless the location record now has another name. Then another mount has
+ * recreated the directory elsewhere, so this deletes our entry and retries the check. */
+static void recreate_on_location_reread(void *arg, int error, struct slice key,
+                                        const struct toystore_op *location_op)
+{
+    struct revival *revival = arg;
+    (void)location_op;
+    if (error < 0 || slice_equal(key, revival->name)) {
+        recreate_finish(revival);
+        return;
+    }
+    fs_delete(revival->fs, revival->name, &revival->entry_op, check_on_undo_put, revival);
+}
+
+static void recreate_on_put(void *arg, const struct toystore_result *result)
+{
+    struct revival *revival = arg;
+    revival->entry_op = result->op;
+    if (result->status == TOYSTORE_CONFLICT)
+        check_retry(revival);
+    else if (result->status != TOYSTORE_OK)
+        check_finish(revival);
+    else if (dir_renames_supported(revival->fs))
+        dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_reread,
+                          revival);
+    else
+        recreate_finish(revival);
+}
+
+static struct toystore_attributes recreated_attributes(const struct revival *revival)
+{
+    struct fs *fs = revival->fs;
+    const struct inode *inode = revival->inode;
+    /* If its former permissions are unknown, only a private directory is sure to add none. */
+    struct toystore_attributes attributes = {
+        .mode = S_IFDIR | 0700, .uid = fs->config.root_uid, .gid = fs->config.root_gid};
+    if (inode && inode->seen.kind == TOYSTORE_DIRECTORY)
+        attributes = inode->seen.attributes;
+    /* A known directory keeps its FILEID, so that its location record still leads to it. */
+    if (inode == NULL)
+        attributes.file = fs->face.op_new(fs->face.arg);
+    attributes.mtime_ns = attributes.ctime_ns = attributes.atime_ns = fs_wall_ns(fs);
+    return attributes;
+}
+
+/* Puts the recreated directory's entry at the chosen name, always with an explicit prefix: the
+ * protocol version that allows directory renames may be becoming active just now (ask_put.c). */
+static void recreate_put(struct revival *revival)
+{
+    struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, NULL);
+    request.attributes = recreated_attributes(revival);
+    struct blob *value = dir_prefix_encode(blob_slice(revival->prefix));
+    request.attributes.flags = TOYSTORE_FLAG_PREFIX;
+    request.value = bytes_of(blob_slice(value));
+    if (revival->inode && xattr_of_extra(blob_slice(revival->inode->seen.extra)).size > 0)
+        request.extra = bytes_of(blob_slice(revival->inode->seen.extra));
+    fs_submit(revival->fs, &request, recreate_on_put, revival);
+    blob_unref(&value);
+}
+
+static void remove_seal(struct revival *revival, const struct seen *seen)
+{
+    struct match match;
+    match_of(&match, &seen->op, seen->equal);
+    struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, &match);
+    request.attributes = seen->attributes;
+    request.extra = bytes_of(blob_slice(seen->extra));
+    request.attributes.flags =
+        dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
+    fs_submit(revival->fs, &request, check_on_undo_put, revival);
+}
+
+/* ---- choosing the name ---- */
+
+static void recreate_on_location_put(void *arg, int error)
+{
+    struct revival *revival = arg;
+    if (error == -EEXIST)
+        check_retry(revival);
+    else if (error < 0)
+        check_finish(revival);
+    else
+        recreate_put(revival);
+}
+
+/* Appends ".restored-N" to a name that is taken by another file, or by a directory that was renamed
+ * over it. */
+static void use_restored_name(struct revival *revival)
+{
+    struct buf name = {0};
+    char suffix[32];
+    snprintf(suffix, sizeof suffix, ".restored-%llx",
+             (unsigned long long)revival->inode->seen.file.sequence + revival->tries);
+    buf_append(&name, revival->name.data, revival->name.size);
+    buf_append(&name, suffix, strlen(suffix));
+    slice_replace(&revival->name, buf_slice(&name));
+    buf_free(&name);
+}
+
+static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
+{
+    struct revival *revival = arg;
+    struct inode *inode = revival->inode;
+    if (error == 0 && op_equal(&seen->file, &inode->seen.file)) { /* already recreated */
+        inode_add_name(inode, revival->name);
+        check_retry(revival);
+        return;
+    }
+    if (error < 0 && error != -ENOENT) {
+        check_finish(revival);
+        return;
+    }
+    if (error == 0)
+        use_restored_name(revival);
+    dir_location_write(revival->fs, &inode->seen.file, revival->name, &revival->location_op,
+                       recreate_on_location_put, revival);
+}
+
+/* Chooses the name at which to recreate a missing directory, from its location record or else its
+ * last known name, and reads that name to see whether it is free. */
+static void recreate_on_location_read(void *arg, int error, struct slice key,
+                                      const struct toystore_op *location_op)
+{
+    struct revival *revival = arg;
+    if (error < 0) {
+        check_finish(revival);
+        return;
+    }
+    revival->location_op = *location_op;
+    slice_replace(&revival->name, key.size ? key : inode_key(revival->inode));
+    dentry_stat(revival->fs, revival->name, 0, recreate_on_name_read, revival);
+}
+
+/* ---- checking that the directory exists ---- */
+
+static void check_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct revival *revival = arg;
+    bool renames_enabled = dir_renames_supported(revival->fs);
+    if (revival->inode)
+        slice_replace(&revival->name, inode_key(revival->inode));
+    if (error == 0 && (seen->attributes.flags & FLAG_CLOSING))
+        remove_seal(revival, seen);
+    else if (renames_enabled && (error == -ENOENT || error == -ESTALE))
+        dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_read,
+                          revival);
+    else if (error == -ENOENT)
+        recreate_put(revival);
+    else
+        check_finish(revival);
+}
+
+/* Starts checking that the directory exists, by reading its entry from the store. Once directories
+ * can be renamed, the prefix no longer gives the name, so a directory without an inode cannot be
+ * checked. */
+static void check_start(struct revival *revival)
+{
+    struct fs *fs = revival->fs;
+    bool by_name = !dir_renames_supported(fs);
+    revival->tries++;
+    if (revival->inode)
+        inode_revalidate_attr(revival->inode, 0, check_on_read, revival);
+    else if (by_name)
+        dentry_stat(fs, blob_slice(revival->prefix), 0, check_on_read, revival);
+    else
+        check_finish(revival);
+}
+
+void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg)
+{
+    struct slice prefix = key_parent_of(key);
+    if (prefix.size == 0) {
+        if (done)
+            done(arg, 0);
+        return;
+    }
+    struct revival *revival = map_get(&fs->inodes->parents, prefix);
+    if (revival) {
+        waitq_add(&revival->next_waiters, done, arg);
+        return;
+    }
+    revival = base_alloc(sizeof *revival);
+    *revival =
+        (struct revival){.fs = fs, .prefix = blob_copy(prefix), .inode = directory_at(fs, prefix)};
+    revival->name = slice_of(base_string(prefix), prefix.size);
+    waitq_add(&revival->waiters, done, arg);
+    if (revival->inode)
+        inode_hold(revival->inode);
+    map_put(&fs->inodes->parents, prefix, revival);
+    check_start(revival);
+}

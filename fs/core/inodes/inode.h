@@ -1,0 +1,457 @@
+/* inode: the in-memory inodes (files, directories, links) that the kernel addresses by node id, and
+ * their open handles. An open regular file has one content, shared by all handles and names.
+ *
+ * An inode stands for a file (FILEID), not for a name: it follows its file through a rename, and
+ * all hard links lead to the same inode. A sibling after a network partition has its own inode. So
+ * do two inline files that share a FILEID after an interrupted rename; the first that needs a file
+ * record gets a new FILEID (content/publish_record.c). */
+#ifndef TOYSTORE_FS_INODES_INODE_H
+#define TOYSTORE_FS_INODES_INODE_H
+
+#include "fs/core/content/content.h"
+#include "fs/core/entries/look.h"
+
+#include <fcntl.h>
+
+enum control {
+    CONTROL_NONE,
+    CONTROL_ROOT,
+    CONTROL_REPORT,
+    CONTROL_LOCATE,
+    CONTROL_CONFLICTS,
+    CONTROL_AT,
+    CONTROL_SNAPSHOT
+};
+
+/* The kernel's dentry for a directory: the parent's node id, and a hash of the key. */
+struct dir_dentry {
+    uint64_t parent, key;
+};
+
+enum { PATH_PREFETCH_LOOKUPS = 3 };
+/* The latest lookups in a directory, for path prefetch (inodes/path_prefetch.c). */
+struct path_prefetch {
+    uint64_t next[PATH_PREFETCH_LOOKUPS]; /* the nodes found, newest first; 0: none */
+    bool differs;                         /* a lookup has missed, or has found a different node */
+    uint64_t asked_ns;                    /* time of the last prefetch */
+    uint64_t used_ns;                     /* time of the last request for this inode */
+};
+
+/* The last lookup that found a file. */
+struct found_by {
+    uint32_t thread;
+    uint64_t key; /* a hash */
+    uint64_t at_ns;
+};
+
+/* A key that leads to an inode. */
+struct name {
+    struct list link;
+    struct slice key; /* owned */
+};
+
+struct inode {
+    struct fs *fs;
+    uint64_t id;           /* the node id that the kernel uses */
+    pool_handle slot;      /* equals `id`, unless the node id is persistent (-o export) */
+    uint32_t generation;   /* of a persistent node id */
+    uint64_t noted;        /* hash of the key at which its NFS handle finds it; 0: unknown */
+    uint64_t lookups;      /* the kernel's lookup count */
+    struct list known;     /* in fs->inodes->known */
+    unsigned busy;         /* references from requests, handles and the content */
+    uint64_t number;       /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
+    bool is_second;        /* an interrupted rename left its FILEID at another name too */
+    struct list names;     /* the first is used to read the inode from the store */
+    struct slice prefix;   /* owned: key prefix of a directory's entries; NULL: its key */
+    uint64_t named_ns;     /* when it last got a name */
+    uint64_t put_ns;       /* when this mount's last put of it was acknowledged */
+    struct rename_pin pin; /* local renames in progress */
+    unsigned links_before; /* link count before the last local unlink of a hard link */
+    uint64_t unlinked_ns;  /* when that unlink was answered; UINT64_MAX: in progress */
+    bool gone;             /* no known name leads to it any more, or it has none yet */
+    bool removed;          /* a directory or open file that a search did not find */
+    struct seen seen;
+    struct list valued;        /* in fs->inodes->valued, when seen.value is kept */
+    struct content *content;   /* open or with unpublished changes; else NULL */
+    uint64_t told;             /* the version whose attributes the kernel has; 0: none */
+    struct dir_dentry told_at; /* a directory's dentry (inodes/dir_dentry.c) */
+    struct path_prefetch way;
+    struct found_by found_by;
+    bool watched;         /* an inotify or fanotify watch is, or was, on it (changes/watched.c) */
+    bool shown;           /* the last lookup at `told_at` returned this inode */
+    uint64_t pages;       /* the version in the kernel's page cache; 0: unknown */
+    unsigned paged_opens; /* handles that use the page cache */
+    unsigned dropping;    /* page cache invalidations in progress */
+    struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
+    int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
+    enum control control;
+    uint64_t moment_us;            /* CONTROL_SNAPSHOT: the snapshot's time */
+    bool moment_entered;           /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
+    struct file_locks *locked;     /* locks/locks.h; NULL: not locked recently */
+    struct lock_hints *lock_hints; /* fs/locks allocates it; freed with the inode; may be NULL */
+    bool has_mutexes;              /* an LMDB lock file, which processes use as shared memory */
+};
+
+/* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
+enum { RETRIES = 16 };
+struct open_retry {
+    uint32_t thread;
+    uint64_t until_ns;
+    uint64_t node; /* result of the repeated lookup; 0: none yet */
+};
+
+/* The inode table of a file system. */
+struct inodes {
+    struct pool all, handles;
+    struct map by_key;    /* inodes, by the keys of their names */
+    struct map by_prefix; /* directories */
+    struct map by_place;  /* directories, by kernel dentry (dir_dentry.c) */
+    struct map by_file;   /* inodes of files, by FILEID */
+    struct map by_node;   /* inodes with a persistent node id */
+    struct map touched;   /* pending updates of directory times, by prefix (dir_times.c) */
+    struct map parents;   /* parent checks in progress, by prefix (dir_recreate.c) */
+    struct list unsynced; /* recently put names, oldest first (unsynced.c) */
+    size_t unsynced_count;
+    struct list second_looks; /* rechecks of removed directories (second_look.c) */
+    struct list known;        /* non-directories that the kernel caches, in LRU order */
+    size_t known_count;
+    size_t freed;        /* inodes freed since the last malloc_trim() (evict.c) */
+    uint64_t trim_timer; /* 0: no malloc_trim() is scheduled */
+    struct list valued;  /* inodes that cache their value */
+    size_t valued_bytes;
+    struct open_retry retries[RETRIES]; /* indexed by thread id (requests/open.c) */
+};
+
+/* ---- inodes/table.c ---- */
+
+/* Creates the inode table and the root inode. */
+void inodes_new(struct fs *fs);
+
+void inodes_free(struct fs *fs);
+
+/* ---- inodes/inode.c ---- */
+
+/* Returns the inode with this node id; NULL if the id is stale. */
+struct inode *inode_get(struct fs *fs, uint64_t id);
+
+struct inode *inode_at(struct fs *fs, struct slice key);
+
+/* Returns the inode with this FILEID; NULL if none is known. */
+struct inode *inode_of_file(struct fs *fs, const struct toystore_op *file);
+
+/* Returns the inode of the file `seen` if `key` is its name, or if it was opened under `key` and a
+ * lookup has since found another file there. NULL: there is no such inode. */
+struct inode *inode_named(struct fs *fs, struct slice key, const struct seen *seen);
+
+/* Creates an inode without a name, and returns a reference to it. */
+struct inode *inode_new(struct fs *fs);
+
+/* Gives the inode a persistent node id, derived from its FILEID. Call it before the first
+ * lookup. */
+void inode_assign_persistent_id(struct inode *inode);
+
+void inode_hold(struct inode *inode);
+void inode_release(struct inode *inode);
+/* Returns the key of the inode's first name; empty for the root, or if it has no name. */
+struct slice inode_key(const struct inode *inode);
+/* Returns the key prefix of a directory's entries. */
+struct slice inode_prefix(const struct inode *inode);
+/* Returns the directory whose entries have this prefix; NULL if none is known. */
+struct inode *directory_at(struct fs *fs, struct slice prefix);
+/* Replaces a directory's prefix with its parent's. Returns false at the root, and if the parent is
+ * unknown. Outdated inodes can form a cycle, so a walk must end at DIRECTORY_DEPTH_MAX. */
+bool directory_step_up(struct fs *fs, struct slice *prefix);
+enum { DIRECTORY_DEPTH_MAX = 4096 };
+/* Makes this inode the one that directory_at() returns, if its directory has several inodes. Call
+ * it before creating an entry in the directory: the kernel will not forget this inode during the
+ * request. */
+void directory_used(struct inode *inode);
+/* Makes `key` a name of this inode, and of no other. */
+void inode_add_name(struct inode *inode, struct slice key);
+/* Removes `key` from the inode's names. */
+void inode_remove_name(struct inode *inode, struct slice key);
+/* Changes the inode's FILEID. An open file keeps its inode number, because programs compare the
+ * results of fstat and stat. */
+void inode_set_file_id(struct inode *inode, const struct toystore_op *file);
+
+/* Caches a copy of `seen`. An attributes-only read of the cached version just renews its age. */
+void inode_cache_version(struct inode *inode, const struct seen *seen);
+/* Caches the version in a reply from the store, unless the reply may be older than the cache. */
+void inode_cache_reply(struct inode *inode, const struct seen *seen);
+/* Caches a version that this mount has just put, as already expired. Replies to reads that started
+ * earlier will not replace it. */
+void inode_cache_own_put(struct inode *inode, const struct seen *seen);
+
+/* Returns true if the cached version is recent enough to use without revalidation. */
+bool inode_fresh(const struct inode *inode);
+
+/* Marks the cached version as expired. */
+void inode_expire(struct inode *inode);
+
+/* Returns true if the inode is unlinked. A directory without a name may have been renamed by
+ * another mount, so it counts only after a search has failed. */
+static inline bool inode_is_unlinked(const struct inode *inode)
+{
+    return inode->gone && (inode->removed || inode->seen.kind != TOYSTORE_DIRECTORY);
+}
+/* Returns true if `seen` is any version of the inode's file. */
+bool inode_is(const struct inode *inode, const struct seen *seen);
+/* Finds or creates the inode for the entry `seen` at `key`, and returns a reference. `parent` is
+ * the node under which the kernel gets the entry; 0 if the kernel does not get it. */
+struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen);
+/* Returns a reference to the inode's content. If there is none, creates one, not yet loaded. */
+struct content *inode_content(struct inode *inode);
+
+/* ---- inodes/rename_pin.c ---- */
+/* Pins the inode for a rename and stores a reference in `*ret`, until rename_unpin(). Does
+ * nothing if `*ret` is already set, or if `inode` is NULL or a directory. */
+void rename_pin(struct inode **ret, struct inode *inode);
+void rename_unpin(struct inode **held);
+static inline bool inode_is_pinned(const struct inode *inode)
+{
+    return inode->pin.count > 0;
+}
+/* If a rename has pinned the inode, returns true and calls `done` after the rename. Otherwise, or
+ * if `inode` is NULL, returns false and never calls `done`. */
+bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
+
+/* ---- inodes/open_state.c ---- */
+/* Returns true if the loaded content takes precedence over the store: it has unpublished changes,
+ * is being published, or has lost its name. */
+bool inode_has_local_state(const struct inode *inode);
+/* Switches an open file to the newest version, `seen`. Unless that version only appends, the switch
+ * requires that no reader is in the middle of the old one, because the kernel has read ahead.
+ * `done` may run synchronously. An error changes nothing. */
+void inode_switch_version(struct inode *inode, const struct seen *seen,
+                          void (*done)(void *arg, int error), void *arg);
+
+/* Updates the inode's cached version after its content was published. */
+void inode_published(struct inode *inode);
+
+/* Sets the ctime of the inode and of its open content, after its names have changed. */
+void inode_names_changed(struct inode *inode, int64_t ctime_ns);
+
+/* ---- inodes/kernel_cache.c ---- */
+
+/* Returns the number of bytes that the file occupies in the store. */
+uint64_t inode_stored(const struct inode *inode);
+
+void inode_stat(const struct inode *inode, struct stat *attr);
+/* Fills `attr` for a reply to the kernel, which caches attributes briefly, and records the version
+ * for inode_invalidate_attr(). */
+void inode_reply_attr(struct inode *inode, struct stat *attr);
+/* Like inode_reply_attr(), but reports the earlier link count if the request arrived, at
+ * `asked_ns`, before the reply to this mount's last unlink of a hard link. */
+void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr);
+
+/* Answers a request with the inode's node id and attributes, and counts that as a lookup. */
+void answer_entry(struct inode *inode, fs_done_fn *done, void *arg);
+
+/* Invalidates the kernel's cached attributes if they are not those of the current version. */
+void inode_invalidate_attr(struct inode *inode);
+/* Invalidates a range of the kernel's page cache (size 0: to the end). Calls `done` (may be NULL)
+ * when the pages are gone, possibly synchronously. */
+void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
+                      void *arg);
+/* Invalidates the kernel's attributes and a range of its pages after a request that changes data
+ * has failed: the kernel keeps the bytes of a refused write, and skips its own invalidation after
+ * a failed copy. Calls `done` like inode_drop_pages(), but after `wait_ms` at the latest unless
+ * that is 0: if the request holds the lock of a page, the invalidation can end only after the
+ * reply. */
+void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsigned wait_ms,
+                       void (*done)(void *arg), void *arg);
+/* Calls `done` when all earlier page invalidations have completed, possibly synchronously. */
+void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
+
+/* ---- inodes/page_diff.c: page copies, so that writeback stores only the changed bytes ---- */
+/* Starts keeping page copies, until the file is closed. Returns true if this call started it; the
+ * kernel's present pages are then invalidated. */
+bool page_diff_begin(struct inode *inode);
+void page_diff_end(struct inode *inode);
+/* These three update the page copies after a read, a write or the zeroing of a range, so that the
+ * copies match the kernel's pages. */
+void page_diff_note_read(struct inode *inode, uint64_t offset, const struct iovec *iov,
+                         size_t count);
+void page_diff_note_write(struct inode *inode, uint64_t offset, struct slice bytes);
+void page_diff_note_zeroed(struct inode *inode, uint64_t first, uint64_t end);
+/* Applies a writeback from the kernel to the file's content, like content_write(), but skips the
+ * bytes that equal the page's copy. */
+void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes, unsigned how);
+
+/* ---- inodes/revalidate.c ---- */
+/* Reads the inode from the store, under any name that still leads to it: another mount may have
+ * renamed it, or removed a hard link. Errors: -ENOENT if no name is left; -ESTALE if the name now
+ * refers to another file (both mark a directory as `removed`); -EBUSY if other mounts rename a
+ * directory faster than it can be found. */
+void inode_revalidate(struct inode *inode, dentry_read_done_fn *done, void *arg);
+/* Like inode_revalidate(), but reads only the attributes, with dentry_stat(). */
+void inode_revalidate_attr(struct inode *inode, unsigned deadline_ms, dentry_read_done_fn *done,
+                           void *arg);
+/* Returns true for an open file that has lost all names known to this mount, but may have
+ * others. */
+bool inode_needs_search(const struct inode *inode);
+
+/* ---- inodes/path_prefetch.c ---- */
+/* Records a lookup in the directory. `found` is NULL if the name did not exist. */
+void path_prefetch_record(struct inode *directory, const struct inode *found);
+/* Prefetches the entries that were last looked up below the inode, if their leases have expired.
+ * Call it at each request for the inode. */
+void path_prefetch_start(struct inode *inode);
+
+/* ---- inodes/dir_dentry.c: directories, by kernel dentry (parent node and key) ---- */
+/* Returns the directory that the kernel last got for this dentry; NULL if none. */
+struct inode *dir_dentry_get(struct fs *fs, uint64_t parent, struct slice key);
+/* Records the directory's dentry, at its first lookup or after a rename by the kernel. */
+void dir_dentry_set(struct inode *inode, uint64_t parent, struct slice key);
+
+/* Removes the directory from the dentry index, when the kernel has forgotten it. */
+void dir_dentry_clear(struct inode *inode);
+
+/* Records the result of a lookup of this dentry. `found` is NULL if it was not a directory. */
+void dir_dentry_note_lookup(struct fs *fs, uint64_t parent, struct slice key,
+                            const struct inode *found);
+/* Returns the node of the directory that the kernel now has at this dentry; 0 if none. */
+uint64_t dir_dentry_current_node(struct fs *fs, uint64_t parent, struct slice key);
+/* Returns true if `seen`, which is about to be removed or replaced, is not the directory `node`.
+ * The kernel would then mark the wrong directory as dead. */
+bool dir_dentry_is_stale(struct fs *fs, uint64_t node, const struct seen *seen);
+
+/* ---- inodes/evict.c ---- */
+/* Counts a lookup that returns the inode to the kernel. The first one may change `inode->id`. */
+void inode_count_lookup(struct inode *inode);
+/* Asks the kernel, asynchronously, to drop the dentries of a file. */
+void inode_forget_names(const struct inode *inode);
+
+/* Asks the kernel, asynchronously, to drop the file's dentry for `key`. */
+void inode_forget_name(const struct inode *inode, struct slice key);
+
+/* Removes an inode that is about to be freed from the LRU list. After many such inodes, schedules
+ * the return of free memory to the system. */
+void inode_note_freed(struct inode *inode);
+
+/* Returns true if dropping a dentry with this name could unmount a file system at or below it. */
+bool name_mounted(const struct fs *fs, struct slice name);
+
+/* ---- requests/change.c ---- */
+/* Applies the changes to the inode's file or directory, and takes ownership of the data that they
+ * refer to. `by_handle`: they come through an open file, whose close reports failures. `thread` is
+ * the caller; 0 if unknown. Errors: -EPERM or -EROFS if the inode cannot be changed. */
+void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
+                  uint32_t thread, void (*done)(void *arg, int error), void *arg);
+
+/* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
+/* Schedules an update of the directory's times, because an entry was created or removed at `at_ns`.
+ * `known_ns` is the directory's present time; 0 if unknown. */
+void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns);
+/* Returns the stored time `known_ns`, adjusted for a pending local update. */
+int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns);
+/* Discards the pending update, because a program sets the times explicitly. Calls `done` when no
+ * put of the times is in flight, possibly synchronously. */
+void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                       void *arg);
+/* Restarts the delay of the pending update, whose put would conflict with the directory's removal.
+ * Calls `done` when no put is in flight. If the directory stays, dir_times_put_now() ends the
+ * delay. */
+void dir_times_postpone(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                        void *arg);
+void dir_times_put_now(struct fs *fs, struct slice directory);
+/* Puts the pending update now, durably. Calls `done` when no put is in flight, possibly
+ * synchronously. */
+void dir_times_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
+                    void *arg);
+void dir_times_flush(struct fs *fs); /* puts all pending updates now */
+void dir_times_free(struct fs *fs);
+
+/* ---- inodes/parent.c: effects of an entry on its directory, and the reverse ---- */
+/* Records that the entry `key` changed at `at_ns`: schedules an update of its directory's times,
+ * and remembers the name for an fsync of that directory. */
+void parent_changed(struct fs *fs, struct slice key, int64_t at_ns);
+void parents_free(struct fs *fs);
+/* Returns the initial attributes of a new entry in `parent`. The caller owns the extended
+ * attributes (NULL: none). */
+struct toystore_attributes fresh_attributes(struct inode *parent, mode_t mode,
+                                            struct fs_caller caller, struct blob **ret_xattrs);
+
+/* ---- inodes/unsynced.c: names that this mount put recently, for an fsync of their directory
+ * ---- */
+struct firm;
+void unsynced_note(struct fs *fs, struct slice key);
+void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm);
+/* Forgets the directory's names that were put before `asked_ns`, which are now durable. */
+void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns);
+void unsynced_free(struct fs *fs);
+
+/* ---- inodes/second_look.c ---- */
+enum removal_quorum {
+    REMOVAL_MAYBE_SLOPPY,
+    REMOVAL_STRICT
+}; /* of the listing that found it empty */
+/* Schedules another listing of a directory after rmdir. If a concurrent create has left an entry in
+ * it, the directory is recreated. */
+void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum);
+void second_looks_free(struct fs *fs);
+
+/* ---- handles ---- */
+struct dir;
+
+struct handle {
+    uint64_t id;
+    struct inode *inode; /* held */
+    struct content *content;
+    int flags;
+    bool redirection; /* a FLUSH before the first WRITE: a shell's > */
+    bool written, flushed, made, truncates, direct;
+    bool unconfirmed;       /* no program has seen a result for its acknowledged changes yet */
+    bool reading;           /* has started reading, and has not reached the end */
+    bool lock_lost;         /* another mount may have taken its lock */
+    uint32_t pid;           /* the thread that opened it */
+    uint32_t process;       /* that thread's process; 0: unknown */
+    bool traced;            /* `process` has been looked up */
+    uint64_t truncated;     /* number of its truncation among the content's changes */
+    uint64_t failures_told; /* how many of the content's failures were reported to it */
+    int owed;           /* a write reported this earlier failure; fsync and close report it too */
+    uint64_t read_next; /* offset of the next sequential read */
+    char *text;         /* the text of a control file */
+    struct dir *dir;
+};
+
+/* ---- inodes/handle.c ---- */
+
+/* Creates a handle for one open of the inode. Returns NULL if too many handles are open. */
+struct handle *handle_new(struct inode *inode, int flags);
+
+/* Returns the handle with this id; NULL if it has been closed. */
+struct handle *handle_get(const struct fs *fs, uint64_t id);
+
+void handle_free(struct fs *fs, struct handle *handle);
+static inline bool handle_writable(const struct handle *handle)
+{
+    return (handle->flags & O_ACCMODE) != O_RDONLY;
+}
+/* Returns the result of an operation on the handle: `error`, or else a background failure that was
+ * not yet reported to it. A handle that has not written gets such a failure only if `whole` is set,
+ * as for fsync, which covers the whole file. `handle` may be NULL. */
+int handle_result(const struct handle *handle, int error, bool whole);
+/* Returns the error with which a new operation on the handle must fail, or 0: -EIO after a lost
+ * lock, or else a background failure, as handle_result() does. If a chunk could not be stored, this
+ * discards the unpublished changes. */
+int handle_failure(const struct handle *handle);
+/* If `error` is negative, marks all failures so far as reported to the handle. Returns `error`.
+ * Call it for a write or fsync, but not for FLUSH: a child process closes its inherited descriptors
+ * at exec and exit without checking the result. */
+int handle_mark_reported(struct handle *handle, int error);
+
+/* Call it when the handle ends. If no program has learned what has become of its changes, reports
+ * their loss, now or when it happens. */
+void handle_leave_changes(struct handle *handle);
+
+/* Returns true if the handle's FLUSH or RELEASE must publish the file's content. */
+bool handle_close_publishes(const struct handle *handle);
+
+/* ---- dir_recreate.c ---- */
+/* Call after creating `key`: checks that its parent exists, and recreates it otherwise. Calls
+ * `done` (may be NULL) with 0 when the parent exists or cannot be checked, possibly synchronously.
+ */
+void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
+
+#endif

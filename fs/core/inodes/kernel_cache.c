@@ -1,0 +1,203 @@
+/* kernel_cache: the attributes that the kernel gets for an inode, and the invalidation of its
+ * cached attributes and pages. */
+#include "fs/core/inodes/inode.h"
+
+#include "base/hash.h"
+
+#include <stdlib.h>
+
+static struct timespec timespec_of(int64_t ns)
+{
+    struct timespec time = {.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
+    if (time.tv_nsec < 0) {
+        time.tv_nsec += 1000000000;
+        time.tv_sec--;
+    }
+    return time;
+}
+
+/* Returns st_ino. A sibling has its own, or cp would take it for the file that it is to replace. */
+static uint64_t number_of(const struct inode *inode)
+{
+    if (inode == inode->fs->root)
+        return FS_ROOT;
+    if (inode->control != CONTROL_NONE)
+        return ino_of_key(inode_key(inode));
+    if (inode->number != 0)
+        return inode->number;
+    return ino_of(inode->seen.sibling ? &inode->seen.op : &inode->seen.file);
+}
+
+static bool content_loaded(const struct inode *inode)
+{
+    return inode->content && inode->content->loaded;
+}
+
+uint64_t inode_stored(const struct inode *inode)
+{
+    const struct content *content = content_loaded(inode) ? inode->content : NULL;
+    bool large = content ? !content_small(content) : inode->seen.kind == TOYSTORE_REFERENCE;
+    if (!large) /* an inline file has no holes in the store */
+        return content ? content->view.attributes.size : inode->seen.attributes.size;
+    return content ? content->view.extents.bytes : inode->seen.stored;
+}
+
+void inode_stat(const struct inode *inode, struct stat *attr)
+{
+    const struct content *content = content_loaded(inode) ? inode->content : NULL;
+    const struct toystore_attributes *from =
+        content ? &content->view.attributes : &inode->seen.attributes;
+    int64_t mtime_ns = from->mtime_ns, ctime_ns = from->ctime_ns;
+    if (S_ISDIR(from->mode) && !inode_is_unlinked(inode)) {
+        mtime_ns = dir_times_effective(inode->fs, inode_prefix(inode), mtime_ns);
+        ctime_ns = dir_times_effective(inode->fs, inode_prefix(inode), ctime_ns);
+    }
+    unsigned links = inode->seen.links;
+    if (links == 0 && !inode_is_unlinked(inode))
+        links = 1;
+    *attr = (struct stat){
+        .st_ino = number_of(inode),
+        .st_mode = from->mode,
+        .st_nlink = links,
+        .st_uid = from->uid,
+        .st_gid = from->gid,
+        .st_rdev = S_ISREG(from->mode) ? 0 : from->rdev, /* a file's rdev describes holes */
+        .st_size = (off_t)from->size,
+        .st_blksize = 4096,
+        .st_blocks = (blkcnt_t)((inode_stored(inode) + 511) / 512),
+        .st_atim = timespec_of(from->atime_ns),
+        .st_mtim = timespec_of(mtime_ns),
+        .st_ctim = timespec_of(ctime_ns)};
+    if (inode->seen.sibling)
+        attr->st_mode &= ~(mode_t)0222;
+}
+
+static uint64_t version_of(const struct inode *inode)
+{
+    const struct seen *seen = &inode->seen;
+    struct toystore_op ops[2] = {seen->file,
+                                 op_none(&seen->record_op) ? seen->op : seen->record_op};
+    return content_loaded(inode) ? content_version(inode->content)
+                                 : hash64(slice_of(ops, sizeof ops)) | 1;
+}
+
+void inode_reply_attr(struct inode *inode, struct stat *attr)
+{
+    inode_stat(inode, attr);
+    inode->told = version_of(inode);
+}
+
+/* Fills `attr` for a reply to a request that arrived at `asked_ns`, with the earlier link count if
+ * the request raced with an unlink. The kernel decrements its link count when the unlinking thread
+ * gets the reply, and refuses link() at zero. So a request from before the reply gets the old
+ * count; if its own reply comes after the decrement, the kernel ignores it. */
+void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
+{
+    inode_reply_attr(inode, attr);
+    if (asked_ns < inode->unlinked_ns)
+        attr->st_nlink = inode->links_before;
+}
+
+/* Invalidates the kernel's cached attributes if they are not those of the current version. The age
+ * of the reply does not matter: the kernel's timeout starts when the calling thread runs again. */
+void inode_invalidate_attr(struct inode *inode)
+{
+    struct fs *fs = inode->fs;
+    if (inode->told != 0 && inode->told != version_of(inode) && fs->config.invalidate)
+        fs->config.invalidate(fs->config.arg, inode->id);
+    inode->told = 0;
+}
+
+struct page_drop {
+    struct inode *inode; /* held */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void drop_pages_on_done(void *arg)
+{
+    struct page_drop ended = *(struct page_drop *)arg;
+    free(arg);
+    ended.inode->dropping--;
+    if (ended.done)
+        ended.done(ended.arg);
+    inode_release(ended.inode);
+}
+
+/* Invalidates a range of the kernel's page cache, then calls `done`. Clearing `pages` makes the
+ * next open discard the page cache. */
+void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
+                      void *arg)
+{
+    struct fs *fs = inode->fs;
+    inode->pages = 0;
+    if (fs->config.drop_pages == NULL || inode->paged_opens == 0) {
+        if (done)
+            done(arg);
+        return;
+    }
+    struct page_drop *drop = base_alloc(sizeof *drop);
+    *drop = (struct page_drop){inode, done, arg};
+    inode_hold(inode);
+    inode->dropping++;
+    fs->config.drop_pages(fs->config.arg, inode->id, offset, size, drop_pages_on_done, drop);
+}
+
+/* A wait that ends with an invalidation or with a timer, whichever comes first. */
+struct bounded_drop {
+    struct fs *fs;
+    uint64_t timer; /* 0: it has fired, and `done` has been called */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void bounded_drop_on_timer(void *arg)
+{
+    struct bounded_drop *drop = arg;
+    drop->timer = 0;
+    drop->done(drop->arg);
+}
+
+static void bounded_drop_on_done(void *arg)
+{
+    struct bounded_drop drop = *(struct bounded_drop *)arg;
+    free(arg);
+    if (drop.timer == 0)
+        return;
+    fs_cancel_timer(drop.fs, &drop.timer);
+    drop.done(drop.arg);
+}
+
+void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsigned wait_ms,
+                       void (*done)(void *arg), void *arg)
+{
+    struct fs *fs = inode->fs;
+    if (fs->config.invalidate)
+        fs->config.invalidate(fs->config.arg, inode->id);
+    if (wait_ms == 0) {
+        inode_drop_pages(inode, offset, size, done, arg);
+        return;
+    }
+    struct bounded_drop *drop = base_alloc(sizeof *drop);
+    *drop = (struct bounded_drop){.fs = fs, .done = done, .arg = arg};
+    drop->timer = fs->face.after(fs->face.arg, wait_ms, bounded_drop_on_timer, drop);
+    inode_drop_pages(inode, offset, size, bounded_drop_on_done, drop);
+}
+
+/* Calls `done` when the page invalidations in progress have completed. They run in order, so it is
+ * enough to queue one more and wait for that. */
+void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
+{
+    if (inode->dropping > 0)
+        inode_drop_pages(inode, 0, 0, done, arg);
+    else
+        done(arg);
+}
+
+void answer_entry(struct inode *inode, fs_done_fn *done, void *arg)
+{
+    inode_count_lookup(inode);
+    struct fs_answer answer = {.node = inode->id};
+    inode_reply_attr(inode, &answer.attr);
+    done(arg, &answer);
+}

@@ -1,0 +1,99 @@
+/* open_state: keeps an open file and its inode in step. The content switches to new versions read
+ * from the store, and the inode caches the versions that the content publishes. */
+#include "fs/core/inodes/inode.h"
+
+#include "base/hash.h"
+
+#include <stdlib.h>
+
+bool inode_has_local_state(const struct inode *inode)
+{
+    const struct content *content = inode->content;
+    return content && content->loaded &&
+           (content_dirty(content) || content->publication || content_nameless(content) ||
+            content_doomed_ms(content) > 0);
+}
+
+struct follow_op {
+    struct inode *inode; /* held */
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+static void follow_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct follow_op *op = arg;
+    if (error == 0)
+        inode_switch_version(op->inode, seen, op->done, op->arg);
+    else
+        op->done(op->arg, error);
+    inode_release(op->inode);
+    free(op);
+}
+
+static void follow_read_value(struct inode *inode, void (*done)(void *arg, int error), void *arg)
+{
+    struct follow_op *op = base_alloc(sizeof *op);
+    *op = (struct follow_op){inode, done, arg};
+    inode_hold(inode);
+    inode_revalidate(inode, follow_on_read, op);
+}
+
+void inode_switch_version(struct inode *inode, const struct seen *seen,
+                          void (*done)(void *arg, int error), void *arg)
+{
+    struct content *content = inode->content;
+    if (content == NULL || !content->loaded || inode_has_local_state(inode) ||
+        !kind_is_file(seen->kind) || content_matches(content, seen)) {
+        done(arg, 0);
+        return;
+    }
+    if (seen->brief) {
+        follow_read_value(inode, done, arg);
+        return;
+    }
+    uint64_t idle_ns = fs_now_ns(inode->fs) - content->read_ns;
+    bool being_read = content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull;
+    content_revalidate(content, seen, being_read, done, arg);
+}
+
+/* Caches the published version in the inode, so that the next lookup of an inline file need not
+ * read its data. */
+static void cache_published(struct inode *inode)
+{
+    const struct published *base = &inode->content->base;
+    const struct toystore_attributes *attributes = &base->image.attributes;
+    if (!base->born || (!base->reference && attributes->size > INLINE_SIZE_MAX))
+        return;
+    struct seen seen = {.kind = base->reference ? TOYSTORE_REFERENCE : TOYSTORE_FILE,
+                        .key = hash64(inode->content->key),
+                        .op = base->name_op,
+                        .file = base->file,
+                        .attributes = *attributes,
+                        .extra = base->extra};
+    if (base->reference) {
+        seen.record_op = base->record_op;
+        seen.stored = base->image.extents.bytes;
+        seen.links = inode->seen.links;
+    } else {
+        seen.value = blob_new(attributes->size);
+        extent_map_copy_bytes(&base->image.extents, 0, seen.value->data, attributes->size);
+    }
+    inode_cache_own_put(inode, &seen);
+    blob_unref(&seen.value);
+}
+
+void inode_published(struct inode *inode)
+{
+    if (inode->pages)
+        inode->pages = content_version(inode->content);
+    cache_published(inode);
+    inode_expire(inode);
+}
+
+void inode_names_changed(struct inode *inode, int64_t ctime_ns)
+{
+    inode->seen.attributes.ctime_ns = ctime_ns;
+    if (inode->content)
+        content_set_ctime(inode->content, ctime_ns);
+}

@@ -1,0 +1,102 @@
+/* second_look: a directory that was removed is listed once more, after the deadline of puts: who
+ * made a name in it when it was looked at may have been told OK since.
+ *
+ * Enters from rmdir (requests/make_remove.c); leaves to store/submit.c, and to inodes/parent.c,
+ * which revives it. */
+#include "fs/core/entries/rename_intent.h"
+#include "fs/core/inodes/inode.h"
+
+#include <stdlib.h>
+
+enum { LATER_MS = 1000 }; /* than the deadline */
+
+struct second_look {
+    struct list link; /* in fs->inodes->second_looks, until it begins */
+    struct fs *fs;
+    uint64_t timer;
+    int64_t removed_ns;
+    enum removal_quorum quorum;
+    bool may_be_reused; /* until directories move, a new one of that name has its entries there */
+    struct inode *directory; /* held; NULL: not known here */
+    struct slice key; /* owned: of a child that never was, so that its parent is the directory */
+};
+
+static void second_free(struct second_look *look_again)
+{
+    list_remove(&look_again->link);
+    slice_free(look_again->key);
+    if (look_again->directory)
+        inode_release(look_again->directory);
+    free(look_again);
+}
+
+void second_looks_free(struct fs *fs)
+{
+    LIST_EACH(link, &fs->inodes->second_looks)
+    {
+        struct second_look *look_again = container_of(link, struct second_look, link);
+        fs->face.cancel(fs->face.arg, look_again->timer);
+        second_free(look_again);
+    }
+}
+
+/* Returns true for an entry of a removed directory whose creation was never acknowledged. A sloppy
+ * listing may have missed an acknowledged one. */
+static bool is_unacknowledged(const struct second_look *look_again,
+                              const struct toystore_attributes *attributes)
+{
+    return look_again->quorum == REMOVAL_STRICT && (attributes->flags & FLAG_INSTALLED) &&
+           attributes->ctime_ns == attributes->atime_ns;
+}
+
+/* Entries that a later directory of that name has got are no sign of a put that was under way. */
+static bool is_needed(const struct second_look *look_again, const struct toystore_result *result)
+{
+    for (size_t i = 0; i < result->entry_count; i++)
+        if (!is_unacknowledged(look_again, &result->entries[i].attributes) &&
+            (!look_again->may_be_reused ||
+             result->entries[i].attributes.ctime_ns <= look_again->removed_ns))
+            return true;
+    return false;
+}
+
+static void second_listed(void *arg, const struct toystore_result *result)
+{
+    struct second_look *look_again = arg;
+    if (result->status == TOYSTORE_OK && is_needed(look_again, result))
+        parent_check(look_again->fs, look_again->key, NULL, NULL);
+    else if (result->status == TOYSTORE_OK && look_again->directory)
+        dir_location_delete(look_again->fs, &look_again->directory->seen.file);
+    second_free(look_again);
+}
+
+/* A put that was under way when the directory went may have ended since. */
+static void second_due(void *arg)
+{
+    struct second_look *look_again = arg;
+    struct slice directory = key_parent_of(look_again->key);
+    list_remove(&look_again->link);
+    struct toystore_request request = {.type = TOYSTORE_LIST,
+                                       .key = bytes_of(directory),
+                                       .limit = look_again->may_be_reused ? 0 : NAMES_AT_ONCE};
+    fs_submit(look_again->fs, &request, second_listed, look_again);
+}
+
+void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum)
+{
+    struct second_look *look_again = base_alloc(sizeof *look_again);
+    look_again->fs = fs;
+    look_again->quorum = quorum;
+    if (name_join(directory, slice_str("x"), &look_again->key) < 0) {
+        free(look_again);
+        return;
+    }
+    look_again->directory = directory_at(fs, directory);
+    if (look_again->directory)
+        inode_hold(look_again->directory);
+    look_again->removed_ns = fs_wall_ns(fs);
+    look_again->may_be_reused = !dir_renames_supported(fs);
+    list_push_back(&fs->inodes->second_looks, &look_again->link);
+    look_again->timer =
+        fs->face.after(fs->face.arg, fs->config.timeout_ms + LATER_MS, second_due, look_again);
+}

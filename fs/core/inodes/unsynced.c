@@ -1,0 +1,69 @@
+/* unsynced: the names that this mount put recently, which an fsync of their directory must sync.
+ * Storage nodes sync their write-ahead logs, which hold all names, every second, so older names are
+ * already durable. The list is bounded: by the time it overflows, its oldest names have been
+ * synced. */
+#include "fs/core/chunks/firm.h"
+#include "fs/core/inodes/inode.h"
+
+#include <stdlib.h>
+
+enum { UNSYNCED_MS = 30000, UNSYNCED_MAX = 65536 };
+
+struct unsynced {
+    struct list link;
+    uint64_t at_ns;
+    struct slice key; /* owned */
+};
+
+static void unsynced_forget(struct fs *fs, struct unsynced *unsynced)
+{
+    list_remove(&unsynced->link);
+    slice_free(unsynced->key);
+    free(unsynced);
+    fs->inodes->unsynced_count--;
+}
+
+void unsynced_note(struct fs *fs, struct slice key)
+{
+    uint64_t now_ns = fs_now_ns(fs);
+    LIST_EACH(link, &fs->inodes->unsynced)
+    {
+        struct unsynced *oldest = container_of(link, struct unsynced, link);
+        if (fs->inodes->unsynced_count < UNSYNCED_MAX &&
+            now_ns - oldest->at_ns <= (uint64_t)UNSYNCED_MS * 1000000)
+            break;
+        unsynced_forget(fs, oldest);
+    }
+    struct unsynced *unsynced = base_alloc(sizeof *unsynced);
+    *unsynced = (struct unsynced){.at_ns = now_ns, .key = slice_of(base_string(key), key.size)};
+    list_push_back(&fs->inodes->unsynced, &unsynced->link);
+    fs->inodes->unsynced_count++;
+}
+
+void unsynced_free(struct fs *fs)
+{
+    LIST_EACH(link, &fs->inodes->unsynced)
+    unsynced_forget(fs, container_of(link, struct unsynced, link));
+}
+
+void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm)
+{
+    LIST_EACH(link, &fs->inodes->unsynced)
+    {
+        const struct unsynced *unsynced = container_of(link, struct unsynced, link);
+        if (slice_equal(key_parent_of(unsynced->key), directory))
+            firm_name(firm, unsynced->key, (struct toystore_op){0});
+    }
+}
+
+void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns)
+{
+    LIST_EACH(link, &fs->inodes->unsynced)
+    {
+        struct unsynced *unsynced = container_of(link, struct unsynced, link);
+        if (unsynced->at_ns >= asked_ns)
+            break;
+        if (slice_equal(key_parent_of(unsynced->key), directory))
+            unsynced_forget(fs, unsynced);
+    }
+}

@@ -1,0 +1,59 @@
+/* quotas: limits on the bytes and files below a directory (PROTOCOL 15). A mount caches the list of
+ * all quotas and the usage of those under which it writes, so a write only compares two numbers in
+ * memory. Every 2 s it reports its additions and removals to the node that counts the usage.
+ *
+ * Directories are identified by the key prefix of their entries. */
+#ifndef TOYSTORE_FS_QUOTAS_H
+#define TOYSTORE_FS_QUOTAS_H
+
+#include "fs/core/content/content.h"
+
+#include "rules/quota.h"
+
+struct quotas;
+void quotas_new(struct fs *fs);
+void quotas_free(struct fs *fs);
+
+/* Returns true if this directory itself has a quota, according to the cached list. */
+bool quotas_is_set(struct fs *fs, struct slice directory);
+/* Returns -EDQUOT if a quota on or above the directory is exhausted; otherwise 0. */
+int quotas_check(struct fs *fs, struct slice directory);
+/* Like quotas_check(), for a move into `to`. Ignores the quotas that also cover `from`. */
+int quotas_check_move(struct fs *fs, struct slice from, struct slice to);
+/* Prepares a quota check of `directory`. If the cached quotas or usage are missing or too old,
+ * starts reading them, returns true, and calls `go` when the read has ended, successfully or not.
+ * Otherwise returns false. */
+bool quotas_wait(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
+/* Like quotas_wait(), for a lookup that may precede a create. Readers make such lookups too, so it
+ * waits only if outdated usage would refuse the create, the first usage is being read, or a moved
+ * tree is being measured. */
+bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
+/* Rereads the list of quotas if it is outdated. While a read is in flight, returns true and calls
+ * `go` when it ends; otherwise returns false. Writes do not wait for a reread; they use the old
+ * list. */
+bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg);
+
+/* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
+void quotas_expire(struct fs *fs);
+
+/* Accounts for an entry with `bytes` stored bytes that was created (`count` 1) or removed (-1). */
+void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes);
+/* Accounts for a change in the content's stored size, which was `before` bytes. */
+void quotas_count_resize(const struct content *content, uint64_t before);
+/* Transfers a moved file's usage from the quotas above the directory `from` to those above `to`. */
+void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes);
+/* Transfers a moved directory tree's usage from the quotas above `from` to those above `to`.
+ * `prefix` is that of the moved directory. The tree is measured in the background, and writes below
+ * those quotas wait for the result. */
+void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix);
+/* Refreshes the usage of each quota that a directory will enter by moving from `from` to `to`, and
+ * then calls `go`, possibly before returning. Call it before the move. */
+void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
+                              void (*go)(void *arg), void *arg);
+
+/* For statfs: gets the limit and free space of the tightest quota on or above the directory.
+ * Returns false if there is none. */
+bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,
+                  uint64_t *ret_free);
+
+#endif

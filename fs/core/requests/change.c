@@ -1,0 +1,287 @@
+/* change: changes the attributes, size or extended attributes of an inode. For a regular file the
+ * change goes into its log. For a directory, symlink or special file it is one put of the entry. */
+#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/inodes/inode.h"
+#include "fs/core/quotas/quotas.h"
+#include "fs/core/store/acl.h"
+#include "fs/core/store/xattr_list.h"
+
+#include <stdlib.h>
+
+enum { CHANGES_MAX_EACH = 2 };
+
+struct change_op {
+    struct fs *fs;
+    struct inode *inode;     /* held */
+    struct content *content; /* a reference */
+    struct seen seen;
+    struct change changes[CHANGES_MAX_EACH];
+    size_t count;
+    bool by_handle;
+    uint32_t thread;
+    unsigned tries;
+    void (*done)(void *arg, int error);
+    void *arg;
+};
+
+static void change_end(void *arg, int error)
+{
+    struct change_op *op = arg;
+    op->done(op->arg, error);
+    if (op->content)
+        content_unref(op->content);
+    for (size_t i = 0; i < op->count; i++)
+        change_free(&op->changes[i]);
+    seen_free(&op->seen);
+    inode_release(op->inode);
+    free(op);
+}
+
+/* Checks that a change of an extended attribute or ACL can be applied to `image`. Returns 0 or a
+ * negative errno; other kinds of change always pass. */
+static int change_check(const struct change_op *op, const struct image *image)
+{
+    const struct change *change = &op->changes[0];
+    struct slice old = blob_slice(image->xattrs), name = blob_slice(change->name);
+    struct blob *xattrs = NULL;
+    if (change->type != CHANGE_XATTR)
+        return 0;
+    uint32_t mode = image->attributes.mode;
+    if (change->value &&
+        ((slice_equal(name, slice_str(ACL_ACCESS)) &&
+          acl_set_access(blob_slice(change->value), &mode) < 0) ||
+         (slice_equal(name, slice_str(ACL_DEFAULT)) && !acl_valid(blob_slice(change->value)))))
+        return -EINVAL;
+    int error = change->value
+                    ? xattr_set(old, name, blob_slice(change->value), change->flags, &xattrs)
+                    : xattr_remove(old, name, &xattrs);
+    blob_unref(&xattrs);
+    bool is_acl =
+        slice_equal(name, slice_str(ACL_ACCESS)) || slice_equal(name, slice_str(ACL_DEFAULT));
+    /* A file without an ACL has the one that its mode implies, so removing a missing ACL
+     * succeeds. */
+    return error == -ENODATA && is_acl && !change->value ? 0 : error;
+}
+
+/* ---- files ---- */
+
+/* Appends the changes to the log. With `awaited`, the caller waits for their publication, and they
+ * are taken back if it fails. */
+static void log_changes(struct change_op *op, bool awaited)
+{
+    struct content *content = op->content;
+    uint64_t before = content->view.extents.bytes;
+    content_note_changer(content, op->thread);
+    for (size_t i = 0; i < op->count; i++) {
+        struct change change = op->changes[i];
+        change.awaited = awaited;
+        blob_ref(change.name);
+        blob_ref(change.value);
+        content_setattr(content, change);
+        if (change.type == CHANGE_TRUNCATE)
+            page_diff_note_zeroed(op->inode, change.offset, UINT64_MAX);
+    }
+    quotas_count_resize(content, before);
+}
+
+/* Ends the change after its publication. Fails with -ESTALE if the file is neither open nor named:
+ * it was removed or renamed after the kernel looked it up, and the kernel must repeat the
+ * lookup. */
+static void change_on_published(void *arg, int error)
+{
+    const struct change_op *op = arg;
+    const struct content *content = op->content;
+    bool open = op->inode->paged_opens > 0 || content->writers > 0;
+    change_end(arg, error == 0 && content_is_unlinked(content) && !open ? -ESTALE : error);
+}
+
+/* Checks the changes, appends them to the loaded file's log, and normally publishes them before the
+ * reply. If a writer has unpublished changes, or the file is being replaced through a handle, they
+ * are published later with the data, and a failure is reported then. */
+static void change_on_loaded(void *arg, int error)
+{
+    struct change_op *op = arg;
+    struct content *content = op->content;
+    if (error == 0)
+        error = content_is_lost(content) ? -ESTALE : change_check(op, &content->view);
+    if (error < 0) {
+        change_end(op, error);
+        return;
+    }
+    const struct change *change = &op->changes[0];
+    bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
+    bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
+    bool deferred = content->writers > 0 && content_dirty(content) && !content->publication;
+    bool awaited = !deferred && !(op->by_handle && replaces);
+    bool is_stranger = !awaited && !op->by_handle && !content_changed_by(content, op->thread);
+    log_changes(op, awaited);
+    if (is_stranger) /* it will not close the file */
+        content_note_unwatched(content);
+    if (awaited) {
+        content_publish(content, change_on_published, op);
+        return;
+    }
+    content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
+    change_end(op, 0);
+}
+
+static void change_content(struct change_op *op, const struct seen *seen)
+{
+    struct inode *inode = op->inode;
+    struct content *content = op->content = inode_content(inode);
+    if (seen == NULL || inode_has_local_state(inode))
+        change_on_loaded(op, 0);
+    else
+        content_revalidate(content, seen, false, change_on_loaded, op);
+}
+
+/* ---- other kinds: read, modify, conditional put ---- */
+
+static void change_on_read(void *arg, int error, const struct seen *seen);
+
+static void change_on_put(void *arg, const struct toystore_result *result)
+{
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
+    if (result->status == TOYSTORE_CONFLICT && ++op->tries < CONFLICTS_MAX) {
+        inode_revalidate(inode, change_on_read, op);
+        return;
+    }
+    if (result->status == TOYSTORE_OK) {
+        op->seen.op = result->op;
+        blob_unref(&op->seen.equal);
+        inode_cache_own_put(inode, &op->seen);
+    }
+    change_end(op, error_of(result));
+}
+
+/* Puts the changed entry. `exists` is false only for a root that has never been changed. */
+static void put_changed(struct change_op *op, const struct image *image, bool exists)
+{
+    struct seen *to = &op->seen;
+    struct match match;
+    match_of(&match, &to->op, to->equal);
+    to->attributes = image->attributes;
+    /* chmod also changes an access ACL. */
+    if (op->changes[0].type == CHANGE_XATTR || blob_slice(image->xattrs).size > 0) {
+        blob_unref(&to->extra);
+        to->extra = xattr_to_extra(blob_slice(image->xattrs));
+    }
+    struct toystore_request request =
+        put_over(inode_key(op->inode), to->kind, exists ? &match : NULL);
+    request.exclusive = to->kind == TOYSTORE_DIRECTORY && dir_renames_supported(op->fs);
+    request.attributes = to->attributes;
+    request.extra = bytes_of(blob_slice(to->extra));
+    if (to->kind == TOYSTORE_DIRECTORY)
+        request.attributes.flags = dir_prefix_strip_flags(to->attributes.flags);
+    else
+        request.value = bytes_of(blob_slice(to->value));
+    fs_submit(op->fs, &request, change_on_put, op);
+}
+
+static void change_entry(struct change_op *op, const struct seen *seen)
+{
+    struct fs *fs = op->fs;
+    seen_take(&op->seen, seen ? seen : &op->inode->seen);
+    struct slice xattrs = xattr_of_extra(blob_slice(op->seen.extra));
+    struct image image = {.attributes = op->seen.attributes,
+                          .xattrs = xattrs.size ? blob_copy(xattrs) : NULL};
+    int error = op->changes[0].type == CHANGE_TRUNCATE ? -EINVAL : change_check(op, &image);
+    for (size_t i = 0; error == 0 && i < op->count; i++) {
+        op->changes[i].time_ns = fs_wall_ns(fs);
+        image_apply(&image, &op->changes[i]);
+    }
+    if (error == 0)
+        put_changed(op, &image, seen != NULL);
+    else
+        change_end(op, error);
+    image_free(&image);
+}
+
+/* ---- dispatch by kind ---- */
+
+/* Changes only the local attributes of an inode that has neither a name nor content, such as a
+ * removed directory or fifo that is still open. */
+static void change_locally(struct change_op *op)
+{
+    struct seen *seen = &op->inode->seen;
+    struct image image = {.attributes = seen->attributes};
+    for (size_t i = 0; i < op->count; i++) {
+        op->changes[i].time_ns = fs_wall_ns(op->fs);
+        image_apply(&image, &op->changes[i]);
+    }
+    seen->attributes = image.attributes;
+    image_free(&image);
+    change_end(op, 0);
+}
+
+static void change_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
+    bool root = inode == op->fs->root;
+    if (root && error == -ENOENT) {
+        change_entry(op, NULL);
+        return;
+    }
+    bool gone = error == -ESTALE || error == -ENOENT;
+    if (gone && inode->content && inode->content->loaded) {
+        change_content(op, NULL); /* open: the publication will find its new name */
+        return;
+    }
+    if (gone && inode->removed) {
+        change_locally(op);
+        return;
+    }
+    if (error < 0) {
+        change_end(op, error);
+        return;
+    }
+    inode_cache_reply(inode, seen);
+    if (kind_is_file(seen->kind))
+        change_content(op, seen);
+    else
+        change_entry(op, seen);
+}
+
+static void change_begin(void *arg, int error)
+{
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
+    (void)error;
+    if (inode_has_local_state(inode))
+        change_content(op, NULL);
+    else if (inode_is_unlinked(inode) && inode->content == NULL)
+        change_locally(op);
+    else
+        inode_revalidate(inode, change_on_read, op);
+}
+
+void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
+                  uint32_t thread, void (*done)(void *arg, int error), void *arg)
+{
+    struct fs *fs = inode->fs;
+    struct change_op *op = base_alloc(sizeof *op);
+    *op = (struct change_op){.fs = fs,
+                             .inode = inode,
+                             .count = count,
+                             .by_handle = by_handle,
+                             .thread = thread,
+                             .done = done,
+                             .arg = arg};
+    assert(count <= CHANGES_MAX_EACH);
+    bool times = false;
+    for (size_t i = 0; i < count; i++) {
+        op->changes[i] = changes[i];
+        times = times || (changes[i].type == CHANGE_SET && (changes[i].set & SET_MTIME));
+    }
+    inode_hold(inode);
+    if (inode->control || inode->seen.sibling) {
+        change_end(op, inode->control ? -EPERM : -EROFS);
+    } else if (times && inode->seen.kind == TOYSTORE_DIRECTORY && !inode_is_unlinked(inode)) {
+        inode->times_set_ns = fs_wall_ns(fs); /* earlier events must not change the times */
+        dir_times_discard(fs, inode_prefix(inode), change_begin, op);
+    } else {
+        change_begin(op, 0);
+    }
+}

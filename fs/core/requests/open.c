@@ -1,0 +1,451 @@
+/* open: open, create and release.
+ *
+ * All handles of a file share one content, and see each other's changes at once. An open loads the
+ * newest version, unless local changes are pending; those are replayed on it when they are
+ * published.
+ *
+ * Handles use the kernel's page cache. Only a write-only handle of a file that has no other cached
+ * handle uses direct I/O, which saves filling pages. If the file is opened again, each direct write
+ * invalidates the cached pages (requests/write.c). */
+#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/content/file_id.h"
+#include "fs/core/listing/control.h"
+#include "fs/core/quotas/quotas.h"
+#include "fs/core/requests/promote.h"
+#include "fs/core/requests/requests.h"
+
+#include <stdlib.h>
+
+enum { RETRY_MS = 2000 };
+
+struct opening {
+    struct fs *fs;
+    struct inode *inode; /* held */
+    int flags;
+    struct fs_caller caller;
+    struct content *content; /* a reference */
+    bool made, closed;       /* closed: created by mknod, without a handle */
+    bool last_try;           /* see open_retry_of */
+    bool unread;             /* the old data is corrupt, and will be truncated */
+    fs_done_fn *done;
+    void *arg;
+};
+
+static void opening_free(struct opening *opening)
+{
+    if (opening->content)
+        content_unref(opening->content);
+    inode_release(opening->inode);
+    free(opening);
+}
+
+struct open_retry *open_retry_of(struct fs *fs, uint32_t thread)
+{
+    struct open_retry *retry = &fs->inodes->retries[thread % RETRIES];
+    return retry->thread == thread && fs_now_ns(fs) < retry->until_ns ? retry : NULL;
+}
+
+static void open_fail(struct opening *opening, int error)
+{
+    struct fs *fs = opening->fs;
+    uint32_t thread = opening->caller.pid;
+    if (error == -ESTALE)
+        fs->inodes->retries[thread % RETRIES] =
+            (struct open_retry){thread, fs_now_ns(fs) + RETRY_MS * 1000000ull, 0};
+    answer_error(error, opening->done, opening->arg);
+    opening_free(opening);
+}
+
+static struct opening *opening_new(struct inode *inode, int flags, struct fs_caller caller,
+                                   fs_done_fn *done, void *arg)
+{
+    struct opening *opening = base_alloc(sizeof *opening);
+    *opening = (struct opening){.fs = inode->fs, .inode = inode, .flags = flags, .caller = caller};
+    opening->done = done;
+    opening->arg = arg;
+    return opening;
+}
+
+/* Chooses between the page cache and direct I/O for a new handle, and returns its FS_OPEN_
+ * flags. */
+static unsigned how_to_read(struct handle *handle)
+{
+    struct inode *inode = handle->inode;
+    bool silent =
+        !handle_writable(handle) && !handle_close_publishes(handle) && !inode->fs->config.locks;
+    unsigned open = silent ? FS_OPEN_NO_FLUSH : 0; /* a close releases locks */
+    uint64_t version = content_version(handle->content);
+    handle->direct = (handle->flags & O_ACCMODE) == O_WRONLY && inode->paged_opens == 0;
+    if (handle->direct)
+        return open | FS_OPEN_DIRECT;
+    inode->paged_opens++;
+    if (inode->pages == version) {
+        content_note_read(handle->content); /* reads from the cache do not reach us */
+        return open | FS_OPEN_KEEP_CACHE;
+    }
+    inode->pages = version;
+    return open;
+}
+
+static void answer_open(struct opening *opening)
+{
+    struct inode *inode = opening->inode;
+    struct handle *handle = handle_new(inode, opening->flags);
+    if (handle == NULL) {
+        open_fail(opening, -ENFILE);
+        return;
+    }
+    struct content *content = handle->content = content_ref(opening->content);
+    handle->failures_told = content->failures;
+    handle->pid = opening->caller.pid;
+    handle->made = opening->made;
+    handle->truncates = (opening->flags & O_TRUNC) != 0;
+    handle->truncated = content->logged;
+    handle->unconfirmed = (handle->made || handle->truncates) && content_dirty(content);
+    content_count_handles(content, handle_writable(handle), 0);
+    if (opening->made)
+        inode_count_lookup(inode);
+    else
+        inode_invalidate_attr(inode);
+    struct fs_answer answer = {.node = inode->id, .handle = handle->id};
+    answer.open = how_to_read(handle);
+    inode_reply_attr(inode, &answer.attr);
+    opening->done(opening->arg, &answer);
+    opening_free(opening);
+}
+
+static bool is_to_change(const struct opening *opening)
+{
+    return (opening->flags & O_ACCMODE) != O_RDONLY || (opening->flags & O_TRUNC);
+}
+
+static void owned(void *arg, int error);
+
+/* Continues the open of a corrupt file whose creating session has just ended, provided that the
+ * name still has the same version. */
+static void same_still(void *arg, int error, const struct seen *seen)
+{
+    const struct opening *opening = arg;
+    bool same = error == 0 && op_equal(&seen->op, &opening->content->base.name_op);
+    owned(arg, same ? 0 : -ESTALE);
+}
+
+/* Completes the open once the file is loaded and, if necessary, promoted. Applies O_TRUNC. */
+static void owned(void *arg, int error)
+{
+    struct opening *opening = arg;
+    struct content *content = opening->content;
+    if (error == -EIO && opening->unread) {
+        opening->unread = false;
+        inode_revalidate_attr(opening->inode, 0, same_still, opening);
+        return;
+    }
+    if (error == 0 && content_is_lost(content) && is_to_change(opening))
+        error = -ESTALE;
+    bool empties = (opening->flags & O_TRUNC) && content->view.attributes.size > 0;
+    if (error == -ESTALE && opening->last_try && content_is_lost(content) && !empties)
+        error = 0; /* it was there a moment ago */
+    if (error < 0) {
+        open_fail(opening, error);
+        return;
+    }
+    if (opening->flags & O_TRUNC) {
+        uint64_t before = content->view.extents.bytes;
+        content_note_changer(content, opening->caller.pid);
+        content_truncate(content, 0);
+        page_diff_note_zeroed(opening->inode, 0, UINT64_MAX);
+        quotas_count_resize(content, before);
+        content_lose_privileges(content, opening->caller.kills_set_id);
+        /* Other mounts see the old version until the publication. */
+        content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
+    }
+    answer_open(opening);
+}
+
+static void open_loaded(void *arg, int error)
+{
+    struct opening *opening = arg;
+    if (error == 0 && is_to_change(opening) && !(opening->flags & FS_OPEN_WHOLE))
+        promote_before_change(opening->inode, owned, opening);
+    else
+        owned(opening, error);
+}
+
+static void open_seen(struct opening *opening, const struct seen *seen)
+{
+    if (seen->sibling && (opening->flags & O_ACCMODE) != O_RDONLY) {
+        open_fail(opening, -EROFS);
+        return;
+    }
+    struct content *content = opening->content = inode_content(opening->inode);
+    if (inode_has_local_state(opening->inode))
+        open_loaded(opening, 0);
+    else
+        content_revalidate(content, seen, false, open_loaded, opening);
+}
+
+static void begun_anew(void *arg, const struct toystore_result *result)
+{
+    struct opening *opening = arg;
+    if (result->status == TOYSTORE_OK)
+        links_delete_lost_record(opening->fs, &opening->inode->seen.file);
+    /* The name now has another file, so the kernel must repeat its lookup. */
+    open_fail(opening, result->status == TOYSTORE_OK ? -ESTALE : -EIO);
+}
+
+/* Replaces a large file whose record is corrupt with a new, empty file, for an open with
+ * O_TRUNC. */
+static void begin_anew(struct opening *opening, const struct seen *seen)
+{
+    struct match match;
+    match_of(&match, &seen->op, seen->equal);
+    struct toystore_request request = put_over(inode_key(opening->inode), TOYSTORE_FILE, &match);
+    request.attributes = seen->attributes;
+    request.attributes.size = 0;
+    request.attributes.file = file_id_successor(opening->fs, &seen->file);
+    fs_submit(opening->fs, &request, begun_anew, opening);
+}
+
+/* Continues an open with O_TRUNC of a file whose only copy is corrupt. The old data is not needed,
+ * so an inline file is opened as empty, and a file with a lost record is replaced. */
+static void emptied(void *arg, int error, const struct seen *seen)
+{
+    struct opening *opening = arg;
+    if (error == 0 && seen_lost(seen)) {
+        begin_anew(opening, seen);
+        return;
+    }
+    if (error < 0 || seen->kind != TOYSTORE_FILE) {
+        open_fail(opening, -EIO);
+        return;
+    }
+    struct seen empty = *seen;
+    empty.attributes.size = 0;
+    opening->unread = true;
+    open_seen(opening, &empty);
+}
+
+static void open_looked(void *arg, int error, const struct seen *seen)
+{
+    struct opening *opening = arg;
+    struct inode *inode = opening->inode;
+    if (error == -EIO && (opening->flags & O_TRUNC)) {
+        inode_revalidate_attr(inode, 0, emptied, opening);
+        return;
+    }
+    bool removed_here = inode->content && inode->content->loaded && inode->content->removed;
+    if (removed_here && (error == -ENOENT || error == -ESTALE)) {
+        opening->content = content_ref(inode->content); /* by /proc/PID/fd */
+        open_loaded(opening, 0);
+        return;
+    }
+    if (error == -ENOENT || (error == 0 && !kind_is_file(seen->kind)))
+        error = -ESTALE; /* the kernel looks it up again, and may create it */
+    if (error < 0) {
+        open_fail(opening, error);
+        return;
+    }
+    inode_cache_reply(inode, seen);
+    open_seen(opening, seen);
+}
+
+static void open_control(struct opening *opening)
+{
+    struct handle *handle = handle_new(opening->inode, opening->flags);
+    int error = handle ? control_open(opening->inode, handle) : -ENFILE;
+    if (error == 0 && handle_writable(handle))
+        error = -EACCES;
+    if (error < 0) {
+        if (handle)
+            handle_free(opening->fs, handle);
+        open_fail(opening, error);
+        return;
+    }
+    struct fs_answer answer = {.handle = handle->id, .open = FS_OPEN_DIRECT | FS_OPEN_NO_FLUSH};
+    opening->done(opening->arg, &answer);
+    opening_free(opening);
+}
+
+void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_done_fn *done,
+             void *arg)
+{
+    struct inode *inode = inode_get(fs, id);
+    if (inode == NULL) {
+        answer_error(-ESTALE, done, arg);
+        return;
+    }
+    inode_hold(inode);
+    struct opening *opening = opening_new(inode, flags, caller, done, arg);
+    struct open_retry *retry = open_retry_of(fs, caller.pid);
+    opening->last_try = retry && retry->node == id;
+    if (retry)
+        retry->until_ns = 0;
+    if (inode->control) {
+        open_control(opening);
+    } else if (inode_has_local_state(inode)) {
+        opening->content = content_ref(inode->content);
+        open_loaded(opening, 0);
+    } else if ((inode_fresh(inode) || opening->last_try) && inode->seen.value) {
+        struct seen seen = inode->seen; /* loading may replace it */
+        seen_hold(&seen);
+        open_seen(opening, &seen);
+        seen_free(&seen);
+    } else {
+        inode_revalidate(inode, open_looked, opening);
+    }
+}
+
+/* ---- create ---- */
+
+static void created(void *arg, int error)
+{
+    struct opening *opening = arg;
+    struct content *content = opening->content;
+    if (error < 0) {
+        inode_remove_name(opening->inode, content->key);
+        content_unlink(content);
+        open_fail(opening, error);
+    } else if (opening->closed) {
+        answer_entry(opening->inode, opening->done, opening->arg);
+        opening_free(opening);
+    } else {
+        answer_open(opening);
+    }
+}
+
+/* Creates the inode and content of a new, unpublished file, and returns the state of its open. If
+ * `key` is empty, the file has no name. */
+static struct opening *open_new(struct inode *parent, struct slice key, mode_t mode, int flags,
+                                struct fs_caller caller, fs_done_fn *done, void *arg)
+{
+    struct fs *fs = parent->fs;
+    struct inode *inode = inode_new(fs);
+    struct blob *xattrs;
+    struct toystore_attributes attributes =
+        fresh_attributes(parent, S_IFREG | (mode & 07777), caller, &xattrs);
+    struct opening *opening = opening_new(inode, flags, caller, done, arg);
+    inode->seen.kind = TOYSTORE_FILE;
+    inode->seen.attributes = attributes;
+    if (key.size > 0)
+        inode_add_name(inode, key);
+    inode_hold(inode); /* until it is closed */
+    inode->content = content_new_unpublished(fs, inode, &inode->pin, key, &attributes, xattrs);
+    content_note_changer(inode->content, caller.pid);
+    inode_set_file_id(inode, &attributes.file);
+    opening->content = inode->content;
+    opening->made = true;
+    return opening;
+}
+
+/* Publishes a new file before the reply. Fails with -EEXIST if its name is taken. */
+static void make_exclusive(struct opening *opening)
+{
+    content_publish_with(opening->content, (struct publish_options){.exclusive = true}, created,
+                         opening);
+}
+
+static struct opening *make_in(struct inode *parent, const char *name, mode_t mode, int flags,
+                               struct fs_caller caller, fs_done_fn *done, void *arg)
+{
+    struct slice key = {0};
+    int error = new_name_key(parent, name, &key);
+    if (error == 0)
+        error = quotas_check(parent->fs, inode_prefix(parent));
+    if (error < 0) {
+        slice_free(key);
+        answer_error(error, done, arg);
+        return NULL;
+    }
+    quotas_count(parent->fs, inode_prefix(parent), 1, 0);
+    struct opening *opening = open_new(parent, key, mode, flags, caller, done, arg);
+    slice_free(key);
+    return opening;
+}
+
+void make_closed_file(struct inode *parent, const char *name, mode_t mode, struct fs_caller caller,
+                      fs_done_fn *done, void *arg)
+{
+    struct opening *opening = make_in(parent, name, mode, 0, caller, done, arg);
+    if (opening == NULL)
+        return;
+    opening->closed = true;
+    make_exclusive(opening);
+}
+
+void fs_create(struct fs *fs, uint64_t parent_id, const char *name, mode_t mode, int flags,
+               struct fs_caller caller, fs_done_fn *done, void *arg)
+{
+    struct inode *parent = inode_get(fs, parent_id);
+    struct opening *opening = make_in(parent, name, mode, flags, caller, done, arg);
+    if (opening == NULL)
+        return;
+    if (flags & O_EXCL) {
+        make_exclusive(opening);
+        return;
+    }
+    /* Whatever another mount makes there at this moment is truncated, too. */
+    if (flags & O_TRUNC)
+        content_truncate(opening->content, 0);
+    dir_times_update(fs, inode_prefix(parent), fs_wall_ns(fs), parent->seen.attributes.mtime_ns);
+    content_publish_later(opening->content, CREATE_DELAY_MS);
+    answer_open(opening);
+}
+
+void fs_tmpfile(struct fs *fs, uint64_t parent_id, mode_t mode, int flags, struct fs_caller caller,
+                fs_done_fn *done, void *arg)
+{
+    struct inode *parent = inode_get(fs, parent_id);
+    if (parent == NULL || parent->control) {
+        answer_error(parent ? -EPERM : -ESTALE, done, arg);
+        return;
+    }
+    struct opening *opening =
+        open_new(parent, slice_of(NULL, 0), mode, flags & ~O_TRUNC, caller, done, arg);
+    outbox_set_directory(opening->content->outbox, inode_prefix(parent));
+    answer_open(opening);
+}
+
+/* ---- release ---- */
+
+struct releasing {
+    struct fs *fs;
+    struct content *content;
+    fs_done_fn *done;
+    void *arg;
+};
+
+static void released(void *arg, int error)
+{
+    struct releasing *releasing = arg;
+    (void)error; /* close(2) has returned; see handle_leave_changes() */
+    content_unref(releasing->content);
+    reclaim_unnamed(releasing->fs);
+    answer_ok(releasing->done, releasing->arg);
+    free(releasing);
+}
+
+void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
+{
+    struct handle *handle = handle_get(fs, id);
+    if (handle == NULL) {
+        answer_error(-EBADF, done, arg);
+        return;
+    }
+    struct content *content = handle->content;
+    if (content == NULL) {
+        handle_free(fs, handle);
+        answer_ok(done, arg);
+        return;
+    }
+    bool closes = handle_close_publishes(handle);
+    struct releasing *releasing = base_alloc(sizeof *releasing);
+    *releasing = (struct releasing){fs, content_ref(content), done, arg};
+    handle_leave_changes(handle);
+    handle_free(fs, handle);
+    content_lose_failed(content);
+    if (closes)
+        content_publish(content, released, releasing);
+    else
+        released(releasing, 0);
+}

@@ -1,0 +1,46 @@
+/* requests: functions that the kernel requests share with each other and with rename. */
+#ifndef TOYSTORE_FS_REQUESTS_REQUESTS_H
+#define TOYSTORE_FS_REQUESTS_REQUESTS_H
+
+#include "fs/core/inodes/inode.h"
+#include "fs/core/requests/fs.h"
+
+/* ---- requests/open.c ---- */
+/* Returns the state of the open that `thread` is retrying, or NULL. An open that finds its file
+ * gone returns ESTALE, and the kernel repeats the lookup. That lookup reads the whole file, and the
+ * second open uses its result, so no program gets ESTALE for a name that other mounts replace
+ * rapidly. */
+struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
+/* Closes a file handle (RELEASE) and publishes its changes if needed. Does not release its
+ * locks. */
+void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
+/* Creates a regular file without opening it, for mknod(2). */
+void make_closed_file(struct inode *parent, const char *name, mode_t mode, struct fs_caller caller,
+                      fs_done_fn *done, void *arg);
+
+/* ---- requests/write.c ---- */
+/* Like fs_write(), for a piece of a stored chunk of this file, or for a hole if it has no segment.
+ */
+void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct fs_caller caller,
+                 fs_done_fn *done, void *arg);
+
+/* ---- requests/make_remove.c ---- */
+/* Records that the file has lost the name `key`. Open handles keep its content. */
+void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);
+
+/* ---- requests/export.c ---- */
+/* Updates the inode's NFS handle record, if it has one, after its name has changed. */
+void export_record_update(struct inode *inode);
+void export_record_delete(struct inode *inode); /* deletes the handle record of a removed file */
+
+/* ---- requests/export_gc.c ---- */
+void export_gc_start(struct fs *fs);
+void export_gc_stop(struct fs *fs); /* call before draining; a request may still be in flight */
+
+/* Like fs_flush(), for a close by `thread`, which is 0 if it is unknown. */
+void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done, void *arg);
+
+/* Passes the loss of the file, directory, file record or chunk at `key` to fs_config.lost. */
+void lost_report(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
+
+#endif

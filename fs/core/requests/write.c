@@ -1,0 +1,432 @@
+/* write: write and flush.
+ *
+ * A handle that gets a FLUSH before its first WRITE is a shell's redirection. bash, dash and awk
+ * never check the result of close, so each small WRITE reaches its quorum before it is answered. */
+#include "fs/core/classes/classes.h"
+#include "fs/core/inodes/compat.h"
+#include "fs/core/quotas/quotas.h"
+#include "fs/core/requests/fs.h"
+#include "fs/core/requests/fsync.h"
+#include "fs/core/requests/requests.h"
+
+#include "rules/listing.h"
+
+#include <stdlib.h>
+
+/* ---- write ---- */
+
+/* How long a failed write waits for its pages to be dropped. The kernel keeps a page locked until
+ * the reply if it has only a part of that page, which is then not valid in any case. */
+enum { KERNEL_PAGE_SIZE = 4096, PARTIAL_PAGE_WAIT_MS = 100, WHOLE_PAGES_WAIT_MS = 2000 };
+
+struct writing {
+    struct fs *fs;
+    uint64_t handle;
+    uint64_t offset;
+    struct blob *data; /* a copy, while the write waits */
+    enum { SOURCE_BYTES, SOURCE_CHUNK, SOURCE_HOLE } source;
+    struct extent piece; /* of SOURCE_CHUNK; has a reference */
+    size_t size;
+    int flags;
+    int error;
+    uint32_t thread; /* that made the change; 0: unknown */
+    bool set_id_goes, writes_back;
+    unsigned waited; /* for quotas: first for their list, then for their usage */
+    fs_done_fn *done;
+    void *arg;
+};
+
+static void write_reply(void *arg)
+{
+    struct writing *writing = arg;
+    struct fs_answer answer = {.error = writing->error, .size = writing->size};
+    writing->done(writing->arg, &answer);
+    blob_unref(&writing->data);
+    if (writing->piece.segment)
+        segment_unref(writing->piece.segment);
+    free(writing);
+}
+
+/* Notes what the writer learns from the result. A refusal for a quota says nothing about earlier
+ * writes. No program need see the result of a write-back, whose pages the kernel then forgets. */
+static void note_result(const struct writing *writing, struct handle *handle, int error)
+{
+    if (error == 0)
+        handle->unconfirmed = content_dirty(handle->content);
+    else if (writing->writes_back)
+        content_report_loss(handle->content, error);
+    else if (error != -EDQUOT)
+        handle->unconfirmed = false;
+}
+
+/* Replies to a write, after dropping the kernel's pages of its range if they may differ from the
+ * file: a direct write has bypassed them, and a failed write has left its bytes in them. The pieces
+ * of a copy leave that to requests/copy_range.c. */
+static void write_end(struct writing *writing, int error)
+{
+    struct handle *handle = handle_get(writing->fs, writing->handle);
+    uint64_t offset = writing->offset, size = writing->size;
+    writing->error = error;
+    if (handle != NULL)
+        note_result(writing, handle, error);
+    if (handle == NULL || writing->source != SOURCE_BYTES || (error == 0 && !handle->direct)) {
+        write_reply(writing);
+    } else if (handle->direct) {
+        inode_drop_pages(handle->inode, offset, size, write_reply, writing);
+    } else if (writing->writes_back) { /* the pages cannot be dropped before the reply */
+        inode_drop_failed(handle->inode, offset, size, 0, NULL, NULL);
+        write_reply(writing);
+    } else {
+        bool whole_pages = (offset | size) % KERNEL_PAGE_SIZE == 0;
+        inode_drop_failed(handle->inode, offset, size,
+                          whole_pages ? WHOLE_PAGES_WAIT_MS : PARTIAL_PAGE_WAIT_MS, write_reply,
+                          writing);
+    }
+}
+
+/* Ends a write that has been applied locally and, if required, published. */
+static void write_written(void *arg, int error)
+{
+    struct writing *writing = arg;
+    struct handle *handle = handle_get(writing->fs, writing->handle);
+    write_end(writing, handle_mark_reported(handle, handle_result(handle, error, false)));
+}
+
+static bool has_room(const struct fs *fs, const struct handle *handle)
+{
+    size_t unsent = handle->content->outbox->unsent;
+    if (handle->redirection && unsent >= REDIRECTION_DIRTY_MAX)
+        return false;
+    return fs->chunks->memory->unsent < DIRTY_MAX || unsent == 0;
+}
+
+/* Returns true if the write increases the file's stored size, and so needs a quota check.
+ * Overwriting data does not count, nor does refilling space that a truncation has freed, as cp(1)
+ * does when it overwrites. */
+static bool is_growing(const struct content *content, const struct writing *writing)
+{
+    struct extent piece;
+    uint64_t at = writing->offset, end = at + writing->size;
+    if (writing->source == SOURCE_HOLE ||
+        content->view.extents.bytes + writing->size <= stored_blocks(content->had_bytes))
+        return false;
+    if ((writing->flags & O_APPEND) || end > content->view.attributes.size)
+        return true;
+    while (at < end && extent_map_piece(&content->view.extents, at, &piece) && piece.offset <= at)
+        at = piece.offset + piece.size;
+    return at < end;
+}
+
+/* Fails the write with -EDQUOT. If O_TRUNC has emptied the file and nothing was written since, also
+ * drops the unpublished truncation, so that the file keeps its old content. */
+static void refuse_over_quota(struct writing *writing, const struct handle *handle)
+{
+    struct content *content = handle->content;
+    uint64_t before = content->view.extents.bytes;
+    if (handle->truncates && content->replacing && !content->publication &&
+        changes_only_empty(&content->log)) {
+        content_drop_all(content);
+        quotas_count_resize(content, before);
+    }
+    write_end(writing, -EDQUOT);
+}
+
+static void log_write(const struct writing *writing, struct handle *handle, struct slice data,
+                      unsigned how)
+{
+    struct content *content = handle->content;
+    uint64_t end = writing->offset + writing->size;
+    if (writing->source == SOURCE_HOLE) {
+        content_punch(content, writing->offset, writing->size);
+        page_diff_note_zeroed(handle->inode, writing->offset, end);
+        if (end > content->view.attributes.size)
+            content_truncate(content, end);
+        return;
+    }
+    if (writing->source == SOURCE_CHUNK) {
+        content_change(content, (struct change){.type = CHANGE_WRITE,
+                                                .offset = writing->offset,
+                                                .size = writing->piece.size,
+                                                .start = writing->piece.start,
+                                                .segment = segment_ref(writing->piece.segment)});
+        return;
+    }
+    classes_apply(content);
+    if (writing->writes_back && !(how & WRITE_APPEND))
+        page_diff_write_back(handle->inode, writing->offset, data, how);
+    else
+        content_write(content, writing->offset, data, how);
+    if (!handle->direct)
+        page_diff_note_write(handle->inode, writing->offset, data);
+    compat_detect_lmdb(handle->inode, writing->offset, data);
+}
+
+static void write_now(struct writing *writing, struct slice data)
+{
+    struct handle *handle = handle_get(writing->fs, writing->handle);
+    if (handle == NULL) {
+        write_end(writing, -EBADF);
+        return;
+    }
+    struct content *content = handle->content;
+    int failed = handle_mark_reported(handle, handle_failure(handle));
+    if (failed < 0) {
+        handle->owed = failed;
+        write_end(writing, failed);
+        return;
+    }
+    if (content_is_lost(content)) {
+        write_end(writing, -ESTALE);
+        return;
+    }
+    /* A mapping makes no file longer: this page was on its way while the file was cut short. */
+    if (writing->writes_back && writing->offset >= content->view.attributes.size) {
+        write_end(writing, 0);
+        return;
+    }
+    content_note_changer(content, writing->thread);
+    uint64_t before = content->view.extents.bytes;
+    bool lost = handle->truncated > content->lost_from && handle->truncated <= content->lost;
+    if (handle->truncates && lost) {
+        content_truncate(content, 0);
+        handle->truncated = content->logged;
+        quotas_count_resize(content, before);
+        before = 0;
+    }
+    if (is_growing(content, writing) && content->key.size > 0 &&
+        quotas_check(writing->fs, key_parent_of(content->key)) < 0) {
+        refuse_over_quota(writing, handle);
+        return;
+    }
+    if (!handle->written) /* what failed before is not its own */
+        handle->failures_told = content->failures;
+    handle->written = true;
+    bool append = (writing->flags & O_APPEND) != 0;
+    if (append)
+        writing->offset = content->view.attributes.size;
+    bool durable = (writing->flags & (O_SYNC | O_DSYNC)) != 0;
+    bool awaited = durable || compat_write_is_awaited(handle, writing->offset, writing->size);
+    unsigned how = (awaited ? WRITE_AWAITED : 0u) | (append ? WRITE_APPEND : 0u);
+    log_write(writing, handle, data, how);
+    quotas_count_resize(content, before);
+    content_lose_privileges(content, writing->set_id_goes);
+    content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
+    if (durable)
+        content_sync(content, write_written, writing);
+    else if (awaited)
+        content_publish(content, write_written, writing);
+    else
+        write_written(writing, 0);
+}
+
+static void write_when_possible(struct writing *writing);
+
+static void tried_again(void *arg, int error)
+{
+    struct writing *writing = arg;
+    if (error < 0)
+        write_end(writing, error);
+    else
+        write_when_possible(writing);
+}
+
+static void room_made(void *arg, int error)
+{
+    (void)error;
+    write_when_possible(arg);
+}
+
+/* Schedules the immediate publication of the files that buffer unsent data, so that a write that
+ * waits for buffer space gets some. Skips files that have little unsent data, are being replaced or
+ * published, or have failed to upload. */
+static void press(struct fs *fs)
+{
+    LIST_EACH(link, &fs->contents->all)
+    {
+        struct content *content = container_of(link, struct content, link);
+        if (content->outbox->unsent > INLINE_SIZE_MAX && !content->replacing &&
+            !content->publication && !content->outbox->failed)
+            content_publish_later(content, 0);
+    }
+}
+
+/* Returns true if the file still buffers data that could not be stored. A new write must then wait
+ * until another attempt has succeeded. So a full disk fails the next write before it is applied,
+ * and no more data piles up in memory. */
+static bool is_behind_failure(const struct handle *handle)
+{
+    return handle->content->outbox->failed && content_keeps(handle->content);
+}
+
+static void write_on_settings_read(void *arg, int error);
+
+/* A write waits until the file's storage class is known. The first write below a quota also waits
+ * until it is known how much is used. */
+static bool waits_for_settings(struct writing *writing, const struct handle *handle)
+{
+    if (handle == NULL)
+        return false;
+    struct slice key = handle->content->key;
+    return classes_wait(handle->content, writing->offset + writing->size, write_on_settings_read,
+                        writing) ||
+           (key.size > 0 && writing->waited++ < 2 &&
+            quotas_wait(writing->fs, key_parent_of(key), write_on_settings_read, writing));
+}
+
+static void write_on_settings_read(void *arg, int error)
+{
+    struct writing *writing = arg;
+    (void)error;
+    if (!waits_for_settings(writing, handle_get(writing->fs, writing->handle)))
+        write_when_possible(writing);
+}
+
+static void write_when_possible(struct writing *writing)
+{
+    struct fs *fs = writing->fs;
+    struct handle *handle = handle_get(fs, writing->handle);
+    if (handle && is_behind_failure(handle)) {
+        content_publish(handle->content, tried_again, writing);
+        return;
+    }
+    if (handle && !has_room(fs, handle) && fs->chunks->sending > 0) {
+        waitq_add(&fs->chunks->memory->room_waiters, room_made, writing);
+        press(fs);
+        return;
+    }
+    write_now(writing, blob_slice(writing->data));
+}
+
+static void write_begin(struct writing wanted, struct slice data, struct fs_caller caller)
+{
+    struct fs *fs = wanted.fs;
+    struct handle *handle = handle_get(fs, wanted.handle);
+    if (handle == NULL || handle->content == NULL || !handle_writable(handle)) {
+        answer_error(-EBADF, wanted.done, wanted.arg);
+        return;
+    }
+    if (wanted.flags & O_APPEND)
+        wanted.offset = handle->content->view.attributes.size;
+    if (wanted.offset > FILE_SIZE_MAX - wanted.size) {
+        answer_error(-EFBIG, wanted.done, wanted.arg);
+        return;
+    }
+    struct writing *writing = base_copy(&wanted, sizeof wanted);
+    writing->flags |= handle->flags & (O_SYNC | O_DSYNC);
+    /* The pid of a write-back is of the thread that caused it, not the one that changed the page.
+     */
+    writing->thread = caller.writes_back ? 0 : caller.pid;
+    writing->set_id_goes = caller.kills_set_id;
+    writing->writes_back = caller.writes_back;
+    if (writing->piece.segment)
+        segment_ref(writing->piece.segment);
+    if (waits_for_settings(writing, handle)) {
+        writing->data = blob_copy(data);
+        return;
+    }
+    if (!is_behind_failure(handle) && (has_room(fs, handle) || fs->chunks->sending == 0)) {
+        write_now(writing, data);
+        return;
+    }
+    writing->data = blob_copy(data);
+    write_when_possible(writing);
+}
+
+void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, int flags,
+              struct fs_caller caller, fs_done_fn *done, void *arg)
+{
+    write_begin((struct writing){.fs = fs,
+                                 .handle = id,
+                                 .offset = offset,
+                                 .size = data.size,
+                                 .flags = flags,
+                                 .done = done,
+                                 .arg = arg},
+                data, caller);
+}
+
+void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct fs_caller caller,
+                 fs_done_fn *done, void *arg)
+{
+    write_begin((struct writing){.fs = fs,
+                                 .handle = id,
+                                 .offset = piece->offset,
+                                 .source = piece->segment ? SOURCE_CHUNK : SOURCE_HOLE,
+                                 .piece = *piece,
+                                 .size = piece->size,
+                                 .done = done,
+                                 .arg = arg},
+                slice_of(NULL, 0), caller);
+}
+
+void fs_change_unacknowledged(struct fs *fs, uint64_t node)
+{
+    struct inode *inode = inode_get(fs, node);
+    if (inode)
+        inode_drop_failed(inode, 0, 0, 0, NULL, NULL);
+}
+
+/* ---- flush ---- */
+
+struct flushing {
+    struct fs *fs;
+    uint64_t handle;
+    uint32_t thread;
+    fs_done_fn *done;
+    void *arg;
+};
+
+/* Replies to a FLUSH. Its error reaches no program if a shell closes a redirection, or if the
+ * kernel closes the files of a process that has ended. */
+static void flush_reply(struct flushing *flushing, int error)
+{
+    const struct fs_config *config = &flushing->fs->config;
+    struct handle *handle = handle_get(flushing->fs, flushing->handle);
+    if (handle != NULL && handle->unconfirmed && error == 0)
+        handle->unconfirmed = /* a handle that has not written gets no earlier failure */
+            content_dirty(handle->content) || handle_result(handle, 0, true) < 0;
+    else if (handle != NULL && handle->unconfirmed)
+        handle->unconfirmed =
+            handle->redirection || (config->is_exiting && config->is_exiting(flushing->thread));
+    flushing->done(flushing->arg, &(struct fs_answer){.error = error});
+    free(flushing);
+}
+
+static void write_flushed(void *arg, int error)
+{
+    struct flushing *flushing = arg;
+    const struct handle *handle = handle_get(flushing->fs, flushing->handle);
+    error = handle_result(handle, error, false);
+    flush_reply(flushing, error == 0 && handle ? handle->owed : error);
+}
+
+void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done, void *arg)
+{
+    struct handle *handle = handle_get(fs, id);
+    if (handle == NULL) {
+        answer_error(-EBADF, done, arg);
+        return;
+    }
+    struct content *content = handle->content;
+    if (content == NULL || !handle_close_publishes(handle)) {
+        answer_ok(done, arg);
+        return;
+    }
+    if (compat_note_flush(handle)) {
+        content_publish_later(content, EMPTY_DELAY_MS);
+        answer_ok(done, arg);
+        return;
+    }
+    struct flushing *flushing = base_alloc(sizeof *flushing);
+    *flushing = (struct flushing){fs, id, thread, done, arg};
+    int failed = handle_failure(handle);
+    if (failed < 0)
+        flush_reply(flushing, failed);
+    else
+        content_publish(content, write_flushed, flushing);
+}
+
+void fs_flush(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
+{
+    handle_flush(fs, id, 0, done, arg);
+}

@@ -1,0 +1,11 @@
+/* backend_node: the file layer's backend on the node that is embedded in this process. */
+#ifndef TOYSTORE_FS_STORE_BACKEND_NODE_H
+#define TOYSTORE_FS_STORE_BACKEND_NODE_H
+
+#include "fs/core/store/store_face.h"
+
+/* Returns a backend that passes requests and timers to the embedded node *node. It keeps the
+ * pointer `node`. The caller sets *node to NULL once the node, and with it its timers, is freed. */
+struct store_face backend_node(struct toystore **node);
+
+#endif

@@ -1,0 +1,19 @@
+/* backend_snapshot: a read-only backend for the file layer that shows the store at a snapshot. */
+#ifndef TOYSTORE_FS_STORE_BACKEND_SNAPSHOT_H
+#define TOYSTORE_FS_STORE_BACKEND_SNAPSHOT_H
+
+#include "fs/core/store/store_face.h"
+
+/* Converts `request` to read the snapshot at `at_us`. Returns false if a snapshot cannot serve it:
+ * a write or a usage request. */
+bool backend_snapshot_convert(struct toystore_request *request, uint64_t at_us);
+
+struct backend_snapshot {
+    struct store_face now;
+    uint64_t at_us;
+};
+/* Returns a read-only backend that reads the snapshot at past->at_us through past->now, and refuses
+ * writes with -EROFS. It keeps the pointer `past`. */
+struct store_face backend_snapshot(struct backend_snapshot *past);
+
+#endif

@@ -1,0 +1,37 @@
+/* delegation: the file layer's part in -o delegate. The node holds the delegations and their
+ * backlog (PROTOCOL 17), and the file layer only marks its requests and asks about lost races. */
+#ifndef TOYSTORE_FS_STORE_DELEGATION_H
+#define TOYSTORE_FS_STORE_DELEGATION_H
+
+#include "fs/core/store/fs_priv.h"
+
+#include "rules/delegation.h"
+
+/* Returns true if the node may answer this file system's requests from a delegation. */
+static inline bool fs_delegates(const struct fs *fs)
+{
+    return fs->config.delegates && !fs->config.past && fs_allows(fs, PROTOCOL_DELEGATIONS);
+}
+
+/* Gets one of the KEY_DELEGATION_ keys, for `file` if that is not NULL. Needs fs_delegates(). */
+static inline void delegation_get(struct fs *fs, const char *key, const struct toystore_op *file,
+                                  toystore_done_fn *done, void *arg)
+{
+    struct toystore_request request = {.type = TOYSTORE_GET, .key = bytes_of(slice_str(key))};
+    if (file != NULL)
+        request.attributes.file = *file;
+    fs_submit(fs, &request, done, arg);
+}
+
+/* Gets KEY_DELEGATION_LOST for `file`, which is at `key`. Needs fs_delegates(). */
+static inline void delegation_get_lost(struct fs *fs, struct toystore_op file, struct slice key,
+                                       toystore_done_fn *done, void *arg)
+{
+    struct toystore_request request = {.type = TOYSTORE_GET,
+                                       .key = bytes_of(slice_str(KEY_DELEGATION_LOST)),
+                                       .attributes.file = file,
+                                       .value = bytes_of(key)};
+    fs_submit(fs, &request, done, arg);
+}
+
+#endif

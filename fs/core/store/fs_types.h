@@ -1,0 +1,121 @@
+/* fs_types: the configuration of a file system, the identity of a caller, and request results. */
+#ifndef TOYSTORE_FS_STORE_FS_TYPES_H
+#define TOYSTORE_FS_STORE_FS_TYPES_H
+
+#include <sys/stat.h>
+#include <sys/uio.h>
+
+#include "fs/core/store/store_face.h"
+
+#include "base/base.h"
+#include "rules/loss_list.h"
+
+struct fs;
+
+enum { FS_ROOT = 1, FS_TIMEOUT_MS = 30000, FS_KNOWN_MAX = 1 << 17 };
+
+/* The scope of locks: all mounts; this mount only, handled by the kernel; or locks are refused. */
+enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
+
+/* Reports that acknowledged data of `path` is lost, and that no program may know of it. */
+typedef void fs_lost_fn(void *arg, enum loss_cause cause, struct slice path, const char *reason);
+
+struct fs_config {
+    struct store_face face;
+    uint32_t root_uid, root_gid, root_mode; /* defaults for the root directory */
+    unsigned timeout_ms;                    /* of one request; 0: FS_TIMEOUT_MS */
+    bool asks_always;                       /* the node's cache is off */
+    bool show_conflicts;                    /* siblings are listed beside their names */
+    /* Returns a report for the control directory, like toystore_report(). NULL: no reports. */
+    char *(*report)(void *arg, const char *what);
+    /* Invalidates the kernel's cached attributes of a node. NULL: there is no such cache. */
+    void (*invalidate)(void *arg, uint64_t node);
+    /* Invalidates the kernel's pages in a range (size 0: to the end), and the attributes. Then
+     * calls `done`, which may be NULL, but never before returning. NULL: there is no page cache. */
+    void (*drop_pages)(void *arg, uint64_t node, uint64_t offset, uint64_t size,
+                       void (*done)(void *done_arg), void *done_arg);
+    /* Makes the kernel write back the pages that the process (0: unknown) has changed through
+     * mappings of `node` and other files. Calls `done` when all those writes have arrived, but
+     * never before returning. NULL: there are no mappings. */
+    void (*write_back)(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
+                       void *done_arg);
+    bool past;         /* a read-only view of a snapshot */
+    bool quotas;       /* enforce quotas */
+    bool locks;        /* support cluster-wide locks; otherwise locks are refused */
+    bool guest;        /* shares its session with file systems that do not know its open files */
+    bool exports;      /* NFS export: node ids persist, and resolve the kernel's file handles */
+    bool delegates;    /* the node may hold delegations of new directories (PROTOCOL 17) */
+    bool ends_session; /* end the session at unmount, so the nodes clean up; see fs_drain() */
+    /* Returns a thread's process, or 0 if the thread has ended. NULL: each thread is a process. */
+    uint32_t (*process_of)(uint32_t thread);
+    /* Both or neither; NULL: processes do not inherit open files. The parent is 0 if unknown. */
+    uint32_t (*process_parent)(uint32_t process);
+    bool (*process_has_ended)(uint32_t process);
+    /* Returns true if the thread closes its files because it ends. NULL: it never does. */
+    bool (*is_exiting)(uint32_t thread);
+    fs_lost_fn *lost; /* NULL: every caller gets the errors of its own changes */
+    /* Asks the kernel to drop a dentry, asynchronously. NULL: there is no dentry cache. */
+    void (*forget)(void *arg, uint64_t parent, const char *name);
+    /* Returns true if there may be a mount point at or below an entry with this name. NULL:
+     * never. */
+    bool (*mounted)(void *arg, struct slice name);
+    size_t known_max; /* names that the kernel may cache before eviction; 0: FS_KNOWN_MAX */
+    bool trace;       /* log every state transition, at level 3 */
+    void (*log)(void *arg, int level, const char *line); /* NULL: silent */
+    void *arg;                                           /* of the hooks above */
+};
+
+/* Who chooses the owner and mode of a new entry; see inodes/parent.c. */
+enum fs_creator {
+    FS_CREATOR_USER,  /* a user has stated them, or set the umask */
+    FS_CREATOR_ROOT,  /* nobody: they are the caller's, unless that would widen access */
+    FS_CREATOR_PARENT /* nobody: they follow the directory */
+};
+
+struct fs_caller {
+    enum fs_creator creator;
+    uint32_t uid, gid;
+    uint32_t pid;   /* 0: unknown */
+    uint32_t umask; /* applies to a new entry unless there is a default ACL (store/acl.h) */
+    /* This write, truncation or chown clears S_ISUID, and also S_ISGID if the file is
+     * group-executable. */
+    bool kills_set_id;
+    bool writes_back; /* the kernel is writing back pages changed through a mapping */
+};
+
+/* Flags for the kernel in the reply to an open. */
+enum { FS_OPEN_DIRECT = 1, FS_OPEN_KEEP_CACHE = 2, FS_OPEN_NO_FLUSH = 4 };
+
+enum fs_lock_type { FS_UNLOCK, FS_LOCK_SHARED, FS_LOCK_EXCLUSIVE };
+
+struct fs_lock {
+    enum fs_lock_type type;
+    bool flock;           /* of flock(2), else of fcntl(2) */
+    uint64_t owner;       /* a process, or an open file */
+    uint64_t handle;      /* the handle through which it is requested */
+    uint64_t first, last; /* bytes; last UINT64_MAX: to the end */
+    uint32_t pid;         /* 0: unknown */
+};
+
+struct fs_answer {
+    int error;           /* 0 or a negative errno; then nothing else is set */
+    uint64_t node;       /* entries: the node, one lookup counted; rename: a directory's */
+    uint64_t exchanged;  /* rename: the node of the exchanged directory */
+    struct stat attr;    /* entries, getattr, setattr */
+    bool unsure;         /* entries: the attributes may be out of date */
+    uint64_t handle;     /* open, create, opendir */
+    unsigned open;       /* FS_OPEN_ bits */
+    const char *text;    /* readlink */
+    size_t size;         /* write; read: all of iov; readdir */
+    uint64_t offset;     /* seek */
+    struct slice bytes;  /* getxattr: the value; listxattr: NUL-terminated names; borrowed */
+    struct fs_lock lock; /* fs_lock_test(): the conflicting lock, or FS_UNLOCK */
+    struct iovec *iov;   /* read: borrowed until the callback returns */
+    size_t iov_count;
+    uint64_t room_size, room_free; /* statfs: bytes */
+    uint64_t files, files_free;    /* statfs: of a quota; 0: there is none */
+};
+
+typedef void fs_done_fn(void *arg, const struct fs_answer *answer);
+
+#endif

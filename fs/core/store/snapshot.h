@@ -1,0 +1,25 @@
+/* snapshot: holds snapshots through a store face (PROTOCOL 12).
+ *
+ * snapshot_hold() returns 0 and later calls `done` exactly once, or returns a negative errno and
+ * never calls it. A read of a snapshot that is not kept fails with TOYSTORE_EXPIRED, which is
+ * -ESTALE. */
+#ifndef TOYSTORE_FS_STORE_SNAPSHOT_H
+#define TOYSTORE_FS_STORE_SNAPSHOT_H
+
+#include "fs/core/store/store_face.h"
+#include "wire/messages.h"
+
+/* Encodes `message` into `value` and returns a TOYSTORE_SNAPSHOT request that carries it. The
+ * request borrows `value`, which the caller frees. */
+struct toystore_request snapshot_request_of(const struct snapshot_request *message,
+                                            struct buf *value);
+
+/* Keeps the snapshot with this "us" from expiring, until a matching snapshot_unhold() or the end of
+ * the process or connection. The node renews the hold. It yields to a full disk, to --release and
+ * to `history off`. Results: OK; EXPIRED, the snapshot is gone; CONFLICT, too many snapshots are
+ * held; others, no quorum. Only OK leaves a hold. Under protocol version 4 a hold has no effect. */
+int snapshot_hold(const struct store_face *face, uint64_t time_us, toystore_done_fn *done,
+                  void *arg);
+void snapshot_unhold(const struct store_face *face, uint64_t time_us);
+
+#endif

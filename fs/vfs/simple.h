@@ -1,0 +1,14 @@
+/* CoordinatePut, CoordinateDelete and the simple calls of the embedding API, for the cases that the
+ * node hands to the file layer (core/ask/raw_delegate.c). */
+#ifndef TOYSTORE_FS_TRANSFER_SIMPLE_H
+#define TOYSTORE_FS_TRANSFER_SIMPLE_H
+
+#include "fs/core/store/store_face.h"
+
+/* Writes or deletes a file through the file layer. `request` is a PUT of SET_VALUE or DELETE, whose
+ * key is the file's path; it must last until `done`. Follows no symbolic links, and is not refused
+ * by quotas. Calls `done` exactly once, never before returning. */
+void simple_change(const struct store_face *face, const struct toystore_request *request,
+                   toystore_done_fn *done, void *arg);
+
+#endif

@@ -1,0 +1,369 @@
+/* Implicit and hidden directories (vfs_install.h): creating, confirming and pruning them.
+ *
+ * rmdir seals a directory, lists it, and deletes it if the seal is still there
+ * (entries/dir_seal.c). A client that reads the directory without a seal after it has seen an entry
+ * therefore knows that no rmdir can miss that entry. A mount that finds the directory gone
+ * recreates it, if necessary under another name. That would change an object's key, so an
+ * installation removes what it has put and resolves its path again. It confirms every ancestor,
+ * because another installation may have created one of them in a removed directory. */
+#include "fs/core/chunks/firm.h"
+#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/quotas/quotas.h"
+#include "fs/core/store/xattr_list.h"
+#include "vfs/vfs_priv.h"
+
+#include "base/hash.h"
+
+enum { RACES_MAX = 200, RACES_WITHOUT_PAUSE = 2, PAUSE_MAX_MS = 100 };
+
+static void race_on_timer(void *arg)
+{
+    struct vfs_call *call = arg;
+    call->restart(call);
+}
+
+void vfs_race_lost(struct vfs_call *call)
+{
+    const struct store_face *face = &call->vfs->config.face;
+    struct toystore_op random = face->op_new(face->arg);
+    uint64_t hash = hash64_seeded(slice_of(random.session, sizeof random.session), random.sequence);
+    if (++call->races >= RACES_MAX) {
+        vfs_finish(call, -EAGAIN);
+        return;
+    }
+    uint64_t longest_ms = min_u64((uint64_t)call->races * call->races, PAUSE_MAX_MS);
+    unsigned pause_ms = call->races <= RACES_WITHOUT_PAUSE ? 0 : (unsigned)(hash % longest_ms);
+    face->after(face->arg, pause_ms, race_on_timer, call);
+}
+
+/* ---- creating ---- */
+
+struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind, struct blob **ret_xattrs)
+{
+    return fresh_attributes(vfs_inode(call->dir), kind | (kind == S_IFDIR ? 01777 : 0666),
+                            (struct fs_caller){.creator = FS_CREATOR_PARENT}, ret_xattrs);
+}
+
+static void make_on_put(void *arg, const struct toystore_result *result)
+{
+    struct vfs_call *call = arg;
+    if (result->status == TOYSTORE_OK) {
+        quotas_count(call->vfs->fs, vfs_node_prefix(call->dir), 1, 0);
+        if (call->made == NULL)
+            call->made = vfs_node_ref(call->dir);
+    }
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_CONFLICT)
+        vfs_finish(call, error_of(result));
+    else if (++call->mkdir_races >= CONFLICTS_MAX)
+        vfs_finish(call, -EAGAIN);
+    else
+        vfs_walk_resume(call);
+}
+
+static void make_put(struct vfs_call *call)
+{
+    struct fs *fs = call->vfs->fs;
+    struct blob *inherited = NULL, *xattrs = NULL;
+    struct toystore_attributes attributes = vfs_inherit(call, S_IFDIR, &inherited);
+    attributes.flags = FLAG_INSTALLED;
+    int error = fs_allows(fs, PROTOCOL_XATTRS) ? vfs_find_key(call) : -EOPNOTSUPP;
+    if (error == 0)
+        error = quotas_check(fs, vfs_node_prefix(call->dir));
+    if (error == 0 &&
+        xattr_set(blob_slice(inherited), slice_str(call->mark), slice_str("1"), 0, &xattrs) < 0)
+        error = -E2BIG;
+    blob_unref(&inherited);
+    if (error < 0) {
+        vfs_finish(call, error);
+        return;
+    }
+    struct blob *extra = xattr_to_extra(blob_slice(xattrs));
+    struct toystore_request request = put_over(call->key, TOYSTORE_DIRECTORY, NULL);
+    request.attributes = attributes;
+    request.extra = bytes_of(blob_slice(extra));
+    fs_submit(fs, &request, make_on_put, call);
+    blob_unref(&extra);
+    blob_unref(&xattrs);
+}
+
+void vfs_make_marked(struct vfs_call *call)
+{
+    if (vfs_inode(call->dir)->removed) {
+        call->dead = call->dir;
+        vfs_leave_dead(call, call->dir);
+    } else {
+        vfs_prepare_directory(call, make_put);
+    }
+}
+
+/* Updates the times of the directories in which this call has created a directory, from `dir` up to
+ * call->made, the highest of them. This must follow the confirmation, because a changed directory
+ * no longer counts as unacknowledged (FLAG_INSTALLED). */
+void vfs_confirmed_changed(struct vfs_call *call, struct vfs_node *dir)
+{
+    struct fs *fs = call->vfs->fs;
+    for (; call->made && dir != call->made && dir != call->path.at; dir = dir->parent)
+        parent_changed(fs, inode_key(vfs_inode(dir)), fs_wall_ns(fs));
+}
+
+/* ---- confirming ---- */
+
+struct confirmation {
+    struct vfs_call *call;
+    struct vfs_node *first, *at;
+    unsigned conflicts;
+    vfs_step_fn *next;
+};
+
+/* Returns the slot for `dir` in the cache of directories whose entries are known to be durable, and
+ * in *ret_id the value that marks `dir` there. An entry that has been durable stays so, whatever
+ * happens to its attributes. */
+static uint64_t *synced_slot(const struct vfs_node *dir, uint64_t *ret_id)
+{
+    const struct inode *inode = vfs_inode(dir);
+    *ret_id = hash64_seeded(inode_key(inode), ino_of(&inode->seen.file)) | 1;
+    return &dir->vfs->synced[(*ret_id >> 1) % VFS_SYNCED_MAX];
+}
+
+static void confirm_on_synced(void *arg, int error)
+{
+    struct confirmation *confirmation = arg;
+    for (struct vfs_node *dir = confirmation->first; error == 0 && dir->parent; dir = dir->parent) {
+        uint64_t id, *slot = synced_slot(dir, &id);
+        *slot = id;
+    }
+    if (error < 0)
+        vfs_finish(confirmation->call, -ETIMEDOUT);
+    else
+        confirmation->next(confirmation->call);
+}
+
+static void confirm_sync(struct confirmation *confirmation)
+{
+    struct firm *firm = firm_new(confirmation->call->vfs->fs);
+    for (struct vfs_node *dir = confirmation->first; dir->parent; dir = dir->parent) {
+        uint64_t id;
+        const uint64_t *slot = synced_slot(dir, &id);
+        if (*slot != id)
+            firm_name(firm, inode_key(vfs_inode(dir)), (struct toystore_op){0});
+    }
+    firm_sync(firm, confirm_on_synced, confirmation);
+}
+
+static void confirm_read(struct confirmation *confirmation);
+
+static void confirm_on_unsealed(void *arg, const struct toystore_result *result)
+{
+    struct confirmation *confirmation = arg;
+    bool conflict = result->status == TOYSTORE_CONFLICT;
+    if (result->status == TOYSTORE_OK)
+        confirmation->at = confirmation->at->parent;
+    if (result->status == TOYSTORE_OK || (conflict && ++confirmation->conflicts < CONFLICTS_MAX))
+        confirm_read(confirmation);
+    else
+        vfs_finish(confirmation->call, conflict ? -ETIMEDOUT : error_of(result));
+}
+
+static void confirm_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct confirmation *confirmation = arg;
+    struct vfs_call *call = confirmation->call;
+    if (error == -ENOENT || error == -ESTALE) {
+        call->dead = confirmation->at;
+        confirmation->next(call);
+    } else if (error < 0) {
+        vfs_finish(call, error);
+    } else if (seen->attributes.flags & FLAG_CLOSING) {
+        struct match match;
+        match_of(&match, &seen->op, seen->equal);
+        struct toystore_request request =
+            put_over(inode_key(vfs_inode(confirmation->at)), TOYSTORE_DIRECTORY, &match);
+        request.attributes = seen->attributes;
+        request.attributes.file = seen->file;
+        request.attributes.flags =
+            dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
+        request.extra = bytes_of(blob_slice(seen->extra));
+        fs_submit(call->vfs->fs, &request, confirm_on_unsealed, confirmation);
+    } else {
+        confirmation->at = confirmation->at->parent;
+        confirm_read(confirmation);
+    }
+}
+
+static void confirm_read(struct confirmation *confirmation)
+{
+    if (confirmation->at->parent)
+        inode_revalidate_attr(vfs_inode(confirmation->at), 0, confirm_on_read, confirmation);
+    else
+        confirm_sync(confirmation);
+}
+
+void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_step_fn *next)
+{
+    struct confirmation *confirmation = arena_alloc(&call->arena, sizeof *confirmation);
+    *confirmation = (struct confirmation){.call = call, .first = dir, .at = dir, .next = next};
+    call->dead = NULL;
+    confirm_read(confirmation);
+}
+
+/* ---- pruning ---- */
+
+struct pruning {
+    struct vfs_call *call;
+    struct vfs_node *at, *stop;
+    void (*done)(struct vfs_call *call, int error);
+};
+
+static void prune_next(struct pruning *pruning);
+
+static void prune_on_removed(void *arg, const struct fs_answer *answer)
+{
+    struct pruning *pruning = arg;
+    int error = answer->error;
+    if (error == 0 || error == -ENOENT) {
+        pruning->at = pruning->at->parent;
+        prune_next(pruning);
+        return;
+    }
+    /* With ESTALE and ENOTDIR, something else has the name now, and keeps the parent. */
+    bool stays =
+        error == -ENOTEMPTY || error == -ECANCELED || error == -ESTALE || error == -ENOTDIR;
+    pruning->done(pruning->call, stays ? 0 : error);
+}
+
+static void prune_next(struct pruning *pruning)
+{
+    struct vfs_call *call = pruning->call;
+    const struct inode *inode = vfs_inode(pruning->at);
+    if (pruning->at == pruning->stop || !xattr_has(vfs_xattrs_of(&inode->seen), call->mark) ||
+        quotas_is_set(call->vfs->fs, inode_prefix(inode)))
+        pruning->done(call, 0);
+    else
+        fs_rmdir_marked(call->vfs->fs, pruning->at->parent->id,
+                        vfs_text(call, key_last_of(inode_key(inode))), call->mark, prune_on_removed,
+                        pruning);
+}
+
+static void prune_start(struct pruning pruning)
+{
+    struct pruning *copy = arena_alloc(&pruning.call->arena, sizeof *copy);
+    *copy = pruning;
+    prune_next(copy);
+}
+
+static void leave_on_pruned(struct vfs_call *call, int error)
+{
+    (void)error; /* what remains is unreachable and empty */
+    for (const struct vfs_node *dir = call->path.at; dir; dir = dir->parent)
+        if (dir == call->dead) {
+            vfs_finish(call, -ENOENT);
+            return;
+        }
+    vfs_race_lost(call);
+}
+
+void vfs_leave_dead(struct vfs_call *call, struct vfs_node *dir)
+{
+    prune_start((struct pruning){call, dir, call->dead, leave_on_pruned});
+}
+
+static void prune_on_walked(struct vfs_call *call)
+{
+    struct vfs_node *deepest = call->node, *stop;
+    if (deepest == NULL || vfs_kind(deepest) != S_IFDIR)
+        deepest = call->dir ? call->dir : call->path.at;
+    size_t depth = 0, keep = call->index;
+    for (stop = deepest; stop != call->path.at; stop = stop->parent)
+        depth++;
+    for (stop = deepest; depth > keep; depth--)
+        stop = stop->parent;
+    prune_start((struct pruning){call, deepest, stop, vfs_finish});
+}
+
+static void prune_walk(void *arg, int error)
+{
+    (void)error; /* the previous list of quotas stays in force */
+    vfs_walk(arg, VFS_WALK_PARTIAL, prune_on_walked);
+}
+
+static void prune_read_quotas(struct vfs_call *call)
+{
+    quotas_expire(call->vfs->fs);
+    if (!quotas_wait_for_list(call->vfs->fs, prune_walk, call))
+        prune_walk(call, 0);
+}
+
+void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
+               vfs_done_fn *done, void *arg)
+{
+    assert(path.flags == 0);
+    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
+    call->mark = mark;
+    call->index = keep;
+    vfs_call_start_restartable(call, prune_read_quotas, true);
+}
+
+/* ---- hidden directories ----
+ *
+ * They are the entries of a directory whose FILEID is all zeroes, and which has no entry itself. To
+ * the nodes, they and their files are like any others. */
+
+static void hidden_read(struct vfs_call *call);
+
+static void hidden_on_put(void *arg, const struct toystore_result *result)
+{
+    struct vfs_call *call = arg;
+    call->missing = VFS_MISSING_FAILS;
+    if (result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT)
+        hidden_read(call);
+    else
+        vfs_finish(call, error_of(result));
+}
+
+static void hidden_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct vfs_call *call = arg;
+    struct fs *fs = call->vfs->fs;
+    if (error == -ENOENT && call->missing == VFS_MISSING_IS_MADE) {
+        struct toystore_request request = put_over(call->key, TOYSTORE_DIRECTORY, NULL);
+        int64_t now_ns = fs_wall_ns(fs);
+        request.attributes = (struct toystore_attributes){.mode = S_IFDIR | 0700,
+                                                          .atime_ns = now_ns,
+                                                          .mtime_ns = now_ns,
+                                                          .ctime_ns = now_ns,
+                                                          .file = fs->face.op_new(fs->face.arg)};
+        if (dir_renames_supported(fs))
+            fs_submit(fs, &request, hidden_on_put, call);
+        else
+            vfs_finish(call, -EOPNOTSUPP);
+        return;
+    }
+    if (error == 0) {
+        struct inode *inode = inode_for(fs, 0, call->key, seen);
+        inode_count_lookup(inode);
+        call->node = vfs_node_new(&call->vfs->root, inode->id);
+        inode_release(inode);
+        vfs_describe(call, call->node);
+    }
+    vfs_finish(call, error);
+}
+
+static void hidden_read(struct vfs_call *call)
+{
+    dentry_stat(call->vfs->fs, call->key, 0, hidden_on_read, call);
+}
+
+void vfs_hidden(struct vfs *vfs, const char *name, enum vfs_missing missing, vfs_done_fn *done,
+                void *arg)
+{
+    struct vfs_call *call = vfs_call_new(vfs, (struct vfs_path){0}, done, arg);
+    struct file_key prefix;
+    struct slice key;
+    dirs_key(&prefix, &(struct toystore_op){0});
+    int error = name_join(file_key_slice(&prefix), slice_str(name), &key);
+    assert(error == 0);
+    call->key = arena_copy(&call->arena, key);
+    slice_free(key);
+    call->missing = missing;
+    vfs_call_start(call, hidden_read);
+}

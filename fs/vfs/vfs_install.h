@@ -1,0 +1,90 @@
+/* The part of the vfs for files that are complete before they get a path, as objects are.
+ *
+ * A file is *staged* without a name, and then *installed*: one durable compare-and-swap of the
+ * directory entry. Missing directories are created *implicit*: they carry a mark, an extended
+ * attribute, and vfs_prune() removes them once they are empty. An installation that races with such
+ * a removal starts again, so a success means that the file is reachable under exactly its path.
+ *
+ * The rules of vfs.h apply. These calls need a vfs that is durable and strict, follow no symbolic
+ * links, and fail with -EOPNOTSUPP if they need a feature that an older member lacks. */
+#ifndef TOYSTORE_FS_TRANSFER_VFS_INSTALL_H
+#define TOYSTORE_FS_TRANSFER_VFS_INSTALL_H
+
+#include "vfs/vfs.h"
+
+/* ---- installing ---- */
+
+/* Returns an empty file without a name, for vfs_write() and vfs_install(). */
+struct vfs_file *vfs_stage(struct vfs *vfs);
+
+/* Says where a staged or edited file will be installed, so that its data gets the storage class of
+ * that place. The path need not exist. Call before the first write. */
+void vfs_set_destination(struct vfs_file *file, struct vfs_path path);
+
+/* Says that a staged or edited file gets data from `original`, a result of vfs_inspect(). As a new
+ * file it then gives its group and others no permission that the original withholds. */
+void vfs_limit_access(struct vfs_file *file, const struct vfs_result *original);
+
+struct vfs_placement {
+    const char *mark;              /* of implicit directories; a string constant */
+    bool exclusive;                /* -EEXIST if the name exists */
+    struct toystore_op if_version; /* -ECANCELED unless the name has this version; none: any */
+    /* Only VFS_SET_MTIME and VFS_SET_XATTRS_BELOW are allowed. */
+    struct vfs_attributes attributes;
+};
+
+/* Gives a staged file its name, or an edited file (below) one more name.
+ *
+ * The file takes over the owner, mode, ACL and other extended attributes of a regular file that it
+ * replaces, except for the privileges that a write removes. That file's other hard links keep it.
+ * Otherwise owner, group, mode and ACL follow the directory, without execute bits.
+ *
+ * The file stays open. After -EEXIST or -ECANCELED the call may be repeated; otherwise only
+ * vfs_close() is allowed. -EISDIR: the name is a directory, and not an empty implicit one.
+ * -ENOENT: `path.at` was removed. -E2BIG: the extended attributes do not fit. -EAGAIN: other
+ * clients won too many races, or changed or removed an edited file. A failure may leave empty
+ * implicit directories. */
+void vfs_install(struct vfs_file *file, struct vfs_path path, const struct vfs_placement *placement,
+                 vfs_done_fn *done, void *arg);
+/* Makes the path an explicit directory, that is, one without the mark of implicit directories, and
+ * sets its extended attributes. With `exclusive`, -EEXIST if it is one already. `if_version` is not
+ * allowed. */
+void vfs_install_directory(struct vfs *vfs, struct vfs_path path,
+                           const struct vfs_placement *placement, vfs_done_fn *done, void *arg);
+/* Checks whether vfs_install() of `size` bytes at `path` would now exceed a quota, and fails with
+ * -EDQUOT if so. */
+void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
+                     void *arg);
+/* Removes the directories of the path that have `mark` and are empty, deepest first, but not the
+ * first `keep` of them, and none that has a quota. The path need not exist. */
+void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
+               vfs_done_fn *done, void *arg);
+
+/* ---- hidden directories ---- */
+
+enum vfs_missing { VFS_MISSING_FAILS, VFS_MISSING_IS_MADE };
+/* Finds the directory `name` outside the tree, for use as `at`. No path, mount, backup or quota
+ * reaches such a directory. */
+void vfs_hidden(struct vfs *vfs, const char *name, enum vfs_missing missing, vfs_done_fn *done,
+                void *arg);
+
+/* ---- changing part of a file ---- */
+
+/* Opens a file that has extended attributes, for changes that are published together by
+ * vfs_edit_commit() or vfs_install(). The result has its `xattrs`. vfs_read() is allowed before the
+ * first change. */
+void vfs_edit(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+
+struct vfs_range {
+    uint64_t offset, size;
+};
+void vfs_punch(struct vfs_file *file, struct vfs_range range); /* makes a hole */
+uint64_t vfs_stored(const struct vfs_file *file);              /* bytes outside holes */
+/* Replaces the contents by the concatenation of these ranges of them. No data is read or copied.
+ * The publication fails with -EAGAIN if the file has changed since it was opened. */
+void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t count);
+/* Publishes the changes durably, on top of those of other clients, and closes the file. -ECANCELED:
+ * the file was removed, or has lost the extended attribute `mark`, a string constant. */
+void vfs_edit_commit(struct vfs_file *file, const char *mark, vfs_done_fn *done, void *arg);
+
+#endif

@@ -1,0 +1,259 @@
+/* Giving a new object a name: vfs_make(), vfs_link(), and the last step of a new regular file.
+ *
+ * A free name is taken by one exclusive put. If the name is taken, the object is created under a
+ * temporary name beside it, gets its attributes there, and is renamed into place, so the old object
+ * stays until the new one is complete. rename(2) cannot put a directory and a file in each other's
+ * place: the old one is then removed just before the rename. After a failure the temporary name is
+ * removed; only a crash can leave one behind. */
+#include "vfs/vfs_priv.h"
+
+#include "base/hash.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static bool made_is_directory(const struct vfs_call *call)
+{
+    return vfs_kind(call->made) == S_IFDIR;
+}
+
+static void place_end(struct vfs_call *call, int error)
+{
+    call->result.error = error;
+    call->placed(call);
+}
+
+/* ---- undoing ---- */
+
+static void place_on_undone(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    (void)answer; /* the caller needs the first error */
+    /* Until all members can rename directories. The name is free by now. */
+    if (call->result.error == -EXDEV)
+        vfs_retry(call, -EXDEV);
+    else
+        call->placed(call);
+}
+
+static void place_undo(struct vfs_call *call, int error)
+{
+    const char *name = call->temporary ? call->temporary : call->name;
+    call->result.error = error;
+    if (made_is_directory(call))
+        fs_rmdir(call->vfs->fs, call->dir->id, name, place_on_undone, call);
+    else
+        fs_unlink(call->vfs->fs, call->dir->id, name, place_on_undone, call);
+}
+
+/* ---- from the temporary name to the real one ---- */
+
+static void place_on_renamed(void *arg, const struct fs_answer *answer)
+{
+    if (answer->error < 0)
+        place_undo(arg, answer->error);
+    else
+        place_end(arg, 0);
+}
+
+static void place_on_cleared(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    if (answer->error < 0 && answer->error != -ENOENT)
+        place_undo(call, answer->error);
+    else
+        fs_rename(call->vfs->fs, call->dir->id, call->temporary, call->dir->id, call->name, 0,
+                  place_on_renamed, call);
+}
+
+static void place_on_applied(struct vfs_call *call)
+{
+    if (call->result.error < 0)
+        place_undo(call, call->result.error);
+    else if (call->temporary == NULL)
+        place_end(call, 0);
+    else if (vfs_kind(call->node) == S_IFDIR)
+        fs_rmdir(call->vfs->fs, call->dir->id, call->name, place_on_cleared, call);
+    else if (made_is_directory(call))
+        fs_unlink(call->vfs->fs, call->dir->id, call->name, place_on_cleared, call);
+    else
+        place_on_cleared(call, &(struct fs_answer){0});
+}
+
+static void place_on_created(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    if (answer->error == -EEXIST && call->existing != VFS_EXCLUSIVE &&
+        call->tries + 1 < VFS_TRIES_MAX) {
+        vfs_retry(call, answer->error);
+    } else if (answer->error < 0) {
+        if (answer->error == -EXDEV)
+            call->result.why = "a hard link cannot lead into or out of a directory that has "
+                               "snapshots off; see toystore class";
+        place_end(call, answer->error);
+    } else {
+        vfs_node_set(&call->made, vfs_node_new(call->dir, answer->node));
+        call->result.created = call->temporary == NULL;
+        vfs_attributes_apply(call, place_on_applied);
+    }
+}
+
+static void place_create(struct vfs_call *call)
+{
+    call->temporary = NULL;
+    if (call->node) {
+        const struct store_face *face = &call->vfs->config.face;
+        struct toystore_op op = face->op_new(face->arg);
+        char name[48];
+        snprintf(name, sizeof name, ".toystore-tmp-%016" PRIx64,
+                 hash64(slice_of(op.session, sizeof op.session)) + op.sequence);
+        call->temporary = vfs_text(call, slice_str(name));
+    }
+    call->create(call, call->temporary ? call->temporary : call->name, place_on_created);
+}
+
+void vfs_place(struct vfs_call *call, vfs_entry_fn *create, vfs_step_fn *next)
+{
+    call->create = create;
+    call->placed = next;
+    if (call->node && call->existing == VFS_EXCLUSIVE)
+        place_end(call, -EEXIST);
+    else if (call->dir == NULL)
+        place_end(call, -EISDIR);
+    else
+        vfs_prepare_directory(call, place_create);
+}
+
+static void finish_with_made(struct vfs_call *call)
+{
+    if (call->result.error == 0)
+        vfs_describe(call, call->made);
+    vfs_finish(call, call->result.error);
+}
+
+/* ---- vfs_make() ---- */
+
+static void make_entry(struct vfs_call *call, const char *name, fs_done_fn *done)
+{
+    struct fs *fs = call->vfs->fs;
+    const struct stat *attr = &call->attributes.attr;
+    unsigned set = call->attributes.set;
+    mode_t kind = attr->st_mode & S_IFMT, mode = attr->st_mode & 07777;
+    struct fs_caller caller = vfs_caller;
+    if (set & VFS_SET_MODE) {
+        /* Private until it has its attributes: the group bits may be the mask of an ACL, and the
+         * directory may pass on another group or ACL. */
+        mode &= 0700;
+        caller = (struct fs_caller){.creator = FS_CREATOR_USER};
+    } else if (set & VFS_SET_LIKE_PARENT) {
+        caller = (struct fs_caller){.creator = FS_CREATOR_PARENT};
+    }
+    caller.uid = (set & VFS_SET_UID) ? attr->st_uid : 0;
+    caller.gid = (set & VFS_SET_GID) ? attr->st_gid : 0;
+    if (kind == S_IFDIR)
+        fs_mkdir(fs, call->dir->id, name, mode, caller, done, call);
+    else if (kind == S_IFLNK)
+        fs_symlink(fs, call->dir->id, name, (const char *)call->data.data, caller, done, call);
+    else
+        fs_mknod(fs, call->dir->id, name, kind | mode, attr->st_rdev, caller, done, call);
+}
+
+static void make_on_walked(struct vfs_call *call)
+{
+    bool keeps = call->node && call->existing == VFS_REPLACE && vfs_kind(call->node) == S_IFDIR &&
+                 S_ISDIR(call->attributes.attr.st_mode);
+    if (keeps) {
+        vfs_node_set(&call->made, vfs_node_ref(call->node));
+        vfs_attributes_apply(call, finish_with_made);
+    } else {
+        vfs_place(call, make_entry, finish_with_made);
+    }
+}
+
+/* Validates the kind and symlink target given to vfs_make(), as mknod(2) and symlink(2) do. Returns
+ * 0, -ENOENT for an empty target, -ENAMETOOLONG for a long one, or -EINVAL for an unsupported
+ * kind. */
+static int make_check(const struct vfs_call *call)
+{
+    enum { TARGET_SIZE_MAX = 4095 };
+    mode_t mode = call->attributes.attr.st_mode;
+    if (S_ISLNK(mode))
+        return call->data.size == 0                ? -ENOENT
+               : call->data.size > TARGET_SIZE_MAX ? -ENAMETOOLONG
+                                                   : 0;
+    bool known =
+        S_ISDIR(mode) || S_ISFIFO(mode) || S_ISSOCK(mode) || S_ISCHR(mode) || S_ISBLK(mode);
+    return known ? 0 : -EINVAL;
+}
+
+static void make_start(struct vfs_call *call)
+{
+    int error = make_check(call);
+    if (error < 0)
+        vfs_finish(call, error);
+    else
+        vfs_walk(call, 0, make_on_walked);
+}
+
+void vfs_make(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes *attributes,
+              const char *target, enum vfs_existing existing, vfs_done_fn *done, void *arg)
+{
+    assert(existing != VFS_OVERWRITE);
+    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
+    struct slice text = slice_str(target ? target : "");
+    vfs_attributes_copy(call, attributes);
+    call->existing = existing;
+    call->data = slice_of(vfs_text(call, text), text.size);
+    vfs_call_start_restartable(call, make_start, true);
+}
+
+/* ---- vfs_link() ---- */
+
+void vfs_link_entry(struct vfs_call *call, const char *name, fs_done_fn *done)
+{
+    fs_link(call->vfs->fs, call->made->id, call->dir->id, name, done, call);
+}
+
+static void link_on_target_walked(struct vfs_call *call)
+{
+    bool same = call->node && call->existing == VFS_REPLACE &&
+                op_equal(&vfs_inode(call->node)->seen.file, &vfs_inode(call->made)->seen.file) &&
+                (call->node->id == call->made->id ||
+                 vfs_inode(call->node)->seen.kind == TOYSTORE_REFERENCE);
+    if (same)
+        finish_with_made(call);
+    else
+        vfs_place(call, vfs_link_entry, finish_with_made);
+}
+
+static void link_walk_target(struct vfs_call *call)
+{
+    vfs_walk(call, 0, link_on_target_walked);
+}
+
+static void link_on_source(void *arg, const struct vfs_result *source)
+{
+    struct vfs_call *call = arg;
+    if (source->error < 0) {
+        call->result.status = source->status;
+        call->result.why = vfs_text(call, slice_str(source->why));
+        vfs_finish(call, source->error);
+    } else if (S_ISDIR(source->attr.st_mode) || call->vfs->config.snapshot) {
+        vfs_finish(call, call->vfs->config.snapshot ? -EROFS : -EPERM);
+    } else {
+        call->made = vfs_node_ref(source->node);
+        call->restart = link_walk_target;
+        link_walk_target(call);
+    }
+}
+
+void vfs_link(struct vfs *vfs, struct vfs_path from, struct vfs_path to, enum vfs_existing existing,
+              vfs_done_fn *done, void *arg)
+{
+    assert(existing != VFS_OVERWRITE);
+    struct vfs_call *call = vfs_call_new(vfs, to, done, arg);
+    call->existing = existing;
+    call->writes = true;
+    from.flags &= ~(unsigned)VFS_MAKE_PARENTS;
+    vfs_stat(vfs, from, link_on_source, call);
+}

@@ -1,0 +1,122 @@
+/* vfs_remove(), and the blind put that gets rid of a corrupt record. */
+#include "fs/core/quotas/quotas.h"
+#include "vfs/vfs_priv.h"
+
+#include "rules/put_flags.h"
+
+bool vfs_condition_holds(const struct vfs_call *call)
+{
+    const struct vfs_condition *condition = &call->condition;
+    if (call->node == NULL)
+        return !vfs_is_conditional(condition);
+    struct toystore_op version = vfs_version(call->node);
+    return op_none(&condition->if_version) || op_equal(&condition->if_version, &version);
+}
+
+/* ---- a name whose only copy is corrupt: no version is known that a put could match ---- */
+
+static void corrupt_on_replaced(void *arg, const struct toystore_result *result)
+{
+    struct vfs_call *call = arg;
+    call->result.version = result->op;
+    if (result->status == TOYSTORE_OK)
+        parent_changed(call->vfs->fs, call->key, fs_wall_ns(call->vfs->fs));
+    /* CONFLICT: the name has become readable, and has a file record. */
+    vfs_finish(call, result->status == TOYSTORE_CONFLICT ? -ESTALE : error_of(result));
+}
+
+void vfs_replace_corrupt(struct vfs_call *call, enum toystore_change change, struct slice value)
+{
+    int error = vfs_find_key(call);
+    if (error < 0) {
+        vfs_finish(call, error);
+        return;
+    }
+    vfs_directory_changes(call->dir);
+    struct toystore_request request = {.type = TOYSTORE_PUT,
+                                       .key = bytes_of(call->key),
+                                       .change = change,
+                                       .attributes.flags = PUT_INLINE_ONLY,
+                                       .value = bytes_of(value)};
+    fs_submit(call->vfs->fs, &request, corrupt_on_replaced, call);
+}
+
+/* ---- remove ---- */
+
+struct removal {
+    enum vfs_removal kind;
+    unsigned versions; /* removed so far */
+    bool had_siblings;
+};
+
+static void remove_start(struct vfs_call *call);
+
+static void remove_corrupt(struct vfs_call *call)
+{
+    vfs_replace_corrupt(call, TOYSTORE_DELETE, slice_of(NULL, 0));
+}
+
+/* Ends the call after a removal, or starts another removal if the name had siblings: removing the
+ * visible version uncovers the next one. */
+static void remove_on_removed(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    struct removal *removal = call->state;
+    if (answer->error == 0 && removal->had_siblings && ++removal->versions < SIBLINGS_MAX) {
+        call->condition = (struct vfs_condition){0};
+        remove_start(call);
+    } else if (answer->error == -ENOENT && removal->versions > 0) {
+        vfs_finish(call, 0);
+    } else {
+        vfs_finish(call, answer->error);
+    }
+}
+
+static void remove_entry(struct vfs_call *call)
+{
+    struct fs *fs = call->vfs->fs;
+    if (vfs_kind(call->node) == S_IFDIR)
+        fs_rmdir(fs, call->dir->id, call->name, remove_on_removed, call);
+    else if (op_none(&call->condition.if_version))
+        fs_unlink(fs, call->dir->id, call->name, remove_on_removed, call);
+    else
+        fs_unlink_version(fs, call->dir->id, call->name, &call->condition.if_version,
+                          remove_on_removed, call);
+}
+
+static void remove_on_walked(struct vfs_call *call)
+{
+    struct removal *removal = call->state;
+    if (call->node == NULL) {
+        remove_on_removed(call, &(struct fs_answer){.error = -ENOENT});
+    } else if (call->dir == NULL ||
+               (vfs_kind(call->node) == S_IFDIR && removal->kind == VFS_UNLINK)) {
+        vfs_finish(call, -EISDIR);
+    } else if (vfs_kind(call->node) != S_IFDIR && removal->kind == VFS_RMDIR) {
+        vfs_finish(call, -ENOTDIR);
+    } else if (!vfs_condition_holds(call)) {
+        vfs_finish(call, -ECANCELED);
+    } else {
+        const struct seen *seen = &vfs_inode(call->node)->seen;
+        removal->had_siblings = seen->conflict && !seen->sibling;
+        vfs_prepare_directory(call, remove_entry);
+    }
+}
+
+static void remove_start(struct vfs_call *call)
+{
+    call->on_corrupt = vfs_is_conditional(&call->condition) ? NULL : remove_corrupt;
+    vfs_walk(call, 0, remove_on_walked);
+}
+
+void vfs_remove(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
+                const struct vfs_condition *condition, vfs_done_fn *done, void *arg)
+{
+    path.flags &= ~(unsigned)VFS_MAKE_PARENTS;
+    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
+    struct removal *state = call->state = arena_alloc(&call->arena, sizeof *state);
+    state->kind = removal;
+    if (condition)
+        call->condition = *condition;
+    vfs_call_start_restartable(call, remove_start, true);
+}

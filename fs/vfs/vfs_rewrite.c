@@ -1,0 +1,293 @@
+/* vfs_rewrite(): converts a file to its storage class, in steps of a few chunks.
+ *
+ *   OPEN     reads the classes and the newest version, and lists the pieces in the wrong format
+ *   UPLOAD   fetches the next chunks, and stores each under a new name
+ *   PUBLISH  swaps the new chunks for the old ones, which are then reclaimed as usual
+ *
+ * A swap applies only where the file still has the old chunk (CHANGE_SWAP), so it can be replayed
+ * on the version of a concurrent writer. After the last step the file is opened again, and the call
+ * ends only when that version has nothing to convert. */
+#include "vfs/vfs_rewrite.h"
+
+#include "fs/core/classes/classes.h"
+#include "vfs/vfs_priv.h"
+
+#include "rules/key.h"
+
+#include <stdlib.h>
+
+enum { STEP_CHUNKS = 32, PASSES_MAX = 8, UNCODED_STEPS_MAX = 5, UNCODED_PAUSE_MS = 1000 };
+
+struct rewrite;
+
+/* One chunk of a step. */
+struct swap {
+    struct rewrite *rewrite;
+    size_t first, end;       /* its pieces */
+    struct segment *segment; /* its replacement, a reference; NULL: none */
+};
+
+struct rewrite {
+    struct vfs_call *call;
+    vfs_progress_fn *progress;
+    struct vfs_file *file;
+    struct extent *pieces; /* with references, sorted by chunk */
+    size_t piece_count, next;
+    struct swap swaps[STEP_CHUNKS];
+    size_t swap_count, pending;
+    uint64_t step_bytes;
+    unsigned passes;
+    unsigned uncoded_steps; /* in a row, in which some shards could not be stored */
+    int error;
+};
+
+static void rewrite_close(struct rewrite *rewrite)
+{
+    for (size_t i = 0; i < rewrite->piece_count; i++)
+        segment_unref(rewrite->pieces[i].segment);
+    free(rewrite->pieces);
+    vfs_close(rewrite->file);
+    rewrite->pieces = NULL;
+    rewrite->file = NULL;
+    rewrite->piece_count = rewrite->next = 0;
+}
+
+static void rewrite_end(struct rewrite *rewrite, int error)
+{
+    rewrite_close(rewrite);
+    vfs_finish(rewrite->call, error);
+}
+
+static bool has_class(const struct content *content, const struct segment *chunk)
+{
+    return (chunk->chunk.sequence & CHUNK_FORMAT_MASK) ==
+           chunk_class_format(content->outbox->class, chunk->size);
+}
+
+static void rewrite_open(struct vfs_call *call);
+static void rewrite_upload(struct vfs_call *call);
+
+/* ---- PUBLISH ---- */
+
+static void rewrite_continue(void *arg)
+{
+    struct rewrite *rewrite = arg;
+    if (rewrite->next < rewrite->piece_count) {
+        vfs_trampoline(rewrite->call, rewrite_upload);
+        return;
+    }
+    rewrite_close(rewrite);
+    vfs_trampoline(rewrite->call, rewrite_open);
+}
+
+/* Nodes may only seem down for a moment, so chunks that were not coded are left to the next pass.
+ */
+static void rewrite_on_published(void *arg, int error)
+{
+    struct rewrite *rewrite = arg;
+    struct vfs_call *call = rewrite->call;
+    const struct store_face *face = &call->vfs->config.face;
+    if (error == 0) {
+        call->result.size += rewrite->step_bytes;
+        if (!rewrite->progress(call->arg, rewrite->step_bytes))
+            rewrite->error = -EINTR;
+        error = content_is_unlinked(vfs_content(rewrite->file)) ? -ENOENT : rewrite->error;
+    }
+    if (error < 0 || rewrite->uncoded_steps == UNCODED_STEPS_MAX)
+        rewrite_end(rewrite, error < 0 ? error : -ENODEV);
+    else if (rewrite->uncoded_steps > 0)
+        face->after(face->arg, UNCODED_PAUSE_MS, rewrite_continue, rewrite);
+    else
+        rewrite_continue(rewrite);
+}
+
+static void log_swap(struct rewrite *rewrite, const struct swap *swap)
+{
+    for (size_t i = swap->first; i < swap->end; i++) {
+        const struct extent *piece = &rewrite->pieces[i];
+        rewrite->step_bytes += piece->size;
+        content_change(vfs_content(rewrite->file),
+                       (struct change){.type = CHANGE_SWAP,
+                                       .offset = piece->offset,
+                                       .length = piece->size,
+                                       .swapped = piece->segment->chunk,
+                                       .segment = segment_ref(swap->segment)});
+    }
+}
+
+static void rewrite_publish(struct rewrite *rewrite)
+{
+    struct content *content = vfs_content(rewrite->file);
+    bool uncoded = false;
+    rewrite->step_bytes = 0;
+    for (size_t i = 0; i < rewrite->swap_count; i++) {
+        const struct swap *swap = &rewrite->swaps[i];
+        if (swap->segment == NULL)
+            continue;
+        bool stored = swap->segment->state == SEGMENT_STORED;
+        if (stored && has_class(content, swap->segment))
+            log_swap(rewrite, swap);
+        else if (stored)
+            uncoded = true;
+        segment_unref(swap->segment);
+    }
+    rewrite->uncoded_steps = uncoded ? rewrite->uncoded_steps + 1 : 0;
+    /* Behind a durable put, the old chunks are reclaimed even if a writer keeps publishing. */
+    content_publish_with(content, (struct publish_options){.durable = true}, rewrite_on_published,
+                         rewrite);
+}
+
+/* ---- UPLOAD ---- */
+
+static void swap_on_ended(void *arg, int error)
+{
+    struct rewrite *rewrite = arg;
+    if (error < 0)
+        rewrite->error = error;
+    if (--rewrite->pending == 0)
+        rewrite_publish(rewrite);
+}
+
+static void swap_on_fetched(void *arg, int error)
+{
+    struct swap *swap = arg;
+    struct rewrite *rewrite = swap->rewrite;
+    struct content *content = vfs_content(rewrite->file);
+    const struct segment *old = rewrite->pieces[swap->first].segment;
+    if (error < 0) { /* after -ESTALE, the next pass shows whether a writer has replaced it */
+        swap_on_ended(rewrite, error == -ESTALE ? 0 : error);
+        return;
+    }
+    swap->segment = segment_of_bytes(slice_of(old->data, old->size));
+    outbox_add(content->fs, content->outbox, old->size);
+    segment_send(content->fs, content->outbox, &content->file, swap->segment);
+    if (swap->segment->state == SEGMENT_SENDING)
+        segment_wait(swap->segment, swap_on_ended, rewrite);
+    else
+        swap_on_ended(rewrite, content->outbox->failed);
+}
+
+static void rewrite_upload(struct vfs_call *call)
+{
+    struct rewrite *rewrite = call->state;
+    rewrite->pending = 1;
+    rewrite->swap_count = 0;
+    while (rewrite->swap_count < STEP_CHUNKS && rewrite->next < rewrite->piece_count) {
+        struct swap *swap = &rewrite->swaps[rewrite->swap_count++];
+        struct segment *old = rewrite->pieces[rewrite->next].segment;
+        *swap = (struct swap){.rewrite = rewrite, .first = rewrite->next};
+        while (rewrite->next < rewrite->piece_count &&
+               op_equal(&rewrite->pieces[rewrite->next].segment->chunk, &old->chunk))
+            rewrite->next++;
+        swap->end = rewrite->next;
+        rewrite->pending++;
+        segment_fetch(call->vfs->fs, old, swap_on_fetched, swap);
+    }
+    swap_on_ended(rewrite, 0);
+}
+
+/* ---- OPEN ---- */
+
+/* Within a session, this is the order in which the chunks were written. */
+static int compare_chunks(const void *left, const void *right)
+{
+    const struct toystore_op *a = &((const struct extent *)left)->segment->chunk;
+    const struct toystore_op *b = &((const struct extent *)right)->segment->chunk;
+    uint64_t counter_a = a->sequence & CHUNK_COUNTER_MASK;
+    uint64_t counter_b = b->sequence & CHUNK_COUNTER_MASK;
+    int order = memcmp(a->session, b->session, sizeof a->session);
+    return order != 0 ? order : (counter_a > counter_b) - (counter_a < counter_b);
+}
+
+static void list_pieces(struct rewrite *rewrite, const struct content *content)
+{
+    struct extent piece;
+    size_t capacity = 0;
+    for (uint64_t at = 0; extent_map_piece(&content->view.extents, at, &piece);
+         at = piece.offset + piece.size) {
+        if (op_none(&piece.segment->chunk) || has_class(content, piece.segment))
+            continue;
+        if (rewrite->piece_count == capacity) {
+            capacity = max_size(STEP_CHUNKS, 2 * capacity);
+            rewrite->pieces = base_realloc(rewrite->pieces, capacity * sizeof piece);
+        }
+        segment_ref(piece.segment);
+        rewrite->pieces[rewrite->piece_count++] = piece;
+    }
+    if (rewrite->piece_count > 0)
+        qsort(rewrite->pieces, rewrite->piece_count, sizeof piece, compare_chunks);
+}
+
+static void rewrite_on_classes_read(void *arg, int error)
+{
+    struct rewrite *rewrite = arg;
+    struct vfs_call *call = rewrite->call;
+    struct content *content = vfs_content(rewrite->file);
+    if (error == 0) {
+        outbox_set_directory(content->outbox, vfs_node_prefix(call->dir));
+        classes_apply(content);
+        list_pieces(rewrite, content);
+    }
+    if (error < 0 || rewrite->piece_count == 0)
+        rewrite_end(rewrite, error);
+    else if (++rewrite->passes > PASSES_MAX)
+        rewrite_end(rewrite, -ESTALE);
+    else
+        rewrite_upload(call);
+}
+
+static void rewrite_on_opened(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    struct rewrite *rewrite = call->state;
+    if (answer->error < 0) {
+        vfs_finish(call, answer->error);
+        return;
+    }
+    rewrite->file = vfs_file_new(call->node, answer->handle);
+    vfs_hold_back(rewrite->file);
+    vfs_file_reaches(rewrite->file, UINT64_MAX);
+    classes_read(call->vfs->fs, rewrite_on_classes_read, rewrite);
+}
+
+static void rewrite_on_walked(struct vfs_call *call)
+{
+    if (vfs_kind(call->node) == S_IFREG && vfs_inode(call->node)->seen.kind == TOYSTORE_REFERENCE)
+        fs_open(call->vfs->fs, call->node->id, O_RDWR | FS_OPEN_WHOLE, vfs_caller,
+                rewrite_on_opened, call);
+    else
+        vfs_finish(call, 0); /* it has no chunks */
+}
+
+static void rewrite_open(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, rewrite_on_walked);
+}
+
+void vfs_rewrite(struct vfs *vfs, struct vfs_path path, vfs_progress_fn *progress,
+                 vfs_done_fn *done, void *arg)
+{
+    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
+    struct rewrite *rewrite = call->state = arena_alloc(&call->arena, sizeof *rewrite);
+    *rewrite = (struct rewrite){.call = call, .progress = progress};
+    call->writes = true;
+    vfs_call_start(call, rewrite_open);
+}
+
+uint64_t vfs_each_chunk(const struct vfs_file *file, void (*each)(void *arg, struct slice key),
+                        void *arg)
+{
+    const struct extent_map *map = &vfs_content(file)->view.extents;
+    struct extent piece;
+    struct file_key key;
+    uint64_t others = 0;
+    for (uint64_t at = 0; extent_map_piece(map, at, &piece); at = piece.offset + piece.size) {
+        if (op_none(&piece.segment->chunk)) {
+            others += piece.size;
+        } else {
+            segment_key(piece.segment, &key);
+            each(arg, file_key_slice(&key));
+        }
+    }
+    return others;
+}

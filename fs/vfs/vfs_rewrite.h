@@ -1,0 +1,24 @@
+/* The part of the vfs that deals with how a file's chunks are stored. The rules of vfs.h apply. */
+#ifndef TOYSTORE_FS_TRANSFER_VFS_REWRITE_H
+#define TOYSTORE_FS_TRANSFER_VFS_REWRITE_H
+
+#include "vfs/vfs.h"
+
+/* Returns false to end the conversion with -EINTR. */
+typedef bool vfs_progress_fn(void *arg, uint64_t bytes);
+
+/* Stores each chunk of a regular file again that does not have the storage class of the path. The
+ * contents, the times and the changes of concurrent writers are kept. `progress` is called with the
+ * bytes of the file that each step has converted; these stay converted if a later step fails. The
+ * result's `size` is their sum.
+ *
+ * -ESTALE: writers kept adding such chunks. -ENODEV: too few nodes are up to store shards. */
+void vfs_rewrite(struct vfs *vfs, struct vfs_path path, vfs_progress_fn *progress,
+                 vfs_done_fn *done, void *arg);
+
+/* Calls `each` with the key of the chunk of every extent of a file that is open for reading, before
+ * it returns. Returns the bytes that are stored in the file's entry or record instead. */
+uint64_t vfs_each_chunk(const struct vfs_file *file, void (*each)(void *arg, struct slice key),
+                        void *arg);
+
+#endif

@@ -1,0 +1,140 @@
+/* Directories without automatic snapshots; see vfs_snapshots.h. */
+#include "vfs/vfs_snapshots.h"
+
+#include "fs/core/content/file_id.h"
+#include "fs/core/inodes/transient.h"
+#include "vfs/vfs_priv.h"
+
+#include "rules/retention.h"
+
+#include <sys/xattr.h>
+
+struct vfs *vfs_of(const struct vfs_node *node)
+{
+    return node->vfs;
+}
+
+bool vfs_is_staging(const struct vfs_node *directory)
+{
+    return transient_setting(vfs_inode(directory)) == SNAPSHOTS_STAGING;
+}
+
+bool vfs_snapshots_are_off(const struct vfs_node *directory)
+{
+    return transient_setting(vfs_inode(directory)) == SNAPSHOTS_OFF;
+}
+
+bool vfs_may_have_transient_files(const struct vfs_node *directory)
+{
+    return transient_setting(vfs_inode(directory)) != SNAPSHOTS_ALWAYS_ON;
+}
+
+/* ---- vfs_set_snapshots() ---- */
+
+static void set_on_stored(void *arg, int error)
+{
+    vfs_finish(arg, error);
+}
+
+static void set_store(struct vfs_call *call, enum directory_snapshots setting)
+{
+    if (vfs_kind(call->node) != S_IFDIR) {
+        vfs_finish(call, -ENOTDIR);
+    } else if (!fs_allows(call->vfs->fs, PROTOCOL_SEALS)) {
+        vfs_finish(call, -EOPNOTSUPP);
+    } else {
+        struct change change = transient_change(setting);
+        inode_change(vfs_inode(call->node), &change, 1, false, 0, set_on_stored, call);
+    }
+}
+
+static void turn_on_on_walked(struct vfs_call *call)
+{
+    set_store(call, SNAPSHOTS_ON_AGAIN);
+}
+
+static void turn_off_on_walked(struct vfs_call *call)
+{
+    set_store(call, SNAPSHOTS_OFF);
+}
+
+static void turn_on_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, turn_on_on_walked);
+}
+
+static void turn_off_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, turn_off_on_walked);
+}
+
+void vfs_set_snapshots(struct vfs *vfs, struct vfs_path path, bool on, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg),
+                               on ? turn_on_start : turn_off_start, true);
+}
+
+static void staging_on_walked(struct vfs_call *call)
+{
+    set_store(call, SNAPSHOTS_STAGING);
+}
+
+static void staging_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, staging_on_walked);
+}
+
+void vfs_set_staging(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), staging_start, true);
+}
+
+/* ---- staged files ---- */
+
+void vfs_inherit_snapshots(struct vfs_call *call)
+{
+    if (call->dir != NULL && transient_applies(vfs_inode(call->dir)))
+        content_make_transient(vfs_content(call->file));
+}
+
+static void flag_on_stored(void *arg, int error)
+{
+    if (error == 0 || error == -EEXIST || error == -ENOENT || error == -ESTALE)
+        vfs_race_lost(arg);
+    else
+        vfs_finish(arg, error);
+}
+
+/* An upload may have become transient days ago, under a setting that has changed since. Backups
+ * find out from the directories that a snapshot omits files. An empty file is an upload that
+ * begins. */
+bool vfs_flag_transient_files(struct vfs_call *call)
+{
+    const struct content *content = vfs_content(call->file);
+    if (!file_is_transient(content->file.sequence) || content->view.attributes.size == 0 ||
+        vfs_may_have_transient_files(call->dir))
+        return false;
+    struct change change = transient_change(SNAPSHOTS_ON_AGAIN);
+    change.flags = XATTR_CREATE; /* must not undo a setting that is newer than the cached one */
+    inode_change(vfs_inode(call->dir), &change, 1, false, 0, flag_on_stored, call);
+    return true;
+}
+
+static void follow_on_walked(struct vfs_call *call)
+{
+    vfs_inherit_snapshots(call);
+    vfs_finish(call, 0);
+}
+
+static void follow_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_PARTIAL | VFS_WALK_PARENT, follow_on_walked);
+}
+
+void vfs_follow_snapshots_of(struct vfs_file *file, struct vfs_path path, vfs_done_fn *done,
+                             void *arg)
+{
+    struct vfs_call *call = vfs_call_new(file->vfs, path, done, arg);
+    call->file = file;
+    vfs_call_start_restartable(call, follow_start, false);
+}

@@ -1,0 +1,30 @@
+/* The part of the vfs for directories without automatic snapshots (inodes/transient.h). The rules
+ * of vfs.h apply. */
+#ifndef TOYSTORE_FS_TRANSFER_VFS_SNAPSHOTS_H
+#define TOYSTORE_FS_TRANSFER_VFS_SNAPSHOTS_H
+
+#include "vfs/vfs.h"
+
+/* Returns the vfs that a node belongs to, for a caller that reads several snapshots. */
+struct vfs *vfs_of(const struct vfs_node *node);
+
+/* These use the version of the directory that was last read, by vfs_stat() or vfs_list() of it. */
+bool vfs_snapshots_are_off(const struct vfs_node *directory);
+bool vfs_may_have_transient_files(const struct vfs_node *directory);
+bool vfs_is_staging(const struct vfs_node *directory); /* see vfs_set_staging() */
+
+/* Turns automatic snapshots on or off for new files in one directory, and in the directories that
+ * are created in it afterwards. Needs protocol version 5. */
+void vfs_set_snapshots(struct vfs *vfs, struct vfs_path path, bool on, vfs_done_fn *done,
+                       void *arg);
+
+/* Marks a directory through which entries may be renamed and linked, whether the other directory
+ * has snapshots on or off. Such moves do not take the cluster's rename lock. */
+void vfs_set_staging(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+
+/* Makes an empty staged file transient if a new file at `path` would be, for a file that is first
+ * installed somewhere else. The path need not exist. */
+void vfs_follow_snapshots_of(struct vfs_file *file, struct vfs_path path, vfs_done_fn *done,
+                             void *arg);
+
+#endif

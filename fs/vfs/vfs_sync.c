@@ -1,0 +1,137 @@
+/* Renames, extents and resumable writes; see vfs_sync.h. */
+#include "vfs/vfs_sync.h"
+
+#include "fs/core/content/file_id.h"
+#include "fs/core/inodes/transient.h"
+#include "vfs/vfs_priv.h"
+
+static void finish_with_answer(void *arg, const struct fs_answer *answer)
+{
+    vfs_finish(arg, answer->error);
+}
+
+/* ---- vfs_rename(): call->made is the new directory, and call->data the new name ---- */
+
+static void rename_now(struct vfs_call *call)
+{
+    vfs_directory_changes(call->dir);
+    vfs_directory_changes(call->made);
+    fs_rename(call->vfs->fs, call->dir->id, call->name, call->made->id,
+              (const char *)call->data.data, 0, finish_with_answer, call);
+}
+
+static void rename_on_target_read(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    if (answer->error == 0)
+        fs_forget(call->vfs->fs, answer->node, 1);
+    if (answer->error == 0 || answer->error == -ENOENT)
+        rename_now(call);
+    else
+        vfs_finish(call, answer->error);
+}
+
+/* Looks up the new name of a directory first, as the kernel does. The file layer would otherwise
+ * expect the directory that it last returned for that name, even if that has been removed. */
+static void rename_on_walked(struct vfs_call *call)
+{
+    bool staged = transient_setting(vfs_inode(call->made)) == SNAPSHOTS_STAGING ||
+                  (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
+    bool directory = vfs_kind(call->node) == S_IFDIR;
+    if (call->dir == NULL || (directory && !staged))
+        vfs_finish(call, -EINVAL);
+    else if (directory)
+        fs_lookup(call->vfs->fs, call->made->id, (const char *)call->data.data, vfs_caller,
+                  rename_on_target_read, call);
+    else
+        rename_now(call);
+}
+
+static void rename_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, rename_on_walked);
+}
+
+void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
+                void *arg)
+{
+    struct vfs_call *call = vfs_call_new(vfs, from, done, arg);
+    call->made = vfs_node_ref(to.at ? to.at : &vfs->root);
+    call->data = slice_str(vfs_text(call, slice_str(to.text)));
+    vfs_call_start_restartable(call, rename_start, true);
+}
+
+/* ---- extents ---- */
+
+bool vfs_extent_at(const struct vfs_file *file, uint64_t offset, struct vfs_extent *ret)
+{
+    const struct image *view = &vfs_content(file)->view;
+    struct extent piece;
+    if (!extent_map_piece(&view->extents, offset, &piece) || piece.offset >= view->attributes.size)
+        return false;
+    *ret = (struct vfs_extent){.offset = piece.offset,
+                               .size = min_u64(piece.size, view->attributes.size - piece.offset),
+                               .chunk = piece.segment->chunk,
+                               .start = piece.start,
+                               .checksum = piece.segment->checksum};
+    return true;
+}
+
+/* ---- resumable writes ---- */
+
+static void update_on_opened(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    if (answer->error == 0) {
+        struct vfs_file *file = call->result.file = vfs_file_new(call->node, answer->handle);
+        vfs_hold_back(file);
+        file->dir = vfs_node_ref(call->dir);
+        file->allowance = vfs_quota_allowance(call, 0);
+        vfs_describe(call, call->node);
+    }
+    vfs_finish(call, answer->error);
+}
+
+static void update_open(struct vfs_call *call)
+{
+    fs_open(call->vfs->fs, call->node->id, O_RDWR | FS_OPEN_WHOLE, vfs_caller, update_on_opened,
+            call);
+}
+
+static void update_on_walked(struct vfs_call *call)
+{
+    if (call->dir != NULL && vfs_kind(call->node) == S_IFREG)
+        vfs_prepare_directory(call, update_open);
+    else
+        vfs_finish(call, -EINVAL);
+}
+
+static void update_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, update_on_walked);
+}
+
+void vfs_update(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), update_start, true);
+}
+
+static void checkpoint_start(struct vfs_call *call)
+{
+    if (call->file->error < 0)
+        vfs_finish(call, call->file->error);
+    else
+        fs_fsync(call->vfs->fs, call->file->handle, finish_with_answer, call);
+}
+
+void vfs_checkpoint(struct vfs_file *file, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start(vfs_file_call_new(file, done, arg), checkpoint_start);
+}
+
+void vfs_belongs_in(struct vfs_file *file, const struct vfs_node *directory)
+{
+    outbox_set_directory(vfs_content(file)->outbox, vfs_node_prefix(directory));
+    if (transient_applies(vfs_inode(directory)))
+        content_make_transient(vfs_content(file));
+}

@@ -1,0 +1,35 @@
+/* The part of the vfs for programs that keep one tree equal to another: renames, the extents of a
+ * file, and files that are written in several sittings. The rules of vfs.h apply. */
+#ifndef TOYSTORE_FS_TRANSFER_VFS_SYNC_H
+#define TOYSTORE_FS_TRANSFER_VFS_SYNC_H
+
+#include "vfs/vfs.h"
+
+/* Renames like rename(2). The text of `to` must be a single name in the directory `to.at`.
+ * A directory can only be moved into or out of a directory from vfs_set_staging(). */
+void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
+                void *arg);
+
+/* A range of a file that is stored in one place. */
+struct vfs_extent {
+    uint64_t offset, size;
+    struct toystore_op chunk; /* none: the bytes are in the file's record or entry */
+    uint64_t start;           /* in the chunk */
+    uint64_t checksum;        /* of the whole chunk */
+};
+
+/* Finds the first data at or after `offset` in an open file, without a request. Returns false if
+ * only a hole follows. Equal places in equal chunks have equal bytes. */
+bool vfs_extent_at(const struct vfs_file *file, uint64_t offset, struct vfs_extent *ret);
+
+/* Opens an existing regular file for vfs_write(), vfs_copy() and vfs_commit(), and keeps its
+ * contents. */
+void vfs_update(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+/* Publishes the writes to a file from vfs_update() durably, and leaves the file open. */
+void vfs_checkpoint(struct vfs_file *file, vfs_done_fn *done, void *arg);
+
+/* Gives a file that is open for writing the storage class of `directory`, into which it will be
+ * moved. A new file also follows that directory's snapshot setting. Call before the first write. */
+void vfs_belongs_in(struct vfs_file *file, const struct vfs_node *directory);
+
+#endif
