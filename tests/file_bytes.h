@@ -1,5 +1,5 @@
 /* file_bytes: a file's record and a page as bytes, for tests that have no file system
- * (fs/chunks/file_record.h has the format). Every chunk is of one size. */
+ * (fs/core/chunks/file_record.h has the format). Every chunk is of one size. */
 #ifndef TOYSTORE_TESTS_FILE_BYTES_H
 #define TOYSTORE_TESTS_FILE_BYTES_H
 

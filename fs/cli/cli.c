@@ -62,7 +62,7 @@ int cli_exit_of_errno(int error)
     case -EFBIG:
     case -ENAMETOOLONG:
         return EXIT_USAGE;
-    case -ETIMEDOUT: /* fs/store/submit.c: a put that may yet appear */
+    case -ETIMEDOUT: /* fs/core/store/submit.c: a put that may yet appear */
         return EXIT_INDETERMINATE;
     default:
         return EXIT_NO_QUORUM;

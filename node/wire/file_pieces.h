@@ -1,4 +1,4 @@
-/* file_pieces: a file record's value as bytes (fs/chunks/file_record.h has the format): which
+/* file_pieces: a file record's value as bytes (fs/core/chunks/file_record.h has the format): which
  * pieces of which chunks make the content. For readers; nothing is allocated, all borrows from the
  * bytes. */
 #ifndef TOYSTORE_WIRE_FILE_PIECES_H
@@ -20,7 +20,7 @@ enum {
     FILE_PAGE_SIZE = 32,
     FILE_TAIL_SIZE = 12, /* without extended attributes */
     FILE_XATTRS_MAX =
-        64 * 1024 /* bytes of extended attributes, as fs/store/xattr_list.h writes them */
+        64 * 1024 /* bytes of extended attributes, as fs/core/store/xattr_list.h writes them */
 };
 
 /* The record's flags. An older version writes 0 and ignores what it reads. */

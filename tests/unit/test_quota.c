@@ -39,7 +39,7 @@ static unsigned there(const struct world *world)
     return count;
 }
 
-/* As fs/quotas/quotas.c has it. */
+/* As fs/core/quotas/quotas.c has it. */
 static bool refuses(const struct world *world)
 {
     uint64_t most = world->heard + world->mounts[0].added;

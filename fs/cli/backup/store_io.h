@@ -1,4 +1,4 @@
-/* Blocking access to the path API (transfer/vfs.h) over the command line's connection.
+/* Blocking access to the path API (vfs/vfs.h) over the command line's connection.
  *
  * Start a call with reply_store and a zeroed `struct reply` as its callback, then wait for that
  * reply. Several calls may be in progress. This module also decides when a command that handles

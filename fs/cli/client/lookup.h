@@ -1,4 +1,4 @@
-/* Blocking lookups of one path through transfer/vfs.h, in the present or in the remote's snapshot,
+/* Blocking lookups of one path through vfs/vfs.h, in the present or in the remote's snapshot,
  * and the one translation of that layer's errors into messages and exit statuses. */
 #ifndef TOYSTORE_CLI_CLIENT_LOOKUP_H
 #define TOYSTORE_CLI_CLIENT_LOOKUP_H

@@ -1,5 +1,5 @@
 /* toystore class DIR --snapshots: stores the setting in each directory of a tree, where those who
- * create files find it (transfer/vfs_snapshots.h). */
+ * create files find it (vfs/vfs_snapshots.h). */
 #ifndef TOYSTORE_CLI_CMD_CLASS_SNAPSHOTS_H
 #define TOYSTORE_CLI_CMD_CLASS_SNAPSHOTS_H
 

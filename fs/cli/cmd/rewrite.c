@@ -1,5 +1,5 @@
 /* toystore class DIR --rewrite: converts the files of a tree to their storage classes, one after
- * the other (transfer/vfs_rewrite.h). It keeps no state: another run skips what is converted.
+ * the other (vfs/vfs_rewrite.h). It keeps no state: another run skips what is converted.
  *
  * A file that has left its listed name may have been renamed within the tree, so the tree is
  * scanned again until no file that is still to be converted vanishes.

@@ -1,4 +1,4 @@
-/* The commands put, get and rm. They work through transfer/vfs.h, and so act like `cat > KEY`,
+/* The commands put, get and rm. They work through vfs/vfs.h, and so act like `cat > KEY`,
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
 #include "cli/client/lookup.h"

@@ -1,5 +1,5 @@
 /* The named snapshots of one side of a mirror. A *cut* is one state of the source, of which each
- * side has a snapshot; transfer/mirror_name.h has their names. */
+ * side has a snapshot; vfs/mirror_name.h has their names. */
 #ifndef TOYSTORE_CLI_MIRROR_CUTS_H
 #define TOYSTORE_CLI_MIRROR_CUTS_H
 

@@ -88,7 +88,7 @@ struct inode {
     uint64_t moment_us;            /* CONTROL_SNAPSHOT: the snapshot's time */
     bool moment_entered;           /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
     struct file_locks *locked;     /* locks/locks.h; NULL: not locked recently */
-    struct lock_hints *lock_hints; /* fs/locks allocates it; freed with the inode; may be NULL */
+    struct lock_hints *lock_hints; /* fs/core/locks allocates it; freed with the inode; may be NULL */
     bool has_mutexes;              /* an LMDB lock file, which processes use as shared memory */
 };
 

@@ -49,7 +49,7 @@ enum {
 enum {
     FLAG_CLOSING = TOYSTORE_FLAG_CLOSING,
     /* The creator of this entry reports success only after it has found the directory intact
-     * (transfer/vfs_install.c). It holds while ctime equals atime; any later change ends it. */
+     * (vfs/vfs_install.c). It holds while ctime equals atime; any later change ends it. */
     FLAG_INSTALLED = 1 << 8
 };
 

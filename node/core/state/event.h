@@ -118,7 +118,7 @@ enum action_type {
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
     ACTION_FILE_REQUEST, /* resume, request: a simple put or delete that needs the file layer
-                            (fs/transfer/simple.h) */
+                            (fs/vfs/simple.h) */
     ACTION_CHANGED,  /* changed, in key: what somebody else did in a directory that is followed */
     ACTION_READY,    /* the node serves */
     ACTION_LOG,      /* level (0 error .. 3 debug), text */
