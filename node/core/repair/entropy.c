@@ -248,13 +248,14 @@ static void compared(struct core *core, uint64_t handle, node_id from, enum toys
     partition->comparing = false;
     if (status == TOYSTORE_OK && entropy_compares(core, sync->partition, &electorate) &&
         electorate_index(&electorate, from) >= 0) {
+        uint32_t peer = 1u << electorate_index(&electorate, from);
         partition->caught_up = true;
-        partition->due &= ~sync->peer;
-        partition->asked &= ~sync->peer;
+        partition->due &= ~peer;
+        partition->asked &= ~peer;
         if (sync->differed)
-            partition->equal_with &= ~sync->peer; /* compared again once it rests */
+            partition->equal_with &= ~peer; /* compared again once it rests */
         else
-            entropy_note_equal(core, sync->partition, sync->peer, &sync->root);
+            entropy_note_equal(core, sync->partition, peer, &sync->root);
         if ((partition->due | partition->probed) == 0)
             partition->compared_us = core->now_us;
     } else if (status == TOYSTORE_MUTE) {
@@ -275,9 +276,9 @@ static bool compare_with(struct core *core, uint32_t number, const struct electo
         return false;
     sync->handle = handle;
     sync->partition = number;
-    sync->peer = 1u << peer;
+    sync->peer = electorate->members[peer];
     sync->root = tree_root(core, number);
-    partition->tried |= sync->peer;
+    partition->tried |= 1u << peer;
     if (sync_start(core, number, electorate->members[peer], 0, entropy_differs, compared, handle) ==
         0) {
         pool_delete(&entropy->syncs, handle);

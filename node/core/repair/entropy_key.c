@@ -99,7 +99,7 @@ static void key_work(struct core *core, struct replica_work *work)
         return;
     if (key_is_immutable(work->key))
         take_immutable(core, work, key);
-    else
+    else if (replica_from_owner(core, work->key, key->peer)) /* its reply may be of an old layout */
         take_record(core, work, key);
 }
 
@@ -162,14 +162,6 @@ static void keys_begin(struct core *core)
     }
 }
 
-static node_id peer_of(struct core *core, const struct entropy_sync *sync)
-{
-    struct electorate electorate;
-    view_electorate(core, sync->partition, 0, 0, &electorate);
-    unsigned place = (unsigned)__builtin_ctz(sync->peer);
-    return place < electorate.member_count ? electorate.members[place] : 0;
-}
-
 void entropy_differs(struct core *core, uint64_t sync_handle, uint64_t handle, struct slice name,
                      struct slice theirs, bool theirs_settled)
 {
@@ -187,7 +179,7 @@ void entropy_differs(struct core *core, uint64_t sync_handle, uint64_t handle, s
     }
     *key = (struct entropy_key){.handle = own,
                                 .sync = sync_handle,
-                                .peer = peer_of(core, sync),
+                                .peer = sync->peer,
                                 .partition = sync->partition,
                                 .name = name,
                                 .theirs = theirs,

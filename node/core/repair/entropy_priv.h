@@ -45,8 +45,9 @@ struct entropy_partition {
 /* A comparison with one peer. */
 struct entropy_sync {
     pool_handle handle;
-    uint32_t partition, peer; /* bit */
-    struct hash128 root;      /* ours when it began */
+    uint32_t partition;
+    node_id peer;        /* not its place, which a new layout may give to another node */
+    struct hash128 root; /* ours when it began */
     bool differed;
 };
 
