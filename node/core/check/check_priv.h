@@ -87,7 +87,7 @@ struct scanned {
     struct slice key;
     unsigned copies;      /* readable ones, of the newest version */
     unsigned absent;      /* bodies on disks that may return */
-    unsigned corrupt;     /* records that cannot be read */
+    unsigned corrupt;     /* records of replicas that cannot be read */
     struct record record; /* of a mutable key: the merge */
     uint64_t size;        /* of an immutable key, as are the next two */
     unsigned stripe;

@@ -1,8 +1,8 @@
 /* links: compares the names that a file record lists with the names that refer to the file.
  *
  * Every rename and link puts the record between the put of the new name and the removal of the old
- * one (fs/core/chunks/links.c). A suspect is tied to the record's version, so a pass that has missed a
- * name because of a rename leaves none. */
+ * one (fs/core/chunks/links.c). A suspect is tied to the record's version, so a pass that has
+ * missed a name because of a rename leaves none. */
 #include "core/check/check_priv.h"
 
 /* So long the creator of a file may take from the put of its record to that of its name. */

@@ -150,6 +150,12 @@ static void add_record(struct core *core, struct arena *arena, struct scanned *s
         scanned->record = record;
 }
 
+/* Any other node may have a corrupt record of a key that never had a value, such as a promise. */
+static bool is_replica(const struct core *core, struct slice key, node_id node)
+{
+    return view_owner(core, view_partition_of(core, key), node);
+}
+
 void stream_take(struct core *core, struct check *check, enum stream_id id, struct arena *arena,
                  struct slice key, struct scanned *ret)
 {
@@ -162,7 +168,7 @@ void stream_take(struct core *core, struct check *check, enum stream_id id, stru
             continue;
         source->has_head = false;
         if (source->head.state == SCAN_CORRUPT)
-            ret->corrupt++;
+            ret->corrupt += is_replica(core, key, source->node);
         else if (id == STREAM_OF_PAGES || id == STREAM_OF_CHUNKS)
             add_immutable(ret, &source->head);
         else if (source->head.record.size > 0)
