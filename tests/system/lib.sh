@@ -53,8 +53,9 @@ check_after_kills() {
     rm "$work/has-killed"
     builtin kill -CONT "${pid_of[@]}" 2>/dev/null
     ip route flush table local type blackhole
-    python3 -B "$system_tests/lib/check_stores.py" "$work" ${secret_file:+"$secret_file"} ||
-        fail "the check after the kills has failed"
+    local said
+    said=$(python3 -B "$system_tests/lib/check_stores.py" "$work" ${secret_file:+"$secret_file"} 2>&1) ||
+        fail "the check after the kills: $(tail -n 3 <<<"$said" | tr '\n' ' ')"
 }
 
 finish() {

@@ -91,6 +91,11 @@ class Space(Check):
             raise Failure("no pack files were found")
         for name in ("a", "b", "reader"):
             self.cluster.stop(name, signal.SIGTERM)
+        # The nodes have written through S3, and only the chunks of a writer that has ended may be swept.
+        for node in self.cluster.members:
+            self.cluster.stop(node, signal.SIGTERM)
+            self.cluster.start_node(node)
+            self.cluster.wait_until_settled()
         for nodes in clusters.values():
             self.drop_snapshots(nodes[0])
         for mount, nodes in clusters.items():
