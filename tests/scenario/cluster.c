@@ -52,6 +52,8 @@ struct test_node {
     uint64_t synced_at;     /* the end of the last one that was begun or is waited for */
     unsigned seek_us, seeks;
     uint64_t seeks_end_us;
+    struct batch undo; /* restores what the commits since the last sync have replaced */
+    bool syncs_fail;
 };
 
 static struct cluster {
@@ -70,6 +72,7 @@ static struct cluster {
     size_t bytes;
     size_t traffic; /* see cluster_traffic_bytes() */
     bool lost[METHOD_COUNT];
+    uint32_t lost_senders[METHOD_COUNT][CLUSTER_MAX]; /* by receiver: a mask of nodes */
     struct {
         enum wire_method method;
         unsigned from, to, ms;
@@ -233,7 +236,7 @@ static unsigned delay_of(struct slice bytes, unsigned from, unsigned to)
         frame.method = METHOD_PUT; /* for stories it is one */
     cluster.sent[frame.method]++;
     cluster.bytes += bytes.size;
-    if (cluster.lost[frame.method])
+    if (cluster.lost[frame.method] || (cluster.lost_senders[frame.method][to] & 1u << from))
         return 0;
     bool slow = frame.method == cluster.slow.method && from == cluster.slow.from &&
                 to == cluster.slow.to && cluster.slow.ms != 0;
@@ -278,6 +281,12 @@ void cluster_slow(enum wire_method method, unsigned from, unsigned to, unsigned 
 void cluster_lose(enum wire_method method, bool lost)
 {
     cluster.lost[method] = lost;
+}
+
+void cluster_lose_where(enum wire_method method, unsigned from, unsigned to, bool lost)
+{
+    uint32_t *senders = &cluster.lost_senders[method][to];
+    *senders = lost ? *senders | 1u << from : *senders & ~(1u << from);
 }
 
 void cluster_on_unnamed(cluster_unnamed_fn *unnamed)
@@ -414,6 +423,37 @@ static unsigned sync_delay(struct test_node *node)
     return (unsigned)(node->synced_at - cluster.now_us);
 }
 
+void cluster_fail_syncs(unsigned node, bool fail)
+{
+    cluster.nodes[node].syncs_fail = fail;
+}
+
+static void note_undo(struct test_node *node, const struct toystore_write *write)
+{
+    struct core_event before = {0};
+    struct slice key = slice_public(write->key);
+    if (node->store->ops->get(node->store, write->space, write->key, loaded, &before) == 0)
+        batch_put_blob(&node->undo, write->space, key, before.bytes);
+    else
+        batch_remove(&node->undo, write->space, key);
+}
+
+void cluster_power_cut(unsigned node)
+{
+    struct test_node *own = &cluster.nodes[node];
+    cluster_kill(node);
+    own->boots++;
+    for (size_t i = own->undo.count; i-- > 0;) {
+        const struct batch_write *undo = &own->undo.writes[i];
+        struct toystore_write write = {.space = undo->space,
+                                       .remove = undo->remove,
+                                       .key = slice_to_public(blob_slice(undo->key)),
+                                       .value = slice_to_public(blob_slice(undo->value))};
+        assert_int_equal(own->store->ops->write(own->store, &write, 1), 0);
+    }
+    batch_free(&own->undo);
+}
+
 static void commit(unsigned node, const struct action *action)
 {
     struct toystore_store *store = cluster.nodes[node].store;
@@ -427,12 +467,19 @@ static void commit(unsigned node, const struct action *action)
                                             .remove = write->remove,
                                             .key = {write->key->data, write->key->size},
                                             .value = {value.data, value.size}};
+        note_undo(&cluster.nodes[node], &writes[i]);
     }
     unsigned delay_us = action->durable ? sync_delay(&cluster.nodes[node]) : 10;
     struct core_event *event = deliver(node, EVENT_COMMITTED, delay_us);
     event->resume = action->resume;
     event->status = store->ops->write(store, writes, count);
     free(writes);
+    if (action->durable && cluster.nodes[node].syncs_fail) {
+        event->written = event->status == 0;
+        event->status = -EIO;
+    } else if (action->durable) {
+        batch_free(&cluster.nodes[node].undo);
+    }
     struct disk *index = &cluster.nodes[node].body_index;
     struct batch indexed = {0};
     body_model_commit(index, &action->batch.body, &indexed);
@@ -476,6 +523,7 @@ struct body_model *cluster_bodies(unsigned node)
 static void close_store(unsigned node)
 {
     cluster.nodes[node].store->ops->close(cluster.nodes[node].store);
+    batch_free(&cluster.nodes[node].undo);
     body_model_free(&cluster.nodes[node].bodies);
     disk_wipe(&cluster.nodes[node].body_index);
 }

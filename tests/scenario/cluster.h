@@ -99,6 +99,9 @@ void cluster_restart_weight(unsigned node, uint32_t weight);
 bool cluster_stops_itself(unsigned node);
 /* The same after a power loss that took nothing, which the node cannot know. */
 void cluster_restart_machine(unsigned node);
+/* Kills the node and undoes its database commits since its last sync. Bodies are not affected.
+ * cluster_restart() then starts the node in a new boot. */
+void cluster_power_cut(unsigned node);
 /* SIGSTOP and SIGCONT: what arrives meanwhile waits. */
 void cluster_pause(unsigned node);
 void cluster_continue(unsigned node);
@@ -131,6 +134,8 @@ size_t cluster_traffic_bytes(void);
 unsigned cluster_logged(unsigned node, const char *words);
 /* From now on requests of this method get lost, or no more. */
 void cluster_lose(enum wire_method method, bool lost);
+/* Like cluster_lose(), but only for the requests from one node to another. */
+void cluster_lose_where(enum wire_method method, unsigned from, unsigned to, bool lost);
 /* Nobody finds out any more what the others have. */
 static inline void cluster_lose_comparing(bool lost)
 {
@@ -148,6 +153,8 @@ void cluster_slow(enum wire_method method, unsigned from, unsigned to, unsigned 
 /* From now on each sync of the node's disk takes so long; 0: a millisecond. One runs at a time, and
  * the next one serves all that came meanwhile. */
 void cluster_disk(unsigned node, unsigned ms);
+/* While set, the node's commits are written, but their syncs fail with EIO. */
+void cluster_fail_syncs(unsigned node, bool fail);
 /* From now on each load of a chunk's record takes so long, one at a time, as on a spinning disk. */
 void cluster_seek(unsigned node, unsigned ms);
 /* Returns the number of such loads since the last call. */
