@@ -295,7 +295,8 @@ void guards_start(struct sim *sim)
     sim->guards = base_alloc(sizeof *sim->guards);
     prng_seed(&sim->guards->prng, ~sim->seed);
     sim->on_step = guards_on_step;
-    survey_later(sim, NULL);
+    if (sim->plan.runs[WORKLOAD_SURVEYS])
+        survey_later(sim, NULL);
 }
 
 static const char *survey_falls_short(struct sim *sim)

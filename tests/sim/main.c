@@ -4,6 +4,7 @@
  *     sim --seed S --trace one, with what happens sim --list FILE                 seeds of a file
  *     --sloppy             no plan is strict: sloppy puts, hints and siblings in every seed
  *     --flavour NAME       every plan is about this (sim.h)
+ *     --all-workloads      no seed switches a workload off
  *     --seconds S          like --minutes
  *     --break NAME         a broken core (broken.def). With --caught a failure is success, if
  *                          its seed passes without the break. No failure in time skips the test;
@@ -50,6 +51,8 @@ struct options {
     uint64_t first, last;
     uint64_t list[LIST_MAX];
     enum flavour list_flavours[LIST_MAX]; /* what each of them was found with */
+    bool list_all_workloads[LIST_MAX];
+    bool all_workloads;
     enum flavour flavour;
     size_t list_count;
     unsigned jobs, seconds;
@@ -82,6 +85,7 @@ static uint64_t now_s(void)
 struct task {
     uint64_t seed;
     enum flavour flavour;
+    bool all_workloads; /* even without --all-workloads */
 };
 
 static bool run_once(const struct options *options, const struct task *task, struct sim *sim)
@@ -90,6 +94,7 @@ static bool run_once(const struct options *options, const struct task *task, str
                         .broken = options->broken,
                         .sloppy = options->sloppy,
                         .flavour = task->flavour,
+                        .all_workloads = options->all_workloads || task->all_workloads,
                         .print = options->trace};
     bool good = sim_run(sim);
     sim_free(sim);
@@ -125,8 +130,9 @@ static bool take(const struct options *options, struct board *board, struct task
     uint64_t limit = options->list_count ? options->list_count : options->last - options->first + 1;
     if (index >= limit || board->stop)
         return false;
-    *ret = options->list_count ? (struct task){options->list[index], options->list_flavours[index]}
-                               : (struct task){options->first + index, options->flavour};
+    *ret = options->list_count ? (struct task){options->list[index], options->list_flavours[index],
+                                               options->list_all_workloads[index]}
+                               : (struct task){options->first + index, options->flavour, false};
     return true;
 }
 
@@ -226,7 +232,7 @@ static bool passes_control(const struct options *options, uint64_t seed)
     static struct options whole;
     whole = *options;
     broken_rule = whole.broken = 0;
-    if (run_once(&whole, &(struct task){seed, options->flavour}, &sim))
+    if (run_once(&whole, &(struct task){seed, options->flavour, false}, &sim))
         return true;
     printf("seed %llu also fails without the break: %s\n", (unsigned long long)seed, sim.reason);
     return false;
@@ -266,7 +272,7 @@ static int run_all(const struct options *options)
 static int run_traced(const struct options *options)
 {
     static struct sim sim;
-    struct task task = {options->first, options->flavour};
+    struct task task = {options->first, options->flavour, false};
     bool good = run_task(options, &task, &sim);
     if (good)
         printf("seed %llu holds: %llu events\n", (unsigned long long)options->first,
@@ -286,10 +292,12 @@ static bool read_flavour(const char *name, enum flavour *ret)
     return false;
 }
 
-/* A number a line, with a flavour behind it unless it is none; # begins a comment. */
+/* A number a line, with a flavour behind it unless it is none; # begins a comment. Seeds between
+ * the lines [all workloads] and [drawn workloads] run as with --all-workloads. */
 static bool read_list(struct options *options, const char *path)
 {
     char line[200], word[20];
+    bool all_workloads = false;
     FILE *file = fopen(path, "r");
     if (file == NULL)
         return false;
@@ -299,9 +307,12 @@ static bool read_list(struct options *options, const char *path)
         int words = sscanf(line, "%llu %19s", &seed, word);
         if (words == 2 && word[0] != '#' && !read_flavour(word, &flavour))
             return false;
+        if (line[0] == '[')
+            all_workloads = strcmp(line, "[all workloads]\n") == 0;
         if (words < 1)
             continue;
         options->list_flavours[options->list_count] = flavour;
+        options->list_all_workloads[options->list_count] = all_workloads;
         options->list[options->list_count++] = seed;
     }
     fclose(file);
@@ -358,6 +369,9 @@ static bool read_option(struct options *options, int option, const char *value)
         return true;
     case 'f':
         return read_flavour(value, &options->flavour);
+    case 'a':
+        options->all_workloads = true;
+        return true;
     case 'p':
         options->sloppy = true;
         return true;
@@ -387,6 +401,7 @@ int main(int argc, char **argv)
                                           {"list", required_argument, NULL, 'l'},
                                           {"caught", no_argument, NULL, 'c'},
                                           {"sloppy", no_argument, NULL, 'p'},
+                                          {"all-workloads", no_argument, NULL, 'a'},
                                           {"long", no_argument, NULL, 'L'},
                                           {"flavour", required_argument, NULL, 'f'},
                                           {NULL, 0, NULL, 0}};
@@ -397,7 +412,7 @@ int main(int argc, char **argv)
         if (!read_option(&options, option, optarg)) {
             fprintf(stderr, "usage: sim --seeds A-B | --seed S [--trace] | --list FILE "
                             "[--flavour NAME] [--minutes M | --seconds S] [--jobs J] [--sloppy] "
-                            "[--long] [--hash] [--break NAME [--caught]]\n");
+                            "[--all-workloads] [--long] [--hash] [--break NAME [--caught]]\n");
             return 2;
         }
     return options.trace ? run_traced(&options) : run_all(&options);

@@ -143,6 +143,7 @@ void plan_draw(struct sim *sim)
     if (versions_drawn(sim))
         versions_plan(sim);
     plan_flavour(sim);
+    plan_workloads(sim);
     if (sim->sloppy)
         plan->strict = false;
 }
@@ -163,5 +164,9 @@ void plan_print(const struct sim *sim)
     for (unsigned i = 0; i < FAULT_COUNT; i++)
         if (plan->weights[i] != 0)
             printf(" %s*%u", fault_names[i], plan->weights[i]);
+    printf("\n  workloads that are off:");
+    for (unsigned i = 0; i < WORKLOAD_COUNT; i++)
+        if (!plan->runs[i])
+            printf(" %s", workload_names[i]);
     putchar('\n');
 }

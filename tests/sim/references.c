@@ -68,7 +68,7 @@ void references_stop(struct concurrent_check *running)
 
 void references_check_concurrently(struct sim *sim, struct concurrent_check *running)
 {
-    if (sim->movers == NULL)
+    if (sim->movers == NULL || !sim->plan.runs[WORKLOAD_CHECKS])
         return;
     if (!is_running(running)) {
         begin(sim, running);

@@ -50,7 +50,8 @@ static void safety_phase(struct sim *sim)
         versions_start(sim);
     if (sim->movers != NULL)
         movers_start(sim);
-    snapshots_start(sim);
+    if (sim->plan.runs[WORKLOAD_SNAPSHOTS])
+        snapshots_start(sim);
     clients_start(sim);
     uint64_t end = sim->now_us + sim->plan.safety_us;
     struct concurrent_check concurrent = {0};
@@ -114,8 +115,10 @@ static void liveness_phase(struct sim *sim)
         sim_wait_for(sim, versions_unsettled, 120 * SECOND, "after everything is upgraded");
     sim_wait_for(sim, check_replicas, 120 * SECOND, "when all is quiet");
     sim_loop_until(sim, max_u64(sim->now_us, sim->healed_us + RECONNECTED_AFTER_US));
-    snapshots_verify(sim);
-    snapshots_cut_power_at_last(sim);
+    if (sim->plan.runs[WORKLOAD_SNAPSHOTS]) {
+        snapshots_verify(sim);
+        snapshots_cut_power_at_last(sim);
+    }
     if (sim->movers != NULL) /* its files are in the snapshots */
         references_check(sim);
     snapshots_turn_off(sim); /* deleted data must be gone in the checks below */

@@ -1,4 +1,4 @@
-/* power: cuts the power of all nodes soon after a snapshot is listed, once in every seed, and then
+/* power: cuts the power of all nodes soon after a snapshot is listed, once per seed, and then
  * reads every snapshot that was listed before the cut (PROTOCOL 12, "Durability").
  *
  * The cut happens in a forked copy of the simulation, because most workloads rely on writes that
