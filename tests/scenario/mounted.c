@@ -1,12 +1,24 @@
 /* mounted: see mounted.h. */
 #include "mounted.h"
 
+#include "rules/key.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { KEPT_MS = 20, DRAIN_MS = 30000, NODES_MAX = 1000 };
 
+/* See mounted_stall(). */
+struct stall {
+    const char *prefix; /* NULL once the put has been submitted */
+    toystore_done_fn *done;
+    void *arg;
+    struct call_result *result;
+    bool has_result;
+};
+
 struct mounted {
+    struct stall stall;
     struct store_face face;
     unsigned node;
     struct fs *fs;
@@ -41,6 +53,34 @@ static void say(const char *what, const char *which, struct toystore_bytes key)
                (int)key.size, (const char *)key.data);
 }
 
+void mounted_stall(struct mounted *mounted, const char *prefix)
+{
+    assert_null(mounted->stall.done);
+    mounted->stall.prefix = prefix;
+}
+
+static void stall_on_result(void *arg, const struct toystore_result *result)
+{
+    struct stall *stall = arg;
+    stall->result = result_copy(result);
+    stall->has_result = true;
+}
+
+void mounted_await_stall(struct mounted *mounted)
+{
+    cluster_run_until(&mounted->stall.has_result, DRAIN_MS);
+}
+
+void mounted_resume(struct mounted *mounted)
+{
+    struct stall stall = mounted->stall;
+    assert_true(stall.has_result);
+    mounted->stall = (struct stall){0};
+    stall.done(stall.arg, &stall.result->result);
+    arena_free(&stall.result->arena);
+    free(stall.result);
+}
+
 static int face_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                        void *done_arg)
 {
@@ -48,7 +88,15 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
                                         "ROOM",    "STAT",   "PART", "WATCH", "ENDED", "GET_AT",
                                         "LIST_AT", "FOLLOW", "SUM",  "USE"};
     say("asks for", types[request->type], request->key);
-    cluster_submit(((const struct mounted *)arg)->node, request, done, done_arg);
+    struct mounted *mounted = arg;
+    struct stall *stall = &mounted->stall;
+    if (stall->prefix != NULL && request->type == TOYSTORE_PUT &&
+        key_has_prefix(slice_public(request->key), stall->prefix)) {
+        *stall = (struct stall){.done = done, .arg = done_arg};
+        done = stall_on_result;
+        done_arg = stall;
+    }
+    cluster_submit(mounted->node, request, done, done_arg);
     return 0;
 }
 
@@ -388,4 +436,22 @@ int mounted_rename(struct mounted *mounted, const char *from, const char *to)
         return error;
     fs_rename(mounted->fs, directories[0], names[0], directories[1], names[1], 0, keep, mounted);
     return ended(mounted);
+}
+
+void mounted_create(struct mounted *mounted, const char *path, const char *content)
+{
+    uint64_t handle = 0;
+    assert_int_equal(mounted_open(mounted, path, O_WRONLY | O_CREAT | O_EXCL, &handle), 0);
+    assert_int_equal(mounted_write(mounted, handle, content), 0);
+    assert_int_equal(mounted_close(mounted, handle), 0);
+}
+
+bool mounted_file_has(struct mounted *mounted, const char *path, const char *content)
+{
+    uint64_t handle = 0;
+    if (mounted_open(mounted, path, O_RDONLY, &handle) != 0)
+        return false;
+    bool has = mounted_has(mounted, handle, 0, slice_str(content));
+    assert_int_equal(mounted_close(mounted, handle), 0);
+    return has;
 }

@@ -17,6 +17,12 @@ void mounted_delegate(bool on);
 void mounted_free(struct mounted *mounted); /* drained before */
 struct fs *mounted_fs(struct mounted *mounted);
 const struct store_face *mounted_face(const struct mounted *mounted);
+/* Withholds the result of the mount's next put of a key that begins with `prefix`, until
+ * mounted_resume(). The put takes effect, and the mount's other requests go on. */
+void mounted_stall(struct mounted *mounted, const char *prefix);
+/* Runs until that result is withheld. */
+void mounted_await_stall(struct mounted *mounted);
+void mounted_resume(struct mounted *mounted);
 
 /* Paths are those of programs. Calls return 0 or a negative errno. */
 int mounted_cd(struct mounted *mounted, const char *path);
@@ -40,5 +46,10 @@ int mounted_chmod(struct mounted *mounted, const char *path, mode_t mode);
 mode_t mounted_mode(struct mounted *mounted, const char *path); /* 0: there is none */
 int mounted_link(struct mounted *mounted, const char *from, const char *to);
 int mounted_rename(struct mounted *mounted, const char *from, const char *to);
+
+/* Creates, writes and closes a file. The test fails if a step does. */
+void mounted_create(struct mounted *mounted, const char *path, const char *content);
+/* Returns true if the file can be opened, and begins with `content`. */
+bool mounted_file_has(struct mounted *mounted, const char *path, const char *content);
 
 #endif
