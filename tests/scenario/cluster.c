@@ -1168,8 +1168,10 @@ void cluster_stop(void)
     heap_free(&cluster.flights);
     for (unsigned i = 0; i < cluster.count; i++)
         close_store(i);
+    cluster.count = 0;
     LIST_EACH(link, &cluster.asked)
     free(container_of(link, struct asked, link)); /* who was never answered */
+    list_init(&cluster.asked);
     answer_free();
     blob_unref(&cluster.stored);
     arena_free(&cluster.arena);

@@ -17,6 +17,7 @@ enum { CLUSTER_MAX = 25, CLUSTER_WAY_US = 200 /* of a message */ };
 
 /* `count` storing nodes that have joined one layout and are at rest. */
 void cluster_start(unsigned count);
+/* Does nothing if the cluster is stopped already. */
 void cluster_stop(void);
 /* Nodes that start from now on speak no newer protocol version; 0: the newest. */
 void cluster_speak(unsigned version);

@@ -1,5 +1,6 @@
 # The driver that all scenarios share, compiled once.
-scenario_lib = static_library('scenario', 'cluster.c', 'mounted.c', '../sim/body_model.c', '../sim/disk.c',
+scenario_lib = static_library('scenario', 'cluster.c', 'mounted.c', 'rule.c',
+                              '../sim/body_model.c', '../sim/broken.c', '../sim/disk.c',
                               include_directories: [include, include_directories('..')],
                               link_with: [fs_lib, core_lib, store_lib], dependencies: cmocka)
 # Stories of a few whole nodes on virtual time: one line each.

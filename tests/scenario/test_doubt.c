@@ -2,10 +2,7 @@
  * the new owners hold it, and stays so (PROTOCOL 7 hold). */
 #include <stdio.h>
 
-#include "cluster.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
+#include "rule.h"
 
 enum { NEWCOMER = 0, FIRST, SECOND, THIRD, MEMBERS };
 
@@ -94,31 +91,8 @@ static bool stays_decided(void)
     return stays;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-
-static void a_hold_that_copies_makes_two_winners(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_hold_copies;
-    assert_false(stays_decided());
-}
-
-#define STORY a_hold_that_copies_makes_two_winners
-
-#else
-
-static void what_no_quorum_accepted_is_decided_before_it_moves(void **state)
-{
-    (void)state;
-    assert_true(stays_decided());
-}
-
-#define STORY what_no_quorum_accepted_is_decided_before_it_moves
-
-#endif
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(STORY)};
+    const struct CMUnitTest tests[] = {RULE_TEST(stays_decided, hold_copies)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

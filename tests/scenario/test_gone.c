@@ -1,9 +1,7 @@
 /* A layout is finished when enough of its owners hold what they own: not by what one has held that
  * is gone for ever (PROTOCOL 7). Built to be broken as well, with a core that must fail it. */
+#include "rule.h"
 #include "keys.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { FOUNDER, TAKES, LAGS };
 
@@ -52,29 +50,8 @@ static bool what_was_taken_by_the_gone_is_there(void)
     return there;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-
-static void it_is_lost(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_gone_holds;
-    assert_false(what_was_taken_by_the_gone_is_there());
-}
-#define STORY it_is_lost
-
-#else
-
-static void what_the_gone_have_taken_is_taken_anew(void **state)
-{
-    (void)state;
-    assert_true(what_was_taken_by_the_gone_is_there());
-}
-#define STORY what_the_gone_have_taken_is_taken_anew
-
-#endif
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(STORY)};
+    const struct CMUnitTest tests[] = {RULE_TEST(what_was_taken_by_the_gone_is_there, gone_holds)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* A collection that an owner has not heard of yet (PROTOCOL 8): the era in which a partition was
  * collected is part of the view, so it hears of it before anything else. Built to be broken as
  * well, with a core that must fail it. */
-#include "cluster.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
+#include "rule.h"
 
 #define KEY "k"
 
@@ -56,29 +53,8 @@ static bool hears_in_time(void)
     return heard;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-
-static void goes_on_without(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_collect_unviewed;
-    assert_false(hears_in_time());
-}
-#define STORY goes_on_without
-
-#else
-
-static void hears_of_it_before_anything_else(void **state)
-{
-    (void)state;
-    assert_true(hears_in_time());
-}
-#define STORY hears_of_it_before_anything_else
-
-#endif
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(STORY)};
+    const struct CMUnitTest tests[] = {RULE_TEST(hears_in_time, collect_unviewed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

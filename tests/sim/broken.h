@@ -5,8 +5,8 @@
 #include <stdbool.h>
 
 enum broken {
-#define BROKEN_ROW(name, flavour, text) BROKEN_##name,
-#include "sim/broken.def"
+#define BROKEN_ROW(name, test, text) BROKEN_##name,
+#include "broken.def"
 #undef BROKEN_ROW
     BROKEN_COUNT
 };

@@ -6,9 +6,10 @@
  *     --flavour NAME       every plan is about this (sim.h)
  *     --all-workloads      no seed switches a workload off
  *     --seconds S          like --minutes
- *     --break NAME         a broken core (broken.def). With --caught a failure is success, if
- *                          its seed passes without the break. No failure in time skips the test;
- *                          TOYSTORE_LONG allows it an hour
+ *     --break NAME         a build that omits a rule (broken.def)
+ *       --caught           search for the first seed that catches it (search.h)
+ *       --rate             count the seeds that catch it
+ *       --control          run the same plans with the rule in place
  *     --jobs J             processes
  *     --hash               the hash of each trace: a change that must change nothing leaves them
  *     --long               if TOYSTORE_SIM_MINUTES is set: for so long, whatever else was said,
@@ -23,26 +24,19 @@
 #include <unistd.h>
 
 #include "sim/broken.h"
+#include "sim/search.h"
 #include "sim/sim.h"
 
-enum {
-    JOBS_MAX = 64,
-    LIST_MAX = 4096,
-    REPEAT_EVERY = 20,
-    FAILURES_MAX = 20,
-    STUCK_S = 120,
-    LONG_S = 3600,
-    SKIPPED = 77
-};
+enum { JOBS_MAX = 64, LIST_MAX = 4096, REPEAT_EVERY = 20, FAILURES_MAX = 20, STUCK_S = 120 };
 
-static const char *const broken_names[] = {
-#define BROKEN_ROW(name, flavour, text) #name,
-#include "sim/broken.def"
-#undef BROKEN_ROW
-};
-/* The plans under which it is caught soonest. */
-static const enum flavour broken_flavours[] = {
-#define BROKEN_ROW(name, flavour, text) FLAVOUR_##flavour,
+static const struct {
+    const char *name;
+    bool searched;
+    enum flavour flavour;
+} broken_rows[] = {
+#define SEARCH(flavour) true, FLAVOUR_##flavour
+#define SCENARIO(name)
+#define BROKEN_ROW(rule, test, text) {.name = #rule, test},
 #include "sim/broken.def"
 #undef BROKEN_ROW
 };
@@ -57,7 +51,7 @@ struct options {
     size_t list_count;
     unsigned jobs, seconds;
     unsigned broken;
-    bool trace, hash, caught, sloppy;
+    bool trace, hash, caught, rate, control, sloppy;
 };
 
 /* Shared by the processes. */
@@ -69,7 +63,7 @@ struct worker {
 
 struct board {
     uint64_t next; /* the next to take, as an index */
-    uint64_t failures, failed_seed;
+    uint64_t failures;
     bool stop;
     struct worker workers[JOBS_MAX];
 };
@@ -119,7 +113,6 @@ static bool run_task(const struct options *options, const struct task *task, str
 static void report(struct board *board, uint64_t seed, const char *reason)
 {
     board->failures++;
-    board->failed_seed = seed;
     printf("seed %llu FAILED: %s\n", (unsigned long long)seed, reason);
     fflush(stdout);
 }
@@ -196,17 +189,13 @@ static void supervise(const struct options *options, struct board *board)
 {
     pid_t pids[JOBS_MAX] = {0};
     unsigned left = options->jobs;
-    unsigned seconds = options->seconds;
-    if (seconds != 0 && options->caught && getenv("TOYSTORE_LONG") != NULL)
-        seconds = LONG_S;
-    uint64_t end = seconds ? now_s() + seconds : UINT64_MAX;
+    uint64_t end = options->seconds ? now_s() + options->seconds : UINT64_MAX;
     for (unsigned i = 0; i < options->jobs; i++)
         pids[i] = hire(options, board, i);
     while (left > 0) {
         int status;
         pid_t pid = waitpid(-1, &status, WNOHANG);
-        if (now_s() >= end || board->failures >= FAILURES_MAX ||
-            (options->caught && board->failures > 0))
+        if (now_s() >= end || board->failures >= FAILURES_MAX)
             board->stop = true;
         if (pid <= 0) {
             stop_stuck(board, pids, options->jobs);
@@ -223,19 +212,6 @@ static void supervise(const struct options *options, struct board *board)
                 left--;
         }
     }
-}
-
-/* A seed that also fails without the break has found a real fault, and has caught nothing. */
-static bool passes_control(const struct options *options, uint64_t seed)
-{
-    static struct sim sim;
-    static struct options whole;
-    whole = *options;
-    broken_rule = whole.broken = 0;
-    if (run_once(&whole, &(struct task){seed, options->flavour, false}, &sim))
-        return true;
-    printf("seed %llu also fails without the break: %s\n", (unsigned long long)seed, sim.reason);
-    return false;
 }
 
 static int run_all(const struct options *options)
@@ -258,15 +234,25 @@ static int run_all(const struct options *options)
            (unsigned long long)board->failures);
     printf("%llu reads of snapshots were checked\n", (unsigned long long)snapshot_reads);
     bool failed = board->failures > 0;
-    uint64_t failed_seed = board->failed_seed;
     munmap(board, sizeof *board);
-    if (options->caught && failed)
-        return passes_control(options, failed_seed) ? 0 : 1;
-    if (options->caught && !failed && options->seconds && getenv("TOYSTORE_LONG") == NULL) {
-        printf("not caught in the time: tests/sim/seek says where to begin\n");
-        return SKIPPED;
+    return failed ? 1 : 0;
+}
+
+static int run_search(const struct options *options)
+{
+    struct search search = {.rule = options->broken,
+                            .flavour = options->flavour,
+                            .sloppy = options->sloppy,
+                            .all_workloads = options->all_workloads,
+                            .first = options->first,
+                            .last = options->last};
+    if (search.rule == 0) {
+        fprintf(stderr, "--caught and --rate need --break NAME\n");
+        return 2;
     }
-    return failed == options->caught ? 0 : 1;
+    if (search.last == UINT32_MAX)
+        search.last = search.first + SEARCH_SEEDS - 1;
+    return (options->rate ? search_rate(&search) : search_first(&search)) ? 0 : 1;
 }
 
 static int run_traced(const struct options *options)
@@ -279,7 +265,7 @@ static int run_traced(const struct options *options)
                (unsigned long long)sim.events);
     else
         printf("seed %llu FAILED: %s\n", (unsigned long long)options->first, sim.reason);
-    return good == options->caught ? 1 : 0;
+    return good ? 0 : 1;
 }
 
 static bool read_flavour(const char *name, enum flavour *ret)
@@ -322,10 +308,10 @@ static bool read_list(struct options *options, const char *path)
 static bool read_broken(struct options *options, const char *name)
 {
     for (unsigned i = 0; i < BROKEN_COUNT; i++)
-        if (strcmp(broken_names[i], name) == 0) {
-            broken_rule = options->broken = 1 + (unsigned)i;
-            if (options->flavour == FLAVOUR_DRAWN)
-                options->flavour = broken_flavours[i];
+        if (strcmp(broken_rows[i].name, name) == 0) {
+            options->broken = 1 + (unsigned)i;
+            if (options->flavour == FLAVOUR_DRAWN && broken_rows[i].searched)
+                options->flavour = broken_rows[i].flavour;
             return true;
         }
     fprintf(stderr, "no such broken core: %s\n", name);
@@ -367,6 +353,12 @@ static bool read_option(struct options *options, int option, const char *value)
     case 'c':
         options->caught = true;
         return true;
+    case 'r':
+        options->rate = true;
+        return true;
+    case 'C':
+        options->control = true;
+        return true;
     case 'f':
         return read_flavour(value, &options->flavour);
     case 'a':
@@ -400,10 +392,12 @@ int main(int argc, char **argv)
                                           {"jobs", required_argument, NULL, 'j'},
                                           {"list", required_argument, NULL, 'l'},
                                           {"caught", no_argument, NULL, 'c'},
+                                          {"rate", no_argument, NULL, 'r'},
+                                          {"control", no_argument, NULL, 'C'},
                                           {"sloppy", no_argument, NULL, 'p'},
-                                          {"all-workloads", no_argument, NULL, 'a'},
                                           {"long", no_argument, NULL, 'L'},
                                           {"flavour", required_argument, NULL, 'f'},
+                                          {"all-workloads", no_argument, NULL, 'a'},
                                           {NULL, 0, NULL, 0}};
     static struct options options = {.first = 1, .last = UINT32_MAX, .flavour = FLAVOUR_DRAWN};
     int option;
@@ -412,8 +406,12 @@ int main(int argc, char **argv)
         if (!read_option(&options, option, optarg)) {
             fprintf(stderr, "usage: sim --seeds A-B | --seed S [--trace] | --list FILE "
                             "[--flavour NAME] [--minutes M | --seconds S] [--jobs J] [--sloppy] "
-                            "[--all-workloads] [--long] [--hash] [--break NAME [--caught]]\n");
+                            "[--all-workloads] [--long] [--hash] "
+                            "[--break NAME [--caught | --rate | --control]]\n");
             return 2;
         }
+    if (options.caught || options.rate)
+        return run_search(&options);
+    broken_rule = options.control ? 0 : options.broken;
     return options.trace ? run_traced(&options) : run_all(&options);
 }
