@@ -10,18 +10,27 @@
 #include "cluster.h"
 #include "../sim/broken.h"
 
+#define WITHOUT(rule) (1 + BROKEN_##rule)
+
 struct rule_story {
     bool (*holds)(void);
-    enum broken rule;
+    void (*tell)(void); /* instead of `holds`: a story that only calls rule_expect() */
+    unsigned breaks[3]; /* WITHOUT(), or 0 */
 };
 
-/* The cmocka test of a `struct rule_story`. Stops the cluster if the story has left it running. */
+/* Unless `holds`, prints the condition and makes the running story count as false. */
+void rule_expect(bool holds, const char *condition, int line);
+
+/* Runs the story, and stops the cluster if the story has left it running. */
+bool rule_story_holds(const struct rule_story *story);
+
+/* The cmocka test of a `struct rule_story`. */
 void rule_test(void **state);
 
 /* An element of a `struct CMUnitTest` array. List a story once for each rule that it needs. */
 /* clang-format off */
 #define RULE_TEST(story, rule) \
-    {#story, rule_test, NULL, NULL, &(struct rule_story){story, BROKEN_##rule}}
+    {#story, rule_test, NULL, NULL, &(struct rule_story){.holds = (story), .breaks = {WITHOUT(rule)}}}
 /* clang-format on */
 
 #endif

@@ -1,13 +1,10 @@
 /* Chunks as heads and bodies (PROTOCOL 8): filling in, handing over and converting. */
-#include "cluster.h"
+#include "rule.h"
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "../sim/body_model.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 #include <stdio.h>
 
@@ -209,22 +206,6 @@ static bool keeps_its_body_after_late_answers(void)
     return keeps;
 }
 
-static void a_new_view_voids_the_answers(void **state)
-{
-    (void)state;
-    assert_true(keeps_its_body_after_late_answers());
-}
-
-#ifdef TOYSTORE_BREAKABLE
-static void answers_of_an_old_view_lose_a_copy(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_give_viewless;
-    assert_false(keeps_its_body_after_late_answers());
-    broken_rule = 0;
-}
-#endif
-
 static struct hash128 root_of(unsigned node, unsigned number)
 {
     struct core *core = cluster_core(node);
@@ -266,10 +247,7 @@ int main(void)
         cmocka_unit_test(a_chunk_without_any_body_is_an_error_and_stays),
         cmocka_unit_test(a_sync_fetches_the_bodies_that_it_needs),
         cmocka_unit_test(a_former_replica_keeps_bodies_until_all_replicas_have_them),
-        cmocka_unit_test(a_new_view_voids_the_answers),
-#ifdef TOYSTORE_BREAKABLE
-        cmocka_unit_test(answers_of_an_old_view_lose_a_copy),
-#endif
+        RULE_TEST(keeps_its_body_after_late_answers, give_viewless),
         cmocka_unit_test(chunks_are_converted_once_all_members_are_upgraded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

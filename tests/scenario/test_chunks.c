@@ -1,9 +1,6 @@
 /* Immutable keys, listings and syncs. */
-#include "cluster.h"
+#include "rule.h"
 #include "wire/client.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 #include <stdio.h>
 
@@ -351,15 +348,10 @@ static void a_sync_does_not_count_who_has_missed_the_put(void **state)
     assert_int_equal(sync_where_one_has_missed_the_put(true), TOYSTORE_UNAVAILABLE);
 }
 
-#ifdef TOYSTORE_BREAKABLE
-static void a_sync_that_does_not_look_counts_it(void **state)
+static bool a_sync_does_not_count_a_replica_that_missed_the_put(void)
 {
-    (void)state;
-    broken_rule = 1 + BROKEN_sync_unread;
-    assert_int_equal(sync_where_one_has_missed_the_put(true), TOYSTORE_OK);
-    broken_rule = 0;
+    return sync_where_one_has_missed_the_put(true) != TOYSTORE_OK;
 }
-#endif
 
 static enum toystore_status sync_of_one(unsigned node, const char *key,
                                         const struct toystore_op *op)
@@ -408,9 +400,7 @@ int main(void)
         cmocka_unit_test(a_listing_needs_its_quorum),
         cmocka_unit_test(a_sync_needs_a_quorum_of_each_key),
         cmocka_unit_test(a_sync_does_not_count_who_has_missed_the_put),
-#ifdef TOYSTORE_BREAKABLE
-        cmocka_unit_test(a_sync_that_does_not_look_counts_it),
-#endif
+        RULE_TEST(a_sync_does_not_count_a_replica_that_missed_the_put, sync_unread),
         cmocka_unit_test(a_sync_of_what_a_power_loss_took_is_not_ok),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,13 +1,10 @@
 /* Collection of tombstones, as PROTOCOL 8 tells it. */
 #include <stdio.h>
 
-#include "cluster.h"
+#include "rule.h"
 
 #include "core/replica/grave.h"
 #include "core/view/view.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { KEYS = 12 };
 
@@ -223,17 +220,6 @@ static bool the_one_that_stopped_with_data_is_waited_for(void)
     return kept(0) + kept(1) + kept(2) > 0;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-static void who_does_not_ask_it_collects(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_stopped_unasked;
-    assert_false(the_one_that_stopped_with_data_is_waited_for());
-    cluster_stop();
-    broken_rule = 0;
-}
-#endif
-
 static void who_stops_with_data_outside_of_the_layout_is_waited_for(void **state)
 {
     (void)state;
@@ -385,15 +371,9 @@ static bool a_late_tombstone_is_older_than_the_collection(void)
     return older;
 }
 
-static void a_chunk_is_deleted_in_the_era_of_the_try_that_succeeds(void **state)
+static bool a_chunk_is_deleted_in_the_era_of_the_try_that_succeeds(void)
 {
-    (void)state;
-    assert_false(a_late_tombstone_is_older_than_the_collection());
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = 1 + BROKEN_drop_kept_era;
-    assert_true(a_late_tombstone_is_older_than_the_collection());
-    broken_rule = 0;
-#endif
+    return !a_late_tombstone_is_older_than_the_collection();
 }
 
 int main(void)
@@ -407,13 +387,11 @@ int main(void)
         cmocka_unit_test(many_that_are_listed_do_not_stay),
         cmocka_unit_test(a_silent_member_blocks_it_and_brings_nothing_back),
         cmocka_unit_test(who_stops_with_data_outside_of_the_layout_is_waited_for),
-#ifdef TOYSTORE_BREAKABLE
-        cmocka_unit_test(who_does_not_ask_it_collects),
-#endif
+        RULE_TEST(the_one_that_stopped_with_data_is_waited_for, stopped_unasked),
         cmocka_unit_test(who_is_only_remembered_is_waited_for),
         cmocka_unit_test(a_kill_in_the_middle_is_made_good),
         cmocka_unit_test(a_deleted_chunk_goes_everywhere),
-        cmocka_unit_test(a_chunk_is_deleted_in_the_era_of_the_try_that_succeeds),
+        RULE_TEST(a_chunk_is_deleted_in_the_era_of_the_try_that_succeeds, drop_kept_era),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

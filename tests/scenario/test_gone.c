@@ -1,5 +1,5 @@
 /* A layout is finished when enough of its owners hold what they own: not by what one has held that
- * is gone for ever (PROTOCOL 7). Built to be broken as well, with a core that must fail it. */
+ * is gone for ever (PROTOCOL 7). */
 #include "rule.h"
 #include "keys.h"
 

@@ -1,6 +1,5 @@
 /* A collection that an owner has not heard of yet (PROTOCOL 8): the era in which a partition was
- * collected is part of the view, so it hears of it before anything else. Built to be broken as
- * well, with a core that must fail it. */
+ * collected is part of the view, so it hears of it before anything else. */
 #include "rule.h"
 
 #define KEY "k"

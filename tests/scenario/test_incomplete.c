@@ -1,16 +1,13 @@
 /* Coded chunks with too few shards (PROTOCOL 8, "Incomplete chunks"). Each story returns whether a
  * decommission has kept the shard of a chunk that may be needed, and then checks that it ends once
  * the chunk is not. */
-#include "cluster.h"
+#include "rule.h"
 
 #include "../file_bytes.h"
 #include "../sim/body_model.h"
 #include "core/move/survey.h"
 #include "core/retire/in_use.h"
 #include "rules/key.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { NODES = 6, SHARDS_LEFT = 3, CHUNK_SIZE = 256 << 10, LEAVE_MS = 40000 };
 
@@ -164,29 +161,6 @@ static bool writer_is_running(void)
     return kept;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-#define STORY(story, rule)                                                                         \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        broken_rule = 1 + BROKEN_##rule;                                                           \
-        assert_false(story());                                                                     \
-        broken_rule = 0;                                                                           \
-    }
-#else
-#define STORY(story, rule)                                                                         \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        assert_true(story());                                                                      \
-    }
-#endif
-
-STORY(file_refers_to_it, orphan_referenced)
-STORY(unlinked_file_is_open, orphan_open)
-STORY(mount_does_not_answer, orphan_silent_mount)
-STORY(writer_is_running, orphan_writer_runs)
-
 static struct survey_result surveyed;
 static bool is_surveyed;
 
@@ -260,10 +234,10 @@ int main(void)
 {
     cluster_keeps_past(false);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_file_refers_to_it),
-        cmocka_unit_test(test_unlinked_file_is_open),
-        cmocka_unit_test(test_mount_does_not_answer),
-        cmocka_unit_test(test_writer_is_running),
+        RULE_TEST(file_refers_to_it, orphan_referenced),
+        RULE_TEST(unlinked_file_is_open, orphan_open),
+        RULE_TEST(mount_does_not_answer, orphan_silent_mount),
+        RULE_TEST(writer_is_running, orphan_writer_runs),
         cmocka_unit_test(an_unpublished_chunk_is_no_loss),
         cmocka_unit_test(the_chunk_of_a_killed_writer_does_not_block_a_decommission),
         cmocka_unit_test(nor_the_removal_of_the_node_that_died_with_the_writer)};

@@ -3,10 +3,7 @@
  * answers something old. */
 #include <stdio.h>
 
-#include "cluster.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
+#include "rule.h"
 
 enum { MEMBERS = 4, TERM_MS = 2000 };
 
@@ -407,43 +404,24 @@ static bool one_of_two_owners_grants_nothing(void)
     return holds;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-#define EXPECT(story, rule)                                                                        \
-    broken_rule = 1 + BROKEN_##rule;                                                               \
-    assert_false(story());
-#else
-#define EXPECT(story, rule) assert_true(story());
-#endif
-
-#define STORIES(S)                                                                                 \
-    S(who_is_told_asks_again, lease_unrecalled)                                                    \
-    S(a_recall_overtakes_the_answer, lease_overtaken)                                              \
-    S(who_knows_all_names_is_told_of_new_ones, lease_names)                                        \
-    S(who_knows_a_directory_is_told_of_changes, lease_names)                                       \
-    S(who_knows_an_empty_directory_is_told_of_names, lease_names)                                  \
-    S(who_has_listed_a_directory_is_told_of_changes, lease_names)                                  \
-    S(who_raises_times_knows_what_that_makes, lease_unrecalled)                                    \
-    S(who_raises_times_is_told_of_changes, lease_unrecalled)                                       \
-    S(who_watches_is_told_and_not_waited_for, lease_unrecalled)                                    \
-    S(what_is_in_use_is_asked_for_ahead, lease_unrecalled)                                         \
-    S(the_term_counts_from_the_asking, lease_from_answer)                                          \
-    S(who_has_forgotten_changes_nothing, lease_forgotten)                                          \
-    S(a_late_put_is_told_to_its_own_session, lease_any_put)                                        \
-    S(an_older_layout_ends_after_its_leases, lease_layouts)                                        \
-    S(one_of_two_owners_grants_nothing, lease_apart)
-
-#define STORY(story, rule)                                                                         \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        EXPECT(story, rule)                                                                        \
-        cluster_stop();                                                                            \
-    }
-STORIES(STORY)
-
 int main(void)
 {
-#define TEST(story, rule) cmocka_unit_test(test_##story),
-    const struct CMUnitTest tests[] = {STORIES(TEST)};
+    const struct CMUnitTest tests[] = {
+        RULE_TEST(who_is_told_asks_again, lease_unrecalled),
+        RULE_TEST(a_recall_overtakes_the_answer, lease_overtaken),
+        RULE_TEST(who_knows_all_names_is_told_of_new_ones, lease_names),
+        RULE_TEST(who_knows_a_directory_is_told_of_changes, lease_names),
+        RULE_TEST(who_knows_an_empty_directory_is_told_of_names, lease_names),
+        RULE_TEST(who_has_listed_a_directory_is_told_of_changes, lease_names),
+        RULE_TEST(who_raises_times_knows_what_that_makes, lease_unrecalled),
+        RULE_TEST(who_raises_times_is_told_of_changes, lease_unrecalled),
+        RULE_TEST(who_watches_is_told_and_not_waited_for, lease_unrecalled),
+        RULE_TEST(what_is_in_use_is_asked_for_ahead, lease_unrecalled),
+        RULE_TEST(the_term_counts_from_the_asking, lease_from_answer),
+        RULE_TEST(who_has_forgotten_changes_nothing, lease_forgotten),
+        RULE_TEST(a_late_put_is_told_to_its_own_session, lease_any_put),
+        RULE_TEST(an_older_layout_ends_after_its_leases, lease_layouts),
+        RULE_TEST(one_of_two_owners_grants_nothing, lease_apart),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

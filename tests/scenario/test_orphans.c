@@ -1,14 +1,11 @@
 /* What a repair frees and what it keeps (PROTOCOL 8, "Orphaned chunks"). Each story returns whether
  * a chunk that is still needed has survived, and then checks that it goes once it is not. */
-#include "cluster.h"
+#include "rule.h"
 
 #include "../file_bytes.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire_priv.h"
 #include "rules/key.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { NODES = 3, RETIRED_MS = 9000, GRACE_MS = 65000, REPAIR_MS = 60000 };
 
@@ -182,36 +179,9 @@ static bool earlier_session_of_a_running_writer(void)
     return survived;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-#define STORY(story, rule)                                                                         \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        broken_rule = 1 + BROKEN_##rule;                                                           \
-        assert_false(story());                                                                     \
-    }
-#else
-#define STORY(story, rule)                                                                         \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        assert_true(story());                                                                      \
-    }
-#endif
-
-STORY(open_unlinked_file, sweep_open)
-STORY(open_in_a_mount_that_does_not_answer, sweep_silent_mount)
-STORY(open_in_a_mount_that_was_just_retired, sweep_remover)
-STORY(open_in_a_mount_that_restarted_nodes_do_not_know, sweep_after_restart)
-STORY(unknown_writer_publishes_late, sweep_unfenced)
-STORY(earlier_session_of_a_running_writer, sweep_alive)
-
 static void a_silent_writer_has_time_to_return(void **state)
 {
     (void)state;
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = 0;
-#endif
     start();
     struct op_id chunk = core_op_new(cluster_core(mount));
     store(&chunk);
@@ -229,12 +199,12 @@ int main(void)
 {
     cluster_keeps_past(false); /* snapshots would keep the chunks that these tests expect to go */
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_open_unlinked_file),
-        cmocka_unit_test(test_open_in_a_mount_that_does_not_answer),
-        cmocka_unit_test(test_open_in_a_mount_that_was_just_retired),
-        cmocka_unit_test(test_open_in_a_mount_that_restarted_nodes_do_not_know),
-        cmocka_unit_test(test_unknown_writer_publishes_late),
-        cmocka_unit_test(test_earlier_session_of_a_running_writer),
+        RULE_TEST(open_unlinked_file, sweep_open),
+        RULE_TEST(open_in_a_mount_that_does_not_answer, sweep_silent_mount),
+        RULE_TEST(open_in_a_mount_that_was_just_retired, sweep_remover),
+        RULE_TEST(open_in_a_mount_that_restarted_nodes_do_not_know, sweep_after_restart),
+        RULE_TEST(unknown_writer_publishes_late, sweep_unfenced),
+        RULE_TEST(earlier_session_of_a_running_writer, sweep_alive),
         cmocka_unit_test(a_silent_writer_has_time_to_return)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,6 @@
 /* A caller repeats an if-absent put whose outcome was unknown, and meanwhile sloppy puts have come
  * to cover its op. A cover does not prove that the put won (PROTOCOL 4, "Retries"). */
-#include "cluster.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
+#include "rule.h"
 
 enum { NODES = 5, REPLICAS = 3, DEADLINE_MS = 1000, DETECT_MS = 3000, HEAL_MS = 8000 };
 
@@ -103,31 +100,12 @@ static enum toystore_status retry_of_a_minority_accept(void)
     return status;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-
-static void the_cover_of_a_later_put_acknowledges_a_put_that_was_never_stored(void **state)
+/* Returns false if the put was acknowledged. */
+static bool is_left_in_doubt(enum toystore_status status)
 {
-    (void)state;
-    broken_rule = 1 + BROKEN_cover_later;
-    assert_int_equal(retry_behind_a_later_put(TOYSTORE_ALWAYS), TOYSTORE_OK);
+    assert_true(status == TOYSTORE_INDETERMINATE || status == TOYSTORE_OK);
+    return status == TOYSTORE_INDETERMINATE;
 }
-
-static void the_cover_of_a_minority_accept_makes_two_winners(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_cover_wins;
-    assert_int_equal(retry_of_a_minority_accept(), TOYSTORE_OK);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_cover_of_a_later_put_acknowledges_a_put_that_was_never_stored),
-        cmocka_unit_test(the_cover_of_a_minority_accept_makes_two_winners)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
-
-#else
 
 static void an_if_absent_put_behind_a_later_put_does_not_win(void **state)
 {
@@ -135,25 +113,21 @@ static void an_if_absent_put_behind_a_later_put_does_not_win(void **state)
     assert_int_equal(retry_behind_a_later_put(TOYSTORE_IF_ABSENT), TOYSTORE_INDETERMINATE);
 }
 
-static void an_unconditional_put_behind_a_later_put_is_not_acknowledged(void **state)
+static bool an_unconditional_put_behind_a_later_put_is_not_acknowledged(void)
 {
-    (void)state;
-    assert_int_equal(retry_behind_a_later_put(TOYSTORE_ALWAYS), TOYSTORE_INDETERMINATE);
+    return is_left_in_doubt(retry_behind_a_later_put(TOYSTORE_ALWAYS));
 }
 
-static void an_if_absent_put_that_only_a_minority_accepted_does_not_win(void **state)
+static bool an_if_absent_put_that_only_a_minority_accepted_does_not_win(void)
 {
-    (void)state;
-    assert_int_equal(retry_of_a_minority_accept(), TOYSTORE_INDETERMINATE);
+    return is_left_in_doubt(retry_of_a_minority_accept());
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_if_absent_put_behind_a_later_put_does_not_win),
-        cmocka_unit_test(an_unconditional_put_behind_a_later_put_is_not_acknowledged),
-        cmocka_unit_test(an_if_absent_put_that_only_a_minority_accepted_does_not_win)};
+        RULE_TEST(an_unconditional_put_behind_a_later_put_is_not_acknowledged, cover_later),
+        RULE_TEST(an_if_absent_put_that_only_a_minority_accepted_does_not_win, cover_wins)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#endif

@@ -1,11 +1,8 @@
 /* Both sides of a split go on, and heal into siblings (PROTOCOL 6). Five nodes, three owners. */
 #include <stdio.h>
 
-#include "cluster.h"
+#include "rule.h"
 #include "core/replica/hint.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 struct side {
     unsigned owners[CLUSTER_MAX], count;
@@ -244,9 +241,8 @@ static void both_are_shown(unsigned count)
 
 /* Who put one sibling goes on from the other, as a mount does with the one that stands at the name.
  * Its later put does not stand for the earlier one, which it has not replaced. */
-static void a_sibling_stays_when_its_own_writer_goes_on_from_the_other(void **state)
+static bool a_sibling_stays_when_its_own_writer_goes_on_from_the_other(void)
 {
-    (void)state;
     struct side side = five_nodes();
     assert_int_equal(cluster_put(0, "k", "1"), TOYSTORE_OK);
     split_and_heal(&side);
@@ -260,32 +256,13 @@ static void a_sibling_stays_when_its_own_writer_goes_on_from_the_other(void **st
     assert_int_equal(cluster_call(side.owners[0], &put)->status, TOYSTORE_OK);
     for (unsigned i = 0; i < 5; i++) {
         result = cluster_get(i, "k");
-        assert_int_equal(result->version_count, 2);
         assert_true(shows(result, "majority and more"));
+        if (result->version_count != 2)
+            return false;
         assert_memory_equal(result->versions[1].value.data, "minority", 8);
     }
-    cluster_stop();
+    return true;
 }
-
-#ifdef TOYSTORE_BREAKABLE
-static void a_put_that_keeps_its_session_hides_that_sibling(void **state)
-{
-    (void)state;
-    struct side side = five_nodes();
-    assert_int_equal(cluster_put(0, "k", "1"), TOYSTORE_OK);
-    split_and_heal(&side);
-    struct toystore_op seen = cluster_get(side.owners[0], "k")->versions[0].op;
-    struct toystore_request put = put_request_of("k", "majority and more");
-    put.condition = TOYSTORE_IF_MATCH;
-    put.match = &seen;
-    put.match_count = 1;
-    broken_rule = 1 + BROKEN_own_sibling;
-    assert_int_equal(cluster_call(side.owners[0], &put)->status, TOYSTORE_OK);
-    broken_rule = 0;
-    assert_int_equal(cluster_get(side.owners[0], "k")->version_count, 1);
-    cluster_stop();
-}
-#endif
 
 /* Who deletes what stands at the name leaves the other one there, and is told so also where it
  * knows the names of the directory. */
@@ -420,26 +397,14 @@ static void replace_unread(void)
     cluster_run_ms(8000);
 }
 
-static void a_register_of_its_own_session_is_not_replaced_unread(void **state)
+static bool a_register_of_its_own_session_is_not_replaced_unread(void)
 {
-    (void)state;
     replace_unread();
+    if (shows(cluster_get(0, "k"), "minority"))
+        return false;
     both_are_shown(5);
-    cluster_stop();
+    return true;
 }
-
-#ifdef TOYSTORE_BREAKABLE
-static void one_that_is_replaced_unread_is_lost(void **state)
-{
-    (void)state;
-    broken_rule = 1 + BROKEN_last_unread;
-    replace_unread();
-    assert_int_equal(cluster_get(0, "k")->version_count, 1);
-    assert_true(shows(cluster_get(0, "k"), "minority"));
-    cluster_stop();
-    broken_rule = 0;
-}
-#endif
 
 /* All six nodes by rank for "k". */
 static void six_by_rank(unsigned ret_nodes[6])
@@ -494,32 +459,19 @@ static void all_see(const unsigned nodes[6], const char *value)
 
 /* Its asker goes on from it: else its next put, which stands for all earlier ones of its session,
  * would replace what it had not read. */
-static void its_asker_reads_a_sloppy_put_that_no_owner_shows(void **state)
+static bool its_asker_reads_a_sloppy_put_that_no_owner_shows(void)
 {
-    (void)state;
     unsigned nodes[6];
     six_by_rank(nodes);
     unseen_by_the_majority(nodes);
     const struct toystore_result *result = cluster_get(nodes[ASKER], "k");
+    if (shows(result, "1"))
+        return false;
     assert_true(shows(result, "1 2"));
     assert_int_equal(put_over(nodes[ASKER], result->versions[0].op, "1 2 3")->status, TOYSTORE_OK);
     all_see(nodes, "1 2 3");
-    cluster_stop();
+    return true;
 }
-
-#ifdef TOYSTORE_BREAKABLE
-static void its_asker_reads_what_it_has_replaced(void **state)
-{
-    (void)state;
-    unsigned nodes[6];
-    broken_rule = 1 + BROKEN_own_unread;
-    six_by_rank(nodes);
-    unseen_by_the_majority(nodes);
-    assert_true(shows(cluster_get(nodes[ASKER], "k"), "1"));
-    cluster_stop();
-    broken_rule = 0;
-}
-#endif
 
 static void a_put_over_what_its_session_has_replaced_is_refused(void **state)
 {
@@ -790,18 +742,13 @@ int main(void)
         cmocka_unit_test(an_exclusive_put_is_never_sloppy),
         cmocka_unit_test(a_directory_that_cannot_be_made_is_named),
         cmocka_unit_test(a_split_heals_into_siblings),
-        cmocka_unit_test(a_sibling_stays_when_its_own_writer_goes_on_from_the_other),
+        RULE_TEST(a_sibling_stays_when_its_own_writer_goes_on_from_the_other, own_sibling),
         cmocka_unit_test(an_op_that_a_later_one_has_overtaken_is_refused),
-        cmocka_unit_test(a_register_of_its_own_session_is_not_replaced_unread),
-#ifdef TOYSTORE_BREAKABLE
-        cmocka_unit_test(a_put_that_keeps_its_session_hides_that_sibling),
-        cmocka_unit_test(one_that_is_replaced_unread_is_lost),
-        cmocka_unit_test(its_asker_reads_what_it_has_replaced),
-#endif
+        RULE_TEST(a_register_of_its_own_session_is_not_replaced_unread, last_unread),
         cmocka_unit_test(a_sibling_is_shown_once_the_first_is_deleted),
         cmocka_unit_test(siblings_outlive_moves_and_crashes),
         cmocka_unit_test(what_left_copies_is_not_refused),
-        cmocka_unit_test(its_asker_reads_a_sloppy_put_that_no_owner_shows),
+        RULE_TEST(its_asker_reads_a_sloppy_put_that_no_owner_shows, own_unread),
         cmocka_unit_test(a_put_over_what_its_session_has_replaced_is_refused),
         cmocka_unit_test(a_touch_keeps_what_its_session_has_put),
         cmocka_unit_test(the_asker_spreads_it_by_itself),

@@ -1,7 +1,7 @@
 /* Chunks of a retired session that no version of their file names leave the disks; all others stay.
  * What a session left is swept 300 probe intervals after everybody has noted it: 30 s.
  */
-#include "cluster.h"
+#include "rule.h"
 
 #include <stdio.h>
 
@@ -9,9 +9,6 @@
 #include "rules/key.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire_priv.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { RETIRED_MS = 9000, SWEPT_MS = 36000 };
 
@@ -222,18 +219,12 @@ static void what_an_absent_owner_has_accepted_counts(void **state)
 {
     (void)state;
     assert_true(what_an_absent_owner_has_accepted_is_there(false));
-    assert_true(what_an_absent_owner_has_accepted_is_there(true));
 }
 
-#ifdef TOYSTORE_BREAKABLE
-static void a_sweep_that_asks_only_who_answers_loses_it(void **state)
+static bool a_sweep_waits_for_an_absent_replica(void)
 {
-    (void)state;
-    broken_rule = 1 + BROKEN_sweep_unasked;
-    assert_false(what_an_absent_owner_has_accepted_is_there(true));
-    broken_rule = 0;
+    return what_an_absent_owner_has_accepted_is_there(true);
 }
-#endif
 
 /* The client wakes up before the sweep, under another session: what it stores anew stays. What it
  * has of the old one goes once it has ended: it may have that open. */
@@ -259,20 +250,14 @@ static void who_wakes_up_in_time_loses_nothing(void **state)
     cluster_stop();
 }
 
-#ifdef TOYSTORE_BREAKABLE
-static void who_wakes_up_in_time_has_lost_its_chunks(void **state)
+static bool chunks_outlast_the_retirement_of_their_session(void)
 {
-    (void)state;
-    broken_rule = 1 + BROKEN_sweep_early;
     start(3);
     struct part old = store_chunk(client, &file);
     cluster_pause(client);
     cluster_run_ms(RETIRED_MS + 2000);
-    assert_false(is_there(&old));
-    cluster_stop();
-    broken_rule = 0;
+    return is_there(&old);
 }
-#endif
 
 /* A client removes a file that another one had written, which has ended, and may have it open
  * still: its chunks are its own to free. Once it has ended too, a repair finds them. */
@@ -366,11 +351,9 @@ int main(void)
         cmocka_unit_test(what_no_version_names_goes),
         cmocka_unit_test(a_silent_member_blocks_it),
         cmocka_unit_test(what_an_absent_owner_has_accepted_counts),
-#ifdef TOYSTORE_BREAKABLE
-        cmocka_unit_test(a_sweep_that_asks_only_who_answers_loses_it),
-        cmocka_unit_test(who_wakes_up_in_time_has_lost_its_chunks),
-#endif
+        RULE_TEST(a_sweep_waits_for_an_absent_replica, sweep_unasked),
         cmocka_unit_test(who_wakes_up_in_time_loses_nothing),
+        RULE_TEST(chunks_outlast_the_retirement_of_their_session, sweep_early),
         cmocka_unit_test(what_the_living_have_removed_stays),
         cmocka_unit_test(older_members_count_as_having_files_open),
         cmocka_unit_test(it_is_remembered),

@@ -1,11 +1,8 @@
 /* Owners tell who asks for a put what they have accepted, and he counts (PROTOCOL 4). Each story is
  * about one rule; an asker that leaves it out takes for done what is not. */
-#include "cluster.h"
+#include "rule.h"
 
 #include <stdio.h>
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 static unsigned owners[CLUSTER_MAX];
 
@@ -98,32 +95,12 @@ static void a_node_that_is_far_slows_nobody(void **state)
     far_one_among(2500); /* none of them is near */
 }
 
-#ifdef TOYSTORE_BREAKABLE
-#define EXPECT(story, rule)                                                                        \
-    broken_rule = 1 + BROKEN_##rule;                                                               \
-    assert_false(story());
-#else
-#define EXPECT(story, rule) assert_true(story());
-#endif
-
-#define STORIES(S)                                                                                 \
-    S(two_of_five_are_not_enough, told_alone)                                                      \
-    S(a_durable_put_waits_for_two_disks, told_unsynced)
-
-#define STORY(story, rule)                                                                         \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        EXPECT(story, rule)                                                                        \
-        cluster_stop();                                                                            \
-    }
-STORIES(STORY)
-
 int main(void)
 {
-#define TEST(story, rule) cmocka_unit_test(test_##story),
-    const struct CMUnitTest tests[] = {STORIES(TEST)
-                                           cmocka_unit_test(an_owner_is_done_with_its_own_accept),
+    const struct CMUnitTest tests[] = {RULE_TEST(two_of_five_are_not_enough, told_alone),
+                                       RULE_TEST(a_durable_put_waits_for_two_disks, told_unsynced),
+
+                                       cmocka_unit_test(an_owner_is_done_with_its_own_accept),
                                        cmocka_unit_test(a_node_that_is_far_slows_nobody)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

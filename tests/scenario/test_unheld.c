@@ -1,10 +1,6 @@
 /* A collection waits until all owners hold the partition and show the same (PROTOCOL 8): else who
- * has missed a delete brings back what it deleted. Built to be broken as well, with a core that
- * must fail it. */
-#include "cluster.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
+ * has missed a delete brings back what it deleted. */
+#include "rule.h"
 
 #define KEY "k"
 
@@ -51,29 +47,16 @@ static enum toystore_status read_after_a_collection(void)
     return status;
 }
 
-#ifdef TOYSTORE_BREAKABLE
-
-static void a_deleted_key_returns(void **state)
+static bool a_replica_that_missed_a_delete_is_waited_for(void)
 {
-    (void)state;
-    broken_rule = 1 + BROKEN_collect_unheld;
-    assert_int_equal(read_after_a_collection(), TOYSTORE_OK);
+    enum toystore_status status = read_after_a_collection();
+    assert_true(status == TOYSTORE_NOT_FOUND || status == TOYSTORE_OK);
+    return status == TOYSTORE_NOT_FOUND;
 }
-#define STORY a_deleted_key_returns
-
-#else
-
-static void who_missed_a_delete_is_waited_for(void **state)
-{
-    (void)state;
-    assert_int_equal(read_after_a_collection(), TOYSTORE_NOT_FOUND);
-}
-#define STORY who_missed_a_delete_is_waited_for
-
-#endif
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(STORY)};
+    const struct CMUnitTest tests[] = {
+        RULE_TEST(a_replica_that_missed_a_delete_is_waited_for, collect_unheld)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,8 +27,7 @@ runner_fn gate_run __asm__("__wrap__cmocka_run_group_tests");
 
 static void exit_with_outcome(void **state)
 {
-    const struct rule_story *story = *state;
-    bool held = story->holds();
+    bool held = rule_story_holds(*state);
     fflush(stdout);
     _exit(held ? HELD : VIOLATED);
 }
@@ -52,12 +51,12 @@ static enum outcome story_run(struct CMUnitTest test, CMFixtureFunction setup, u
 }
 
 /* Returns why the story does not catch the broken build, or NULL if it does. */
-static const char *story_objection(const struct CMUnitTest *test, CMFixtureFunction setup)
+static const char *story_objection(const struct CMUnitTest *test, CMFixtureFunction setup,
+                                   unsigned rule)
 {
-    const struct rule_story *story = test->initial_state;
     if (story_run(*test, setup, 0) != HELD)
         return "fails although the rule is in place";
-    switch (story_run(*test, setup, 1 + story->rule)) {
+    switch (story_run(*test, setup, rule)) {
     case HELD:
         return "holds without the rule";
     case VIOLATED:
@@ -65,6 +64,18 @@ static const char *story_objection(const struct CMUnitTest *test, CMFixtureFunct
     default:
         return "aborts without the rule, instead of returning false";
     }
+}
+
+/* Returns the rule as in broken_rule if the test is one of its stories, else 0. */
+static unsigned story_break(const struct CMUnitTest *test, const char *rule)
+{
+    if (test->test_func != rule_test)
+        return 0;
+    const struct rule_story *story = test->initial_state;
+    for (size_t i = 0; i < ARRAY_COUNT(story->breaks) && story->breaks[i] != 0; i++)
+        if (strcmp(rule_names[story->breaks[i] - 1], rule) == 0)
+            return story->breaks[i];
+    return 0;
 }
 
 int gate_run(const char *group, const struct CMUnitTest *tests, size_t count,
@@ -79,10 +90,10 @@ int gate_run(const char *group, const struct CMUnitTest *tests, size_t count,
         return 1;
     }
     for (size_t i = 0; i < count; i++) {
-        const struct rule_story *story = tests[i].initial_state;
-        if (tests[i].test_func != rule_test || strcmp(rule_names[story->rule], rule) != 0)
+        unsigned number = story_break(&tests[i], rule);
+        if (number == 0)
             continue;
-        const char *objection = story_objection(&tests[i], setup);
+        const char *objection = story_objection(&tests[i], setup, number);
         if (objection != NULL)
             printf("FAILED: %s: %s %s\n", rule, tests[i].name, objection);
         else

@@ -1,14 +1,11 @@
-/* No change of members or copies makes data unreadable (PROTOCOL 7). Each GUARDED story
- * returns whether its guard held. The breakable build runs it again without the rule. */
+/* No change of members or copies makes data unreadable (PROTOCOL 7). */
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
 #include "../published.h"
+#include "../rule.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 #include <stdio.h>
 
@@ -313,49 +310,17 @@ static void of_two_nodes_that_leave_beside_a_dead_one_some_stay(void **state)
     cluster_stop();
 }
 
-/* ---- running the stories ---- */
-
-struct story {
-    bool (*holds)(void);
-    unsigned broken; /* as broken_rule */
-};
-
-static void tell(void **state)
-{
-    const struct story *story = *state;
-    assert_true(story->holds());
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = story->broken;
-    bool held = story->holds();
-    broken_rule = 0;
-    assert_false(held);
-#endif
-}
-
-#ifdef TOYSTORE_BREAKABLE
-#define RULE(name) (1 + BROKEN_##name)
-#else
-#define RULE(name) 0
-#endif
-#define GUARDED(function, rule)                                                                    \
-    {                                                                                              \
-        .name = #function, .test_func = tell, .initial_state = &(struct story)                     \
-        {                                                                                          \
-            function, RULE(rule)                                                                   \
-        }                                                                                          \
-    }
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        GUARDED(a_removal_needs_an_answer_from_every_write_quorum, removal_unanswered),
-        GUARDED(a_recovering_replica_is_no_answer, recovering_counts),
-        GUARDED(a_removal_needs_k_shards, shards_uncounted),
-        GUARDED(a_removal_waits_until_the_replicas_are_equal, removal_uncompared),
-        GUARDED(a_head_is_no_copy, bodies_uncounted),
-        GUARDED(answers_count_only_in_the_same_view, removal_viewless),
-        GUARDED(of_two_removals_that_race_one_waits, removal_unnoted),
-        GUARDED(a_new_weight_waits_for_members_that_are_down, quorum_unguarded),
+        RULE_TEST(a_removal_needs_an_answer_from_every_write_quorum, removal_unanswered),
+        RULE_TEST(a_recovering_replica_is_no_answer, recovering_counts),
+        RULE_TEST(a_removal_needs_k_shards, shards_uncounted),
+        RULE_TEST(a_removal_waits_until_the_replicas_are_equal, removal_uncompared),
+        RULE_TEST(a_head_is_no_copy, bodies_uncounted),
+        RULE_TEST(answers_count_only_in_the_same_view, removal_viewless),
+        RULE_TEST(of_two_removals_that_race_one_waits, removal_unnoted),
+        RULE_TEST(a_new_weight_waits_for_members_that_are_down, quorum_unguarded),
         cmocka_unit_test(a_stripe_without_data_needs_no_shards),
         cmocka_unit_test(a_dead_node_is_removed_while_clients_write),
         cmocka_unit_test(one_of_two_copies_is_replaced),

@@ -1,12 +1,10 @@
 /* The evidence that early expiry and the history limit need, the pause of a refetch, and disks that
  * come back with older contents (PROTOCOL 8 and 12). Each story returns whether its rule held. */
+#include "../rule.h"
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
 #include "rules/history_edit.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { CHUNK_SIZE = 100000, POOL_SIZE = 1000000, MINUTE_US = 10000000, PATIENCE_MS = 45000 };
 
@@ -242,9 +240,7 @@ static bool a_forced_removal_waits_for_the_audit(void)
 static bool decommissions_wait_for_an_older_disk(void)
 {
     start();
-#ifdef TOYSTORE_BREAKABLE
     cluster_bodies(0)->trusts_index = BROKEN(outdated_trusted);
-#endif
     body_model_roll_back(cluster_bodies(0), cluster_body(0, key)->disk, 0);
     for (unsigned node = 2; node > 0; node--) {
         cluster_stops_itself(node);
@@ -255,40 +251,19 @@ static bool decommissions_wait_for_an_older_disk(void)
     return stop(has_body(0));
 }
 
-/* Each story, with the broken build that must make it fail. */
-#define STORIES(S)                                                                                 \
-    S(an_absent_disk_postpones_expiry, expire_while_absent)                                        \
-    S(only_the_short_device_counts, expire_any_device)                                             \
-    S(a_shared_body_counts_with_its_last_key, expire_shared)                                       \
-    S(a_missing_body_does_not_count, expire_any_device)                                            \
-    S(the_limit_counts_what_it_frees, expire_shared)                                               \
-    S(a_refetch_pauses_until_there_is_space, refetch_unpaused)                                     \
-    S(a_last_copy_is_refetched, refetch_always_pauses)                                             \
-    S(an_unconfirmed_copy_is_no_spare, refetch_always_pauses)                                      \
-    S(decommissions_wait_for_an_older_disk, outdated_trusted)                                      \
-    S(a_forced_removal_waits_for_the_audit, unverified_counts)
-
-#ifdef TOYSTORE_BREAKABLE
-#define DEFINE_TEST(story, rule)                                                                   \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        broken_rule = 1 + BROKEN_##rule;                                                           \
-        assert_false(story());                                                                     \
-    }
-#else
-#define DEFINE_TEST(story, rule)                                                                   \
-    static void test_##story(void **state)                                                         \
-    {                                                                                              \
-        (void)state;                                                                               \
-        assert_true(story());                                                                      \
-    }
-#endif
-STORIES(DEFINE_TEST)
-
 int main(void)
 {
-#define LIST_TEST(story, rule) cmocka_unit_test(test_##story),
-    const struct CMUnitTest tests[] = {STORIES(LIST_TEST)};
+    const struct CMUnitTest tests[] = {
+        RULE_TEST(an_absent_disk_postpones_expiry, expire_while_absent),
+        RULE_TEST(only_the_short_device_counts, expire_any_device),
+        RULE_TEST(a_shared_body_counts_with_its_last_key, expire_shared),
+        RULE_TEST(a_missing_body_does_not_count, expire_any_device),
+        RULE_TEST(the_limit_counts_what_it_frees, expire_shared),
+        RULE_TEST(a_refetch_pauses_until_there_is_space, refetch_unpaused),
+        RULE_TEST(a_last_copy_is_refetched, refetch_always_pauses),
+        RULE_TEST(an_unconfirmed_copy_is_no_spare, refetch_always_pauses),
+        RULE_TEST(decommissions_wait_for_an_older_disk, outdated_trusted),
+        RULE_TEST(a_forced_removal_waits_for_the_audit, unverified_counts),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

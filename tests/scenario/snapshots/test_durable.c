@@ -2,25 +2,10 @@
  * lost data do not stop it (PROTOCOL 12, "Durability"). The bodies of a scenario are never synced
  * unasked. */
 #include "../../sim/body_model.h"
-#include "../cluster.h"
+#include "../rule.h"
 
 #include "core/history/history_priv.h"
 #include "rules/key.h"
-
-/* In the breakable build, checks that the story has another outcome without the rule. */
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#define FAILS_WITHOUT(rule, story) fails_without(1 + BROKEN_##rule, story)
-static void fails_without(unsigned rule, bool (*story)(void))
-{
-    cluster_stop();
-    broken_rule = rule;
-    assert_false(story());
-    broken_rule = 0;
-}
-#else
-#define FAILS_WITHOUT(rule, story)
-#endif
 
 enum { MINUTE_MS = 60000, VALUE_SIZE = 6000 };
 
@@ -171,7 +156,7 @@ static void an_automatic_snapshot_is_durable(void **state)
     assert_int_equal(synced_bodies(key), 3);
 }
 
-static bool node_stops(void)
+static bool a_chunk_is_copied_when_one_of_its_two_nodes_stops(void)
 {
     start(3);
     const char *key = store_chunk_without_node_2(1);
@@ -191,14 +176,7 @@ static bool node_stops(void)
     return synced_bodies(key) == 2;
 }
 
-static void a_chunk_is_copied_when_one_of_its_two_nodes_stops(void **state)
-{
-    (void)state;
-    assert_true(node_stops());
-    FAILS_WITHOUT(barrier_unverified, node_stops);
-}
-
-static bool disk_is_absent(void)
+static bool a_body_on_an_absent_disk_does_not_count(void)
 {
     start(3);
     const char *key = store_chunk_without_node_2(1);
@@ -208,14 +186,7 @@ static bool disk_is_absent(void)
     return synced_bodies(key) >= 2;
 }
 
-static void a_body_on_an_absent_disk_does_not_count(void **state)
-{
-    (void)state;
-    assert_true(disk_is_absent());
-    FAILS_WITHOUT(barrier_trusts, disk_is_absent);
-}
-
-static bool node_with_shard_stops(void)
+static bool coded_data_gets_a_spare_shard(void)
 {
     start(6);
     assert_int_equal(cluster_want("stripe", 0, "4"), TOYSTORE_OK);
@@ -226,14 +197,7 @@ static bool node_with_shard_stops(void)
     return synced_bodies(key) == 5;
 }
 
-static void coded_data_gets_a_spare_shard(void **state)
-{
-    (void)state;
-    assert_true(node_with_shard_stops());
-    FAILS_WITHOUT(barrier_shards, node_with_shard_stops);
-}
-
-static bool version_is_replaced(void)
+static bool the_copy_of_a_replaced_version_is_durable(void)
 {
     start(3);
     unsigned synced = 0;
@@ -243,13 +207,6 @@ static bool version_is_replaced(void)
     for (unsigned node = 0; node < node_count; node++)
         synced += cluster_bodies(node)->count > 0 && cluster_bodies(node)->bodies[0].synced;
     return synced >= 2;
-}
-
-static void the_copy_of_a_replaced_version_is_durable(void **state)
-{
-    (void)state;
-    assert_true(version_is_replaced());
-    FAILS_WITHOUT(copy_unsynced, version_is_replaced);
 }
 
 static void nothing_is_listed_without_confirmation(void **state)
@@ -265,7 +222,7 @@ static void nothing_is_listed_without_confirmation(void **state)
     assert_int_equal(synced_bodies(key), 2);
 }
 
-static bool chunk_is_lost(void)
+static bool lost_data_does_not_delay_a_snapshot(void)
 {
     start(3);
     const char *key = store_chunk(1, 1);
@@ -274,13 +231,6 @@ static bool chunk_is_lost(void)
     ask_to_take("s");
     cluster_run_ms(1000);
     return cluster_answered() && is_listed_within(time_of(cluster_answer()), 0);
-}
-
-static void lost_data_does_not_delay_a_snapshot(void **state)
-{
-    (void)state;
-    assert_true(chunk_is_lost());
-    FAILS_WITHOUT(lost_blocks, chunk_is_lost);
 }
 
 /* The stopped node may have the body, so the snapshot waits, but not for ever. */
@@ -293,7 +243,7 @@ static void lost_data_and_a_stopped_node_do_not_stop_snapshots(void **state)
     assert_true(is_listed_within(take("s"), 180));
 }
 
-static bool rebalance_lags(void)
+static bool older_data_costs_nothing(void)
 {
     start(3);
     enum { CHUNKS = 100 };
@@ -310,13 +260,6 @@ static bool rebalance_lags(void)
     cluster_kill(1);
     assert_true(is_listed_within(take("t"), 75));
     return cluster_sent(METHOD_DURABLE) == 0;
-}
-
-static void older_data_costs_nothing(void **state)
-{
-    (void)state;
-    assert_true(rebalance_lags());
-    FAILS_WITHOUT(journal_copies, rebalance_lags);
 }
 
 static void older_members_are_not_asked(void **state)
@@ -339,14 +282,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_cluster_only_flushes),
         TEST(an_automatic_snapshot_is_durable),
-        cmocka_unit_test_teardown(a_chunk_is_copied_when_one_of_its_two_nodes_stops, end),
-        cmocka_unit_test_teardown(a_body_on_an_absent_disk_does_not_count, end),
-        cmocka_unit_test_teardown(coded_data_gets_a_spare_shard, end),
-        cmocka_unit_test_teardown(the_copy_of_a_replaced_version_is_durable, end),
+        RULE_TEST(a_chunk_is_copied_when_one_of_its_two_nodes_stops, barrier_unverified),
+        RULE_TEST(a_body_on_an_absent_disk_does_not_count, barrier_trusts),
+        RULE_TEST(coded_data_gets_a_spare_shard, barrier_shards),
+        RULE_TEST(the_copy_of_a_replaced_version_is_durable, copy_unsynced),
         TEST(nothing_is_listed_without_confirmation),
-        cmocka_unit_test_teardown(lost_data_does_not_delay_a_snapshot, end),
+        RULE_TEST(lost_data_does_not_delay_a_snapshot, lost_blocks),
         TEST(lost_data_and_a_stopped_node_do_not_stop_snapshots),
-        cmocka_unit_test_teardown(older_data_costs_nothing, end),
+        RULE_TEST(older_data_costs_nothing, journal_copies),
         cmocka_unit_test_teardown(older_members_are_not_asked, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,12 +1,9 @@
 /* A put whose first coordinator stalls is sent to a second one. If the partition's era has advanced
  * meanwhile, the second one refuses the op as too old. The put must succeed all the same, and must
  * never be applied twice (PROTOCOL 4). */
-#include "../cluster.h"
+#include "../rule.h"
 
 #include "core/view/view.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { NODES = 3, DEADLINE_MS = 10000, CLUSTER_WAIT_MS = 20000 };
 
@@ -142,12 +139,11 @@ static void a_create_that_was_applied_and_collected_is_not_repeated(void **state
 {
     (void)state;
     assert_false(a_collected_create_returns(false));
-    assert_false(a_collected_create_returns(true));
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = 1 + BROKEN_era_advanced;
-    assert_true(a_collected_create_returns(true));
-    broken_rule = 0;
-#endif
+}
+
+static bool nor_is_it_repeated_in_a_later_era(void)
+{
+    return !a_collected_create_returns(true);
 }
 
 int main(void)
@@ -157,6 +153,7 @@ int main(void)
         cmocka_unit_test(a_put_of_an_existing_key_succeeds_when_the_stall_ends),
         cmocka_unit_test(a_create_succeeds_when_its_coordinator_dies_during_a_join),
         cmocka_unit_test(a_create_that_was_applied_and_collected_is_not_repeated),
+        RULE_TEST(nor_is_it_repeated_in_a_later_era, era_advanced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

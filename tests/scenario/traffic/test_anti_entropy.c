@@ -1,15 +1,11 @@
 /* Anti-entropy (PROTOCOL 6) sends a few requests per tick, however many partitions change, and
- * still finds a difference within two ticks. With TOYSTORE_BREAKABLE, a core that omits a rule must
- * fail its story. */
-#include "../cluster.h"
+ * still finds a difference within two ticks. */
+#include "../rule.h"
 
 #include "core/repair/entropy_priv.h"
 #include "core/replica/tree.h"
 
 #include <stdio.h>
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 enum { TICK_MS = 1000, PARTITIONS = 1024, TICKS = 5, PUTS_PER_TICK = 200 };
 
@@ -119,18 +115,10 @@ static bool a_missed_put_arrives_within(unsigned ms)
 }
 
 /* One tick sees the change, and the next one that the partition is quiet. */
-static void a_difference_is_found_within_two_ticks(void **state)
+static bool a_difference_is_found_within_two_ticks(void)
 {
-    (void)state;
     start(16);
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = 1 + BROKEN_roots_unread;
-    assert_false(a_missed_put_arrives_within(2 * TICK_MS + 500));
-    broken_rule = 0;
-#else
-    assert_true(a_missed_put_arrives_within(2 * TICK_MS + 500));
-#endif
-    cluster_stop();
+    return a_missed_put_arrives_within(2 * TICK_MS + 500);
 }
 
 static void a_failed_probe_leads_to_a_comparison(void **state)
@@ -148,7 +136,7 @@ int main(void)
         cmocka_unit_test(a_thousand_puts_cost_a_few_requests),
         cmocka_unit_test(a_repair_of_equal_replicas_needs_no_comparison),
         cmocka_unit_test(an_older_member_is_asked_partition_by_partition),
-        cmocka_unit_test(a_difference_is_found_within_two_ticks),
+        RULE_TEST(a_difference_is_found_within_two_ticks, roots_unread),
         cmocka_unit_test(a_failed_probe_leads_to_a_comparison),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,11 +1,8 @@
 /* Requests as deltas (PROTOCOL 4): they save bytes, and a receiver that lacks the base still gets
- * the right value. With TOYSTORE_BREAKABLE, a core that omits a rule must fail its story. */
-#include "../cluster.h"
+ * the right value. */
+#include "../rule.h"
 
 #include "base/prng.h"
-#ifdef TOYSTORE_BREAKABLE
-#include "sim/broken.h"
-#endif
 
 #define KEY "file"
 
@@ -158,30 +155,6 @@ static bool a_coordinator_with_another_base_puts_the_right_value(void)
     return change() == TOYSTORE_OK && is_stored_at(owners[1]) && is_stored_at(owners[2]);
 }
 
-static void a_missing_base_is_made_up_for(void **state)
-{
-    (void)state;
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = 1 + BROKEN_delta_unrepeated;
-    assert_false(a_replica_without_the_base_gets_the_whole_record());
-#else
-    assert_true(a_replica_without_the_base_gets_the_whole_record());
-#endif
-    cluster_stop();
-}
-
-static void a_wrong_base_is_detected(void **state)
-{
-    (void)state;
-#ifdef TOYSTORE_BREAKABLE
-    broken_rule = 1 + BROKEN_delta_unchecked;
-    assert_false(a_coordinator_with_another_base_puts_the_right_value());
-#else
-    assert_true(a_coordinator_with_another_base_puts_the_right_value());
-#endif
-    cluster_stop();
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,8 +163,8 @@ int main(void)
         cmocka_unit_test(a_corrupt_base_does_not_fail_the_put),
         cmocka_unit_test(a_distant_replica_gets_back_to_deltas),
         cmocka_unit_test(deltas_that_arrive_together_find_their_bases),
-        cmocka_unit_test(a_missing_base_is_made_up_for),
-        cmocka_unit_test(a_wrong_base_is_detected),
+        RULE_TEST(a_replica_without_the_base_gets_the_whole_record, delta_unrepeated),
+        RULE_TEST(a_coordinator_with_another_base_puts_the_right_value, delta_unchecked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
