@@ -1,4 +1,6 @@
-test('scenario_delegate', executable('scenario_delegate', 'test_delegate.c',
-                                     include_directories: include, link_with: scenario_lib,
-                                     dependencies: [cmocka, rocksdb, threads]),
-     suite: 'scenario', timeout: 120)
+foreach name : ['delegate', 'visitor']
+  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
+                                      include_directories: include, link_with: scenario_lib,
+                                      dependencies: [cmocka, rocksdb, threads]),
+       suite: 'scenario', timeout: 120)
+endforeach

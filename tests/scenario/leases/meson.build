@@ -1,4 +1,6 @@
-test('scenario_renewal', executable('scenario_renewal', 'test_renewal.c',
-                                    include_directories: include, link_with: scenario_lib,
-                                    dependencies: [cmocka, rocksdb, threads]),
-     suite: 'scenario', timeout: 120)
+foreach name : ['renewal', 'second_name']
+  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
+                                      include_directories: include, link_with: scenario_lib,
+                                      dependencies: [cmocka, rocksdb, threads]),
+       suite: 'scenario', timeout: 120)
+endforeach

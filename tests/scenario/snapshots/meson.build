@@ -1,4 +1,4 @@
-foreach name : ['durable', 'late_put', 'sloppy_put', 'stalled_put']
+foreach name : ['durable', 'late_put', 'sloppy_put', 'stalled_put', 'stamps']
   test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
                                       include_directories: include, link_with: scenario_lib,
                                       dependencies: [cmocka, rocksdb, threads]),
