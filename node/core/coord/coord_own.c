@@ -277,6 +277,20 @@ void get_own(struct core *core, struct operation *operation)
     given_check(core, get);
 }
 
+/* Returns the replicas that have this put, or a sloppy put that covers it. A merge drops a covered
+ * put, so they may never show the put itself. */
+static uint32_t showing_or_covering(const struct coord_get *get, const struct op_id *op)
+{
+    uint32_t mask = showing(get, op);
+    for (unsigned i = 0; i < get->call.tally.electorate.member_count; i++) {
+        const struct record *record = get->call.tally.votes[i].record;
+        for (size_t s = 0; record && s < record->sloppy_count; s++)
+            if (version_covers(&record->sloppy[s].version, op))
+                mask |= 1u << i;
+    }
+    return mask;
+}
+
 void own_learn(struct core *core, const struct coord_get *get)
 {
     const struct tally *tally = &get->call.tally;
@@ -285,7 +299,7 @@ void own_learn(struct core *core, const struct coord_get *get)
         const struct op_id *op = &key->puts[i].op.id;
         bool held = tally->base.has_register && register_has(&tally->base.reg, op);
         bool everywhere = tally->electorate.layout_count == 1 &&
-                          showing(get, op) == electorate_all(&tally->electorate);
+                          showing_or_covering(get, op) == electorate_all(&tally->electorate);
         if (held || everywhere)
             drop_put(core->coord, key, i);
         else
