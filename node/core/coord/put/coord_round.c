@@ -123,6 +123,13 @@ static void prove_base(struct core *core, struct coord_put *put)
     put_move(core, put, PUT_ADOPT);
 }
 
+/* True if a durable put finds that an earlier attempt has applied it. The replicas show what they
+ * have committed, and that attempt's syncs may have failed or may still be running. */
+static bool needs_sync(const struct coord_put *put)
+{
+    return put->durable && put->answer == TOYSTORE_OK;
+}
+
 /* What the judgement asks to be accepted, or the answer at once. */
 static void judge_round(struct core *core, struct coord_put *put, bool chosen,
                         enum late_verdict late)
@@ -156,10 +163,12 @@ static void judge_round(struct core *core, struct coord_put *put, bool chosen,
     case VERDICT_REFUSED:
         judgement->record = put->call.tally.base;
         encode_base(put);
-        if (chosen)
+        if (chosen && !needs_sync(put))
             put_answer(core, put, put->answer);
-        else
+        else if (judgement->record.has_register)
             put_move(core, put, PUT_ADOPT);
+        else /* a sloppy put has replaced it, and no accept can sync that */
+            put_answer(core, put, TOYSTORE_INDETERMINATE);
         break;
     case VERDICT_TOO_LATE:
         put_answer(core, put, put->sent ? TOYSTORE_INDETERMINATE : TOYSTORE_TOO_LATE);
