@@ -51,6 +51,7 @@ foreach name : ['bury', 'check_passes', 'losses', 'rename_races', 'renamed', 'ro
        suite: 'scenario', timeout: 120)
 endforeach
 subdir('capacity')
+subdir('consensus')
 subdir('delegate')
 subdir('leases')
 subdir('platform')
