@@ -21,7 +21,7 @@ void disk_note_write_error(struct disk *disk, int status)
     if (read_error_is_passing(status) || status == -ENOENT) /* the pack's file was deleted */
         return;
     disk->syncs_each_write = true;
-    if (write_health_note_error(&disk->health, status))
+    if (write_health_note_error(&disk->write_health, status))
         disk->packs->host.changed(disk->packs->host.arg);
 }
 
@@ -30,9 +30,10 @@ static void note_trial(struct disk *disk, const struct disk_check *check)
     struct packs *packs = disk->packs;
     if (!check->has_tried || read_error_is_passing(check->trial_status))
         return;
-    if (check->trial_status < 0 && disk->health.error == 0)
+    if (check->trial_status < 0 && disk->write_health.error == 0)
         disk_note_write_error(disk, check->trial_status);
-    if (!write_health_note_trial(&disk->health, check->trial_status, packs_tick_ms(&packs->bodies)))
+    if (!write_health_note_trial(&disk->write_health, check->trial_status,
+                                 packs_tick_ms(&packs->bodies)))
         return;
     packs_log(packs, 2, "disk %s: writes work again", disk->path);
     packs->host.changed(packs->host.arg);
@@ -40,9 +41,19 @@ static void note_trial(struct disk *disk, const struct disk_check *check)
 
 /* ---- going offline ---- */
 
-void disk_release(struct disk *disk)
+void disk_suspect(struct disk *disk)
 {
-    if (disk->dir == NULL)
+    if (disk->health == HEALTH_GOOD)
+        disk->health = HEALTH_SUSPECT;
+}
+
+void disk_release(struct disk *disk, enum disk_health at_best)
+{
+    assert(at_best <= HEALTH_READ_ONLY);
+    bool was_online = disk_is_online(disk);
+    if (disk->health > at_best)
+        disk->health = at_best;
+    if (!was_online)
         return;
     shared_fd_unref(disk, &disk->dir);
     disk->absent_since_ms = workers_now_ms();
@@ -63,7 +74,7 @@ void disk_release(struct disk *disk)
         stage_again(container_of(disk->writes.next, struct request, link), disk, -EIO);
 }
 
-void disk_fail(struct disk *disk, const char *what, int status)
+void disk_fail(struct disk *disk, enum disk_health at_best, const char *what, int status)
 {
     char problem[sizeof disk->problem];
     snprintf(problem, sizeof problem, "%s%s%s", what, status < 0 ? ": " : "",
@@ -73,8 +84,8 @@ void disk_fail(struct disk *disk, const char *what, int status)
         packs_log(disk->packs, 1, "disk %s is absent: %s", disk->path, problem);
         disk->packs->host.changed(disk->packs->host.arg);
     }
-    disk_release(disk);
-    while (!disk->readable && !list_empty(&disk->reads)) {
+    disk_release(disk, at_best);
+    while (disk->health == HEALTH_UNREADABLE && !list_empty(&disk->reads)) {
         struct request *request = container_of(disk->reads.next, struct request, link);
         request_finish(request, request->kind == BODY_CHECK ? -ENXIO : -ENODATA);
     }
@@ -129,9 +140,12 @@ static void check_failed(struct disk *disk, const struct disk_check *check)
         return;
     }
     bool is_news = strncmp(text, disk->problem, sizeof disk->problem - 1) != 0;
-    disk->readable = check->result == CHECKED_UNWRITABLE &&
-                     (check->is_data || (disk->number != 0 && check->found.number == disk->number));
-    disk_fail(disk, text, 0);
+    bool is_readable =
+        check->result == CHECKED_UNWRITABLE &&
+        (check->is_data || (disk->number != 0 && check->found.number == disk->number));
+    if (is_readable && disk->health == HEALTH_UNREADABLE)
+        disk->health = HEALTH_READ_ONLY;
+    disk_fail(disk, is_readable ? HEALTH_READ_ONLY : HEALTH_UNREADABLE, text, 0);
     if (is_news && disk->number > DATA_DISK &&
         (check->result == CHECKED_CORRUPT || check->result == CHECKED_UNMOUNTED))
         log_label_command(disk);
@@ -143,15 +157,14 @@ static void check_failed(struct disk *disk, const struct disk_check *check)
  * the path of `other`. */
 static void exchange_paths(struct disk *disk, struct disk *other)
 {
+    assert(!disk_is_online(disk) && !disk_is_online(other) && disk_is_configured(other));
     char *path = disk->path;
     disk->path = other->path;
     other->path = path;
-    other->configured = disk->configured;
-    other->replaced = disk->replaced;
-    other->is_fresh = other->readable = false;
-    disk->configured = true;
-    disk->replaced = false;
-    if (!other->configured)
+    other->option = disk->option;
+    other->health = HEALTH_UNREADABLE;
+    disk->option = OPTION_KNOWN;
+    if (!disk_is_configured(other))
         snprintf(other->problem, sizeof other->problem, DISK_WAS_REPLACED);
     disk_save(other);
     disk_save(disk);
@@ -164,21 +177,21 @@ static struct disk *identify(struct disk *at, uint32_t number, bool is_new)
 {
     struct disk *disk = disk_by_number(at->packs, number);
     if (disk != NULL) {
-        if (disk != at && disk->dir == NULL)
+        if (disk != at && !disk_is_online(disk))
             exchange_paths(disk, at);
-        return disk->dir == NULL ? disk : NULL;
+        return !disk_is_online(disk) ? disk : NULL;
     }
     disk = at->number == 0 ? at : disk_add(at->packs, number, at->path);
     if (disk == NULL)
         return NULL;
     if (disk != at) {
-        at->configured = at->readable = false;
-        at->replaced = disk->configured = true;
+        at->option = OPTION_REPLACED;
+        at->health = HEALTH_UNREADABLE;
         snprintf(at->problem, sizeof at->problem, DISK_WAS_REPLACED);
         disk_save(at);
     }
     disk->number = number;
-    disk->is_fresh = false;
+    disk->option = OPTION_KNOWN;
     disk->must_list = !is_new;
     disk_save(disk);
     if (is_new)
@@ -196,6 +209,7 @@ static void go_online(struct disk *at, struct disk_check *check)
         check_failed(at, check);
         return;
     }
+    assert(!disk_is_online(disk) && (check->is_data || disk->option == OPTION_KNOWN));
     if (disk->problem[0] != '\0')
         packs_log(disk->packs, 2, "disk %s is back", disk->path);
     if ((check->renewed || disk->drain.is_implied) && disk->drain.state != DRAIN_OFF) {
@@ -203,9 +217,9 @@ static void go_online(struct disk *at, struct disk_check *check)
         disk_save(disk);
     }
     disk->dir = shared_fd_new(check->fd, disk->path);
+    disk->health = HEALTH_GOOD;
     check->fd = -1;
     disk->problem[0] = '\0';
-    disk->readable = true;
     disk->device = check->device;
     disk->inode = check->inode;
     disk->space = check->space;
@@ -219,7 +233,7 @@ static void go_online(struct disk *at, struct disk_check *check)
 static struct disk *configured_at(struct packs *packs, const char *path)
 {
     for (size_t i = 1; i < packs->disk_count; i++)
-        if (packs->disks[i]->configured && strcmp(packs->disks[i]->path, path) == 0)
+        if (disk_is_configured(packs->disks[i]) && strcmp(packs->disks[i]->path, path) == 0)
             return packs->disks[i];
     return NULL;
 }
@@ -228,7 +242,7 @@ static void offline_on_checked(struct disk *disk, struct disk_check *check)
 {
     /* Another probe may have exchanged the paths meanwhile. */
     struct disk *at = check->is_data ? disk : configured_at(disk->packs, check->path);
-    if (at == NULL || at->dir != NULL)
+    if (at == NULL || disk_is_online(at))
         return;
     if (check->result == CHECKED_OURS) {
         go_online(at, check);
@@ -236,7 +250,7 @@ static void offline_on_checked(struct disk *disk, struct disk_check *check)
         at->device = check->device;
         at->space = check->space;
         if (at->number != 0)
-            disk_fail(at, DISK_WAS_REPLACED, 0);
+            disk_fail(at, HEALTH_READ_ONLY, DISK_WAS_REPLACED, 0);
     } else if (check->purpose != CHECK_RENEW) {
         check_failed(at, check);
     }
@@ -247,8 +261,7 @@ static void online_on_checked(struct disk *disk, struct disk_check *check)
     bool same = check->device == disk->device && check->inode == disk->inode &&
                 (check->is_data || check->found.number == disk->number);
     if (check->result == CHECKED_OURS && !same) {
-        disk->readable = false;
-        disk_fail(disk, "another directory has taken its place", 0);
+        disk_fail(disk, HEALTH_UNREADABLE, "another directory has taken its place", 0);
     } else if (check->result != CHECKED_OURS) {
         if (!read_error_is_passing(check->error))
             check_failed(disk, check);
@@ -264,12 +277,15 @@ static void dropped_on_checked(struct disk *disk, const struct disk_check *check
     if (!disk_is_dropped(disk) || strcmp(disk->path, check->path) != 0 ||
         read_error_is_passing(check->error))
         return;
-    bool was_readable = disk->readable;
-    disk->readable = check->result == CHECKED_OURS && check->found.number == disk->number;
-    if (was_readable && !disk->readable)
-        disk_fail(disk, "no --disk option names it", 0);
-    if (was_readable || !disk->readable)
+    assert(!disk_is_online(disk));
+    bool is_readable = check->result == CHECKED_OURS && check->found.number == disk->number;
+    if (is_readable == (disk->health == HEALTH_READ_ONLY))
         return;
+    if (!is_readable) {
+        disk_fail(disk, HEALTH_UNREADABLE, "no --disk option names it", 0);
+        return;
+    }
+    disk->health = HEALTH_READ_ONLY;
     disk->problem[0] = '\0';
     disk->space = check->space;
     disk->drain.state = DRAIN_ON;
@@ -291,7 +307,7 @@ static void probe_on_done(struct job *job)
 {
     struct probe *probe = container_of(job, struct probe, job);
     struct disk *disk = probe->disk;
-    disk->probing = false;
+    disk_work_end(disk, WORK_PROBE);
     if (!job->cancelled && disk->packs->state != PACKS_CLOSED) {
         note_trial(disk, &probe->check);
         if (probe->dir == NULL && probe->check.purpose == CHECK_ONLINE)
@@ -311,8 +327,9 @@ static void probe_on_done(struct job *job)
 
 static enum check_purpose purpose_of(const struct disk *disk)
 {
-    if (disk->dir != NULL)
-        return disk->suspect || disk->health.error != 0 ? CHECK_SUSPECT : CHECK_ONLINE;
+    if (disk_is_online(disk))
+        return disk->health == HEALTH_SUSPECT || disk->write_health.error != 0 ? CHECK_SUSPECT
+                                                                               : CHECK_ONLINE;
     if (disk_is_dropped(disk))
         return CHECK_ONLINE; /* which neither writes nor locks */
     if (disk->packs->state == PACKS_STARTING)
@@ -325,19 +342,20 @@ void disk_probe(struct disk *disk)
     struct packs *packs = disk->packs;
     enum check_purpose purpose = purpose_of(disk);
     bool is_data = disk->number == DATA_DISK;
-    if (disk->probing ||
+    if (disk_runs(disk, WORK_PROBE) ||
         (is_data ? purpose == CHECK_ONLINE || purpose == CHECK_RENEW
-                 : !disk->configured && (!disk_is_dropped(disk) || disk->replaced)))
+                 : !disk_is_configured(disk) &&
+                       (!disk_is_dropped(disk) || disk->option == OPTION_REPLACED)))
         return;
     struct probe *probe = base_alloc(sizeof *probe);
     *probe = (struct probe){.job = {.run = probe_run, .done = probe_on_done},
                             .disk = disk,
-                            .dir = disk->dir != NULL ? shared_fd_ref(disk->dir) : NULL,
+                            .dir = disk_is_online(disk) ? shared_fd_ref(disk->dir) : NULL,
                             .check = {.path = base_string(slice_str(disk->path)),
                                       .purpose = purpose,
                                       .is_data = is_data,
-                                      .is_fresh = disk->is_fresh,
-                                      .is_failing = disk->health.error != 0,
+                                      .is_fresh = disk->option == OPTION_FRESH,
+                                      .is_failing = disk->write_health.error != 0,
                                       .label = packs->label,
                                       .mounts = packs->mounts,
                                       .fd = -1}};
@@ -346,7 +364,8 @@ void disk_probe(struct disk *disk)
         probe->check.label.number = (uint32_t)prng_next(&packs->prng);
     while (probe->check.label.number <= DATA_DISK ||
            disk_by_number(packs, probe->check.label.number));
-    disk->probing = true;
-    disk->suspect = false;
+    disk_work_begin(disk, WORK_PROBE);
+    if (disk->health == HEALTH_SUSPECT) /* a failure from now on needs another test */
+        disk->health = HEALTH_GOOD;
     lane_submit(disk->lanes[LANE_CHORE], &probe->job, JOB_CLIENT);
 }

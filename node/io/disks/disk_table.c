@@ -52,11 +52,11 @@ enum disk_state disk_state(const struct disk *disk)
     bool draining = disk->drain.state != DRAIN_OFF;
     if (disk->drain.state == DRAIN_DONE)
         return DISK_DRAINED;
-    if (disk->dir != NULL || (disk->number == 0 && disk->problem[0] == '\0'))
+    if (disk_is_online(disk) || (disk->number == 0 && disk->problem[0] == '\0'))
         return draining ? DISK_DRAINING : DISK_OK;
-    if (disk->drain.is_implied && disk->readable)
+    if (disk->drain.is_implied && disk->health == HEALTH_READ_ONLY)
         return DISK_DRAINING;
-    if (draining || (!disk->configured && disk->number != DATA_DISK))
+    if (draining || (!disk_is_configured(disk) && disk->number != DATA_DISK))
         return DISK_FAILED;
     uint64_t patience_ms = (uint64_t)GIVE_UP_PROBES * disk->packs->probe_interval_ms;
     return workers_now_ms() - disk->absent_since_ms < patience_ms ? DISK_ABSENT : DISK_FAILED;
@@ -64,12 +64,25 @@ enum disk_state disk_state(const struct disk *disk)
 
 bool disk_is_dropped(const struct disk *disk)
 {
-    return !disk->configured && disk->number != DATA_DISK && disk->bodies > 0;
+    return !disk_is_configured(disk) && disk->number != DATA_DISK && disk->bodies > 0;
 }
 
 bool disk_takes_bodies(const struct disk *disk)
 {
-    return disk->dir != NULL && disk->configured && disk->drain.state == DRAIN_OFF;
+    return disk_is_online(disk) && disk_is_configured(disk) && disk->drain.state == DRAIN_OFF;
+}
+
+void disk_work_begin(struct disk *disk, enum disk_work work)
+{
+    assert(!disk_runs(disk, work));
+    assert(work == WORK_PROBE || disk_is_online(disk));
+    disk->work |= 1U << work;
+}
+
+void disk_work_end(struct disk *disk, enum disk_work work)
+{
+    assert(disk_runs(disk, work));
+    disk->work &= ~(1U << work);
 }
 
 /* Returns the bytes to keep free on the disk: the node's reserve on the file system of the data

@@ -56,7 +56,8 @@ static void disk_rows(struct batch *rows, struct disk *disk)
     struct blob *value = blob_new(DISK_ROW_FIXED + path_size);
     value->data[0] =
         (uint8_t)((disk->drain.state != DRAIN_OFF && !disk->drain.is_implied ? DISK_DRAINS : 0) |
-                  (disk->replaced ? DISK_REPLACED : 0) | (disk->must_list ? DISK_MUST_LIST : 0));
+                  (disk->option == OPTION_REPLACED ? DISK_REPLACED : 0) |
+                  (disk->must_list ? DISK_MUST_LIST : 0));
     put_big_endian(value->data + 1, 4, disk->next_pack);
     put_big_endian(value->data + 5, 4, scrub->pack);
     put_big_endian(value->data + 9, 4, scrub->offset);
@@ -147,7 +148,7 @@ static int load_disk(void *arg, struct slice key, struct slice value)
         return -EUCLEAN;
     const uint8_t *at = value.data;
     disk->drain.state = (at[0] & DISK_DRAINS) != 0 ? DRAIN_ON : DRAIN_OFF;
-    disk->replaced = (at[0] & DISK_REPLACED) != 0;
+    disk->option = (at[0] & DISK_REPLACED) != 0 ? OPTION_REPLACED : OPTION_NONE;
     disk->must_list = (at[0] & DISK_MUST_LIST) != 0;
     disk->next_pack = get_u32(at + 1);
     disk->scrub = (struct scrub){.pack = get_u32(at + 5),

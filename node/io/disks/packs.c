@@ -115,7 +115,7 @@ static void note_state(struct disk *disk)
     if (state == disk->reported)
         return;
     disk->reported = state;
-    if (state == DISK_FAILED && (disk->bodies > 0 || disk->configured))
+    if (state == DISK_FAILED && (disk->bodies > 0 || disk_is_configured(disk)))
         packs_log(disk->packs, 1,
                   "disk %s has failed; its %llu chunks are fetched from other nodes", disk->path,
                   (unsigned long long)disk->bodies);
@@ -168,7 +168,8 @@ static bool disk_hangs(const struct disk *disk)
     for (size_t i = 0; i < DISK_LANES; i++)
         if (lane_stuck_ms(disk->lanes[i]) > (i < LANE_SYNC ? HUNG_MS : HUNG_SYNC_MS))
             return true;
-    return disk->probing && !disk->tidying && lane_stuck_ms(disk->lanes[LANE_CHORE]) > HUNG_MS;
+    return disk_runs(disk, WORK_PROBE) && !disk_runs(disk, WORK_TIDY) &&
+           lane_stuck_ms(disk->lanes[LANE_CHORE]) > HUNG_MS;
 }
 
 static void disk_on_tick(struct disk *disk, uint64_t elapsed_ms)
@@ -177,8 +178,7 @@ static void disk_on_tick(struct disk *disk, uint64_t elapsed_ms)
     if (disk->drain.state == DRAIN_PAUSED)
         disk->drain.state = DRAIN_ON;
     if (disk_hangs(disk)) {
-        disk->readable = false;
-        disk_fail(disk, "it does not respond", 0);
+        disk_fail(disk, HEALTH_UNREADABLE, "it does not respond", 0);
     } else {
         disk_probe(disk);
     }
@@ -261,7 +261,7 @@ void packs_flush(struct bodies *bodies)
         while (is_flushing(disk) && workers_now_ms() < deadline_ms)
             workers_wait(packs->host.workers, workers_now_ms() + STALLED_MS);
         if (is_flushing(disk))
-            disk_fail(disk, "it does not respond", 0);
+            disk_fail(disk, HEALTH_READ_ONLY, "it does not respond", 0);
     }
 }
 
@@ -306,7 +306,7 @@ static void packs_free(struct bodies *bodies)
 static struct disk *disk_at(struct packs *packs, const char *path)
 {
     for (size_t i = 0; i < packs->disk_count; i++)
-        if (!packs->disks[i]->replaced && strcmp(packs->disks[i]->path, path) == 0)
+        if (packs->disks[i]->option != OPTION_REPLACED && strcmp(packs->disks[i]->path, path) == 0)
             return packs->disks[i];
     return NULL;
 }
@@ -318,7 +318,7 @@ static void forget_unused_disks(struct packs *packs)
     size_t kept = 1;
     for (size_t i = 1; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
-        if (disk->configured || disk->bodies > 0) {
+        if (disk_is_configured(disk) || disk->bodies > 0) {
             disk->slot = (unsigned)kept;
             packs->disks[kept++] = disk;
         } else {
@@ -335,7 +335,7 @@ static int configure_disks(struct packs *packs, const char *const *paths)
     size_t count = 0;
     for (; paths != NULL && paths[count] != NULL; count++)
         if (disk_at(packs, paths[count]) != NULL)
-            disk_at(packs, paths[count])->configured = true;
+            disk_at(packs, paths[count])->option = OPTION_KNOWN;
     forget_unused_disks(packs);
     /* A disk whose path a repair has lost may belong at any of the paths. */
     bool all_paths_known = disk_at(packs, "") == NULL;
@@ -345,11 +345,12 @@ static int configure_disks(struct packs *packs, const char *const *paths)
         struct disk *disk = disk_add(packs, 0, paths[i]);
         if (disk == NULL)
             return -E2BIG;
-        disk->configured = true;
-        disk->is_fresh = all_paths_known;
+        disk->option = all_paths_known ? OPTION_FRESH : OPTION_KNOWN;
     }
-    data->configured = data->configured || count == 0;
-    if (data->drain.state != DRAIN_OFF && (data->configured ? count <= 1 : data->pack_count == 0)) {
+    if (count == 0)
+        data->option = OPTION_KNOWN;
+    if (data->drain.state != DRAIN_OFF &&
+        (disk_is_configured(data) ? count <= 1 : data->pack_count == 0)) {
         data->drain.state = DRAIN_OFF;
         disk_save(data);
     }
@@ -366,12 +367,12 @@ static bool any_disk(struct packs *packs, bool (*test)(const struct disk *disk))
 
 static bool is_probing(const struct disk *disk)
 {
-    return disk->probing;
+    return disk_runs(disk, WORK_PROBE);
 }
 
 static bool is_searching(const struct disk *disk)
 {
-    return disk->tidying || disk->syncing;
+    return disk_runs(disk, WORK_TIDY) || disk_runs(disk, WORK_SYNC);
 }
 
 static void find_disks(struct packs *packs)
@@ -383,10 +384,13 @@ static void find_disks(struct packs *packs)
         continue;
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
-        if (disk->probing)
-            disk_fail(disk, "it does not respond", 0);
-        else if (disk_is_dropped(disk) && !disk->readable)
-            disk_fail(disk, disk->replaced ? DISK_WAS_REPLACED : "no --disk option names it", 0);
+        if (disk_runs(disk, WORK_PROBE))
+            disk_fail(disk, HEALTH_READ_ONLY, "it does not respond", 0);
+        else if (disk_is_dropped(disk) && disk->health == HEALTH_UNREADABLE)
+            disk_fail(disk, HEALTH_UNREADABLE,
+                      disk->option == OPTION_REPLACED ? DISK_WAS_REPLACED
+                                                      : "no --disk option names it",
+                      0);
     }
 }
 

@@ -7,6 +7,8 @@
  * - A body is confirmed only if its pack's file has the stamp that the node left, or after a read.
  * - After a write error, a disk accepts a body only with an fsync, until one such fsync succeeds
  *   while the disk is no longer failing.
+ * - A disk has a directory descriptor exactly while it is online. Only a probe brings it online.
+ * - A disk runs at most one job of each enum disk_work. Only a probe begins while it is offline.
  * - A read error never frees a location. Only a commit, or a verified copy, does.
  * - Files are changed only through a directory descriptor whose DISK file was checked. */
 #ifndef TOYSTORE_IO_DISKS_PACKS_H
@@ -132,7 +134,7 @@ struct scrub {
     int64_t credit; /* bytes that it may read now */
     uint64_t saved_ms;
     unsigned pass; /* changes when the cursor is reset */
-    bool asked, reading;
+    bool asked;
 };
 
 struct drain {
@@ -145,26 +147,50 @@ struct drain {
 
 enum disk_lane { LANE_READ, LANE_WRITE, LANE_SYNC, LANE_CHORE, DISK_LANES };
 
+/* What a disk can do now, from worst to best. disk_state() derives the reported state from it. */
+enum disk_health {
+    HEALTH_UNREADABLE, /* offline: not in its place, hung, drained, or not probed yet */
+    HEALTH_READ_ONLY,  /* offline, but read by its path: writes fail, or it is dropped */
+    HEALTH_SUSPECT,    /* online; a job has failed, so the next probe also tests a write */
+    HEALTH_GOOD        /* online */
+};
+
+/* How the --disk options relate to a disk. */
+enum disk_option {
+    OPTION_NONE,     /* none names its path */
+    OPTION_REPLACED, /* another disk has taken its path */
+    OPTION_FRESH,    /* one names a path that has had no disk, so an empty directory is a new one */
+    OPTION_KNOWN     /* one names its path; for DATA_DISK, also if there are no options */
+};
+
+/* The kinds of a disk's background jobs. Different kinds run at the same time. */
+enum disk_work {
+    WORK_PROBE,  /* checks the directory */
+    WORK_SYNC,   /* fsyncs a pack, or verifies its tail */
+    WORK_TIDY,   /* a chore of packs_tidy.c */
+    WORK_PATROL, /* compares stamps */
+    WORK_AUDIT,  /* stamps or reads a pack that is in doubt */
+    WORK_SCRUB
+};
+
 struct disk {
     struct packs *packs;
     unsigned slot;   /* its index in packs->disks */
     uint32_t number; /* 0: a path that has no DISK file yet */
     char *path;
-    bool configured; /* the options name its path */
-    bool replaced;   /* another disk has taken its path */
-    bool unsaved;    /* its row could not be written */
-    bool is_fresh;   /* no disk has been at its path, so an empty directory is a new disk */
+    enum disk_option option;
+    bool unsaved; /* its row could not be written */
 
-    struct shared_fd *dir; /* not NULL: the disk is online */
-    bool readable;         /* it is in its place, even if writes fail */
-    bool suspect;          /* a read has failed: the next probe also tests a write */
-    bool probing, syncing, tidying, auditing, must_list;
-    bool paused; /* background work has failed, and goes on at the next tick */
+    enum disk_health health;
+    struct shared_fd *dir; /* while it is online */
+    unsigned work;         /* a bit for each enum disk_work that is running */
+    bool must_list;        /* its directory may hold packs that the index does not know */
+    bool paused;           /* background work has failed, and goes on at the next tick */
     int tidy_error;
     uint64_t tidy_generation; /* the oldest among the ranges of the running chore */
     size_t tickets;
     bool can_read_cached, cannot_punch, writes_slowly;
-    struct write_health health;
+    struct write_health write_health;
     bool syncs_each_write; /* see the invariants */
     uint64_t device;       /* identifies the file system whose space it uses */
     uint64_t inode, absent_since_ms;
@@ -186,12 +212,27 @@ struct disk {
     uint64_t audited_bytes; /* since the node started */
     struct {
         uint32_t below; /* the next one compares the packs with lower numbers */
-        bool running;
-        bool hurries; /* the first round does not wait for ticks */
+        bool hurries;   /* the first round does not wait for ticks */
     } patrol;
     struct scrub scrub;
     struct drain drain;
 };
+
+static inline bool disk_is_online(const struct disk *disk)
+{
+    assert((disk->health >= HEALTH_SUSPECT) == (disk->dir != NULL));
+    return disk->health >= HEALTH_SUSPECT;
+}
+
+static inline bool disk_is_configured(const struct disk *disk)
+{
+    return disk->option == OPTION_FRESH || disk->option == OPTION_KNOWN;
+}
+
+static inline bool disk_runs(const struct disk *disk, enum disk_work work)
+{
+    return (disk->work & 1U << work) != 0;
+}
 
 /* A stage, load or check, of the core or of a drain. */
 struct request {
@@ -282,6 +323,9 @@ enum disk_state disk_state(const struct disk *disk);
 /* Whether the disk still has bodies, although no --disk option names it. */
 bool disk_is_dropped(const struct disk *disk);
 bool disk_takes_bodies(const struct disk *disk);
+/* Record that a background job has been submitted, and that it has ended. */
+void disk_work_begin(struct disk *disk, enum disk_work work);
+void disk_work_end(struct disk *disk, enum disk_work work);
 uint64_t disk_reserve(const struct disk *disk);
 /* Returns the index in disk->table of the first pack whose number is at least `number`. */
 size_t pack_position(const struct disk *disk, uint32_t number);
@@ -354,11 +398,14 @@ int index_rebuild(struct packs *packs);
 void disk_probe(struct disk *disk);
 /* Records a failed write or fsync. The disk is failing until its probes' trial writes succeed. */
 void disk_note_write_error(struct disk *disk, int status);
+/* Makes the next probe of an online disk test a write. That of an offline disk does so anyway. */
+void disk_suspect(struct disk *disk);
 /* Takes the disk offline until a probe succeeds, and records `what` and `status` as its problem.
- * Its requests go to other disks, or fail. */
-void disk_fail(struct disk *disk, const char *what, int status);
+ * Its health becomes `at_best`, unless it is worse already. Its requests go to other disks, or
+ * fail. */
+void disk_fail(struct disk *disk, enum disk_health at_best, const char *what, int status);
 /* Takes the disk offline like disk_fail(), but records no problem. */
-void disk_release(struct disk *disk);
+void disk_release(struct disk *disk, enum disk_health at_best);
 
 /* ---- packs_write.c ---- */
 

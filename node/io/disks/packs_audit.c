@@ -78,9 +78,9 @@ void audit_restart(struct disk *disk)
 void audit_report(const struct disk *disk, struct disk_report *ret)
 {
     ret->outdated = disk->outdated;
-    if (disk->dir == NULL && disk_state(disk) == DISK_DRAINING) /* see dropped_on_checked() */
+    if (!disk_is_online(disk) && disk_state(disk) == DISK_DRAINING) /* see dropped_on_checked() */
         ret->unverified = disk->bodies - min_u64(disk->bodies, disk->bad);
-    for (size_t i = 0; i < disk->pack_count && disk->dir != NULL; i++) {
+    for (size_t i = 0; i < disk->pack_count && disk_is_online(disk); i++) {
         const struct pack *pack = disk->table[i];
         uint32_t good = pack->bodies - (uint32_t)min_u64(pack->bad, pack->bodies);
         if (pack->doubt != DOUBT_NONE || !pack->is_compared)
@@ -181,7 +181,8 @@ static void patrol_end(struct patrol *patrol)
 {
     struct disk *disk = patrol->disk;
     if (patrol->status < 0) {
-        disk->paused = disk->suspect = true;
+        disk->paused = true;
+        disk_suspect(disk);
         return;
     }
     for (size_t i = 0; i < patrol->count; i++) {
@@ -197,7 +198,7 @@ static void patrol_on_done(struct job *job)
 {
     struct patrol *patrol = container_of(job, struct patrol, job);
     struct disk *disk = patrol->disk;
-    *(patrol->adopts ? &disk->auditing : &disk->patrol.running) = false;
+    disk_work_end(disk, patrol->adopts ? WORK_AUDIT : WORK_PATROL);
     if (!job->cancelled && patrol->dir == disk->dir && disk->packs->state != PACKS_CLOSED)
         patrol_end(patrol);
     shared_fd_unref(disk, &patrol->dir);
@@ -224,7 +225,7 @@ static void patrol_add(struct patrol *patrol, const struct pack *pack)
 /* The newest pack is in every patrol, since an older copy of the disk differs there. */
 void audit_patrol(struct disk *disk)
 {
-    if (disk->dir == NULL || disk->patrol.running || disk->pack_count == 0)
+    if (!disk_is_online(disk) || disk_runs(disk, WORK_PATROL) || disk->pack_count == 0)
         return;
     struct patrol *patrol = patrol_new(disk, PATROL_PACKS);
     size_t at = min_size(pack_position(disk, disk->patrol.below), disk->pack_count - 1);
@@ -233,7 +234,7 @@ void audit_patrol(struct disk *disk)
         patrol_add(patrol, disk->table[--at]);
     disk->patrol.below = at > 0 ? disk->table[at]->number : UINT32_MAX;
     disk->patrol.hurries = disk->patrol.hurries && at > 0;
-    disk->patrol.running = true;
+    disk_work_begin(disk, WORK_PATROL);
     lane_submit(disk->lanes[LANE_READ], &patrol->job, JOB_BACKGROUND);
 }
 
@@ -252,7 +253,7 @@ static void audit_end(struct pack *pack)
 static void audit_on_read(struct pack *pack, const struct inspection_result *result)
 {
     struct disk *disk = pack->disk;
-    disk->auditing = false;
+    disk_work_end(disk, WORK_AUDIT);
     disk->paused = disk->paused || result->status < 0;
     if (result->status == 0 && pack->audit.state == AUDIT_READING) {
         pack->audit.next = result->next;
@@ -273,14 +274,18 @@ static void audit_step(struct pack *pack)
 {
     struct disk *disk = pack->disk;
     if (pack->audit.state == AUDIT_READING) {
-        disk->auditing = (pack->audit.skims ? skim_begin(pack, pack->audit.next, audit_on_read)
-                                            : inspect_begin(pack, pack->audit.next, false, 0,
-                                                            audit_on_read)) == 0;
-        disk->paused = !disk->auditing;
+        int status = pack->audit.skims
+                         ? skim_begin(pack, pack->audit.next, audit_on_read)
+                         : inspect_begin(pack, pack->audit.next, false, 0, audit_on_read);
+        if (status == 0)
+            disk_work_begin(disk, WORK_AUDIT);
+        else
+            disk->paused = true;
         return;
     }
     struct patrol *patrol = patrol_new(disk, 1);
-    patrol->adopts = disk->auditing = true;
+    patrol->adopts = true;
+    disk_work_begin(disk, WORK_AUDIT);
     patrol_add(patrol, pack);
     pack->audit.state = AUDIT_STAMPING;
     lane_submit(disk->lanes[LANE_SYNC], &patrol->job, JOB_BACKGROUND);
@@ -290,7 +295,7 @@ void audit_advance(struct disk *disk)
 {
     if (disk->patrol.hurries)
         audit_patrol(disk);
-    if (disk->dir == NULL || disk->paused || disk->auditing)
+    if (!disk_is_online(disk) || disk->paused || disk_runs(disk, WORK_AUDIT))
         return;
     LIST_EACH(link, &disk->doubted)
     {

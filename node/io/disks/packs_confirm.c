@@ -51,9 +51,10 @@ static void confirm_end(struct confirmation *confirm, struct request *request)
     }
     pack_compare(pack, &confirm->watch);
     if (read_error_is_passing(confirm->status) || confirm->sync_status < 0) {
-        disk->suspect = disk->suspect || confirm->sync_status < 0;
-        if (confirm->sync_status < 0)
+        if (confirm->sync_status < 0) {
+            disk_suspect(disk);
             disk_note_write_error(disk, confirm->sync_status);
+        }
         request_finish(request, -EBUSY);
         return;
     }
@@ -105,8 +106,8 @@ static void confirm_on_thread(struct request *request, struct pack *pack)
 
 void confirm_begin(struct request *request, struct disk *disk)
 {
-    if (disk->dir == NULL || request->place.state != PLACE_GOOD) {
-        request_finish(request, disk->dir == NULL ? -ENXIO : -ENODATA);
+    if (!disk_is_online(disk) || request->place.state != PLACE_GOOD) {
+        request_finish(request, !disk_is_online(disk) ? -ENXIO : -ENODATA);
         return;
     }
     struct pack *pack = pack_ensure(disk, request->place.pack);

@@ -29,7 +29,7 @@ int drain_begin(struct packs *packs, struct slice path)
         struct disk *one = packs->disks[i];
         struct slice reported = slice_of(one->path, min_size(strlen(one->path), DISK_PATH_MAX - 1));
         if (slice_equal(reported, path) && disk_is_reported(one) &&
-            (disk == NULL || one->configured))
+            (disk == NULL || disk_is_configured(one)))
             disk = one;
     }
     if (disk == NULL)
@@ -127,9 +127,9 @@ static bool is_empty(const struct disk *disk)
 {
     if (disk->bodies > 0 || disk->drain.moving > 0)
         return false;
-    if (disk->dir == NULL)
+    if (!disk_is_online(disk))
         return moves_are_durable(disk);
-    return disk->tickets == 0 && !disk->tidying && list_empty(&disk->untidy) &&
+    return disk->tickets == 0 && !disk_runs(disk, WORK_TIDY) && list_empty(&disk->untidy) &&
            list_empty(&disk->unstable);
 }
 
@@ -169,14 +169,13 @@ void drain_advance(struct disk *disk)
         return;
     if (is_empty(disk)) {
         drain->state = DRAIN_DONE;
-        disk->readable = false;
-        disk_release(disk);
+        disk_release(disk, HEALTH_UNREADABLE);
         packs_log(disk->packs, 2, "disk %s is drained, and takes no more chunks", disk->path);
         return;
     }
     /* A new pass would find the bodies that are still moving. */
     bool pass_begins = drain->next.pack == 0 && drain->next.offset == 0;
-    if (drain->state == DRAIN_ON && disk->readable &&
+    if (drain->state == DRAIN_ON && disk->health != HEALTH_UNREADABLE &&
         drain->moving <= (pass_begins ? 0 : MOVES_MAX / 2))
         moves_begin(disk);
 }

@@ -19,7 +19,8 @@ bool read_error_is_passing(int status)
 static void count_corrupt(struct disk *disk, struct slice key, const struct place *place,
                           int status)
 {
-    disk->suspect = disk->suspect || status != -EBADMSG;
+    if (status != -EBADMSG)
+        disk_suspect(disk);
     if (++disk->corrupt <= CORRUPT_LINES_MAX || disk->corrupt % 1000 == 0)
         packs_log(disk->packs, 0,
                   "disk %s: the stored copy of \"%.*s\" is damaged (packs/%08x, offset %u: %s); "
@@ -124,7 +125,7 @@ static void read_on_done(struct job *job)
 static bool load_cached(struct request *request, struct disk *disk)
 {
     uint64_t began_ms = workers_now_ms();
-    if (disk->dir == NULL || !disk->can_read_cached || began_ms < disk->cached_reads_from_ms ||
+    if (!disk_is_online(disk) || !disk->can_read_cached || began_ms < disk->cached_reads_from_ms ||
         request->place.state != PLACE_GOOD || lane_stuck_ms(disk->lanes[LANE_READ]) > STALLED_MS)
         return false;
     struct pack_name name = pack_name_of(disk, disk->dir, request->place.pack);
@@ -145,7 +146,7 @@ static bool load_cached(struct request *request, struct disk *disk)
 static void load(struct request *request, struct disk *disk)
 {
     bool background = (request->flags & BODY_BACKGROUND) != 0;
-    if (!disk->readable) {
+    if (disk->health == HEALTH_UNREADABLE) {
         request_finish(request, -ENODATA);
         return;
     }
@@ -161,8 +162,8 @@ static void load(struct request *request, struct disk *disk)
     *read = (struct read_job){.job = {.run = read_run, .done = read_on_done},
                               .request = request,
                               .disk = disk,
-                              .dir = disk->dir != NULL ? shared_fd_ref(disk->dir)
-                                                       : shared_fd_new(-1, disk->path),
+                              .dir = disk_is_online(disk) ? shared_fd_ref(disk->dir)
+                                                          : shared_fd_new(-1, disk->path),
                               .place = request->place,
                               .part = request->part,
                               .key = blob_ref(request->key)};
@@ -264,7 +265,7 @@ static void inspect_on_done(struct job *job)
         if (result->status < 0 && result->status != -ECANCELED &&
             !read_error_is_passing(result->status)) {
             disk_note_write_error(disk, result->status);
-            disk_fail(disk, "fsync fails", result->status);
+            disk_fail(disk, HEALTH_READ_ONLY, "fsync fails", result->status);
         }
         for (size_t i = 0; i < result->bodies && result->status == 0; i++) {
             int noted = body_note_read(disk, inspection->bodies[i].key,

@@ -9,8 +9,8 @@ bool disk_is_reported(const struct disk *disk)
     if (disk->bodies > 0 || (disk->drain.is_implied && disk_state(disk) == DISK_DRAINING))
         return true;
     if (disk->number == DATA_DISK)
-        return disk->configured || !active || disk->drain.state != DRAIN_OFF;
-    return disk->configured && (active || disk->number != 0);
+        return disk_is_configured(disk) || !active || disk->drain.state != DRAIN_OFF;
+    return disk_is_configured(disk) && (active || disk->number != 0);
 }
 
 static enum disk_role role_of(const struct disk *disk)
@@ -35,8 +35,8 @@ static void report_disk(struct disk *disk, struct disk_report *ret)
     const struct scrub *scrub = &disk->scrub;
     *ret = (struct disk_report){.state = disk_state(disk),
                                 .role = role_of(disk),
-                                .write_error = disk->dir != NULL ? disk->health.error : 0,
-                                .write_errors = disk->health.errors,
+                                .write_error = disk_is_online(disk) ? disk->write_health.error : 0,
+                                .write_errors = disk->write_health.errors,
                                 .bodies = disk->bodies,
                                 .body_bytes = disk->bytes,
                                 .corrupt = disk->corrupt,
@@ -46,10 +46,10 @@ static void report_disk(struct disk *disk, struct disk_report *ret)
         drain_problem(disk, ret->problem, sizeof ret->problem);
     else if (ret->state != DISK_DRAINED)
         memcpy(ret->problem, disk->problem, sizeof ret->problem);
-    if (disk->dir != NULL && disk->pack_count > 0) /* the next patrol may be a second away */
+    if (disk_is_online(disk) && disk->pack_count > 0) /* the next patrol may be a second away */
         pack_compare_cached(disk->table[disk->pack_count - 1]);
     audit_report(disk, ret);
-    if (disk->number == DATA_DISK && disk->dir != NULL) /* it is not probed */
+    if (disk->number == DATA_DISK && disk_is_online(disk)) /* it is not probed */
         disk_measure(disk->dir->fd, &disk->space);
     if (ret->state != DISK_ABSENT && ret->state != DISK_FAILED) {
         ret->size = disk_space_usable(disk).size;
@@ -69,7 +69,7 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
     ret->scrubbed = packs->scrubbed;
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
-        if (disk->dir == NULL && disk_state(disk) != DISK_DRAINING)
+        if (!disk_is_online(disk) && disk_state(disk) != DISK_DRAINING)
             ret->missing += disk->bodies - min_u64(disk->bodies, disk->bad);
         ret->corrupt += disk->corrupt;
         ret->scrub_asked = ret->scrub_asked || disk->scrub.asked;
@@ -78,7 +78,7 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
     }
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
-        if (!disk_is_reported(disk) && (disk->number == DATA_DISK || disk->configured))
+        if (!disk_is_reported(disk) && (disk->number == DATA_DISK || disk_is_configured(disk)))
             report_disk(disk, &ret->disks[ret->disk_count + ret->idle_count++]);
     }
     for (size_t i = 0; i < ret->disk_count; i++)

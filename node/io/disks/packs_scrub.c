@@ -39,7 +39,7 @@ static void pass_end(struct disk *disk)
 
 void scrub_ask(struct disk *disk)
 {
-    if (disk->dir == NULL || disk->packs->state != PACKS_ACTIVE)
+    if (!disk_is_online(disk) || disk->packs->state != PACKS_ACTIVE)
         return;
     pass_begin(disk);
     disk->scrub.asked = true;
@@ -61,7 +61,7 @@ static bool pass_is_due(const struct disk *disk)
 void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms)
 {
     struct scrub *scrub = &disk->scrub;
-    if (disk->dir == NULL)
+    if (!disk_is_online(disk))
         return;
     if (scrub->end_pack == 0 && pass_is_due(disk))
         pass_begin(disk);
@@ -75,7 +75,7 @@ static void scrub_on_read(struct pack *pack, const struct inspection_result *res
 {
     struct disk *disk = pack->disk;
     struct scrub *scrub = &disk->scrub;
-    scrub->reading = false;
+    disk_work_end(disk, WORK_SCRUB);
     if (result->status < 0) {
         disk->paused = true;
         scrub->asked = scrub->asked && result->status != -EUCLEAN;
@@ -99,7 +99,8 @@ static void scrub_on_read(struct pack *pack, const struct inspection_result *res
 void scrub_advance(struct disk *disk)
 {
     struct scrub *scrub = &disk->scrub;
-    if (disk->dir == NULL || disk->paused || scrub->reading || scrub->end_pack == 0)
+    if (!disk_is_online(disk) || disk->paused || disk_runs(disk, WORK_SCRUB) ||
+        scrub->end_pack == 0)
         return;
     size_t at = pack_position(disk, scrub->pack);
     if (at == disk->pack_count || disk->table[at]->number >= scrub->end_pack) {
@@ -110,8 +111,9 @@ void scrub_advance(struct disk *disk)
     if ((!scrub->asked && scrub->credit <= 0) || (pack->tidying && pack->bodies == 0))
         return; /* the second: it may be about to go */
     uint32_t offset = pack->number == scrub->pack ? scrub->offset : 0;
-    scrub->reading = inspect_begin(pack, offset, false, scrub->pass, scrub_on_read) == 0;
-    if (!scrub->reading) { /* the index is corrupt, which the node reports */
+    if (inspect_begin(pack, offset, false, scrub->pass, scrub_on_read) == 0) {
+        disk_work_begin(disk, WORK_SCRUB);
+    } else { /* the index is corrupt, which the node reports */
         disk->paused = true;
         scrub->asked = false;
     }

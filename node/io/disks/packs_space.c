@@ -18,7 +18,7 @@ static bool is_on_metadata_device(const struct disk *disk)
 
 static bool adds_space(const struct disk *disk)
 {
-    return disk->configured && disk_state(disk) == DISK_OK;
+    return disk_is_configured(disk) && disk_state(disk) == DISK_OK;
 }
 
 /* Returns the first disk other than `except` that adds the space of this device, or NULL. */
@@ -72,7 +72,7 @@ void packs_space(struct bodies *bodies, uint64_t *size, uint64_t *free)
 
 static unsigned pools_of(const struct disk *disk)
 {
-    if (disk->dir == NULL)
+    if (!disk_is_online(disk))
         return 0;
     return (is_on_metadata_device(disk) ? 1U << SPACE_METADATA : 0) |
            (first_on(disk->packs, disk->device, NULL) != NULL ? 1U << SPACE_BODIES : 0);
@@ -114,7 +114,7 @@ int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *re
         return status == 0 && place.state == PLACE_NONE ? -ENOENT : status;
     struct disk *disk = disk_by_number(packs, place.disk);
     const struct pack *pack = pack_find(disk, place.pack);
-    if (disk->dir == NULL || pack == NULL || pack->doubt == DOUBT_REPLACED)
+    if (!disk_is_online(disk) || pack == NULL || pack->doubt == DOUBT_REPLACED)
         return 0;
     *ret = (struct body_usage){.bytes = place.size, .pools = pools_of(disk)};
     if (disk->cannot_punch) { /* only unlinking the pack gives space back */
@@ -176,6 +176,7 @@ int64_t packs_headroom(const struct packs *packs, const struct disk *except)
 
 uint64_t disk_bytes_to_move(const struct disk *disk)
 {
-    bool stays_on_device = disk->dir != NULL && first_on(disk->packs, disk->device, disk) != NULL;
+    bool stays_on_device =
+        disk_is_online(disk) && first_on(disk->packs, disk->device, disk) != NULL;
     return (stays_on_device ? 0 : disk->bytes) + disk->bodies * PACK_BLOCK;
 }

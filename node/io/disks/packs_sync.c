@@ -75,7 +75,7 @@ static void flush_continue(struct request *request)
         }
         if (next == NULL)
             continue;
-        if (next->state == PACK_UNVERIFIED || next->disk->dir == NULL) {
+        if (next->state == PACK_UNVERIFIED || !disk_is_online(next->disk)) {
             request_finish(request, -EIO);
             return;
         }
@@ -115,7 +115,7 @@ static void pack_wake(struct pack *pack)
         if (request->kind == BODY_STAGE && pack->lost_writes &&
             request->place.offset >= pack->synced) {
             stage_again(request, pack->disk, -EIO);
-        } else if (pack->disk->dir == NULL || pack_has_synced(pack, request->place.offset) ||
+        } else if (!disk_is_online(pack->disk) || pack_has_synced(pack, request->place.offset) ||
                    (request->kind == BODY_FLUSH && pack->lost_writes)) {
             list_remove(waiting);
             list_push_back(&ready, waiting);
@@ -167,7 +167,7 @@ static void pack_settle(struct pack *pack)
 static void verify_on_read(struct pack *pack, const struct inspection_result *result)
 {
     struct disk *disk = pack->disk;
-    disk->syncing = false;
+    disk_work_end(disk, WORK_SYNC);
     disk->paused = disk->paused || result->status < 0;
     if (result->unreadable > 0)
         packs_log(disk->packs, 1,
@@ -204,7 +204,7 @@ static void sync_end(struct sync_job *sync)
         pack_distrust(pack);
         return;
     }
-    disk->syncs_each_write = disk->health.error != 0;
+    disk->syncs_each_write = disk->write_health.error != 0;
     pack->synced = sync->upto;
     pack_save(pack);
     pack_wake(pack);
@@ -217,7 +217,7 @@ static void sync_on_done(struct job *job)
     if (!job->cancelled && disk->packs->state != PACKS_CLOSED)
         sync_end(sync);
     sync->pack->jobs--;
-    disk->syncing = false;
+    disk_work_end(disk, WORK_SYNC);
     shared_fd_unref(disk, &sync->dir);
     shared_fd_unref(disk, &sync->file);
     free(sync);
@@ -238,7 +238,7 @@ static void sync_begin(struct pack *pack)
                               .is_new = pack->synced == 0};
     pack->jobs++;
     pack->unsynced_since_ms = workers_now_ms();
-    disk->syncing = true;
+    disk_work_begin(disk, WORK_SYNC);
     lane_submit(disk->lanes[LANE_SYNC], &sync->job, JOB_CLIENT);
 }
 
@@ -270,11 +270,13 @@ static struct pack *next_pack(struct disk *disk)
 void sync_advance(struct disk *disk)
 {
     struct pack *pack;
-    while (disk->dir != NULL && !disk->syncing && disk->packs->state != PACKS_CLOSED &&
-           (pack = next_pack(disk)) != NULL) {
+    while (disk_is_online(disk) && !disk_runs(disk, WORK_SYNC) &&
+           disk->packs->state != PACKS_CLOSED && (pack = next_pack(disk)) != NULL) {
         if (pack->state == PACK_UNVERIFIED) {
-            disk->syncing = inspect_begin(pack, pack->verify_from, true, 0, verify_on_read) == 0;
-            disk->paused = !disk->syncing;
+            if (inspect_begin(pack, pack->verify_from, true, 0, verify_on_read) == 0)
+                disk_work_begin(disk, WORK_SYNC);
+            else
+                disk->paused = true;
         } else if (pack->written > pack->synced) {
             sync_begin(pack);
         } else {

@@ -51,7 +51,7 @@ void pack_want_sweep(struct pack *pack)
 void pack_free_range(struct pack *pack, struct pack_range range)
 {
     struct packs *packs = pack->disk->packs;
-    if (pack->disk->dir == NULL) {
+    if (!disk_is_online(pack->disk)) {
         pack_want_sweep(pack);
         return;
     }
@@ -152,7 +152,8 @@ static void chore_end(struct chore *chore, int status)
     struct pack *pack = chore->pack;
     disk->tidy_error = status;
     if (status < 0) {
-        disk->paused = disk->suspect = true;
+        disk->paused = true;
+        disk_suspect(disk);
         if (pack != NULL)
             pack_want_sweep(pack);
     } else if (pack == NULL) {
@@ -175,7 +176,7 @@ static void chore_on_done(struct job *job)
     bool closed = disk->packs->state == PACKS_CLOSED;
     int status = take_findings(
         chore, closed || job->cancelled || chore->dir != disk->dir ? -ECANCELED : chore->status);
-    disk->tidying = false;
+    disk_work_end(disk, WORK_TIDY);
     if (chore->pack != NULL)
         chore->pack->tidying = false;
     if (!closed && chore->pack != NULL && chore->kind == CHORE_PUNCH && chore->has_opened)
@@ -203,7 +204,7 @@ static void chore_begin(struct disk *disk, struct pack *pack, enum chore_kind ki
                             .dir = shared_fd_ref(disk->dir),
                             .ranges = *ranges};
     *ranges = (struct buf){0};
-    disk->tidying = true;
+    disk_work_begin(disk, WORK_TIDY);
     if (pack != NULL) {
         chore->name = pack_name_of(disk, disk->dir, pack->number);
         chore->syncs = kind == CHORE_PUNCH && pack->state == PACK_STABLE;
@@ -324,7 +325,7 @@ static void tidy_pack(struct pack *pack)
 
 void tidy_advance(struct disk *disk)
 {
-    if (disk->dir == NULL || disk->tidying || disk->paused)
+    if (!disk_is_online(disk) || disk_runs(disk, WORK_TIDY) || disk->paused)
         return;
     if (disk->must_list) {
         chore_begin(disk, NULL, CHORE_LIST, &(struct buf){0});
@@ -333,21 +334,21 @@ void tidy_advance(struct disk *disk)
     LIST_EACH(link, &disk->untidy)
     {
         tidy_pack(container_of(link, struct pack, untidy));
-        if (disk->tidying || disk->paused)
+        if (disk_runs(disk, WORK_TIDY) || disk->paused)
             return;
     }
 }
 
 int disk_purged(const struct disk *disk, uint64_t generation)
 {
-    if (!disk->configured && disk->number != DATA_DISK)
+    if (!disk_is_configured(disk) && disk->number != DATA_DISK)
         return 0;
     LIST_EACH(link, &disk->untidy)
     {
         const struct pack *pack = container_of(link, struct pack, untidy);
         if (pack->must_sweep || (pack->tidying && disk->tidy_generation <= generation) ||
             (pack->freed_count > 0 && pack->freed[0].generation <= generation))
-            return disk->dir == NULL || (disk->paused && disk->tidy_error < 0) ? -EIO : -EAGAIN;
+            return !disk_is_online(disk) || (disk->paused && disk->tidy_error < 0) ? -EIO : -EAGAIN;
     }
     return 0;
 }

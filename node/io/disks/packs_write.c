@@ -154,7 +154,7 @@ static void write_failed(struct write_job *write, int status)
     } else if (!write->is_full && !read_error_is_passing(status) && write->dir == disk->dir) {
         disk_note_write_error(disk, status);
         if (!error_is_lack_of_space(status)) /* out of inodes, or over a quota: it can be read */
-            disk_fail(disk, "it cannot be written", status);
+            disk_fail(disk, HEALTH_READ_ONLY, "it cannot be written", status);
     }
     bool may_repeat =
         status == -EEXIST || is_replaced || (status == -EFBIG && write->staged.place.offset > 0);
@@ -282,7 +282,7 @@ static bool is_candidate(const struct request *request, const struct disk *disk)
     if ((request->tried >> disk->slot & 1) != 0)
         return false;
     if (request->uses_reserve)
-        return disk->number == DATA_DISK && disk->dir != NULL && disk->drain.state == DRAIN_OFF;
+        return disk->number == DATA_DISK && disk_is_online(disk) && disk->drain.state == DRAIN_OFF;
     return disk_takes_bodies(disk);
 }
 
@@ -316,7 +316,7 @@ static struct disk *draw_disk(struct request *request, bool *ret_busy)
         }
         uint64_t weight =
             1 + disk->space.available - min_u64(disk->space.available, disk_reserve(disk));
-        if (disk->health.error != 0)
+        if (disk->write_health.error != 0)
             weight = 1 + weight / FAILING_SHARE;
         total += weight;
         if (prng_below(&packs->prng, total) < weight)
@@ -333,12 +333,13 @@ static bool awaits_probe(struct request *request)
     bool waits = false;
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
-        if (disk->dir != NULL || !disk->configured || (request->tried >> i & 1) != 0 ||
+        if (disk_is_online(disk) || !disk_is_configured(disk) || (request->tried >> i & 1) != 0 ||
             disk->drain.state != DRAIN_OFF)
             continue;
         if (!request->has_probed && lane_stuck_ms(disk->lanes[LANE_WRITE]) < STALLED_MS)
             disk_probe(disk);
-        waits = waits || (disk->probing && lane_stuck_ms(disk->lanes[LANE_CHORE]) < PROBE_WAIT_MS);
+        waits = waits || (disk_runs(disk, WORK_PROBE) &&
+                          lane_stuck_ms(disk->lanes[LANE_CHORE]) < PROBE_WAIT_MS);
     }
     request->has_probed = true;
     return waits;

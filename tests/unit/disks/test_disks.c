@@ -103,7 +103,7 @@ static void a_disk_that_has_lost_a_write_gets_no_unsynced_body(void **state)
     put_range(COUNT, BODY_DURABLE);
     assert_int_equal(disk_report("a")->write_error, -EIO);
     struct disk *disk = container_of(fixture.bodies, struct packs, bodies)->disks[1];
-    disk->health.error_ms -= RECOVERY_TICKS * packs_tick_ms(fixture.bodies);
+    disk->write_health.error_ms -= RECOVERY_TICKS * packs_tick_ms(fixture.bodies);
     tick();
     assert_int_equal(disk_report("a")->write_error, 0);
     put_range(COUNT, 0);
