@@ -94,7 +94,8 @@ fs_lib = static_library('toystore_fs', fs_sources, include_directories: include,
 node_lib = static_library('node', node_sources, files('core/store/backend_node.c'), include_directories: include,
   link_with: [fs_lib, io_lib, options_lib, core_lib, rules_lib, store_lib, wire_lib, base_lib],
   dependencies: [threads], pic: true)
-node_libs = [node_lib, fs_lib, io_lib, secret_lib, options_lib, store_lib, core_lib, rules_lib, wire_lib, base_lib]
+node_libs = [node_lib, fs_lib, io_lib, secret_lib, options_lib, store_lib, core_lib, rules_lib, wire_lib,
+  release_lib, base_lib]
 node_deps = [zstd, isal, uv, openssl, rocksdb, xxhash, jansson, threads]
 toystore_so = shared_library('toystore', link_whole: node_libs, dependencies: node_deps, install: true,
   version: meson.project_version(), soversion: '0',

@@ -379,6 +379,10 @@ io_lib = static_library('io', io_sources, disks_sources, include_directories: in
 options_lib = static_library('options', 'options.c', include_directories: include,
   link_with: base_lib, pic: true)
 
+# A library of its own, so that a new commit relinks only the programs that show the version.
+release_lib = static_library('release', vcs_tag(command: [find_program('release'), 'program'],
+  input: 'release.c.in', output: 'release.c'), include_directories: include, pic: true)
+
 # The embedding API: fs/meson.build makes it, since it has the file layer in it.
 node_sources = files(
   'directory.c',

@@ -9,6 +9,7 @@
 #include "host.h"
 #include "io/store/rocks.h"
 #include "options.h"
+#include "release.h"
 #include "unmounted.h"
 
 #include <limits.h>
@@ -70,6 +71,7 @@ static int fill_core(const struct toystore_config *config, struct driver_options
     struct core_config *core = &options->core;
     copy_word(core->name, sizeof core->name, config->name);
     copy_word(core->cluster_name, sizeof core->cluster_name, config->cluster);
+    copy_word(core->release, sizeof core->release, release_version);
     copy_word(core->zone, sizeof core->zone, config->zone);
     core->weight = config->weight;
     core->replicas = config->replicas;

@@ -3,6 +3,7 @@
 #include "sd_notify.h"
 #include "options.h"
 #include "process.h"
+#include "release.h"
 
 #include "base/base.h"
 #include "../fs/http/http.h"
@@ -52,7 +53,7 @@ static int parse(struct toystore_config *config, struct options_more *more, int 
             return 0;
         }
         if (strcmp(argv[at], "--version") == 0) {
-            puts("toystored " TOYSTORE_VERSION);
+            printf("toystored %s\n", release_version);
             return 0;
         }
         int taken = options_take(config, more, argc, argv, &at, error, error_size);

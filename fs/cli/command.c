@@ -6,6 +6,7 @@
 #include "cli/client/dial.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/mirror/run.h"
+#include "release.h"
 
 #include <getopt.h>
 #include <limits.h>
@@ -210,7 +211,7 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv)
     const struct command *command = cli->argc > 0 ? command_find(cli->argv[0]) : NULL;
     if (cli->help || cli->version) {
         if (cli->version)
-            puts("toystore " TOYSTORE_VERSION);
+            printf("toystore %s\n", release_version);
         else if (command != NULL)
             help_print_command(command);
         else

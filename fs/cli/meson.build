@@ -63,4 +63,4 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'watch.c',
   )
 toystore_cli = executable('toystore', cli_sources, include_directories: include,
-  link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)
+  link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)

@@ -3,6 +3,8 @@
  * tell them apart. */
 #include "mount/command_line.h"
 
+#include "release.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
@@ -401,7 +403,7 @@ enum parse_result mount_options_parse(struct mount_options *options, int argc, c
             return PARSE_DONE;
         }
         if (strcmp(argv[at], "--version") == 0 || strcmp(argv[at], "-V") == 0) {
-            puts("mount.toystore " TOYSTORE_VERSION);
+            printf("mount.toystore %s\n", release_version);
             return PARSE_DONE;
         }
         if (take_argument(options, argc, argv, &at, from_mount, error, error_size) < 0)

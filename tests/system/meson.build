@@ -24,7 +24,7 @@ other_versions += executable('mount_old', mount_sources + versioned, build_by_de
   include_directories: include,
   link_with: http_libs + [fs_lib, kernel_lib] + node_libs, dependencies: [fuse] + http_deps + versioned_deps, c_args: only_first)
 other_versions += executable('toystore_old', cli_sources + versioned[3], build_by_default: plain,
-  include_directories: include, link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, base_lib],
+  include_directories: include, link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib],
   dependencies: [jansson, libarchive, openssl] + versioned_deps, c_args: only_first)
 
 subdir('apps')

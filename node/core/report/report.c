@@ -205,7 +205,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
     json_text(json, "name", core->self.name);
     json_hex64(json, "id", core->id);
     put_address(json, "rpc_address", &core->self.rpc);
-    json_text(json, "version", TOYSTORE_VERSION);
+    json_text(json, "version", core->config.release);
     json_text(json, "cluster_name", core->config.cluster_name);
     report_cluster(json, "cluster", core->self.cluster);
     negotiate_report(core, json);

@@ -215,6 +215,7 @@ struct core_config {
     bool storing;
     struct address rpc, gossip; /* where others find this node */
     char name[NAME_SIZE_MAX + 1], cluster_name[NAME_SIZE_MAX + 1], zone[ZONE_SIZE_MAX + 1];
+    char release[NAME_SIZE_MAX + 1]; /* the version of the program, for reports */
     uint32_t weight;
     uint32_t replicas, write_quorum, read_quorum, partitions;
     bool write_quorum_given,
