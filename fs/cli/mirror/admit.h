@@ -2,12 +2,12 @@
 #ifndef TOYSTORE_CLI_MIRROR_ADMIT_H
 #define TOYSTORE_CLI_MIRROR_ADMIT_H
 
-#include "cli/mirror/replica.h"
+#include "cli/mirror/receiver.h"
 #include "cli/mirror/stream.h"
 
-/* Sets the replica's mirror and its last confirmed cut. Stops the run unless the directory is
+/* Sets the receiver's mirror and its last confirmed cut. Stops the run unless the directory is
  * empty, is this sender's mirror, or is its former source and --demote was given; overwrite.h says
  * when a sender may replace the files of a mirror that it does not continue. */
-void admit_sender(struct replica *replica, const struct hello *hello);
+void admit_sender(struct receiver *receiver, const struct hello *hello);
 
 #endif

@@ -14,24 +14,24 @@
 struct applier {
     const struct audit *audit;
     const struct plan *plan;
-    struct tree_view *view;
+    struct scanned_tree *scanned;
     struct vfs *vfs;
     struct window window;
     bool *linked; /* for each primary of the plan: it has several names */
-    /* For each entry of the view: */
+    /* For each entry of the scanned tree: */
     uint32_t *slots; /* the slot that it has or moves to, or TREE_NONE */
     bool *touched;   /* a directory whose entries have changed */
 };
 
 static struct vfs_path name_of(const struct applier *applier, uint32_t found)
 {
-    const struct tree_entry *entry = &applier->view->tree.entries[found];
-    return view_child(applier->view, entry->parent, entry->name);
+    const struct tree_entry *entry = &applier->scanned->tree.entries[found];
+    return scanned_tree_child(applier->scanned, entry->parent, entry->name);
 }
 
 static struct vfs_path in_staging(const struct applier *applier, const struct short_name *slot)
 {
-    return view_child(applier->view, applier->audit->staging, slot->text);
+    return scanned_tree_child(applier->scanned, applier->audit->staging, slot->text);
 }
 
 /* Waits for the calls so far if the next or the last one must run alone. Changes to the names of
@@ -55,7 +55,7 @@ static bool moves_alone(const struct applier *applier, uint32_t wanted)
 static void assign_slots(struct applier *applier)
 {
     const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->view->tree, *wanted = &applier->plan->tree;
+    const struct tree *found = &applier->scanned->tree, *wanted = &applier->plan->tree;
     uint32_t *spares = tree_new_table(wanted), *next_spares = tree_new_table(found);
     bool *filled = base_copy(audit->present, wanted->count * sizeof(bool));
     for (uint32_t i = 1; i < wanted->count; i++) {
@@ -96,7 +96,7 @@ static void assign_slots(struct applier *applier)
 
 static void gather(struct applier *applier)
 {
-    const struct tree *found = &applier->view->tree;
+    const struct tree *found = &applier->scanned->tree;
     assign_slots(applier);
     for (uint32_t i = found->count; i-- > 1;) {
         const struct tree_entry *entry = &found->entries[i];
@@ -121,7 +121,7 @@ static void gather(struct applier *applier)
 static bool is_replaced(const struct applier *applier, uint32_t number)
 {
     const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->view->tree, *wanted = &applier->plan->tree;
+    const struct tree *found = &applier->scanned->tree, *wanted = &applier->plan->tree;
     const struct tree_entry *entry = &found->entries[number];
     uint32_t comes = tree_child(wanted, audit->objects[entry->parent], entry->name);
     if (comes == TREE_NONE || tree_is_directory(found, number) || tree_is_directory(wanted, comes))
@@ -134,7 +134,7 @@ static bool is_replaced(const struct applier *applier, uint32_t number)
 static void remove_surplus(struct applier *applier, bool directories)
 {
     const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->view->tree;
+    const struct tree *found = &applier->scanned->tree;
     for (uint32_t i = found->count; i-- > 1;) {
         if (tree_is_directory(found, i) != directories || i == audit->staging ||
             audit->places[i] != TREE_NONE || applier->slots[i] != TREE_NONE ||
@@ -156,13 +156,13 @@ static void remove_surplus(struct applier *applier, bool directories)
 static void admit_transient(struct applier *applier, uint32_t wanted, uint32_t directory)
 {
     const struct tree *tree = &applier->plan->tree;
-    const struct tree_entry *found = applier->view->tree.entries;
+    const struct tree_entry *found = applier->scanned->tree.entries;
     uint32_t instance = applier->audit->instances[tree->entries[wanted].primary];
     if (!file_is_transient(found[instance].identity.file.sequence) ||
         vfs_may_have_transient_files(found[directory].node))
         return;
-    vfs_set_snapshots(applier->vfs, view_path(applier->view, directory), true, reply_store,
-                      window_add(&applier->window, tree, wanted));
+    vfs_set_snapshots(applier->vfs, scanned_tree_path(applier->scanned, directory), true,
+                      reply_store, window_add(&applier->window, tree, wanted));
     window_drain(&applier->window);
 }
 
@@ -178,8 +178,8 @@ static void attach(struct applier *applier, bool directories)
         admit_transient(applier, i, directory);
         settle_if(applier, moves_alone(applier, i));
         vfs_rename(applier->vfs, in_staging(applier, &slot),
-                   view_child(applier->view, directory, wanted->entries[i].name), reply_store,
-                   window_add(&applier->window, wanted, i));
+                   scanned_tree_child(applier->scanned, directory, wanted->entries[i].name),
+                   reply_store, window_add(&applier->window, wanted, i));
         settle_if(applier, moves_alone(applier, i));
     }
     window_drain(&applier->window);
@@ -195,9 +195,9 @@ static struct vfs_path object_path(const struct applier *applier, uint32_t objec
     const struct tree_entry *entry = &applier->plan->tree.entries[object];
     const uint32_t *instances = applier->audit->instances;
     if (S_ISDIR(entry->attr.mode))
-        return view_path(applier->view, instances[object]);
+        return scanned_tree_path(applier->scanned, instances[object]);
     if (attached || applier->audit->present[object])
-        return view_child(applier->view, instances[entry->parent], entry->name);
+        return scanned_tree_child(applier->scanned, instances[entry->parent], entry->name);
     *slot = staging_slot(object);
     return in_staging(applier, slot);
 }
@@ -248,7 +248,7 @@ static void update_attributes(struct applier *applier)
 static void finish(struct applier *applier)
 {
     const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->view->tree, *wanted = &applier->plan->tree;
+    const struct tree *found = &applier->scanned->tree, *wanted = &applier->plan->tree;
     vfs_remove(applier->vfs, name_of(applier, audit->staging), VFS_RMDIR, NULL, reply_store,
                window_add(&applier->window, found, audit->staging));
     window_drain(&applier->window);
@@ -271,9 +271,9 @@ void apply_plan(const struct audit *audit)
     const struct tree *found = &audit->found->tree, *wanted = &audit->goal->plan.tree;
     struct applier applier = {.audit = audit,
                               .plan = &audit->goal->plan,
-                              .view = audit->found,
+                              .scanned = audit->found,
                               .vfs = audit->found->io.vfs,
-                              .window.view = audit->found,
+                              .window.scanned = audit->found,
                               .linked = base_alloc(wanted->count * sizeof(bool)),
                               .slots = tree_new_table(found),
                               .touched = base_alloc(found->count * sizeof(bool))};

@@ -168,8 +168,8 @@ static void judge_objects(struct auditor *auditor)
 {
     struct audit *audit = auditor->audit;
     struct entry_list unread = {0}, origins = {0};
-    struct inspector found_files = {.view = audit->found, .entries = &unread};
-    struct inspector old_files = {.view = audit->goal->base, .entries = &origins};
+    struct inspector found_files = {.scanned = audit->found, .entries = &unread};
+    struct inspector old_files = {.scanned = audit->goal->base, .entries = &origins};
     judge_listed(auditor, &unread, &origins);
     for (size_t i = 0; i < unread.count; i++) {
         uint32_t entry = unread.items[i], origin = auditor->origins[entry];
@@ -262,7 +262,7 @@ static void check_missing(struct auditor *auditor, uint32_t number)
         note_change(audit, auditor->wanted, number, exists ? "moved away" : "deleted");
 }
 
-void audit_run(const struct goal *goal, struct tree_view *found, enum audit_mode mode,
+void audit_run(const struct goal *goal, struct scanned_tree *found, enum audit_mode mode,
                struct audit *ret)
 {
     const struct tree *wanted = &goal->plan.tree;

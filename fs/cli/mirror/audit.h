@@ -10,7 +10,7 @@
 
 #include "cli/mirror/journal.h"
 #include "cli/mirror/plan.h"
-#include "cli/mirror/view.h"
+#include "cli/mirror/scanned_tree.h"
 
 enum { AUDIT_NAMED_MAX = 20 };
 
@@ -21,14 +21,14 @@ enum audit_mode {
 
 /* What the directory should become. */
 struct goal {
-    struct tree_view *base; /* its top has no node if the receiver has no cut yet */
+    struct scanned_tree *base; /* its top has no node if the receiver has no cut yet */
     struct plan plan;
     struct journal journal;
 };
 
 struct audit {
     const struct goal *goal;
-    struct tree_view *found;
+    struct scanned_tree *found;
     enum audit_mode mode;
     uint32_t staging; /* the staging directory in `found`, or TREE_NONE */
 
@@ -45,8 +45,8 @@ struct audit {
     char *changes[AUDIT_NAMED_MAX]; /* messages */
 };
 
-/* Compares the scanned view `found` with the goal. The caller frees *ret. */
-void audit_run(const struct goal *goal, struct tree_view *found, enum audit_mode mode,
+/* Compares the scanned tree `found` with the goal. The caller frees *ret. */
+void audit_run(const struct goal *goal, struct scanned_tree *found, enum audit_mode mode,
                struct audit *ret);
 /* Prints the local changes. */
 void audit_print(const struct audit *audit);

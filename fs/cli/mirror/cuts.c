@@ -3,7 +3,7 @@
 
 #include "cli/client/snapshot_settings.h"
 #include "cli/client/snapshot_time.h"
-#include "cli/mirror/lease.h"
+#include "cli/mirror/receiver_lock.h"
 
 #include <stdlib.h>
 
@@ -163,7 +163,7 @@ static bool edit_names(struct cli *cli, struct stored_settings *stored, void *ar
 
 static void change_settings(const struct run *run, settings_change_fn *change, void *arg)
 {
-    lease_require(run->lease);
+    receiver_lock_require(run->lock);
     int status = settings_change(run->cli, change, arg);
     if (status != EXIT_DONE)
         run_exit(status == EXIT_INDETERMINATE ? EXIT_NO_QUORUM : status);

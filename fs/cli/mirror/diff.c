@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 struct differ {
-    struct tree_view *old, *new;
+    struct scanned_tree *old, *new;
     const struct tree *theirs;
     struct diff *diff;
     uint32_t *copies;  /* old entry -> the entry of `theirs` that is a copy of it */
@@ -121,8 +121,8 @@ static void decide_by_versions(struct differ *differ, struct entry_list *olds,
 static void decide_by_reading(struct differ *differ, const struct entry_list *olds,
                               const struct entry_list *news)
 {
-    struct inspector old_files = {.view = differ->old, .entries = olds};
-    struct inspector new_files = {.view = differ->new, .entries = news};
+    struct inspector old_files = {.scanned = differ->old, .entries = olds};
+    struct inspector new_files = {.scanned = differ->new, .entries = news};
     struct arena *arena = &differ->diff->arena;
     for (size_t i = 0; i < news->count; i++) {
         struct opened old = {differ->old, olds->items[i], inspector_next(&old_files)};
@@ -139,7 +139,7 @@ static void decide_by_reading(struct differ *differ, const struct entry_list *ol
     inspector_end(&new_files);
 }
 
-void diff_compute(struct tree_view *old, struct tree_view *new, const struct tree *theirs,
+void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
                   struct diff *ret)
 {
     struct entry_list olds = {0}, news = {0};
@@ -166,24 +166,24 @@ void diff_compute(struct tree_view *old, struct tree_view *new, const struct tre
 
 /* ---- descriptions ---- */
 
-static struct slice read_target(struct tree_view *view, uint32_t entry,
+static struct slice read_target(struct scanned_tree *scanned, uint32_t entry,
                                 const struct reply *inspected, struct arena *arena)
 {
     struct reply reply = {0};
     vfs_readlink(vfs_of(inspected->node), (struct vfs_path){.at = inspected->node}, reply_store,
                  &reply);
-    view_wait(view, &reply, &view->tree, entry);
+    scanned_tree_wait(scanned, &reply, &scanned->tree, entry);
     struct slice target = arena_copy(arena, slice_str(reply.text));
     reply_clear(&reply);
     return target;
 }
 
-void diff_describe(struct diff *diff, struct tree_view *view)
+void diff_describe(struct diff *diff, struct scanned_tree *scanned)
 {
     struct entry_list unread = {0};
-    struct inspector inspector = {.view = view, .entries = &unread};
-    for (uint32_t i = 0; i < view->tree.count; i++) {
-        const struct tree_entry *entry = &view->tree.entries[i];
+    struct inspector inspector = {.scanned = scanned, .entries = &unread};
+    for (uint32_t i = 0; i < scanned->tree.count; i++) {
+        const struct tree_entry *entry = &scanned->tree.entries[i];
         /* The first extended attribute of a regular file gives it a file record. */
         bool has_none = S_ISREG(entry->attr.mode) && !entry->identity.has_record;
         if (diff->items[i].described && diff->items[i].xattrs.data == NULL && !has_none)
@@ -192,10 +192,10 @@ void diff_describe(struct diff *diff, struct tree_view *view)
     for (size_t i = 0; i < unread.count; i++) {
         struct reply *reply = inspector_next(&inspector);
         struct plan_item *item = &diff->items[unread.items[i]];
-        view_wait(view, reply, &view->tree, unread.items[i]);
+        scanned_tree_wait(scanned, reply, &scanned->tree, unread.items[i]);
         item->xattrs = plan_xattrs_encode(&diff->arena, reply->xattrs, reply->count);
         if (S_ISLNK(reply->attr.st_mode) && item->origin == TREE_NONE)
-            item->target = read_target(view, unread.items[i], reply, &diff->arena);
+            item->target = read_target(scanned, unread.items[i], reply, &diff->arena);
     }
     inspector_end(&inspector);
     free(unread.items);

@@ -7,7 +7,7 @@
 #define TOYSTORE_CLI_MIRROR_DIFF_H
 
 #include "cli/mirror/plan.h"
-#include "cli/mirror/view.h"
+#include "cli/mirror/scanned_tree.h"
 
 struct diff {
     struct plan_item *items; /* for each entry of the new tree */
@@ -17,10 +17,10 @@ struct diff {
 
 /* Compares `new` with `old`. `theirs` is the receiver's copy of old->tree, to which the items
  * refer. Where that copy differs, files are sent whole. The caller frees *ret. */
-void diff_compute(struct tree_view *old, struct tree_view *new, const struct tree *theirs,
+void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
                   struct diff *ret);
-/* Reads the extended attributes and link targets of the described items from `view`. */
-void diff_describe(struct diff *diff, struct tree_view *view);
+/* Reads the extended attributes and link targets of the described items from `scanned`. */
+void diff_describe(struct diff *diff, struct scanned_tree *scanned);
 void diff_free(struct diff *diff);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include "cli/client/loss_record.h"
 #include "cli/mirror/codec.h"
-#include "cli/mirror/lease.h"
+#include "cli/mirror/receiver_lock.h"
 #include "cli/mirror/notes.h"
 #include "cli/mirror/staging.h"
 #include "cli/mirror/window.h"
@@ -103,7 +103,7 @@ static void report_loss(const struct run *run, const char *path)
                           : "lost on the receiver; requesting it from the source again");
 }
 
-void lost_report(const struct tree_view *base, uint32_t entry)
+void lost_report(const struct scanned_tree *base, uint32_t entry)
 {
     char *path = tree_path(&base->tree, entry, base->path);
     report_loss(base->run, path);
@@ -111,7 +111,7 @@ void lost_report(const struct tree_view *base, uint32_t entry)
 }
 
 /* Returns true if all data of a file from vfs_inspect_open() can be read. */
-static bool is_readable(struct tree_view *view, const struct reply *opened)
+static bool is_readable(struct scanned_tree *scanned, const struct reply *opened)
 {
     if (opened->error < 0 || opened->attr.st_size <= VFS_SMALL_MAX)
         return opened->error == 0;
@@ -123,7 +123,7 @@ static bool is_readable(struct tree_view *view, const struct reply *opened)
         struct reply reply = {0};
         uint64_t wanted = min_u64(size - data.offset, READ_SIZE);
         vfs_read(opened->file, data.offset, buffer, wanted, reply_store, &reply);
-        readable = view_try(view, &reply) == 0 && reply.size == wanted;
+        readable = scanned_tree_try(scanned, &reply) == 0 && reply.size == wanted;
         reply_clear(&reply);
         at = data.offset + wanted;
     }
@@ -131,32 +131,34 @@ static bool is_readable(struct tree_view *view, const struct reply *opened)
     return readable;
 }
 
-void lost_select(struct tree_view *view, const struct entry_list *files, struct entry_list *ret)
+void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
+                 struct entry_list *ret)
 {
-    struct inspector inspector = {.view = view, .entries = files};
-    assert(view->damage == DAMAGE_HIDES);
+    struct inspector inspector = {.scanned = scanned, .entries = files};
+    assert(scanned->damage == DAMAGE_HIDES);
     for (size_t i = 0; i < files->count; i++)
-        if (!is_readable(view, inspector_next(&inspector)))
+        if (!is_readable(scanned, inspector_next(&inspector)))
             entry_list_add(ret, files->items[i]);
     inspector_end(&inspector);
 }
 
 /* Appends the unreadable ones of the regular files that are `marked`, or of all if that is NULL. */
-static void select_marked(struct tree_view *view, const bool *marked, struct entry_list *ret)
+static void select_marked(struct scanned_tree *scanned, const bool *marked, struct entry_list *ret)
 {
     struct entry_list files = {0};
-    for (uint32_t i = 0; i < view->tree.count; i++) {
-        const struct tree_entry *entry = &view->tree.entries[i];
+    for (uint32_t i = 0; i < scanned->tree.count; i++) {
+        const struct tree_entry *entry = &scanned->tree.entries[i];
         if (entry->primary == i && S_ISREG(entry->attr.mode) && (marked == NULL || marked[i]))
             entry_list_add(&files, i);
     }
-    lost_select(view, &files, ret);
+    lost_select(scanned, &files, ret);
     free(files.items);
 }
 
 /* Reads the files at these paths. Returns false unless each is a lost file of the cut: otherwise
  * the file that was meant may have another name there. */
-static bool find_at_paths(struct tree_view *base, const struct buf *paths, struct entry_list *ret)
+static bool find_at_paths(struct scanned_tree *base, const struct buf *paths,
+                          struct entry_list *ret)
 {
     bool *marked = base_alloc(base->tree.count * sizeof(bool)), has_all = true;
     size_t count = 0;
@@ -181,22 +183,22 @@ static bool find_at_paths(struct tree_view *base, const struct buf *paths, struc
 /* Returns true if the staging directory has an unreadable file. */
 static bool staging_has_lost_file(const struct run *run)
 {
-    struct tree_view view;
+    struct scanned_tree scanned;
     struct entry_list lost = {0};
     char *path = staging_path(run);
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    view.damage = DAMAGE_HIDES;
-    if (view_find(&view, path)) {
-        view_scan(&view, NULL);
-        select_marked(&view, NULL, &lost);
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    scanned.damage = DAMAGE_HIDES;
+    if (scanned_tree_find(&scanned, path)) {
+        scanned_tree_scan(&scanned, NULL);
+        select_marked(&scanned, NULL, &lost);
     }
-    view_close(&view);
+    scanned_tree_close(&scanned);
     free(path);
     free(lost.items);
     return lost.count > 0;
 }
 
-void lost_find(struct tree_view *base, const struct suspects *suspects, struct entry_list *ret)
+void lost_find(struct scanned_tree *base, const struct suspects *suspects, struct entry_list *ret)
 {
     *ret = (struct entry_list){0};
     if (suspects->scope == SUSPECT_NOTHING)
@@ -216,23 +218,23 @@ void lost_find(struct tree_view *base, const struct suspects *suspects, struct e
 
 /* ---- files whose entries or records are lost ---- */
 
-void lost_remove_names(struct tree_view *base)
+void lost_remove_names(struct scanned_tree *base)
 {
     const struct run *run = base->run;
-    struct tree_view live;
-    view_open_live(&live, run, VFS_QUOTAS_COUNT);
+    struct scanned_tree live;
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
     char **names = paths_sorted(&base->corrupt);
     for (char **name = names; *name != NULL; name++) {
         struct reply found = {0}, removal = {0};
         char *path = path_join(run->directory, *name);
         vfs_inspect(live.io.vfs, (struct vfs_path){.text = path}, reply_store, &found);
-        if (view_try(&live, &found) < 0 || !run->cli->mirror.promote)
+        if (scanned_tree_try(&live, &found) < 0 || !run->cli->mirror.promote)
             report_loss(run, path);
         if (found.error < 0 && found.status == TOYSTORE_IO) {
-            lease_require(run->lease);
+            receiver_lock_require(run->lock);
             vfs_remove(live.io.vfs, (struct vfs_path){.text = path}, VFS_UNLINK, NULL, reply_store,
                        &removal);
-            if (view_try(&live, &removal) < 0)
+            if (scanned_tree_try(&live, &removal) < 0)
                 run_stop(EXIT_NO, path,
                          "cannot remove this lost file: %s; delete it with toystore rm",
                          removal.why);
@@ -242,5 +244,5 @@ void lost_remove_names(struct tree_view *base)
         free(path);
     }
     paths_free(names);
-    view_close(&live);
+    scanned_tree_close(&live);
 }

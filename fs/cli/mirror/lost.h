@@ -8,7 +8,7 @@
 #define TOYSTORE_CLI_MIRROR_LOST_H
 
 #include "base/buf.h"
-#include "cli/mirror/view.h"
+#include "cli/mirror/scanned_tree.h"
 
 enum suspicion { SUSPECT_NOTHING, SUSPECT_PATHS, SUSPECT_EVERYTHING };
 
@@ -26,16 +26,17 @@ void suspects_settle(const struct run *run, struct suspects *suspects);
 /* Makes the next run read all files, after a loss that the record may not have. */
 void suspects_add_everything(const struct run *run);
 
-/* Reads these regular files of a view with DAMAGE_HIDES, and appends those that cannot be read
- * although the cluster answers. */
-void lost_select(struct tree_view *view, const struct entry_list *files, struct entry_list *ret);
+/* Reads these regular files of a scanned tree with DAMAGE_HIDES, and appends those that cannot be
+ * read although the cluster answers. */
+void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
+                 struct entry_list *ret);
 /* Lists and reports the primaries of the lost files of the cut `base`. Removes the staging
  * directory if that has a lost file. The caller frees ret->items. */
-void lost_find(struct tree_view *base, const struct suspects *suspects, struct entry_list *ret);
+void lost_find(struct scanned_tree *base, const struct suspects *suspects, struct entry_list *ret);
 /* Reports the files of base->corrupt, and removes those that are still unreadable. The cut does not
  * list them, so they would count as local changes. */
-void lost_remove_names(struct tree_view *base);
+void lost_remove_names(struct scanned_tree *base);
 /* Prints that the receiver has lost this file, and what follows from that. */
-void lost_report(const struct tree_view *base, uint32_t entry);
+void lost_report(const struct scanned_tree *base, uint32_t entry);
 
 #endif

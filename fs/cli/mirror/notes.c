@@ -1,8 +1,8 @@
 /* The receiver's own files; see notes.h. */
 #include "cli/mirror/notes.h"
 
-#include "cli/mirror/lease.h"
-#include "cli/mirror/view.h"
+#include "cli/mirror/receiver_lock.h"
+#include "cli/mirror/scanned_tree.h"
 #include "vfs/vfs_install.h"
 
 #include <inttypes.h>
@@ -11,7 +11,7 @@
 enum { PIECE_SIZE = 1 << 20 };
 
 struct note {
-    struct tree_view view; /* its top is the hidden directory */
+    struct scanned_tree scanned; /* its top is the hidden directory */
     char name[64];
     struct reply reply;
 };
@@ -28,17 +28,17 @@ bool note_name_parse(const char *name, const char *kind, uint32_t *ret_path)
 static bool note_begin(struct note *note, const struct run *run, const char *kind,
                        enum vfs_missing missing)
 {
-    struct tree_view *view = &note->view;
+    struct scanned_tree *scanned = &note->scanned;
     *note = (struct note){0};
     snprintf(note->name, sizeof note->name, "%s-%08" PRIx32 ".%s", run->name.label, run->name.path,
              kind);
-    lease_require(run->lease);
-    view_open_live(view, run, VFS_QUOTAS_COUNT);
-    vfs_hidden(view->io.vfs, NOTES_DIRECTORY, missing, reply_store, &note->reply);
-    if (view_try(view, &note->reply) == -ENOENT && missing == VFS_MISSING_FAILS)
+    receiver_lock_require(run->lock);
+    scanned_tree_open_live(scanned, run, VFS_QUOTAS_COUNT);
+    vfs_hidden(scanned->io.vfs, NOTES_DIRECTORY, missing, reply_store, &note->reply);
+    if (scanned_tree_try(scanned, &note->reply) == -ENOENT && missing == VFS_MISSING_FAILS)
         return false;
-    view_wait(view, &note->reply, &view->tree, TREE_TOP);
-    view->tree.entries[TREE_TOP].node = vfs_node_ref(note->reply.node);
+    scanned_tree_wait(scanned, &note->reply, &scanned->tree, TREE_TOP);
+    scanned->tree.entries[TREE_TOP].node = vfs_node_ref(note->reply.node);
     return true;
 }
 
@@ -50,13 +50,13 @@ static struct reply *next_call(struct note *note)
 
 static void wait_for_call(struct note *note)
 {
-    view_wait(&note->view, &note->reply, &note->view.tree, TREE_TOP);
+    scanned_tree_wait(&note->scanned, &note->reply, &note->scanned.tree, TREE_TOP);
 }
 
 static void note_end(struct note *note)
 {
     reply_clear(&note->reply);
-    view_close(&note->view);
+    scanned_tree_close(&note->scanned);
 }
 
 struct blob *note_read(const struct run *run, const char *kind)
@@ -65,14 +65,14 @@ struct blob *note_read(const struct run *run, const char *kind)
     struct blob *bytes = NULL;
     bool exists = note_begin(&note, run, kind, VFS_MISSING_FAILS);
     if (exists)
-        vfs_open(note.view.io.vfs, view_child(&note.view, TREE_TOP, note.name), reply_store,
-                 next_call(&note));
+        vfs_open(note.scanned.io.vfs, scanned_tree_child(&note.scanned, TREE_TOP, note.name),
+                 reply_store, next_call(&note));
     /* Without a note that is corrupt, the receiver's own changes count as local ones. */
-    if (exists && view_try(&note.view, &note.reply) == 0) {
+    if (exists && scanned_tree_try(&note.scanned, &note.reply) == 0) {
         struct vfs_file *file = note.reply.file;
         bytes = blob_new((size_t)note.reply.attr.st_size);
         vfs_read(file, 0, bytes->data, bytes->size, reply_store, next_call(&note));
-        if (view_try(&note.view, &note.reply) < 0 || note.reply.size != bytes->size)
+        if (scanned_tree_try(&note.scanned, &note.reply) < 0 || note.reply.size != bytes->size)
             blob_unref(&bytes);
         vfs_close(file);
     }
@@ -84,8 +84,8 @@ void note_write(const struct run *run, const char *kind, struct slice bytes)
 {
     struct note note;
     note_begin(&note, run, kind, VFS_MISSING_IS_MADE);
-    vfs_create(note.view.io.vfs, view_child(&note.view, TREE_TOP, note.name), VFS_OVERWRITE, NULL,
-               reply_store, next_call(&note));
+    vfs_create(note.scanned.io.vfs, scanned_tree_child(&note.scanned, TREE_TOP, note.name),
+               VFS_OVERWRITE, NULL, reply_store, next_call(&note));
     wait_for_call(&note);
     struct vfs_file *file = note.reply.file;
     for (size_t at = 0; at < bytes.size; at += PIECE_SIZE) {
@@ -102,9 +102,9 @@ void note_remove(const struct run *run, const char *kind)
 {
     struct note note;
     if (note_begin(&note, run, kind, VFS_MISSING_FAILS)) {
-        vfs_remove(note.view.io.vfs, view_child(&note.view, TREE_TOP, note.name), VFS_UNLINK, NULL,
-                   reply_store, next_call(&note));
-        if (view_try(&note.view, &note.reply) != -ENOENT)
+        vfs_remove(note.scanned.io.vfs, scanned_tree_child(&note.scanned, TREE_TOP, note.name),
+                   VFS_UNLINK, NULL, reply_store, next_call(&note));
+        if (scanned_tree_try(&note.scanned, &note.reply) != -ENOENT)
             wait_for_call(&note);
     }
     note_end(&note);

@@ -49,53 +49,54 @@ void overwrite_store_record(const struct run *run, struct source_record record,
 
 /* ---- what a run could destroy ---- */
 
-/* Returns true if `path` has an entry whose name does not begin with `ignored`. Closes the view. */
-static bool has_entries(struct tree_view *view, const char *path, const char *ignored)
+/* Returns true if `path` has an entry whose name does not begin with `ignored`. Closes `scanned`.
+ */
+static bool has_entries(struct scanned_tree *scanned, const char *path, const char *ignored)
 {
     bool found = false;
     uint64_t after = 0;
-    for (bool more = view_find(view, path); more && !found; more = after != 0) {
+    for (bool more = scanned_tree_find(scanned, path); more && !found; more = after != 0) {
         struct reply page = {0};
-        vfs_list(view->io.vfs, view_path(view, TREE_TOP), after, VFS_LIST_NAMES, reply_store,
-                 &page);
-        view_wait(view, &page, &view->tree, TREE_TOP);
+        vfs_list(scanned->io.vfs, scanned_tree_path(scanned, TREE_TOP), after, VFS_LIST_NAMES,
+                 reply_store, &page);
+        scanned_tree_wait(scanned, &page, &scanned->tree, TREE_TOP);
         for (size_t i = 0; i < page.count; i++)
             found = found || ignored == NULL ||
                     strncmp(page.entries[i].name, ignored, strlen(ignored)) != 0;
         after = page.next;
         reply_clear(&page);
     }
-    view_close(view);
+    scanned_tree_close(scanned);
     return found;
 }
 
 /* Staged files count: after the loss of the source, they may be the only copies. */
-static bool has_files(const struct replica *replica)
+static bool has_files(const struct receiver *receiver)
 {
-    const struct run *run = &replica->run;
-    struct tree_view view;
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    if (has_entries(&view, run->directory, staging_name(run->name.mirror).text))
+    const struct run *run = &receiver->run;
+    struct scanned_tree scanned;
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (has_entries(&scanned, run->directory, staging_name(run->name.mirror).text))
         return true;
     char *staging = staging_path(run);
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    bool has_staged = has_entries(&view, staging, STAGING_MARK_PREFIX);
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    bool has_staged = has_entries(&scanned, staging, STAGING_MARK_PREFIX);
     free(staging);
-    if (has_staged || replica->cut.name.cut == 0)
+    if (has_staged || receiver->cut.name.cut == 0)
         return has_staged;
-    view_open_snapshot(&view, run, replica->cut.time_us, DAMAGE_STOPS);
-    return has_entries(&view, run->directory, NULL);
+    scanned_tree_open_snapshot(&scanned, run, receiver->cut.time_us, DAMAGE_STOPS);
+    return has_entries(&scanned, run->directory, NULL);
 }
 
 /* ---- the decision ---- */
 
 /* Returns the cut whose files the directory shows: the confirmed one, or else the one that a first
  * run has begun to apply. Returns 0 if files were at most staged. */
-static uint32_t cut_at_stake(const struct replica *replica)
+static uint32_t cut_at_stake(const struct receiver *receiver)
 {
     uint32_t mirror;
-    return replica->cut.name.cut != 0 ? replica->cut.name.cut
-                                      : replica_interrupted_cut(replica, &mirror);
+    return receiver->cut.name.cut != 0 ? receiver->cut.name.cut
+                                       : receiver_interrupted_cut(receiver, &mirror);
 }
 
 /* Returns why the sender does not continue the mirror, or NULL if it does. `recorded` is NULL if
@@ -114,15 +115,15 @@ static const char *find_break(const struct hello *hello, uint32_t mirror, uint32
     return NULL;
 }
 
-struct source_record overwrite_check(const struct replica *replica, const struct hello *hello,
+struct source_record overwrite_check(const struct receiver *receiver, const struct hello *hello,
                                      const struct source_record *known)
 {
-    const struct run *run = &replica->run;
+    const struct run *run = &receiver->run;
     struct source_record record = {.source = hello->source};
-    uint32_t mirror = run->name.mirror, cut = cut_at_stake(replica);
+    uint32_t mirror = run->name.mirror, cut = cut_at_stake(receiver);
     bool is_of_mirror = known->mirror == mirror;
     /* The record of a former source dates from before its promotion. */
-    bool was_source = replica->cut.name.cut != 0 && replica->cut.name.state != CUT_RECEIVED;
+    bool was_source = receiver->cut.name.cut != 0 && receiver->cut.name.state != CUT_RECEIVED;
     bool is_recorded = is_of_mirror && !was_source;
     const char *cause = find_break(hello, mirror, cut, is_recorded ? &known->source : NULL);
     if (cause == NULL) {
@@ -138,7 +139,7 @@ struct source_record overwrite_check(const struct replica *replica, const struct
     bool is_confirmed =
         hello->overwrite == code || overwrite_code_parse(run->cli->mirror.overwrite) == code;
     bool is_taken = cut != 0 && !hello_may_continue(hello, mirror);
-    if (!is_repeated && !is_confirmed && (is_taken || has_files(replica)))
+    if (!is_repeated && !is_confirmed && (is_taken || has_files(receiver)))
         overwrite_refuse(run, cause, code, "toystore receive");
     return record;
 }

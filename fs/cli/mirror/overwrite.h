@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CLI_MIRROR_OVERWRITE_H
 #define TOYSTORE_CLI_MIRROR_OVERWRITE_H
 
-#include "cli/mirror/replica.h"
+#include "cli/mirror/receiver.h"
 #include "cli/mirror/source.h"
 #include "cli/mirror/stream.h"
 
@@ -15,7 +15,7 @@ void overwrite_read_record(const struct run *run, struct source_record *ret);
 
 /* Stops the run unless the sender continues the mirror run.name.mirror, or may overwrite it.
  * Returns the record that the receiver must store for this sender. */
-struct source_record overwrite_check(const struct replica *replica, const struct hello *hello,
+struct source_record overwrite_check(const struct receiver *receiver, const struct hello *hello,
                                      const struct source_record *known);
 /* Stores `record` as the record of the run's mirror, unless it equals `known`. */
 void overwrite_store_record(const struct run *run, struct source_record record,

@@ -77,8 +77,8 @@ static const uint8_t *read_span(struct opened file, struct span span, uint8_t **
         *buffer = base_realloc(NULL, min_u64(size_of(file), READ_SIZE));
     vfs_read(file.reply->file, span.offset, *buffer, span.size, reply_store, &reply);
     if (needed)
-        view_wait(file.view, &reply, &file.view->tree, file.entry);
-    bool complete = view_try(file.view, &reply) == 0 && reply.size == span.size;
+        scanned_tree_wait(file.scanned, &reply, &file.scanned->tree, file.entry);
+    bool complete = scanned_tree_try(file.scanned, &reply) == 0 && reply.size == span.size;
     assert(complete || !needed);
     reply_clear(&reply);
     return complete ? *buffer : NULL;

@@ -4,11 +4,11 @@
 #ifndef TOYSTORE_CLI_MIRROR_RANGES_H
 #define TOYSTORE_CLI_MIRROR_RANGES_H
 
-#include "cli/mirror/view.h"
+#include "cli/mirror/scanned_tree.h"
 
 /* A file from vfs_inspect_open(). */
 struct opened {
-    struct tree_view *view;
+    struct scanned_tree *scanned;
     uint32_t entry;
     const struct reply *reply;
 };

@@ -1,8 +1,7 @@
-/* toystore receive: reads the sender's messages (stream.h), and advances the replica (replica.h).
- */
+/* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
 #include "cli/backup/passes.h"
 #include "cli/mirror/admit.h"
-#include "cli/mirror/lease.h"
+#include "cli/mirror/receiver_lock.h"
 #include "cli/mirror/link.h"
 #include "cli/mirror/lost.h"
 #include "cli/mirror/notes.h"
@@ -118,23 +117,23 @@ static void receive_plan(struct link *link, struct goal *goal, const struct entr
         refuse_name(run, &goal->plan, NAMES_RESERVED);
 }
 
-static void receive_cut(struct replica *replica, struct link *link, struct message begin,
+static void receive_cut(struct receiver *receiver, struct link *link, struct message begin,
                         struct suspects *suspects)
 {
     if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX)
         link_stop_malformed(link);
     if (begin.b == 0 || suspects->scope != SUSPECT_NOTHING ||
-        !replica_confirm_unchanged(replica, (uint32_t)begin.a)) {
+        !receiver_confirm_unchanged(receiver, (uint32_t)begin.a)) {
         struct entry_list lost;
-        replica_require_cut(replica, false);
-        struct goal goal = {.base = replica_base(replica), .journal.cut = (uint32_t)begin.a};
+        receiver_require_cut(receiver, false);
+        struct goal goal = {.base = receiver_base(receiver), .journal.cut = (uint32_t)begin.a};
         lost_find(goal.base, suspects, &lost);
         if (lost.count == 0) /* so that an interrupted run does not read the files again */
-            suspects_settle(&replica->run, suspects);
+            suspects_settle(&receiver->run, suspects);
         receive_plan(link, &goal, &lost);
         receive_files(link, &goal);
-        replica_advance(replica, &goal);
-        suspects_settle(&replica->run, suspects);
+        receiver_advance(receiver, &goal);
+        suspects_settle(&receiver->run, suspects);
         free(lost.items);
         goal_free(&goal);
     }
@@ -143,87 +142,87 @@ static void receive_cut(struct replica *replica, struct link *link, struct messa
 
 /* ---- the two forms of the command ---- */
 
-static void serve_sender(struct replica *replica)
+static void serve_sender(struct receiver *receiver)
 {
-    struct run *run = &replica->run;
+    struct run *run = &receiver->run;
     struct hello hello;
     struct suspects suspects;
     uint32_t mirror;
     struct link *link = link_open_as_receiver(run);
     if (!hello_decode(link_expect(link, MESSAGE_HELLO), &hello))
         link_stop_malformed(link);
-    run->lease = lease_acquire(run, LEASE_YIELDS);
-    admit_sender(replica, &hello);
+    run->lock = receiver_lock_acquire(run, RECEIVER_LOCK_YIELDS);
+    admit_sender(receiver, &hello);
     suspects_fetch(run, &suspects);
     if (suspects.scope != SUSPECT_NOTHING)
-        lost_remove_names(replica_base(replica));
-    uint32_t interrupted = replica_interrupted_cut(replica, &mirror);
+        lost_remove_names(receiver_base(receiver));
+    uint32_t interrupted = receiver_interrupted_cut(receiver, &mirror);
     if (interrupted != 0 && mirror == run->name.mirror)
-        replica_recover(replica, hello_offers(&hello, mirror, interrupted));
-    bool is_common = hello_offers(&hello, run->name.mirror, replica->cut.name.cut);
+        receiver_recover(receiver, hello_offers(&hello, mirror, interrupted));
+    bool is_common = hello_offers(&hello, run->name.mirror, receiver->cut.name.cut);
     if (hello.source.directory != 0 && !is_common)
         link_send(link, (struct message){.type = MESSAGE_WAIVE});
     uint64_t accepted = (uint64_t)run->name.epoch << 32 | run->name.mirror;
-    link_send(link, (struct message){MESSAGE_ACCEPT, accepted, replica->cut.name.cut, {0}});
+    link_send(link, (struct message){MESSAGE_ACCEPT, accepted, receiver->cut.name.cut, {0}});
     for (struct message message; (message = link_receive(link)).type != MESSAGE_BYE;)
-        receive_cut(replica, link, message, &suspects);
+        receive_cut(receiver, link, message, &suspects);
     buf_free(&suspects.paths);
     link_close(link);
 }
 
 /* Fails over: returns the directory to its last confirmed cut, and makes it the mirror's source. */
-static void promote(struct replica *replica)
+static void promote(struct receiver *receiver)
 {
-    struct run *run = &replica->run;
+    struct run *run = &receiver->run;
     struct cuts cuts;
     struct suspects suspects;
     struct entry_list lost;
     uint32_t mirror;
-    run->lease =
-        lease_acquire(run, LEASE_PREEMPTS); /* a dead site's receiver would wait for minutes */
+    /* The receiver of a dead site would keep the lock for minutes. */
+    run->lock = receiver_lock_acquire(run, RECEIVER_LOCK_PREEMPTS);
     run_sleep(run, directory_time_lag_ms); /* for the times of local changes that have just ended */
     cuts_fetch(run, &cuts);
-    replica->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
-    if (replica->cut.name.cut == 0 && cuts_find(&cuts, 0, CUT_SENT).name.cut != 0) {
+    receiver->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
+    if (receiver->cut.name.cut == 0 && cuts_find(&cuts, 0, CUT_SENT).name.cut != 0) {
         report_path(run->directory, "the directory is a source already, and is left as it is");
         return;
     }
-    if (replica->cut.name.cut == 0)
+    if (receiver->cut.name.cut == 0)
         run_stop(EXIT_NO, run->directory,
                  "no mirror has confirmed a cut in this directory; toystore history lists the "
                  "snapshots of all mirrors");
     char time[SNAPSHOT_TEXT_SIZE];
-    history_time_text(HISTORY_MINUTE_US, replica->cut.time_us, time);
-    run->name.mirror = replica->cut.name.mirror;
-    run->name.epoch = replica->cut.name.epoch;
+    history_time_text(HISTORY_MINUTE_US, receiver->cut.time_us, time);
+    run->name.mirror = receiver->cut.name.mirror;
+    run->name.epoch = receiver->cut.name.epoch;
     suspects_fetch(run, &suspects);
-    lost_remove_names(replica_base(replica));
-    if (replica_interrupted_cut(replica, &mirror) != 0 && mirror == run->name.mirror)
-        replica_recover(replica, false);
+    lost_remove_names(receiver_base(receiver));
+    if (receiver_interrupted_cut(receiver, &mirror) != 0 && mirror == run->name.mirror)
+        receiver_recover(receiver, false);
     else
-        replica_require_cut(replica, true);
+        receiver_require_cut(receiver, true);
     note_remove(run, NOTE_JOURNAL); /* of a run that was killed just after its confirmation */
     run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
-    cut_confirm(run, &replica->cut, CUT_SENT);
+    cut_confirm(run, &receiver->cut, CUT_SENT);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
            *run->directory ? run->directory : "/", time);
     fflush(stdout); /* the search can take long, and the failover does not wait for it */
     if (suspects.scope == SUSPECT_NOTHING)
         return;
-    lost_find(replica_base(replica), &suspects, &lost);
+    lost_find(receiver_base(receiver), &suspects, &lost);
     free(lost.items);
     buf_free(&suspects.paths);
 }
 
 int run_receive(struct cli *cli)
 {
-    struct replica replica = {0};
-    run_begin(&replica.run, cli);
+    struct receiver receiver = {0};
+    run_begin(&receiver.run, cli);
     if (cli->mirror.promote)
-        promote(&replica);
+        promote(&receiver);
     else
-        serve_sender(&replica);
-    view_close(&replica.base);
-    lease_release(replica.run.lease);
+        serve_sender(&receiver);
+    scanned_tree_close(&receiver.base);
+    receiver_lock_release(receiver.run.lock);
     return EXIT_DONE;
 }

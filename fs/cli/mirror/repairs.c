@@ -15,7 +15,7 @@ struct addition {
 
 struct repairer {
     const struct audit *audit;
-    struct tree_view *base;
+    struct scanned_tree *base;
     struct diff of_base, of_live; /* the items, by the entries of these two trees */
     /* For each primary of the base: */
     bool *lost;
@@ -154,7 +154,7 @@ static void encode(const struct repairer *repairer, struct buf *out)
 
 void repairs_encode(const struct audit *audit, struct buf *out)
 {
-    struct tree_view *base = audit->goal->base;
+    struct scanned_tree *base = audit->goal->base;
     struct repairer repairer = {.audit = audit,
                                 .base = base,
                                 .of_base.items = plan_items_unchanged(&base->tree),

@@ -108,7 +108,7 @@ uint32_t run_random_id(void)
 uint64_t run_now_ms(void)
 {
     struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now); /* a lease also runs out while the machine sleeps */
+    clock_gettime(CLOCK_BOOTTIME, &now); /* the lock also expires while the machine sleeps */
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 

@@ -17,7 +17,7 @@ struct run {
     const char *directory;   /* a normalized key */
     struct mirror_name name; /* of this side's snapshots; `mirror` is 0 until it is known */
     char cluster[65];
-    struct lease *lease; /* the receiver's; NULL on the sender */
+    struct receiver_lock *lock; /* the receiver's; NULL on the sender */
 };
 
 /* Fills in `run` for the directory in cli->argv[1], and checks that the cluster can mirror. */

@@ -20,9 +20,9 @@ struct sender {
     struct run run;
     struct state_file file;
     struct link *link;
-    struct source source; /* when the run began */
-    struct cut base;      /* the receiver's cut; name.cut is 0 if the source does not have it */
-    struct tree_view old; /* of `base`; opened when it is needed */
+    struct source source;    /* when the run began */
+    struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
+    struct scanned_tree old; /* of `base`; opened when it is needed */
 };
 
 /* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
@@ -52,35 +52,35 @@ const char *mirror_usage_problem(const struct cli *cli)
 
 /* ---- the source directory ---- */
 
-/* Makes the mirrored directory the top of the view. Returns its id, or 0 if it is missing. */
-static uint64_t find_directory(struct tree_view *view)
+/* Makes the mirrored directory the top of `scanned`. Returns its id, or 0 if it is missing. */
+static uint64_t find_directory(struct scanned_tree *scanned)
 {
-    return view_find(view, view->run->directory)
-               ? source_directory_id(&view->tree.entries[TREE_TOP].identity.file)
+    return scanned_tree_find(scanned, scanned->run->directory)
+               ? source_directory_id(&scanned->tree.entries[TREE_TOP].identity.file)
                : 0;
 }
 
-/* Opens a view of one of the source's cuts, which may be none. A cut that is only compared with
- * needs no more than its parts: where it differs from the receiver's, files are sent again. */
-static void open_cut(struct tree_view *view, const struct run *run, const struct cut *cut,
-                     enum view_damage damage)
+/* Opens a scanned tree of one of the source's cuts, which may be none. A cut that is only compared
+ * with needs no more than its parts: where it differs from the receiver's, files are sent again. */
+static void open_cut(struct scanned_tree *scanned, const struct run *run, const struct cut *cut,
+                     enum scanned_tree_damage damage)
 {
     struct received_cuts parts = {0};
-    view_open_snapshot(view, run, cut->time_us, damage);
+    scanned_tree_open_snapshot(scanned, run, cut->time_us, damage);
     if (cut->name.cut != 0)
         cut_fetch_parts(run, cut, &parts);
     if (parts.count > 0 || damage == DAMAGE_RELEASES)
-        view_overlay(view, &parts);
+        scanned_tree_overlay(scanned, &parts);
 }
 
 static void identify_source(struct sender *sender)
 {
-    struct tree_view live;
-    view_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
-    view_overlay(&live, NULL);
+    struct scanned_tree live;
+    scanned_tree_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
+    scanned_tree_overlay(&live, NULL);
     snprintf(sender->source.cluster, sizeof sender->source.cluster, "%s", sender->run.cluster);
     sender->source.directory = find_directory(&live);
-    view_close(&live);
+    scanned_tree_close(&live);
     if (sender->source.directory == 0)
         run_stop(EXIT_NO, sender->run.directory, "no such directory; the mirror is left as it is");
 }
@@ -89,7 +89,7 @@ static void identify_source(struct sender *sender)
  * was deleted or moved, any write below its path makes a new one, which is nearly empty. */
 static void require_same_directory(const struct sender *sender, const struct cuts *cuts)
 {
-    struct tree_view then;
+    struct scanned_tree then;
     struct cut cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENT);
     if (cut.name.cut == 0)
         cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENDING);
@@ -102,7 +102,7 @@ static void require_same_directory(const struct sender *sender, const struct cut
                  "To overwrite it with the new one, run toystore snapshot --release %s, and then "
                  "confirm the next run",
                  cut_text(&cut));
-    view_close(&then);
+    scanned_tree_close(&then);
 }
 
 /* ---- the beginning ---- */
@@ -210,8 +210,8 @@ static void open_base(struct sender *sender)
     if (sender->old.run != NULL)
         return;
     open_cut(&sender->old, &sender->run, &sender->base, DAMAGE_HIDES);
-    if (sender->base.name.cut != 0 && view_find(&sender->old, sender->run.directory))
-        view_scan(&sender->old, NULL);
+    if (sender->base.name.cut != 0 && scanned_tree_find(&sender->old, sender->run.directory))
+        scanned_tree_scan(&sender->old, NULL);
 }
 
 static bool is_unchanged(struct sender *sender, uint64_t digest)
@@ -225,7 +225,7 @@ static bool is_unchanged(struct sender *sender, uint64_t digest)
     return tree_version_digest(&sender->old.tree) == digest;
 }
 
-static void send_changes(struct sender *sender, struct tree_view *new, uint64_t their_digest)
+static void send_changes(struct sender *sender, struct scanned_tree *new, uint64_t their_digest)
 {
     struct plan listing = {0};
     struct diff diff;
@@ -249,7 +249,7 @@ static void send_changes(struct sender *sender, struct tree_view *new, uint64_t 
 
 static void send_cut(struct sender *sender, struct cut cut)
 {
-    struct tree_view new;
+    struct scanned_tree new;
     open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
     if (find_directory(&new) != sender->source.directory) {
         cuts_release(&sender->run, CUT_SENDING);
@@ -257,7 +257,7 @@ static void send_cut(struct sender *sender, struct cut cut)
             EXIT_NO, sender->run.directory,
             "the directory was removed or replaced during the run; the mirror is left as it is");
     }
-    view_scan(&new, NULL);
+    scanned_tree_scan(&new, NULL);
     int status = loss_guard_check(sender->run.cli, "mirror");
     if (status == EXIT_NO) /* or the next run would send this cut, which may lack files */
         cuts_release(&sender->run, CUT_SENDING);
@@ -275,8 +275,8 @@ static void send_cut(struct sender *sender, struct cut cut)
     }
     if (answer.type != MESSAGE_CONFIRM || answer.a != cut.name.cut)
         link_stop_malformed(sender->link);
-    view_close(&new);
-    view_close(&sender->old);
+    scanned_tree_close(&new);
+    scanned_tree_close(&sender->old);
     cut_confirm(&sender->run, &cut, CUT_SENT);
     sender->base = cut;
     sender->file.state.cut = cut.name.cut;
@@ -286,13 +286,13 @@ static void send_cut(struct sender *sender, struct cut cut)
 
 static struct cut take_cut(const struct run *run)
 {
-    struct tree_view live;
+    struct scanned_tree live;
     struct received_cuts parts;
-    view_open_live(&live, run, VFS_QUOTAS_COUNT);
-    view_overlay(&live, NULL);
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    scanned_tree_overlay(&live, NULL);
     overlay_list_cuts(&live.io, &parts);
     struct cut cut = cut_take(run, run_random_id(), CUT_SENDING, &parts);
-    view_close(&live);
+    scanned_tree_close(&live);
     return cut;
 }
 

@@ -53,10 +53,10 @@ static void send_file(struct link *link, struct opened new, struct opened old, u
     send_kept(&transfer);
     link_send(link, (struct message){.type = MESSAGE_FILE_END, .a = new.entry});
     run_progress.files++;
-    show_progress(&transfer, new.view->tree.entries[new.entry].attr.size);
+    show_progress(&transfer, new.scanned->tree.entries[new.entry].attr.size);
 }
 
-void send_files(struct link *link, struct tree_view *old, struct tree_view *new,
+void send_files(struct link *link, struct scanned_tree *old, struct scanned_tree *new,
                 const struct diff *diff)
 {
     struct needs needs;
@@ -70,8 +70,8 @@ void send_files(struct link *link, struct tree_view *old, struct tree_view *new,
         if (diff->bases[entry] != TREE_NONE)
             entry_list_add(&bases, diff->bases[entry]);
     }
-    struct inspector new_files = {.view = new, .entries = &needs.entries};
-    struct inspector old_files = {.view = old, .entries = &bases};
+    struct inspector new_files = {.scanned = new, .entries = &needs.entries};
+    struct inspector old_files = {.scanned = old, .entries = &bases};
     for (size_t i = 0; i < needs.entries.count; i++) {
         uint32_t entry = needs.entries.items[i], basis = diff->bases[entry];
         send_file(

@@ -6,7 +6,7 @@
 #include "cli/mirror/link.h"
 
 /* Waits for the receiver's NEEDS, and sends those files of `new`. Draws the progress bar. */
-void send_files(struct link *link, struct tree_view *old, struct tree_view *new,
+void send_files(struct link *link, struct scanned_tree *old, struct scanned_tree *new,
                 const struct diff *diff);
 
 #endif

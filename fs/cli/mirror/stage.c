@@ -8,16 +8,16 @@
 #include <stdlib.h>
 
 /* Opens and scans the staging directory. Returns true if it is marked for this plan, or empty. */
-static bool open_view(struct stage *stage, const char *mark)
+static bool open_staging(struct stage *stage, const char *mark)
 {
     const struct run *run = stage->base->run;
     staging_create(run);
-    view_open_live(&stage->view, run, VFS_QUOTAS_ENFORCE);
-    if (!view_find(&stage->view, stage->path))
+    scanned_tree_open_live(&stage->scanned, run, VFS_QUOTAS_ENFORCE);
+    if (!scanned_tree_find(&stage->scanned, stage->path))
         run_stop(EXIT_NO, stage->path, "was removed during the run; run the mirror again");
-    view_scan(&stage->view, NULL);
-    return stage->view.tree.count == 1 ||
-           tree_child(&stage->view.tree, TREE_TOP, mark) != TREE_NONE;
+    scanned_tree_scan(&stage->scanned, NULL);
+    return stage->scanned.tree.count == 1 ||
+           tree_child(&stage->scanned.tree, TREE_TOP, mark) != TREE_NONE;
 }
 
 /* Makes the staging directory one that has nothing of another plan. The mark is not subject to the
@@ -26,22 +26,22 @@ static void claim_directory(struct stage *stage, uint32_t cut)
 {
     const struct run *run = stage->base->run;
     struct short_name mark;
-    struct tree_view unlimited;
-    struct window window = {.view = &unlimited};
+    struct scanned_tree unlimited;
+    struct window window = {.scanned = &unlimited};
     snprintf(mark.text, sizeof mark.text, STAGING_MARK_PREFIX "%016" PRIx64,
              hash64_seeded(blob_slice(stage->plan->encoded), cut));
-    while (!open_view(stage, mark.text)) {
-        view_close(&stage->view);
+    while (!open_staging(stage, mark.text)) {
+        scanned_tree_close(&stage->scanned);
         staging_remove(run);
     }
-    if (stage->view.tree.count > 1)
+    if (stage->scanned.tree.count > 1)
         return;
     char *path = path_join(stage->path, mark.text);
-    view_open_live(&unlimited, run, VFS_QUOTAS_COUNT);
+    scanned_tree_open_live(&unlimited, run, VFS_QUOTAS_COUNT);
     vfs_put(unlimited.io.vfs, (struct vfs_path){.text = path}, VFS_EXCLUSIVE, NULL, slice_str(""),
             reply_store, window_add(&window, &unlimited.tree, TREE_TOP));
     window_drain(&window);
-    view_close(&unlimited);
+    scanned_tree_close(&unlimited);
     free(path);
 }
 
@@ -51,7 +51,7 @@ struct vfs_path stage_place(const struct stage *stage, uint32_t entry, struct sh
     if (plan_creates(stage->plan, wanted->parent))
         return (struct vfs_path){.at = stage->directories[wanted->parent], .text = wanted->name};
     *slot = staging_slot(entry);
-    return view_child(&stage->view, TREE_TOP, slot->text);
+    return scanned_tree_child(&stage->scanned, TREE_TOP, slot->text);
 }
 
 struct vfs_node *stage_home(struct stage *stage, uint32_t entry)
@@ -61,11 +61,12 @@ struct vfs_node *stage_home(struct stage *stage, uint32_t entry)
         return stage->home_node;
     stage->home = stage->homes[entry];
     char *path = tree_path(&stage->base->tree, stage->plan->items[stage->home].origin,
-                           stage->view.run->directory);
-    vfs_stat(stage->view.io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
-    bool found = view_try(&stage->view, &reply) == 0 && S_ISDIR(reply.attr.st_mode);
+                           stage->scanned.run->directory);
+    vfs_stat(stage->scanned.io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    bool found = scanned_tree_try(&stage->scanned, &reply) == 0 && S_ISDIR(reply.attr.st_mode);
     vfs_node_unref(stage->home_node);
-    stage->home_node = vfs_node_ref(found ? reply.node : stage->view.tree.entries[TREE_TOP].node);
+    stage->home_node =
+        vfs_node_ref(found ? reply.node : stage->scanned.tree.entries[TREE_TOP].node);
     reply_clear(&reply);
     free(path);
     return stage->home_node;
@@ -76,7 +77,7 @@ struct vfs_node *stage_home(struct stage *stage, uint32_t entry)
 static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
 {
     const struct plan *plan = stage->plan;
-    struct vfs *vfs = stage->view.io.vfs;
+    struct vfs *vfs = stage->scanned.io.vfs;
     struct short_name slot;
     struct arena arena = {0};
     struct vfs_attributes attributes = plan_attributes(plan, entry, &arena);
@@ -92,7 +93,7 @@ static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
     arena_free(&arena);
     if (!tree_is_directory(&plan->tree, entry))
         return;
-    view_wait(&stage->view, reply, &plan->tree, entry);
+    scanned_tree_wait(&stage->scanned, reply, &plan->tree, entry);
     struct vfs_node *node = stage->directories[entry] = vfs_node_ref(reply->node);
     if (vfs_snapshots_are_off(stage_home(stage, entry)) && !vfs_snapshots_are_off(node)) {
         vfs_set_snapshots(vfs, (struct vfs_path){.at = node}, false, reply_store,
@@ -104,37 +105,39 @@ static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
 void stage_existing_file(struct stage *stage, uint32_t entry)
 {
     struct short_name slot;
-    char *path = tree_path(&stage->plan->tree, entry, stage->view.run->directory);
-    vfs_link(stage->view.io.vfs, (struct vfs_path){.text = path}, stage_place(stage, entry, &slot),
-             VFS_EXCLUSIVE, reply_store, window_add(&stage->window, &stage->plan->tree, entry));
+    char *path = tree_path(&stage->plan->tree, entry, stage->scanned.run->directory);
+    vfs_link(stage->scanned.io.vfs, (struct vfs_path){.text = path},
+             stage_place(stage, entry, &slot), VFS_EXCLUSIVE, reply_store,
+             window_add(&stage->window, &stage->plan->tree, entry));
     free(path);
 }
 
 /* Deletes the chunks that were stored but not published. Each failed run would otherwise leave
  * some, and a full receiver would never have space again. */
-static void stage_on_failure(struct tree_view *view)
+static void stage_on_failure(struct scanned_tree *scanned)
 {
-    struct stage *stage = container_of(view, struct stage, view);
+    struct stage *stage = container_of(scanned, struct stage, scanned);
     window_abandon(&stage->window);
-    if (view->io.state == STORE_IO_DISCONNECTED)
+    if (scanned->io.state == STORE_IO_DISCONNECTED)
         return;
     vfs_close(stage->writing);
-    store_io_close(&view->io);
+    store_io_close(&scanned->io);
 }
 
-void stage_open(struct stage *stage, struct tree_view *base, const struct plan *plan, uint32_t cut)
+void stage_open(struct stage *stage, struct scanned_tree *base, const struct plan *plan,
+                uint32_t cut)
 {
     const struct tree *tree = &plan->tree;
     *stage = (struct stage){.base = base,
                             .plan = plan,
                             .path = staging_path(base->run),
-                            .window.view = &stage->view,
+                            .window.scanned = &stage->scanned,
                             .directories = base_alloc(tree->count * sizeof(void *)),
                             .homes = tree_new_table(tree),
                             .home = TREE_NONE};
     claim_directory(stage, cut);
-    stage->view.on_failure = stage_on_failure;
-    const struct tree *present = &stage->view.tree;
+    stage->scanned.on_failure = stage_on_failure;
+    const struct tree *present = &stage->scanned.tree;
     uint32_t *staged = staging_locate(plan, present, TREE_TOP);
     for (uint32_t i = 1; i < tree->count; i++) {
         uint32_t parent = tree->entries[i].parent;
@@ -157,7 +160,7 @@ void stage_close(struct stage *stage)
     for (uint32_t i = stage->plan->tree.count; i-- > 0;)
         vfs_node_unref(stage->directories[i]);
     vfs_node_unref(stage->home_node);
-    view_close(&stage->view);
+    scanned_tree_close(&stage->scanned);
     needs_free(&stage->needs);
     free(stage->directories);
     free(stage->homes);

@@ -8,10 +8,10 @@
 #include "cli/mirror/window.h"
 
 struct stage {
-    struct tree_view *base;
+    struct scanned_tree *base;
     const struct plan *plan;
     char *path;
-    struct tree_view view; /* of the staging directory */
+    struct scanned_tree scanned; /* of the staging directory */
     struct window window;
     struct vfs_node **directories; /* for each new directory of the plan */
     uint32_t *homes;               /* for each entry: the nearest ancestor that is not new */
@@ -23,7 +23,8 @@ struct stage {
 
 /* Stages everything except the contents of regular files, which stage->needs then lists. `cut`
  * tells this plan from earlier ones. */
-void stage_open(struct stage *stage, struct tree_view *base, const struct plan *plan, uint32_t cut);
+void stage_open(struct stage *stage, struct scanned_tree *base, const struct plan *plan,
+                uint32_t cut);
 /* Waits until everything that was staged is durable, and frees the stage. */
 void stage_close(struct stage *stage);
 

@@ -5,7 +5,7 @@
  * N.part is the offset at which the next run continues. */
 #include "cli/mirror/stage.h"
 
-#include "cli/mirror/lease.h"
+#include "cli/mirror/receiver_lock.h"
 #include "cli/mirror/lost.h"
 #include "vfs/vfs_sync.h"
 
@@ -31,7 +31,7 @@ static bool is_large(const struct stage_file *file)
 /* Waits for a call, and returns the file that it has opened, if any. */
 static struct vfs_file *wait_for(struct stage_file *file, struct reply *reply)
 {
-    view_wait(&file->stage->view, reply, &file->stage->plan->tree, file->entry);
+    scanned_tree_wait(&file->stage->scanned, reply, &file->stage->plan->tree, file->entry);
     struct vfs_file *opened = reply->file;
     reply_clear(reply);
     return opened;
@@ -40,7 +40,7 @@ static struct vfs_file *wait_for(struct stage_file *file, struct reply *reply)
 static struct vfs_file *create_at(struct stage_file *file, struct vfs_path path)
 {
     struct reply reply = {0};
-    vfs_create(file->stage->view.io.vfs, path, VFS_EXCLUSIVE, NULL, reply_store, &reply);
+    vfs_create(file->stage->scanned.io.vfs, path, VFS_EXCLUSIVE, NULL, reply_store, &reply);
     struct vfs_file *created = wait_for(file, &reply);
     vfs_belongs_in(created, stage_home(file->stage, file->entry));
     return created;
@@ -54,17 +54,17 @@ void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index
                                 .offset = stage->needs.offsets[index],
                                 .saved_ms = run_now_ms()};
     struct short_name name = staging_part(file->entry);
-    struct vfs_path part = view_child(&stage->view, TREE_TOP, name.text);
-    lease_require(stage->view.run->lease);
+    struct vfs_path part = scanned_tree_child(&stage->scanned, TREE_TOP, name.text);
+    receiver_lock_require(stage->scanned.run->lock);
     if (!is_large(file)) {
         stage->writing = create_at(file, stage_place(stage, file->entry, &name));
         return;
     }
-    if (tree_child(&stage->view.tree, TREE_TOP, name.text) == TREE_NONE) {
+    if (tree_child(&stage->scanned.tree, TREE_TOP, name.text) == TREE_NONE) {
         vfs_commit(create_at(file, part), NULL, reply_store, &reply);
         wait_for(file, &reply);
     }
-    vfs_update(stage->view.io.vfs, part, reply_store, &reply);
+    vfs_update(stage->scanned.io.vfs, part, reply_store, &reply);
     stage->writing = wait_for(file, &reply);
     vfs_belongs_in(stage->writing, stage_home(stage, file->entry));
 }
@@ -72,7 +72,7 @@ void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index
 static void save(struct stage_file *file)
 {
     struct reply reply = {0};
-    lease_require(file->stage->view.run->lease);
+    receiver_lock_require(file->stage->scanned.run->lock);
     vfs_checkpoint(file->stage->writing, reply_store, &reply);
     wait_for(file, &reply);
     file->unsaved_bytes = 0;
@@ -106,26 +106,27 @@ bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice byt
 
 /* Waits for a call that reads the basis. If that is lost, every run would fail in the same way. A
  * copy reports a lost chunk like an outage, so only reading the basis gives the cause. */
-static void wait_for_basis(struct stage_file *file, struct tree_view *view, struct reply *reply)
+static void wait_for_basis(struct stage_file *file, struct scanned_tree *scanned,
+                           struct reply *reply)
 {
     struct stage *stage = file->stage;
     uint32_t entry = stage->plan->items[file->entry].basis;
     struct entry_list basis = {.items = &entry, .count = 1}, lost = {0};
-    if (store_io_wait(&view->io, reply) < 0 && view->io.state != STORE_IO_DISCONNECTED)
+    if (store_io_wait(&scanned->io, reply) < 0 && scanned->io.state != STORE_IO_DISCONNECTED)
         lost_select(stage->base, &basis, &lost);
     free(lost.items);
     if (lost.count > 0) {
-        suspects_add_everything(view->run);
-        run_stop(EXIT_NO, tree_path(&stage->base->tree, entry, view->run->directory),
+        suspects_add_everything(scanned->run);
+        run_stop(EXIT_NO, tree_path(&stage->base->tree, entry, scanned->run->directory),
                  "lost on the receiver: no node can read this file in the last cut; repeat the "
                  "command, which then does not use that copy");
     }
-    view_wait(view, reply, &stage->plan->tree, file->entry);
+    scanned_tree_wait(scanned, reply, &stage->plan->tree, file->entry);
 }
 
 bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
 {
-    struct tree_view *base = file->stage->base;
+    struct scanned_tree *base = file->stage->base;
     uint32_t basis = file->stage->plan->items[file->entry].basis;
     struct reply reply = {0};
     struct vfs_extent data;
@@ -133,7 +134,7 @@ bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
         !fits(file, offset, size, min_u64(size_of(file), base->tree.entries[basis].attr.size)))
         return false;
     if (file->basis == NULL) {
-        vfs_open(base->io.vfs, view_path(base, basis), reply_store, &reply);
+        vfs_open(base->io.vfs, scanned_tree_path(base, basis), reply_store, &reply);
         wait_for_basis(file, base, &reply);
         file->basis = reply.file;
         reply_clear(&reply);
@@ -142,7 +143,7 @@ bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
     while (vfs_extent_at(file->basis, offset, &data) && data.offset < end) {
         vfs_copy(file->stage->writing, data.offset, file->basis, data.offset,
                  min_u64(end - data.offset, KEEP_STEP), reply_store, &reply);
-        wait_for_basis(file, &file->stage->view, &reply);
+        wait_for_basis(file, &file->stage->scanned, &reply);
         assert(reply.size > 0);
         offset = data.offset + reply.size;
         reply_clear(&reply);
@@ -166,8 +167,8 @@ void stage_file_end(struct stage_file *file)
     if (!is_large(file))
         return;
     struct short_name part = staging_part(file->entry), slot;
-    view_wait(&stage->view, reply, &stage->plan->tree, file->entry);
-    vfs_rename(stage->view.io.vfs, view_child(&stage->view, TREE_TOP, part.text),
+    scanned_tree_wait(&stage->scanned, reply, &stage->plan->tree, file->entry);
+    vfs_rename(stage->scanned.io.vfs, scanned_tree_child(&stage->scanned, TREE_TOP, part.text),
                stage_place(stage, file->entry, &slot), reply_store,
                window_add(&stage->window, &stage->plan->tree, file->entry));
 }

@@ -36,63 +36,63 @@ char *staging_path(const struct run *run)
 /* Creates the mirrored directory if it is missing. It gets the source's attributes with the cut. */
 static void create_top(const struct run *run, const struct vfs_attributes *private)
 {
-    struct tree_view view;
-    struct window window = {.view = &view};
+    struct scanned_tree scanned;
+    struct window window = {.scanned = &scanned};
     struct vfs_path path = {.text = run->directory, .flags = VFS_MAKE_PARENTS};
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    if (!view_find(&view, run->directory)) {
-        vfs_make(view.io.vfs, path, private, NULL, VFS_EXCLUSIVE, reply_store,
-                 window_add(&window, &view.tree, TREE_TOP));
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (!scanned_tree_find(&scanned, run->directory)) {
+        vfs_make(scanned.io.vfs, path, private, NULL, VFS_EXCLUSIVE, reply_store,
+                 window_add(&window, &scanned.tree, TREE_TOP));
         window_drain(&window);
     }
-    view_close(&view);
+    scanned_tree_close(&scanned);
 }
 
 void staging_create(const struct run *run)
 {
-    struct tree_view view;
-    struct window window = {.view = &view};
+    struct scanned_tree scanned;
+    struct window window = {.scanned = &scanned};
     char *path = staging_path(run);
     struct vfs_attributes private = {.set =
                                          VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_XATTRS,
                                      .attr.st_mode = S_IFDIR | 0700};
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    if (!view_find(&view, path)) {
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (!scanned_tree_find(&scanned, path)) {
         create_top(run, &private);
-        vfs_make(view.io.vfs, (struct vfs_path){.text = path}, &private, NULL, VFS_EXCLUSIVE,
-                 reply_store, window_add(&window, &view.tree, TREE_TOP));
+        vfs_make(scanned.io.vfs, (struct vfs_path){.text = path}, &private, NULL, VFS_EXCLUSIVE,
+                 reply_store, window_add(&window, &scanned.tree, TREE_TOP));
         window_drain(&window);
     }
-    vfs_set_staging(view.io.vfs, (struct vfs_path){.text = path}, reply_store,
-                    window_add(&window, &view.tree, TREE_TOP));
+    vfs_set_staging(scanned.io.vfs, (struct vfs_path){.text = path}, reply_store,
+                    window_add(&window, &scanned.tree, TREE_TOP));
     window_drain(&window);
-    view_close(&view);
+    scanned_tree_close(&scanned);
     free(path);
 }
 
 void staging_remove(const struct run *run)
 {
-    struct tree_view view;
-    struct window window = {.view = &view};
-    const struct tree *tree = &view.tree;
+    struct scanned_tree scanned;
+    struct window window = {.scanned = &scanned};
+    const struct tree *tree = &scanned.tree;
     char *path = staging_path(run);
-    view_open_live(&view, run, VFS_QUOTAS_COUNT);
-    if (view_find(&view, path)) {
-        view_scan(&view, NULL);
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (scanned_tree_find(&scanned, path)) {
+        scanned_tree_scan(&scanned, NULL);
         for (uint32_t i = tree->count; i-- > 0;) {
             const struct tree_entry *entry = &tree->entries[i];
             bool alone = tree_is_directory(tree, i) || entry->primary != i;
             if (alone)
                 window_drain(&window);
-            vfs_remove(view.io.vfs,
+            vfs_remove(scanned.io.vfs,
                        i == TREE_TOP ? (struct vfs_path){.text = path}
-                                     : view_child(&view, entry->parent, entry->name),
+                                     : scanned_tree_child(&scanned, entry->parent, entry->name),
                        VFS_REMOVE, NULL, reply_store, window_add(&window, tree, i));
             if (alone)
                 window_drain(&window);
         }
     }
-    view_close(&view);
+    scanned_tree_close(&scanned);
     free(path);
 }
 

@@ -9,7 +9,7 @@
 #define TOYSTORE_CLI_MIRROR_STAGING_H
 
 #include "cli/mirror/plan.h"
-#include "cli/mirror/view.h"
+#include "cli/mirror/scanned_tree.h"
 
 #define STAGING_PREFIX      ".toystore-mirror-"
 #define STAGING_MARK_PREFIX "plan-"

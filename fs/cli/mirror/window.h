@@ -1,15 +1,15 @@
-/* Keeps several calls on a view in progress, to hide round trips and to let the nodes sync many
- * changes at once. */
+/* Keeps several calls on a scanned tree in progress, to hide round trips and to let the nodes sync
+ * many changes at once. */
 #ifndef TOYSTORE_CLI_MIRROR_WINDOW_H
 #define TOYSTORE_CLI_MIRROR_WINDOW_H
 
-#include "cli/mirror/view.h"
+#include "cli/mirror/scanned_tree.h"
 
 enum { WINDOW_SIZE = 32 };
 
-/* Changes whose results are only checked. Starts zeroed, except for `view`. */
+/* Changes whose results are only checked. Starts zeroed, except for `scanned`. */
 struct window {
-    struct tree_view *view;
+    struct scanned_tree *scanned;
     struct {
         struct reply reply;
         const struct tree *tree;
@@ -27,14 +27,14 @@ void window_abandon(struct window *window);
 
 /* Inspects and opens the entries of a list in order. Starts zeroed, except for the first two. */
 struct inspector {
-    struct tree_view *view;
+    struct scanned_tree *scanned;
     const struct entry_list *entries;
     struct reply replies[WINDOW_SIZE];
     size_t started, taken;
 };
 
 /* Returns the result of vfs_inspect_open() for the next entry. The reply and its file are valid
- * until the next call. It can have an error only in a view with DAMAGE_HIDES. */
+ * until the next call. It can have an error only in a scanned tree with DAMAGE_HIDES. */
 struct reply *inspector_next(struct inspector *inspector);
 /* Frees the last reply. All entries must have been taken. */
 void inspector_end(struct inspector *inspector);
