@@ -3,7 +3,7 @@
 
 #include "cli/client/snapshot_settings.h"
 #include "cli/client/snapshot_time.h"
-#include "cli/mirror/receiver_lock.h"
+#include "cli/mirror/receive/receiver_lock.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* The connection to the other side; see link.h. */
 #include "cli/mirror/link.h"
 
-#include "cli/mirror/child.h"
+#include "cli/mirror/send/child.h"
 #include "rules/key.h"
 
 #include <ctype.h>

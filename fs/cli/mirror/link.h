@@ -5,8 +5,8 @@
 #ifndef TOYSTORE_CLI_MIRROR_LINK_H
 #define TOYSTORE_CLI_MIRROR_LINK_H
 
+#include "cli/mirror/format/stream.h"
 #include "cli/mirror/run.h"
-#include "cli/mirror/stream.h"
 
 struct link;
 

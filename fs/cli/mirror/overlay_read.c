@@ -1,7 +1,7 @@
 /* Applies an overlay to lookups and listings; see overlay.h. */
 #include "cli/mirror/overlay_priv.h"
 
-#include "cli/mirror/staging.h"
+#include "cli/mirror/receive/staging.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>

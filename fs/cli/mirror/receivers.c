@@ -1,10 +1,10 @@
 /* Finds the directories that receive mirrors; see receivers.h. */
 #include "cli/mirror/receivers.h"
 
-#include "cli/mirror/journal.h"
-#include "cli/mirror/notes.h"
-#include "cli/mirror/source.h"
-#include "cli/mirror/staging.h"
+#include "cli/mirror/format/journal.h"
+#include "cli/mirror/format/source.h"
+#include "cli/mirror/receive/notes.h"
+#include "cli/mirror/receive/staging.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_install.h"

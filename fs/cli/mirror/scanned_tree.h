@@ -4,9 +4,9 @@
 #define TOYSTORE_CLI_MIRROR_SCANNED_TREE_H
 
 #include "cli/backup/store_io.h"
+#include "cli/mirror/format/tree.h"
 #include "cli/mirror/overlay.h"
 #include "cli/mirror/run.h"
-#include "cli/mirror/tree.h"
 #include "vfs/vfs_snapshots.h"
 
 /* What happens to a file that cannot be read although the cluster answers. */

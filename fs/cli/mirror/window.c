@@ -1,7 +1,7 @@
 /* Several calls in progress; see window.h. */
 #include "cli/mirror/window.h"
 
-#include "cli/mirror/receiver_lock.h"
+#include "cli/mirror/receive/receiver_lock.h"
 
 static void finish_oldest(struct window *window)
 {

@@ -3,8 +3,8 @@
  */
 #include "fuzz.h"
 
-#include "cli/mirror/needs.h"
-#include "cli/mirror/plan.h"
+#include "cli/mirror/format/needs.h"
+#include "cli/mirror/format/plan.h"
 
 #include <stdlib.h>
 

@@ -1,0 +1,30 @@
+/* The guard against a run that would replace a mirror's files on the word of another source.
+ *
+ * A run continues a mirror if it comes from the recorded source, and that source has the receiver's
+ * cut. Any other run into a mirror that has files needs the user's confirmation, --overwrite CODE.
+ * The receiver records the confirmation, so it covers the repetitions of an interrupted run. */
+#ifndef TOYSTORE_CLI_MIRROR_RECEIVE_OVERWRITE_H
+#define TOYSTORE_CLI_MIRROR_RECEIVE_OVERWRITE_H
+
+#include "cli/mirror/format/source.h"
+#include "cli/mirror/format/stream.h"
+#include "cli/mirror/receive/receiver.h"
+
+/* Reads the record of the directory's source. Its mirror is 0 if there is none. */
+void overwrite_read_record(const struct run *run, struct source_record *ret);
+
+/* Stops the run unless the sender continues the mirror run.name.mirror, or may overwrite it.
+ * Returns the record that the receiver must store for this sender. */
+struct source_record overwrite_check(const struct receiver *receiver, const struct hello *hello,
+                                     const struct source_record *known);
+/* Stores `record` as the record of the run's mirror, unless it equals `known`. */
+void overwrite_store_record(const struct run *run, struct source_record record,
+                            const struct source_record *known);
+
+/* Stops the run, and says that `command` needs --overwrite `code`, because of `cause`. */
+_Noreturn void overwrite_refuse(const struct run *run, const char *cause, uint32_t code,
+                                const char *command);
+/* Returns the message for a malformed value of --overwrite, or NULL. */
+const char *overwrite_usage_problem(const struct cli *cli);
+
+#endif

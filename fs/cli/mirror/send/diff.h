@@ -1,0 +1,26 @@
+/* Compares two snapshots of the source, and works out the plan for the receiver.
+ *
+ * Objects are paired by FILEID, so a rename of any kind costs one record. A pair with equal
+ * versions is not read. A file whose contents have changed is created anew, with its old version as
+ * the basis; so is a file that has replaced another under the same name. */
+#ifndef TOYSTORE_CLI_MIRROR_SEND_DIFF_H
+#define TOYSTORE_CLI_MIRROR_SEND_DIFF_H
+
+#include "cli/mirror/format/plan.h"
+#include "cli/mirror/scanned_tree.h"
+
+struct diff {
+    struct plan_item *items; /* for each entry of the new tree */
+    uint32_t *bases;         /* likewise: the entry of the old tree that is its basis */
+    struct arena arena;      /* the items borrow from it */
+};
+
+/* Compares `new` with `old`. `theirs` is the receiver's copy of old->tree, to which the items
+ * refer. Where that copy differs, files are sent whole. The caller frees *ret. */
+void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
+                  struct diff *ret);
+/* Reads the extended attributes and link targets of the described items from `scanned`. */
+void diff_describe(struct diff *diff, struct scanned_tree *scanned);
+void diff_free(struct diff *diff);
+
+#endif

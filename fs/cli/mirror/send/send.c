@@ -1,0 +1,321 @@
+/* toystore mirror: the sender. stream.h has the order of the messages.
+ *
+ * Invariant: the source has a snapshot of the receiver's cut. It holds the last cut that it knows
+ * to be confirmed, and the one that it is sending, and the receiver has one of these two. So the
+ * receiver's word settles whatever a kill has left open. */
+#include "cli/backup/passes.h"
+#include "cli/client/loss_guard.h"
+#include "cli/mirror/cuts.h"
+#include "cli/mirror/receive/overwrite.h"
+#include "cli/mirror/send/send_files.h"
+#include "cli/mirror/send/state_file.h"
+#include "cli/parse/size.h"
+#include "fs/core/store/keys.h"
+
+#include <unistd.h>
+
+enum { RATE_MIN = 1024 };
+
+struct sender {
+    struct run run;
+    struct state_file file;
+    struct link *link;
+    struct source source;    /* when the run began */
+    struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
+    struct scanned_tree old; /* of `base`; opened when it is needed */
+};
+
+/* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
+static const char *read_rate(const struct cli *cli, uint64_t *ret)
+{
+    *ret = 0;
+    if (cli->mirror.bwlimit && (size_parse(cli->mirror.bwlimit, ret) || (*ret && *ret < RATE_MIN)))
+        return "--bwlimit takes bytes per second, such as 500K or 10M: at least 1K, or 0 for no "
+               "limit";
+    return NULL;
+}
+
+const char *mirror_usage_problem(const struct cli *cli)
+{
+    uint64_t rate;
+    if (cli->mirror.state == NULL || *cli->mirror.state == '\0')
+        return "--state FILE is required";
+    /* getopt_long() leaves "--" before the operands. Without it, the command's options are ours. */
+    if (strcmp(cli->argv[-1], "--") != 0)
+        return "put -- before COMMAND";
+    for (int i = 2; i < cli->argc; i++)
+        if (strstr(cli->argv[i], "--promote") != NULL)
+            return "--promote is for toystore receive without a sender; did you mean --demote?";
+    const char *problem = overwrite_usage_problem(cli);
+    return problem ? problem : read_rate(cli, &rate);
+}
+
+/* ---- the source directory ---- */
+
+/* Makes the mirrored directory the top of `scanned`. Returns its id, or 0 if it is missing. */
+static uint64_t find_directory(struct scanned_tree *scanned)
+{
+    return scanned_tree_find(scanned, scanned->run->directory)
+               ? source_directory_id(&scanned->tree.entries[TREE_TOP].identity.file)
+               : 0;
+}
+
+/* Opens a scanned tree of one of the source's cuts, which may be none. A cut that is only compared
+ * with needs no more than its parts: where it differs from the receiver's, files are sent again. */
+static void open_cut(struct scanned_tree *scanned, const struct run *run, const struct cut *cut,
+                     enum scanned_tree_damage damage)
+{
+    struct received_cuts parts = {0};
+    scanned_tree_open_snapshot(scanned, run, cut->time_us, damage);
+    if (cut->name.cut != 0)
+        cut_fetch_parts(run, cut, &parts);
+    if (parts.count > 0 || damage == DAMAGE_RELEASES)
+        scanned_tree_overlay(scanned, &parts);
+}
+
+static void identify_source(struct sender *sender)
+{
+    struct scanned_tree live;
+    scanned_tree_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
+    scanned_tree_overlay(&live, NULL);
+    snprintf(sender->source.cluster, sizeof sender->source.cluster, "%s", sender->run.cluster);
+    sender->source.directory = find_directory(&live);
+    scanned_tree_close(&live);
+    if (sender->source.directory == 0)
+        run_stop(EXIT_NO, sender->run.directory, "no such directory; the mirror is left as it is");
+}
+
+/* Checks that the directory is the one of which the source has a cut, if it has any. If that one
+ * was deleted or moved, any write below its path makes a new one, which is nearly empty. */
+static void require_same_directory(const struct sender *sender, const struct cuts *cuts)
+{
+    struct scanned_tree then;
+    struct cut cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENT);
+    if (cut.name.cut == 0)
+        cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENDING);
+    if (cut.name.cut == 0)
+        return;
+    open_cut(&then, &sender->run, &cut, DAMAGE_STOPS);
+    if (find_directory(&then) != sender->source.directory)
+        run_stop(EXIT_NO, sender->run.directory,
+                 "another directory has replaced the mirrored one; the mirror is left as it is. "
+                 "To overwrite it with the new one, run toystore snapshot --release %s, and then "
+                 "confirm the next run",
+                 cut_text(&cut));
+    scanned_tree_close(&then);
+}
+
+/* ---- the beginning ---- */
+
+static void make_hello(const struct sender *sender, const struct cuts *cuts, struct hello *ret)
+{
+    *ret = (struct hello){.mirror = sender->file.state.mirror,
+                          .source = sender->source,
+                          .overwrite = overwrite_code_parse(sender->run.cli->mirror.overwrite)};
+    snprintf(ret->directory, sizeof ret->directory, "%s", sender->run.directory);
+    for (size_t i = 0; i < cuts->count; i++) {
+        const struct mirror_name *name = &cuts->items[i].name;
+        if (name->state == CUT_RECEIVED && name->mirror == ret->mirror)
+            run_stop(EXIT_NO, sender->run.directory,
+                     "this directory is the receiver of this mirror, so it cannot send; see "
+                     "FAILOVER in toystore-mirror(7)");
+        if (name->state != CUT_SENDING && name->state != CUT_SENT)
+            continue;
+        ret->offers[ret->offer_count].mirror = name->mirror;
+        ret->offers[ret->offer_count].cut = name->cut;
+        ret->offers[ret->offer_count].epoch = name->epoch;
+        ret->offers[ret->offer_count++].confirmed = name->state == CUT_SENT;
+    }
+}
+
+/* Begins a new mirror if another source has begun the first run of the state file's. An older
+ * receiver would delete the files of that run as soon as it has read the HELLO. */
+static void forget_foreign_first_run(struct sender *sender, const struct cuts *cuts)
+{
+    struct state *state = &sender->file.state;
+    if (state->cut != 0)
+        return;
+    if (state->digest != source_digest(&sender->source) &&
+        cuts_find(cuts, state->mirror, CUT_SENDING).name.cut == 0 &&
+        cuts_find(cuts, state->mirror, CUT_SENT).name.cut == 0 &&
+        cuts_find(cuts, state->mirror, CUT_RECEIVED).name.cut == 0)
+        state->mirror = run_random_id();
+    state->digest = source_digest(&sender->source);
+}
+
+/* Checks that a receiver whose cut the source does not have may be overwritten. The receiver
+ * decides that, and says so with WAIVE; an older one would accept anything. */
+static void require_waiver(const struct sender *sender, uint32_t their_cut, bool waived)
+{
+    const struct run *run = &sender->run;
+    uint32_t code = overwrite_code(&sender->source, their_cut);
+    if (!waived && overwrite_code_parse(run->cli->mirror.overwrite) != code)
+        overwrite_refuse(run, "the source has no cut in common with the mirror", code,
+                         "toystore mirror, before the --");
+    report_path(run->directory,
+                "the source does not have the receiver's cut, so all files are sent again");
+}
+
+/* Starts the receiver, and learns which mirror and which cut it has. Returns the cut that an
+ * interrupted run has left to be sent; its name.cut is 0 if there is none. */
+static struct cut connect_to_receiver(struct sender *sender)
+{
+    struct run *run = &sender->run;
+    struct cuts cuts;
+    struct hello hello;
+    struct buf bytes = {0};
+    uint64_t rate;
+    read_rate(run->cli, &rate);
+    cuts_fetch(run, &cuts);
+    forget_foreign_first_run(sender, &cuts);
+    run->name.mirror = sender->file.state.mirror;
+    make_hello(sender, &cuts, &hello);
+    require_same_directory(sender, &cuts);
+    sender->link = link_open_as_sender(run, run->cli->argv + 2, rate);
+    link_send(sender->link, hello_encode(&hello, &bytes));
+    buf_free(&bytes);
+    struct message accept = link_receive(sender->link);
+    bool waived = accept.type == MESSAGE_WAIVE;
+    if (waived)
+        accept = link_receive(sender->link);
+    uint32_t mirror = (uint32_t)accept.a;
+    if (accept.type != MESSAGE_ACCEPT || mirror == 0 || accept.a >> 32 > MIRROR_EPOCH_MAX ||
+        accept.b > UINT32_MAX || !hello_may_continue(&hello, mirror))
+        link_stop_malformed(sender->link);
+    run->name.mirror = sender->file.state.mirror = mirror;
+    run->name.epoch = (uint32_t)(accept.a >> 32);
+    state_file_save(&sender->file);
+
+    cuts_fetch(run, &cuts); /* the previous run may have ended just now */
+    if (mirror != hello.mirror)
+        require_same_directory(sender, &cuts);
+    struct cut pending = cuts_find(&cuts, run->name.mirror, CUT_SENDING);
+    struct cut sent = cuts_find(&cuts, run->name.mirror, CUT_SENT);
+    if (pending.name.cut != 0 && pending.name.cut == accept.b) {
+        cut_confirm(run, &pending, CUT_SENT);
+        sent = pending;
+        pending = (struct cut){0};
+    }
+    if (sent.name.cut == accept.b)
+        sender->base = sent;
+    else if (accept.b != 0)
+        require_waiver(sender, (uint32_t)accept.b, waived);
+    return pending;
+}
+
+/* ---- one cut ---- */
+
+static void open_base(struct sender *sender)
+{
+    if (sender->old.run != NULL)
+        return;
+    open_cut(&sender->old, &sender->run, &sender->base, DAMAGE_HIDES);
+    if (sender->base.name.cut != 0 && scanned_tree_find(&sender->old, sender->run.directory))
+        scanned_tree_scan(&sender->old, NULL);
+}
+
+static bool is_unchanged(struct sender *sender, uint64_t digest)
+{
+    const struct state *state = &sender->file.state;
+    if (sender->base.name.cut == 0)
+        return false;
+    if (state->cut == sender->base.name.cut)
+        return state->digest == digest;
+    open_base(sender);
+    return tree_version_digest(&sender->old.tree) == digest;
+}
+
+static void send_changes(struct sender *sender, struct scanned_tree *new, uint64_t their_digest)
+{
+    struct plan listing = {0};
+    struct diff diff;
+    struct buf bytes = {0};
+    open_base(sender);
+    const struct tree *theirs = &sender->old.tree;
+    if (their_digest != tree_shape_digest(theirs)) {
+        link_send(sender->link, (struct message){.type = MESSAGE_LIST});
+        if (!plan_decode_listing(link_expect(sender->link, MESSAGE_LISTING).bytes, &listing))
+            link_stop_malformed(sender->link);
+        theirs = &listing.tree;
+    }
+    diff_compute(&sender->old, new, theirs, &diff);
+    plan_encode(theirs, &new->tree, diff.items, &bytes);
+    plan_free(&listing);
+    link_send(sender->link, (struct message){.type = MESSAGE_PLAN, .bytes = buf_slice(&bytes)});
+    buf_free(&bytes);
+    send_files(sender->link, &sender->old, new, &diff);
+    diff_free(&diff);
+}
+
+static void send_cut(struct sender *sender, struct cut cut)
+{
+    struct scanned_tree new;
+    open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
+    if (find_directory(&new) != sender->source.directory) {
+        cuts_release(&sender->run, CUT_SENDING);
+        run_stop(
+            EXIT_NO, sender->run.directory,
+            "the directory was removed or replaced during the run; the mirror is left as it is");
+    }
+    scanned_tree_scan(&new, NULL);
+    int status = loss_guard_check(sender->run.cli, "mirror");
+    if (status == EXIT_NO) /* or the next run would send this cut, which may lack files */
+        cuts_release(&sender->run, CUT_SENDING);
+    if (status != EXIT_DONE)
+        run_exit(status);
+    uint64_t digest = tree_version_digest(&new.tree);
+    bool unchanged = is_unchanged(sender, digest);
+    link_send(sender->link, (struct message){MESSAGE_BEGIN, cut.name.cut, unchanged, {0}});
+    struct message answer = link_receive(sender->link);
+    if (answer.type == MESSAGE_BASE) {
+        send_changes(sender, &new, answer.a);
+        answer = link_receive(sender->link);
+    } else if (!unchanged) {
+        link_stop_malformed(sender->link);
+    }
+    if (answer.type != MESSAGE_CONFIRM || answer.a != cut.name.cut)
+        link_stop_malformed(sender->link);
+    scanned_tree_close(&new);
+    scanned_tree_close(&sender->old);
+    cut_confirm(&sender->run, &cut, CUT_SENT);
+    sender->base = cut;
+    sender->file.state.cut = cut.name.cut;
+    sender->file.state.digest = digest;
+    state_file_save(&sender->file);
+}
+
+static struct cut take_cut(const struct run *run)
+{
+    struct scanned_tree live;
+    struct received_cuts parts;
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    scanned_tree_overlay(&live, NULL);
+    overlay_list_cuts(&live.io, &parts);
+    struct cut cut = cut_take(run, run_random_id(), CUT_SENDING, &parts);
+    scanned_tree_close(&live);
+    return cut;
+}
+
+int run_mirror(struct cli *cli)
+{
+    struct sender sender = {0};
+    /* Directory times must include the changes that ended before this command began. */
+    uint64_t settled_ms = run_now_ms() + directory_time_lag_ms;
+    run_record_end_of(cli, &sender.file.state.mirror);
+    state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
+    run_begin(&sender.run, cli);
+    int status = loss_guard_check(cli, "mirror");
+    if (status != EXIT_DONE)
+        run_exit(status);
+    identify_source(&sender);
+    struct cut pending = connect_to_receiver(&sender);
+    if (pending.name.cut != 0) /* it lacks what was written since, so another cut follows */
+        send_cut(&sender, pending);
+    run_sleep(&sender.run, (unsigned)(settled_ms - min_u64(settled_ms, run_now_ms())));
+    send_cut(&sender, take_cut(&sender.run));
+    link_send(sender.link, (struct message){.type = MESSAGE_BYE});
+    link_close(sender.link);
+    run_record_end(EXIT_DONE);
+    close(sender.file.fd);
+    return EXIT_DONE;
+}
