@@ -31,6 +31,7 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'client/setting.c',
   'client/snapshot_settings.c',
   'client/snapshot_time.c',
+  'client/store_io.c',
   'cmd/change.c',
   'cmd/check.c',
   'cmd/class.c',

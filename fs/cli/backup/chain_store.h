@@ -5,7 +5,7 @@
 #define TOYSTORE_CLI_BACKUP_CHAIN_STORE_H
 
 #include "cli/backup/chain.h"
-#include "cli/backup/store_io.h"
+#include "cli/client/store_io.h"
 
 /* Both print the cause of a failure, and return an exit status. `directory` need not exist. */
 int chain_record_read(struct store_io *io, const char *directory, struct chain_record *ret);

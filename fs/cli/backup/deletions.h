@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_CLI_BACKUP_DELETIONS_H
 #define TOYSTORE_CLI_BACKUP_DELETIONS_H
 
-#include "cli/backup/store_io.h"
+#include "cli/client/store_io.h"
 
 /* Removes each path in the set `paths`, relative to `top`, from the store. Returns the number of
  * failures, which it has printed. */

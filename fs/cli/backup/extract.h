@@ -9,8 +9,8 @@
 #define TOYSTORE_CLI_BACKUP_EXTRACT_H
 
 #include "cli/backup/settings_restore.h"
-#include "cli/backup/store_io.h"
 #include "cli/backup/tar_reader.h"
+#include "cli/client/store_io.h"
 
 enum { COMMITS_MAX = 32 };
 

@@ -28,7 +28,6 @@ backup_sources = backup_decoder_sources + files(
   'selection.c',
   'settings.c',
   'settings_restore.c',
-  'store_io.c',
   'tar_output.c',
   'tar_reader.c',
   'tar_source.c',

@@ -6,7 +6,7 @@
 #define TOYSTORE_CLI_BACKUP_SCAN_H
 
 #include "cli/backup/index.h"
-#include "cli/backup/store_io.h"
+#include "cli/client/store_io.h"
 
 struct scan_directory {
     struct vfs_node *node;

@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_CLI_MIRROR_RECEIVERS_H
 #define TOYSTORE_CLI_MIRROR_RECEIVERS_H
 
-#include "cli/backup/store_io.h"
+#include "cli/client/store_io.h"
 #include "vfs/mirror_name.h"
 
 /* The snapshot of a receiver's last confirmed cut. */

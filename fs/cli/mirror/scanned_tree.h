@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CLI_MIRROR_SCANNED_TREE_H
 #define TOYSTORE_CLI_MIRROR_SCANNED_TREE_H
 
-#include "cli/backup/store_io.h"
+#include "cli/client/store_io.h"
 #include "cli/mirror/format/tree.h"
 #include "cli/mirror/overlay.h"
 #include "cli/mirror/run.h"

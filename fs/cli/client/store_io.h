@@ -3,8 +3,8 @@
  * Start a call with reply_store and a zeroed `struct reply` as its callback, then wait for that
  * reply. Several calls may be in progress. This module also decides when a command that handles
  * thousands of files should give up instead of timing out on each of them. */
-#ifndef TOYSTORE_CLI_BACKUP_STORE_IO_H
-#define TOYSTORE_CLI_BACKUP_STORE_IO_H
+#ifndef TOYSTORE_CLI_CLIENT_STORE_IO_H
+#define TOYSTORE_CLI_CLIENT_STORE_IO_H
 
 #include "cli/backup/owned.h"
 #include "cli/backup/paths.h"

@@ -1,5 +1,5 @@
 /* Blocking access to the path API; see store_io.h. */
-#include "cli/backup/store_io.h"
+#include "cli/client/store_io.h"
 
 #include "cli/cli.h"
 #include "cli/mirror/overlay.h"
