@@ -11,9 +11,11 @@ mirror_decoder_sources = files(
 )
 mirror_sources = mirror_decoder_sources + files(
   'cuts.c',
+  'describe.c',
   'link.c',
   'overlay_open.c',
   'overlay_read.c',
+  'overwrite_option.c',
   'ranges.c',
   'receivers.c',
   'run.c',

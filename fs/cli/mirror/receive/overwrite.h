@@ -21,10 +21,4 @@ struct source_record overwrite_check(const struct receiver *receiver, const stru
 void overwrite_store_record(const struct run *run, struct source_record record,
                             const struct source_record *known);
 
-/* Stops the run, and says that `command` needs --overwrite `code`, because of `cause`. */
-_Noreturn void overwrite_refuse(const struct run *run, const char *cause, uint32_t code,
-                                const char *command);
-/* Returns the message for a malformed value of --overwrite, or NULL. */
-const char *overwrite_usage_problem(const struct cli *cli);
-
 #endif

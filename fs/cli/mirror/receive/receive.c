@@ -1,10 +1,10 @@
 /* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
 #include "cli/backup/passes.h"
 #include "cli/mirror/link.h"
+#include "cli/mirror/overwrite_option.h"
 #include "cli/mirror/receive/admit.h"
 #include "cli/mirror/receive/lost.h"
 #include "cli/mirror/receive/notes.h"
-#include "cli/mirror/receive/overwrite.h"
 #include "cli/mirror/receive/receiver_lock.h"
 #include "cli/mirror/receive/stage.h"
 #include "fs/core/store/keys.h"

@@ -1,8 +1,8 @@
 /* Plans the return to the last cut; see repairs.h. */
 #include "cli/mirror/receive/repairs.h"
 
+#include "cli/mirror/describe.h"
 #include "cli/mirror/receive/lost.h"
-#include "cli/mirror/send/diff.h"
 
 #include <stdlib.h>
 
@@ -16,7 +16,7 @@ struct addition {
 struct repairer {
     const struct audit *audit;
     struct scanned_tree *base;
-    struct diff of_base, of_live; /* the items, by the entries of these two trees */
+    struct plan_item *of_base, *of_live; /* by the entries of these two trees */
     /* For each primary of the base: */
     bool *lost;
     uint32_t *substitutes; /* the live primary that takes the place of a lost one, or TREE_NONE */
@@ -35,9 +35,9 @@ static uint32_t take_substitute(struct repairer *repairer, const char *below)
         !S_ISREG(live->entries[found].attr.mode) || repairer->audit->objects[found] != TREE_NONE)
         return TREE_NONE;
     found = live->entries[found].primary;
-    if (repairer->of_live.items[found].described)
+    if (repairer->of_live[found].described)
         return TREE_NONE;
-    repairer->of_live.items[found] =
+    repairer->of_live[found] =
         (struct plan_item){.origin = TREE_NONE, .basis = TREE_NONE, .described = true};
     char *path = path_join(run->directory, below);
     report_path(path, "the last cut's version is lost on the receiver, so the file that has "
@@ -50,7 +50,7 @@ static void give_up_file(struct repairer *repairer, uint32_t entry)
 {
     char *path = tree_path(&repairer->base->tree, entry, "");
     repairer->lost[entry] = true;
-    repairer->of_base.items[entry].described = false;
+    repairer->of_base[entry].described = false;
     repairer->substitutes[entry] = take_substitute(repairer, path);
     if (repairer->substitutes[entry] == TREE_NONE)
         lost_report(repairer->base, entry);
@@ -94,7 +94,7 @@ static void decide(struct repairer *repairer)
             continue;
         bool is_gone = repairer->audit->instances[i] == TREE_NONE;
         bool is_copied = is_gone && S_ISREG(tree->entries[i].attr.mode);
-        repairer->of_base.items[i] =
+        repairer->of_base[i] =
             (struct plan_item){.origin = is_gone ? TREE_NONE : i,
                                .basis = is_copied ? i : TREE_NONE,
                                .described = is_gone || repairer->audit->altered[i]};
@@ -127,12 +127,12 @@ static void encode(const struct repairer *repairer, struct buf *out)
     struct tree tree;
     tree_init(&tree);
     tree.entries[TREE_TOP].attr = base->entries[TREE_TOP].attr;
-    items[TREE_TOP] = repairer->of_base.items[TREE_TOP];
+    items[TREE_TOP] = repairer->of_base[TREE_TOP];
     numbers[TREE_TOP] = TREE_TOP;
     for (uint32_t i = 1;; i++) {
         for (; added < end && precedes(added, base, i); added++)
             items[tree_add(&tree, numbers[added->parent], slice_str(added->name),
-                           live->entries[added->file].attr)] = repairer->of_live.items[added->file];
+                           live->entries[added->file].attr)] = repairer->of_live[added->file];
         if (i == base->count)
             break;
         const struct tree_entry *entry = &base->entries[i];
@@ -143,8 +143,7 @@ static void encode(const struct repairer *repairer, struct buf *out)
         numbers[i] = tree_add(&tree, numbers[entry->parent], slice_str(entry->name),
                               is_lost ? live->entries[substitute].attr : entry->attr);
         tree.entries[numbers[i]].primary = numbers[entry->primary];
-        items[numbers[i]] =
-            is_lost ? repairer->of_live.items[substitute] : repairer->of_base.items[i];
+        items[numbers[i]] = is_lost ? repairer->of_live[substitute] : repairer->of_base[i];
     }
     plan_encode(base, &tree, items, out);
     tree_free(&tree);
@@ -155,19 +154,21 @@ static void encode(const struct repairer *repairer, struct buf *out)
 void repairs_encode(const struct audit *audit, struct buf *out)
 {
     struct scanned_tree *base = audit->goal->base;
+    struct arena arena = {0};
     struct repairer repairer = {.audit = audit,
                                 .base = base,
-                                .of_base.items = plan_items_unchanged(&base->tree),
-                                .of_live.items = plan_items_unchanged(&audit->found->tree),
+                                .of_base = plan_items_unchanged(&base->tree),
+                                .of_live = plan_items_unchanged(&audit->found->tree),
                                 .lost = base_alloc(base->tree.count * sizeof(bool)),
                                 .substitutes = tree_new_table(&base->tree)};
     decide(&repairer);
     find_additions(&repairer);
-    diff_describe(&repairer.of_base, base);
-    diff_describe(&repairer.of_live, audit->found);
+    describe_items(repairer.of_base, base, &arena);
+    describe_items(repairer.of_live, audit->found, &arena);
     encode(&repairer, out);
-    diff_free(&repairer.of_base);
-    diff_free(&repairer.of_live);
+    arena_free(&arena);
+    free(repairer.of_base);
+    free(repairer.of_live);
     free(repairer.lost);
     free(repairer.additions);
     free(repairer.substitutes);

@@ -1,6 +1,7 @@
 /* Compares two snapshots; see diff.h. */
 #include "cli/mirror/send/diff.h"
 
+#include "cli/mirror/describe.h"
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/window.h"
 #include "fs/core/store/keys.h"
@@ -156,49 +157,12 @@ void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const stru
     pair_all(&differ);
     decide_by_versions(&differ, &olds, &news);
     decide_by_reading(&differ, &olds, &news);
-    diff_describe(ret, new);
+    describe_items(ret->items, new, &ret->arena);
     free(olds.items);
     free(news.items);
     free(differ.copies);
     free(differ.earlier);
     free(differ.later);
-}
-
-/* ---- descriptions ---- */
-
-static struct slice read_target(struct scanned_tree *scanned, uint32_t entry,
-                                const struct reply *inspected, struct arena *arena)
-{
-    struct reply reply = {0};
-    vfs_readlink(vfs_of(inspected->node), (struct vfs_path){.at = inspected->node}, reply_store,
-                 &reply);
-    scanned_tree_wait(scanned, &reply, &scanned->tree, entry);
-    struct slice target = arena_copy(arena, slice_str(reply.text));
-    reply_clear(&reply);
-    return target;
-}
-
-void diff_describe(struct diff *diff, struct scanned_tree *scanned)
-{
-    struct entry_list unread = {0};
-    struct inspector inspector = {.scanned = scanned, .entries = &unread};
-    for (uint32_t i = 0; i < scanned->tree.count; i++) {
-        const struct tree_entry *entry = &scanned->tree.entries[i];
-        /* The first extended attribute of a regular file gives it a file record. */
-        bool has_none = S_ISREG(entry->attr.mode) && !entry->identity.has_record;
-        if (diff->items[i].described && diff->items[i].xattrs.data == NULL && !has_none)
-            entry_list_add(&unread, i);
-    }
-    for (size_t i = 0; i < unread.count; i++) {
-        struct reply *reply = inspector_next(&inspector);
-        struct plan_item *item = &diff->items[unread.items[i]];
-        scanned_tree_wait(scanned, reply, &scanned->tree, unread.items[i]);
-        item->xattrs = plan_xattrs_encode(&diff->arena, reply->xattrs, reply->count);
-        if (S_ISLNK(reply->attr.st_mode) && item->origin == TREE_NONE)
-            item->target = read_target(scanned, unread.items[i], reply, &diff->arena);
-    }
-    inspector_end(&inspector);
-    free(unread.items);
 }
 
 void diff_free(struct diff *diff)

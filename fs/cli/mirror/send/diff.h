@@ -19,8 +19,6 @@ struct diff {
  * refer. Where that copy differs, files are sent whole. The caller frees *ret. */
 void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
                   struct diff *ret);
-/* Reads the extended attributes and link targets of the described items from `scanned`. */
-void diff_describe(struct diff *diff, struct scanned_tree *scanned);
 void diff_free(struct diff *diff);
 
 #endif

@@ -6,7 +6,7 @@
 #include "cli/backup/passes.h"
 #include "cli/client/loss_guard.h"
 #include "cli/mirror/cuts.h"
-#include "cli/mirror/receive/overwrite.h"
+#include "cli/mirror/overwrite_option.h"
 #include "cli/mirror/send/send_files.h"
 #include "cli/mirror/send/state_file.h"
 #include "cli/parse/size.h"

@@ -1,0 +1,12 @@
+/* Completes the items of a plan with what a scan does not read. */
+#ifndef TOYSTORE_CLI_MIRROR_DESCRIBE_H
+#define TOYSTORE_CLI_MIRROR_DESCRIBE_H
+
+#include "cli/mirror/format/plan.h"
+#include "cli/mirror/scanned_tree.h"
+
+/* Reads the extended attributes and link targets of the described items. `items` has one item for
+ * each entry of `scanned`, and borrows from `arena` afterwards. */
+void describe_items(struct plan_item *items, struct scanned_tree *scanned, struct arena *arena);
+
+#endif
