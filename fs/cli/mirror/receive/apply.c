@@ -11,27 +11,72 @@
 
 #include <stdlib.h>
 
+/* What happens to an entry of the directory. */
+struct move {
+    struct plan_id slot;        /* the slot that it has or moves to, or none */
+    struct found_id next_spare; /* see struct supply */
+    bool touched;               /* a directory whose entries have changed */
+};
+
+/* How an entry of the plan gets its object. */
+struct supply {
+    struct found_id
+        spare;   /* of a primary: the first of its entries that have neither place nor slot */
+    bool linked; /* of a primary: it has several names */
+    bool filled; /* it is in its place, or its slot has or will have the object */
+};
+
 struct applier {
     const struct audit *audit;
     const struct plan *plan;
-    struct scanned_tree *scanned;
+    struct found_tree found;
+    struct plan_tree wanted;
     struct vfs *vfs;
     struct window window;
-    bool *linked; /* for each primary of the plan: it has several names */
-    /* For each entry of the scanned tree: */
-    uint32_t *slots; /* the slot that it has or moves to, or TREE_NONE */
-    bool *touched;   /* a directory whose entries have changed */
+    struct move *moves;
+    struct supply *supplies;
 };
 
-static struct vfs_path name_of(const struct applier *applier, uint32_t found)
+static struct move *move_of(const struct applier *applier, struct found_id entry)
 {
-    const struct tree_entry *entry = &applier->scanned->tree.entries[found];
-    return scanned_tree_child(applier->scanned, entry->parent, entry->name);
+    return &applier->moves[found_row(applier->found, entry)];
+}
+
+static struct supply *supply_of(const struct applier *applier, struct plan_id entry)
+{
+    return &applier->supplies[plan_row(applier->wanted, entry)];
+}
+
+/* `name` may be NULL for the directory itself. */
+static struct vfs_path path_in(const struct applier *applier, struct found_id directory,
+                               const char *name)
+{
+    /* Without a node, the path would begin at the root of the store. */
+    assert(found_entry(applier->found, directory)->node != NULL);
+    return scanned_tree_child(applier->audit->found, directory.at, name);
+}
+
+static struct vfs_path name_of(const struct applier *applier, struct found_id entry)
+{
+    assert(!found_same(entry, found_top()));
+    return path_in(applier, found_parent(applier->found, entry),
+                   found_entry(applier->found, entry)->name);
 }
 
 static struct vfs_path in_staging(const struct applier *applier, const struct short_name *slot)
 {
-    return scanned_tree_child(applier->scanned, applier->audit->staging, slot->text);
+    return path_in(applier, applier->audit->staging, slot->text);
+}
+
+/* Both return the reply for one more call, whose failure names the entry. */
+static struct reply *call_for_found(struct applier *applier, struct found_id entry)
+{
+    return window_add(&applier->window, applier->found.tree, entry.at);
+}
+
+static struct reply *call_for_wanted(struct applier *applier, struct plan_id entry)
+{
+    return window_add(&applier->window, applier->wanted.tree, entry.at);
 }
 
 /* Waits for the calls so far if the next or the last one must run alone. Changes to the names of
@@ -42,74 +87,87 @@ static void settle_if(struct applier *applier, bool alone)
         window_drain(&applier->window);
 }
 
-static bool moves_alone(const struct applier *applier, uint32_t wanted)
+static bool moves_alone(const struct applier *applier, struct plan_id entry)
 {
-    const struct tree *tree = &applier->plan->tree;
-    return tree_is_directory(tree, wanted) || applier->linked[tree->entries[wanted].primary];
+    return plan_is_directory(applier->wanted, entry) ||
+           supply_of(applier, plan_primary(applier->wanted, entry))->linked;
 }
 
 /* ---- gather ---- */
+
+/* Returns true if an entry neither stays where it is nor moves. */
+static bool is_spare(const struct applier *applier, struct found_id entry)
+{
+    return !plan_exists(audit_of_found(applier->audit, entry)->place) &&
+           !plan_exists(move_of(applier, entry)->slot);
+}
+
+static void assign_slot(struct applier *applier, struct found_id entry, struct plan_id slot)
+{
+    assert(!plan_exists(move_of(applier, entry)->slot) && !supply_of(applier, slot)->filled);
+    assert(plan_same(audit_object(applier->audit, entry), plan_primary(applier->wanted, slot)));
+    move_of(applier, entry)->slot = slot;
+    supply_of(applier, slot)->filled = true;
+}
 
 /* Chooses an entry for each slot: the one that is there, or one that has a name that it must lose.
  * Fills the other slots with new hard links, while all entries still have their audited names. */
 static void assign_slots(struct applier *applier)
 {
     const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->scanned->tree, *wanted = &applier->plan->tree;
-    uint32_t *spares = tree_new_table(wanted), *next_spares = tree_new_table(found);
-    bool *filled = base_copy(audit->present, wanted->count * sizeof(bool));
-    for (uint32_t i = 1; i < wanted->count; i++) {
-        uint32_t there =
-            filled[i] ? TREE_NONE : tree_child(found, audit->staging, staging_slot(i).text);
-        if (there != TREE_NONE && audit->objects[there] == wanted->entries[i].primary) {
-            applier->slots[there] = i;
-            filled[i] = true;
-        }
-    }
-    for (uint32_t i = 1; i < found->count; i++) {
-        uint32_t object = audit->objects[i];
-        if (object != TREE_NONE && audit->places[i] == TREE_NONE &&
-            applier->slots[i] == TREE_NONE) {
-            next_spares[i] = spares[object];
-            spares[object] = i;
-        }
-    }
-    for (uint32_t i = 1; i < wanted->count; i++) {
-        uint32_t object = wanted->entries[i].primary, spare = spares[object];
-        if (filled[i])
+    struct plan_tree wanted = applier->wanted;
+    for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
+        if (supply_of(applier, id)->filled)
             continue;
-        if (spare != TREE_NONE) {
-            applier->slots[spare] = i;
-            spares[object] = next_spares[spare];
+        struct found_id there =
+            found_child(applier->found, audit->staging, staging_slot(id.at).text);
+        if (found_exists(there) && plan_same(audit_object(audit, there), plan_primary(wanted, id)))
+            assign_slot(applier, there, id);
+    }
+    for (struct found_id id = {1}; id.at < found_count(applier->found); id.at++) {
+        if (!plan_exists(audit_object(audit, id)) || !is_spare(applier, id))
+            continue;
+        struct supply *object = supply_of(applier, audit_object(audit, id));
+        move_of(applier, id)->next_spare = object->spare;
+        object->spare = id;
+    }
+    for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
+        struct supply *object = supply_of(applier, plan_primary(wanted, id));
+        if (supply_of(applier, id)->filled)
+            continue;
+        if (found_exists(object->spare)) {
+            assign_slot(applier, object->spare, id);
+            object->spare = move_of(applier, object->spare)->next_spare;
             continue;
         }
-        struct short_name slot = staging_slot(i);
-        vfs_link(applier->vfs, name_of(applier, audit->instances[object]),
+        struct short_name slot = staging_slot(id.at);
+        assert(
+            !plan_is_directory(wanted, id)); /* its instance is in place, in its slot, or spare */
+        vfs_link(applier->vfs, name_of(applier, audit_instance(audit, id)),
                  in_staging(applier, &slot), VFS_EXCLUSIVE, reply_store,
-                 window_add(&applier->window, wanted, i));
+                 call_for_wanted(applier, id));
         window_drain(&applier->window);
+        supply_of(applier, id)->filled = true;
     }
-    free(spares);
-    free(next_spares);
-    free(filled);
 }
 
 static void gather(struct applier *applier)
 {
-    const struct tree *found = &applier->scanned->tree;
     assign_slots(applier);
-    for (uint32_t i = found->count; i-- > 1;) {
-        const struct tree_entry *entry = &found->entries[i];
-        if (applier->slots[i] == TREE_NONE)
+    for (struct found_id id = {found_count(applier->found)}; id.at-- > 1;) {
+        struct plan_id target = move_of(applier, id)->slot;
+        struct found_id parent = found_parent(applier->found, id);
+        if (!plan_exists(target))
             continue;
-        struct short_name slot = staging_slot(applier->slots[i]);
-        if (entry->parent == applier->audit->staging && strcmp(entry->name, slot.text) == 0)
+        struct short_name slot = staging_slot(target.at);
+        if (found_same(parent, applier->audit->staging) &&
+            strcmp(found_entry(applier->found, id)->name, slot.text) == 0)
             continue;
-        applier->touched[entry->parent] = true;
-        settle_if(applier, moves_alone(applier, applier->slots[i]));
-        vfs_rename(applier->vfs, name_of(applier, i), in_staging(applier, &slot), reply_store,
-                   window_add(&applier->window, found, i));
-        settle_if(applier, moves_alone(applier, applier->slots[i]));
+        move_of(applier, parent)->touched = true;
+        settle_if(applier, moves_alone(applier, target));
+        vfs_rename(applier->vfs, name_of(applier, id), in_staging(applier, &slot), reply_store,
+                   call_for_found(applier, id));
+        settle_if(applier, moves_alone(applier, target));
     }
     window_drain(&applier->window);
 }
@@ -118,33 +176,32 @@ static void gather(struct applier *applier)
 
 /* Returns true if another file will be renamed over this one, so that readers never miss the name.
  */
-static bool is_replaced(const struct applier *applier, uint32_t number)
+static bool is_replaced(const struct applier *applier, struct found_id id)
 {
-    const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->scanned->tree, *wanted = &applier->plan->tree;
-    const struct tree_entry *entry = &found->entries[number];
-    uint32_t comes = tree_child(wanted, audit->objects[entry->parent], entry->name);
-    if (comes == TREE_NONE || tree_is_directory(found, number) || tree_is_directory(wanted, comes))
+    const struct tree_entry *entry = found_entry(applier->found, id);
+    struct plan_id directory = audit_object(applier->audit, found_parent(applier->found, id));
+    struct plan_id comes = plan_child(applier->wanted, directory, entry->name);
+    if (!plan_exists(comes) || found_is_directory(applier->found, id) ||
+        plan_is_directory(applier->wanted, comes))
         return false;
     const struct tree_entry *other =
-        &found->entries[audit->instances[wanted->entries[comes].primary]];
+        found_entry(applier->found, audit_instance(applier->audit, comes));
     return !op_equal(&other->identity.file, &entry->identity.file);
 }
 
 static void remove_surplus(struct applier *applier, bool directories)
 {
-    const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->scanned->tree;
-    for (uint32_t i = found->count; i-- > 1;) {
-        if (tree_is_directory(found, i) != directories || i == audit->staging ||
-            audit->places[i] != TREE_NONE || applier->slots[i] != TREE_NONE ||
-            is_replaced(applier, i))
+    struct found_tree found = applier->found;
+    for (struct found_id id = {found_count(found)}; id.at-- > 1;) {
+        if (found_is_directory(found, id) != directories ||
+            found_same(id, applier->audit->staging) || !is_spare(applier, id) ||
+            is_replaced(applier, id))
             continue;
-        bool alone = directories || found->entries[i].primary != i;
-        applier->touched[found->entries[i].parent] = true;
+        bool alone = directories || !found_is_primary(found, id);
+        move_of(applier, found_parent(found, id))->touched = true;
         settle_if(applier, alone);
-        vfs_remove(applier->vfs, name_of(applier, i), VFS_REMOVE, NULL, reply_store,
-                   window_add(&applier->window, found, i));
+        vfs_remove(applier->vfs, name_of(applier, id), VFS_REMOVE, NULL, reply_store,
+                   call_for_found(applier, id));
         settle_if(applier, alone);
     }
     window_drain(&applier->window);
@@ -153,34 +210,35 @@ static void remove_surplus(struct applier *applier, bool directories)
 /* ---- attach ---- */
 
 /* Lets a directory take a transient file. `backup --at` then knows that it may omit files. */
-static void admit_transient(struct applier *applier, uint32_t wanted, uint32_t directory)
+static void admit_transient(struct applier *applier, struct plan_id id, struct found_id directory)
 {
-    const struct tree *tree = &applier->plan->tree;
-    const struct tree_entry *found = applier->scanned->tree.entries;
-    uint32_t instance = applier->audit->instances[tree->entries[wanted].primary];
-    if (!file_is_transient(found[instance].identity.file.sequence) ||
-        vfs_may_have_transient_files(found[directory].node))
+    const struct tree_entry *instance =
+        found_entry(applier->found, audit_instance(applier->audit, id));
+    if (!file_is_transient(instance->identity.file.sequence) ||
+        vfs_may_have_transient_files(found_entry(applier->found, directory)->node))
         return;
-    vfs_set_snapshots(applier->vfs, scanned_tree_path(applier->scanned, directory), true,
-                      reply_store, window_add(&applier->window, tree, wanted));
+    vfs_set_snapshots(applier->vfs, path_in(applier, directory, NULL), true, reply_store,
+                      call_for_wanted(applier, id));
     window_drain(&applier->window);
 }
 
 static void attach(struct applier *applier, bool directories)
 {
-    const struct tree *wanted = &applier->plan->tree;
-    for (uint32_t i = 1; i < wanted->count; i++) {
-        if (applier->audit->present[i] || tree_is_directory(wanted, i) != directories)
+    struct plan_tree wanted = applier->wanted;
+    for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
+        assert(supply_of(applier, id)->filled);
+        if (audit_of_plan(applier->audit, id)->present ||
+            plan_is_directory(wanted, id) != directories)
             continue;
-        uint32_t directory = applier->audit->instances[wanted->entries[i].parent];
-        struct short_name slot = staging_slot(i);
-        applier->touched[directory] = true;
-        admit_transient(applier, i, directory);
-        settle_if(applier, moves_alone(applier, i));
+        struct found_id directory = audit_instance(applier->audit, plan_parent(wanted, id));
+        struct short_name slot = staging_slot(id.at);
+        move_of(applier, directory)->touched = true;
+        admit_transient(applier, id, directory);
+        settle_if(applier, moves_alone(applier, id));
         vfs_rename(applier->vfs, in_staging(applier, &slot),
-                   scanned_tree_child(applier->scanned, directory, wanted->entries[i].name),
-                   reply_store, window_add(&applier->window, wanted, i));
-        settle_if(applier, moves_alone(applier, i));
+                   path_in(applier, directory, plan_entry(wanted, id)->name), reply_store,
+                   call_for_wanted(applier, id));
+        settle_if(applier, moves_alone(applier, id));
     }
     window_drain(&applier->window);
 }
@@ -189,35 +247,37 @@ static void attach(struct applier *applier, bool directories)
 
 /* Returns the path of an object of the plan. `attached` says whether the slots have been emptied.
  */
-static struct vfs_path object_path(const struct applier *applier, uint32_t object, bool attached,
-                                   struct short_name *slot)
+static struct vfs_path object_path(const struct applier *applier, struct plan_id object,
+                                   bool attached, struct short_name *slot)
 {
-    const struct tree_entry *entry = &applier->plan->tree.entries[object];
-    const uint32_t *instances = applier->audit->instances;
-    if (S_ISDIR(entry->attr.mode))
-        return scanned_tree_path(applier->scanned, instances[object]);
-    if (attached || applier->audit->present[object])
-        return scanned_tree_child(applier->scanned, instances[entry->parent], entry->name);
-    *slot = staging_slot(object);
+    const struct audit *audit = applier->audit;
+    struct plan_tree wanted = applier->wanted;
+    if (plan_is_directory(wanted, object))
+        return path_in(applier, audit_instance(audit, object), NULL);
+    if (attached || audit_of_plan(audit, object)->present)
+        return path_in(applier, audit_instance(audit, plan_parent(wanted, object)),
+                       plan_entry(wanted, object)->name);
+    *slot = staging_slot(object.at);
     return in_staging(applier, slot);
 }
 
-static bool is_updated(const struct applier *applier, uint32_t object)
+static bool is_updated(const struct applier *applier, struct plan_id object)
 {
-    return applier->plan->items[object].described && !plan_creates(applier->plan, object);
+    return plan_item_of(applier->plan, object)->described &&
+           base_exists(plan_origin(applier->plan, object));
 }
 
-static void set_attributes(struct applier *applier, uint32_t object, bool attached)
+static void set_attributes(struct applier *applier, struct plan_id object, bool attached)
 {
     struct short_name slot;
     struct arena arena = {0};
     struct vfs_attributes attributes = {
         .set = VFS_SET_ATIME | VFS_SET_MTIME,
-        .attr = tree_attributes_to_stat(&applier->plan->tree.entries[object].attr)};
+        .attr = tree_attributes_to_stat(&plan_entry(applier->wanted, object)->attr)};
     if (!attached)
-        attributes = plan_attributes(applier->plan, object, &arena);
+        attributes = plan_attributes(applier->plan, object.at, &arena);
     vfs_set(applier->vfs, object_path(applier, object, attached, &slot), &attributes, reply_store,
-            window_add(&applier->window, &applier->plan->tree, object));
+            call_for_wanted(applier, object));
     arena_free(&arena);
 }
 
@@ -225,22 +285,22 @@ static void set_attributes(struct applier *applier, uint32_t object, bool attach
  * before their directories, so a directory never opens while something in it is still too open. */
 static void update_attributes(struct applier *applier)
 {
-    const struct tree *wanted = &applier->plan->tree;
-    for (uint32_t i = 0; i < wanted->count; i++)
-        if (wanted->entries[i].primary == i && is_updated(applier, i) &&
-            !tree_is_directory(wanted, i))
-            set_attributes(applier, i, false);
+    struct plan_tree wanted = applier->wanted;
+    for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++)
+        if (plan_is_primary(wanted, id) && is_updated(applier, id) &&
+            !plan_is_directory(wanted, id))
+            set_attributes(applier, id, false);
     window_drain(&applier->window);
-    uint32_t level = TREE_NONE; /* the last entry that is the parent of one in progress */
-    for (uint32_t i = wanted->count; i-- > 0;) {
-        if (i == level) {
+    struct plan_id level = plan_none(); /* the last entry that is the parent of one in progress */
+    for (struct plan_id id = {plan_count(wanted)}; id.at-- > 0;) {
+        if (plan_same(id, level)) {
             window_drain(&applier->window);
-            level = TREE_NONE;
+            level = plan_none();
         }
-        if (!tree_is_directory(wanted, i) || !is_updated(applier, i))
+        if (!plan_is_directory(wanted, id) || !is_updated(applier, id))
             continue;
-        set_attributes(applier, i, false);
-        level = level == TREE_NONE ? wanted->entries[i].parent : level;
+        set_attributes(applier, id, false);
+        level = plan_exists(level) ? level : plan_parent(wanted, id);
     }
     window_drain(&applier->window);
 }
@@ -248,40 +308,49 @@ static void update_attributes(struct applier *applier)
 static void finish(struct applier *applier)
 {
     const struct audit *audit = applier->audit;
-    const struct tree *found = &applier->scanned->tree, *wanted = &applier->plan->tree;
+    struct plan_tree wanted = applier->wanted;
     vfs_remove(applier->vfs, name_of(applier, audit->staging), VFS_RMDIR, NULL, reply_store,
-               window_add(&applier->window, found, audit->staging));
+               call_for_found(applier, audit->staging));
     window_drain(&applier->window);
-    applier->touched[TREE_TOP] = true;
+    move_of(applier, found_top())->touched = true;
     bool has_base = audit->goal->base->tree.entries[TREE_TOP].node != NULL;
-    for (uint32_t i = has_base || is_updated(applier, TREE_TOP) ? 0 : 1; i < wanted->count; i++) {
-        const struct tree_entry *entry = &wanted->entries[i];
-        if (entry->primary != i || (is_updated(applier, i) && !tree_is_directory(wanted, i)))
+    for (struct plan_id id = {has_base || is_updated(applier, plan_top()) ? 0 : 1};
+         id.at < plan_count(wanted); id.at++) {
+        if (!plan_is_primary(wanted, id) ||
+            (is_updated(applier, id) && !plan_is_directory(wanted, id)))
             continue;
-        const struct tree_attributes *old = &found->entries[audit->instances[i]].attr;
-        if (is_updated(applier, i) || applier->touched[audit->instances[i]] ||
-            old->mtime_ns != entry->attr.mtime_ns || old->atime_ns != entry->attr.atime_ns)
-            set_attributes(applier, i, true);
+        struct found_id instance = audit_instance(audit, id);
+        const struct tree_attributes *old = &found_entry(applier->found, instance)->attr;
+        const struct tree_attributes *new = &plan_entry(wanted, id)->attr;
+        if (is_updated(applier, id) || move_of(applier, instance)->touched ||
+            old->mtime_ns != new->mtime_ns || old->atime_ns != new->atime_ns)
+            set_attributes(applier, id, true);
     }
     window_drain(&applier->window);
 }
 
 void apply_plan(const struct audit *audit)
 {
-    const struct tree *found = &audit->found->tree, *wanted = &audit->goal->plan.tree;
+    struct found_tree found = {&audit->found->tree};
+    struct plan_tree wanted = plan_tree_of(&audit->goal->plan);
     struct applier applier = {.audit = audit,
                               .plan = &audit->goal->plan,
-                              .scanned = audit->found,
+                              .found = found,
+                              .wanted = wanted,
                               .vfs = audit->found->io.vfs,
                               .window.scanned = audit->found,
-                              .linked = base_alloc(wanted->count * sizeof(bool)),
-                              .slots = tree_new_table(found),
-                              .touched = base_alloc(found->count * sizeof(bool))};
-    for (uint32_t i = 0; i < wanted->count; i++) {
-        uint32_t object = wanted->entries[i].primary;
-        applier.linked[object] = object != i;
-        if (audit->instances[object] == TREE_NONE || audit->staging == TREE_NONE)
-            run_stop(EXIT_NO, tree_path(wanted, i, audit->found->path),
+                              .moves = base_alloc(found_count(found) * sizeof(struct move)),
+                              .supplies = base_alloc(plan_count(wanted) * sizeof(struct supply))};
+    assert(audit->mode == AUDIT_UNDER_WAY);
+    bool has_staging = found_exists(audit->staging) && found_is_directory(found, audit->staging);
+    for (struct found_id id = found_top(); id.at < found_count(found); id.at++)
+        *move_of(&applier, id) = (struct move){.slot = plan_none(), .next_spare = found_none()};
+    for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++) {
+        *supply_of(&applier, id) =
+            (struct supply){.spare = found_none(), .filled = audit_of_plan(audit, id)->present};
+        supply_of(&applier, plan_primary(wanted, id))->linked = !plan_is_primary(wanted, id);
+        if (!found_exists(audit_instance(audit, id)) || !has_staging)
+            run_stop(EXIT_NO, tree_path(wanted.tree, id.at, audit->found->path),
                      "was changed on the receiver during the run; stop the writer, and try again");
     }
     gather(&applier);
@@ -291,7 +360,6 @@ void apply_plan(const struct audit *audit)
     attach(&applier, true);
     attach(&applier, false);
     finish(&applier);
-    free(applier.linked);
-    free(applier.slots);
-    free(applier.touched);
+    free(applier.moves);
+    free(applier.supplies);
 }

@@ -11,16 +11,28 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-enum finding { FOUND_UNKNOWN, FOUND_INTACT, FOUND_ALTERED, FOUND_MODIFIED };
+enum finding { FINDING_UNKNOWN, FINDING_INTACT, FINDING_ALTERED, FINDING_MODIFIED };
+
+/* What the audit needs to know about an entry of the directory only while it runs. */
+struct evidence {
+    struct base_id origin; /* its primary in the base, or none */
+    enum finding finding;  /* FINDING_UNKNOWN unless it has an origin or was staged */
+};
 
 struct auditor {
     struct audit *audit;
-    const struct tree *found, *base, *wanted;
+    const struct plan *plan;
+    struct found_tree found;
+    struct base_tree base;
+    struct plan_tree wanted;
     struct map staged; /* FILEID -> struct staged */
-    /* For each entry of `found`: */
-    uint32_t *origins; /* its primary in the base, or TREE_NONE */
-    uint8_t *findings; /* enum finding */
+    struct evidence *evidence;
 };
+
+static struct evidence *evidence_of(const struct auditor *auditor, struct found_id entry)
+{
+    return &auditor->evidence[found_row(auditor->found, entry)];
+}
 
 static void note_change(struct audit *audit, const struct tree *tree, uint32_t entry,
                         const char *what)
@@ -39,38 +51,39 @@ static void note_change(struct audit *audit, const struct tree *tree, uint32_t e
 
 static bool has_base(const struct auditor *auditor)
 {
-    return auditor->base->entries[TREE_TOP].node != NULL;
+    return base_entry(auditor->base, base_top())->node != NULL;
 }
 
-static const struct staged *staged_as(const struct auditor *auditor, uint32_t entry)
+static const struct staged *staged_as(const struct auditor *auditor, struct found_id entry)
 {
     struct op_key room;
     return map_get(&auditor->staged,
-                   op_key_of(&room, &auditor->found->entries[entry].identity.file));
+                   op_key_of(&room, &found_entry(auditor->found, entry)->identity.file));
 }
 
 /* ---- identities ---- */
 
 static void identify(struct auditor *auditor)
 {
-    struct audit *audit = auditor->audit;
-    const struct plan *plan = &audit->goal->plan;
     struct map index = {0};
-    auditor->origins[TREE_TOP] = audit->objects[TREE_TOP] = TREE_TOP;
-    auditor->findings[TREE_TOP] = FOUND_INTACT;
-    for (uint32_t i = 1; i < auditor->found->count; i++) {
-        const struct tree_entry *entry = &auditor->found->entries[i];
-        const struct staged *staged = staged_as(auditor, i);
-        if (staged && tree_same_kind(entry, &auditor->wanted->entries[staged->entry])) {
-            audit->objects[i] = staged->entry;
-        } else {
-            uint32_t origin =
-                tree_find_file(auditor->base, &index, auditor->origins[entry->parent], entry);
-            auditor->origins[i] = origin;
-            audit->objects[i] = origin == TREE_NONE ? TREE_NONE : plan->successors[origin];
+    *audit_of_found(auditor->audit, found_top()) = (struct audit_of_found){plan_top(), plan_none()};
+    *evidence_of(auditor, found_top()) = (struct evidence){base_top(), FINDING_INTACT};
+    for (struct found_id id = {1}; id.at < found_count(auditor->found); id.at++) {
+        const struct tree_entry *entry = found_entry(auditor->found, id);
+        const struct staged *staged = staged_as(auditor, id);
+        struct plan_id object = {staged ? staged->entry : TREE_NONE};
+        struct base_id origin = base_none();
+        assert(!staged || plan_creates(auditor->plan, object.at));
+        if (!staged || !tree_same_kind(entry, plan_entry(auditor->wanted, object))) {
+            struct base_id directory =
+                evidence_of(auditor, found_parent(auditor->found, id))->origin;
+            origin.at = tree_find_file(auditor->base.tree, &index, directory.at, entry);
+            object = plan_successor(auditor->plan, origin);
         }
-        if (audit->objects[i] != TREE_NONE || auditor->origins[i] != TREE_NONE)
-            auditor->findings[i] = FOUND_INTACT;
+        bool is_known = plan_exists(object) || base_exists(origin);
+        *audit_of_found(auditor->audit, id) = (struct audit_of_found){object, plan_none()};
+        *evidence_of(auditor, id) =
+            (struct evidence){origin, is_known ? FINDING_INTACT : FINDING_UNKNOWN};
     }
     map_free(&index);
 }
@@ -84,29 +97,30 @@ struct allowed {
     bool old_xattrs, new_xattrs;
 };
 
-static struct allowed allowed_for(const struct auditor *auditor, uint32_t entry)
+static struct allowed allowed_for(const struct auditor *auditor, struct found_id entry)
 {
-    const struct audit *audit = auditor->audit;
-    uint32_t origin = auditor->origins[entry], object = audit->objects[entry];
-    bool is_new = object != TREE_NONE && audit->goal->plan.items[object].described;
-    bool is_old = origin != TREE_NONE && (!is_new || audit->mode == AUDIT_UNDER_WAY);
-    const struct tree_attributes *first =
-        is_old ? &auditor->base->entries[origin].attr : &auditor->wanted->entries[object].attr;
-    return (struct allowed){first, is_new ? &auditor->wanted->entries[object].attr : first, is_old,
-                            is_new};
+    struct base_id origin = evidence_of(auditor, entry)->origin;
+    struct plan_id object = audit_object(auditor->audit, entry);
+    bool is_new = plan_exists(object) && plan_item_of(auditor->plan, object)->described;
+    bool is_old = base_exists(origin) && (!is_new || auditor->audit->mode == AUDIT_UNDER_WAY);
+    assert(is_old || is_new);
+    const struct tree_attributes *first = is_old ? &base_entry(auditor->base, origin)->attr
+                                                 : &plan_entry(auditor->wanted, object)->attr;
+    return (struct allowed){first, is_new ? &plan_entry(auditor->wanted, object)->attr : first,
+                            is_old, is_new};
 }
 
 static enum finding judge_attributes(const struct tree_attributes *found, struct allowed allowed)
 {
     const struct tree_attributes *old = allowed.old, *new = allowed.new;
     if (found->size != new->size)
-        return FOUND_MODIFIED;
+        return FINDING_MODIFIED;
     bool fits = (found->mode == old->mode || found->mode == new->mode) &&
                 (found->uid == old->uid || found->uid == new->uid) &&
                 (found->gid == old->gid || found->gid == new->gid) &&
                 (S_ISDIR(found->mode) || found->mtime_ns == old->mtime_ns ||
                  found->mtime_ns == new->mtime_ns);
-    return fits ? FOUND_INTACT : FOUND_ALTERED;
+    return fits ? FINDING_INTACT : FINDING_ALTERED;
 }
 
 static bool has_xattr(const struct vfs_xattr *xattrs, size_t count, const struct vfs_xattr *wanted)
@@ -117,15 +131,15 @@ static bool has_xattr(const struct vfs_xattr *xattrs, size_t count, const struct
     return false;
 }
 
-static bool xattrs_fit(const struct auditor *auditor, uint32_t entry, const struct reply *found,
-                       const struct reply *old)
+static bool xattrs_fit(const struct auditor *auditor, struct found_id entry,
+                       const struct reply *found, const struct reply *old)
 {
     struct allowed allowed = allowed_for(auditor, entry);
     struct arena arena = {0};
     struct vfs_attributes new = {0};
     size_t old_count = allowed.old_xattrs && old ? old->count : 0;
     if (allowed.new_xattrs)
-        new = plan_attributes(&auditor->audit->goal->plan, auditor->audit->objects[entry], &arena);
+        new = plan_attributes(auditor->plan, audit_object(auditor->audit, entry).at, &arena);
     bool mixed = allowed.old_xattrs && allowed.new_xattrs;
     bool fit = mixed || found->count == old_count + new.xattr_count;
     for (size_t i = 0; fit && i < found->count; i++) {
@@ -142,25 +156,26 @@ static bool xattrs_fit(const struct auditor *auditor, uint32_t entry, const stru
 static void judge_listed(struct auditor *auditor, struct entry_list *unread,
                          struct entry_list *origins)
 {
-    for (uint32_t i = 0; i < auditor->found->count; i++) {
-        const struct tree_entry *entry = &auditor->found->entries[i];
-        uint32_t origin = auditor->origins[i];
-        if (entry->primary != i || auditor->findings[i] == FOUND_UNKNOWN)
+    for (struct found_id id = found_top(); id.at < found_count(auditor->found); id.at++) {
+        const struct tree_entry *entry = found_entry(auditor->found, id);
+        struct evidence *evidence = evidence_of(auditor, id);
+        struct base_id origin = evidence->origin;
+        if (!found_is_primary(auditor->found, id) || evidence->finding == FINDING_UNKNOWN)
             continue;
-        struct allowed allowed = allowed_for(auditor, i);
-        if (i == TREE_TOP && !has_base(auditor) && allowed.old_xattrs)
+        struct allowed allowed = allowed_for(auditor, id);
+        if (found_same(id, found_top()) && !has_base(auditor) && allowed.old_xattrs)
             continue; /* it has whatever it had before the first run */
-        auditor->findings[i] = (uint8_t)judge_attributes(&entry->attr, allowed);
-        const struct toystore_op *known = origin == TREE_NONE
-                                              ? &staged_as(auditor, i)->version
-                                              : &auditor->base->entries[origin].identity.version;
-        bool is_due = origin != TREE_NONE && !allowed.old_xattrs;
-        if (auditor->findings[i] == FOUND_MODIFIED ||
+        evidence->finding = judge_attributes(&entry->attr, allowed);
+        const struct toystore_op *known = base_exists(origin)
+                                              ? &base_entry(auditor->base, origin)->identity.version
+                                              : &staged_as(auditor, id)->version;
+        bool is_due = base_exists(origin) && !allowed.old_xattrs;
+        if (evidence->finding == FINDING_MODIFIED ||
             (op_equal(known, &entry->identity.version) && !is_due))
             continue;
-        entry_list_add(unread, i);
-        if (origin != TREE_NONE && has_base(auditor))
-            entry_list_add(origins, origin);
+        entry_list_add(unread, id.at);
+        if (base_exists(origin) && has_base(auditor))
+            entry_list_add(origins, origin.at);
     }
 }
 
@@ -172,17 +187,18 @@ static void judge_objects(struct auditor *auditor)
     struct inspector old_files = {.scanned = audit->goal->base, .entries = &origins};
     judge_listed(auditor, &unread, &origins);
     for (size_t i = 0; i < unread.count; i++) {
-        uint32_t entry = unread.items[i], origin = auditor->origins[entry];
-        struct opened found = {audit->found, entry, inspector_next(&found_files)};
-        struct opened old = {audit->goal->base, origin, NULL};
-        if (origin != TREE_NONE && has_base(auditor))
+        struct found_id id = {unread.items[i]};
+        struct evidence *evidence = evidence_of(auditor, id);
+        struct opened found = {audit->found, id.at, inspector_next(&found_files)};
+        struct opened old = {audit->goal->base, evidence->origin.at, NULL};
+        if (base_exists(evidence->origin) && has_base(auditor))
             old.reply = inspector_next(&old_files);
-        if (S_ISREG(auditor->found->entries[entry].attr.mode) &&
+        if (S_ISREG(found_entry(auditor->found, id)->attr.mode) &&
             !(old.reply ? ranges_are_equal(found, old)
-                        : ranges_fingerprint(found) == staged_as(auditor, entry)->fingerprint))
-            auditor->findings[entry] = FOUND_MODIFIED;
-        else if (!xattrs_fit(auditor, entry, found.reply, old.reply))
-            auditor->findings[entry] = FOUND_ALTERED;
+                        : ranges_fingerprint(found) == staged_as(auditor, id)->fingerprint))
+            evidence->finding = FINDING_MODIFIED;
+        else if (!xattrs_fit(auditor, id, found.reply, old.reply))
+            evidence->finding = FINDING_ALTERED;
     }
     inspector_end(&found_files);
     inspector_end(&old_files);
@@ -192,98 +208,99 @@ static void judge_objects(struct auditor *auditor)
 
 /* ---- names ---- */
 
-static bool is_name_of(const struct tree *tree, uint32_t directory, const char *name,
-                       uint32_t primary)
-{
-    uint32_t entry = tree_child(tree, directory, name);
-    return entry != TREE_NONE && tree->entries[entry].primary == primary;
-}
-
 /* Records that an entry has the contents of one of the plan's objects, and perhaps one of its
  * names. */
-static void record_instance(struct auditor *auditor, uint32_t number, enum finding finding)
+static void record_instance(struct auditor *auditor, struct found_id id, enum finding finding)
 {
     struct audit *audit = auditor->audit;
-    const struct tree_entry *entry = &auditor->found->entries[number];
-    uint32_t object = audit->objects[number], directory = audit->objects[entry->parent];
-    const struct tree_attributes *wanted = &auditor->wanted->entries[object].attr;
-    audit->instances[object] = number;
-    audit->altered[object] = finding == FOUND_ALTERED;
-    audit->times_differ = audit->times_differ || entry->attr.mtime_ns != wanted->mtime_ns ||
-                          entry->attr.atime_ns != wanted->atime_ns;
-    if (number == TREE_TOP)
-        audit->places[number] = TREE_TOP;
-    else if (is_name_of(auditor->wanted, directory, entry->name, object))
-        audit->places[number] = tree_child(auditor->wanted, directory, entry->name);
-    if (audit->places[number] != TREE_NONE)
-        audit->present[audit->places[number]] = true;
+    const struct tree_entry *entry = found_entry(auditor->found, id);
+    struct plan_id object = audit_object(audit, id), place = plan_none();
+    struct plan_id directory = audit_object(audit, found_parent(auditor->found, id));
+    const struct tree_entry *wanted = plan_entry(auditor->wanted, object);
+    assert(plan_is_primary(auditor->wanted, object) && tree_same_kind(entry, wanted));
+    audit_of_plan(audit, object)->instance = id;
+    audit_of_plan(audit, object)->altered = finding == FINDING_ALTERED;
+    audit->times_differ = audit->times_differ || entry->attr.mtime_ns != wanted->attr.mtime_ns ||
+                          entry->attr.atime_ns != wanted->attr.atime_ns;
+    if (found_same(id, found_top()))
+        place = plan_top();
+    else if (plan_names(auditor->wanted, directory, entry->name, object))
+        place = plan_child(auditor->wanted, directory, entry->name);
+    audit_of_found(audit, id)->place = place;
+    if (plan_exists(place))
+        audit_of_plan(audit, place)->present = true;
 }
 
-static void check_name(struct auditor *auditor, uint32_t number)
+/* Returns true if an application of the plan explains why an entry is not in its place: it is in a
+ * slot, or still has its name of the base. */
+static bool is_on_its_way(const struct auditor *auditor, struct found_id id)
+{
+    struct found_id parent = found_parent(auditor->found, id);
+    return auditor->audit->mode == AUDIT_UNDER_WAY &&
+           (found_same(parent, auditor->audit->staging) ||
+            base_names(auditor->base, evidence_of(auditor, parent)->origin,
+                       found_entry(auditor->found, id)->name, evidence_of(auditor, id)->origin));
+}
+
+static void check_name(struct auditor *auditor, struct found_id id)
 {
     struct audit *audit = auditor->audit;
-    const struct tree *tree = auditor->found;
-    const struct tree_entry *entry = &tree->entries[number];
-    enum finding finding = auditor->findings[entry->primary];
-    bool in_staging = entry->parent == audit->staging;
-    if (finding == FOUND_MODIFIED)
-        audit->objects[number] = TREE_NONE;
-    if (audit->objects[number] != TREE_NONE)
-        record_instance(auditor, number, finding);
-    if (finding == FOUND_UNKNOWN) {
-        if (number != audit->staging && auditor->findings[entry->parent] != FOUND_UNKNOWN)
-            note_change(audit, tree, number, "created or replaced");
-    } else if (finding != FOUND_INTACT) {
-        note_change(audit, tree, number,
-                    finding == FOUND_MODIFIED ? "contents changed" : "attributes changed");
-    } else if (audit->places[number] == TREE_NONE &&
-               !(audit->mode == AUDIT_UNDER_WAY &&
-                 (in_staging || is_name_of(auditor->base, auditor->origins[entry->parent],
-                                           entry->name, auditor->origins[number])))) {
-        note_change(audit, tree, number, "renamed or linked");
+    struct found_tree found = auditor->found;
+    enum finding finding = evidence_of(auditor, found_primary(found, id))->finding;
+    if (finding == FINDING_MODIFIED)
+        audit_of_found(audit, id)->object = plan_none();
+    if (plan_exists(audit_object(audit, id)))
+        record_instance(auditor, id, finding);
+    if (finding == FINDING_UNKNOWN) {
+        if (!found_same(id, audit->staging) &&
+            evidence_of(auditor, found_parent(found, id))->finding != FINDING_UNKNOWN)
+            note_change(audit, found.tree, id.at, "created or replaced");
+    } else if (finding != FINDING_INTACT) {
+        note_change(audit, found.tree, id.at,
+                    finding == FINDING_MODIFIED ? "contents changed" : "attributes changed");
+    } else if (!plan_exists(audit_of_found(audit, id)->place) && !is_on_its_way(auditor, id)) {
+        note_change(audit, found.tree, id.at, "renamed or linked");
     }
 }
 
 /* Checks an entry of the plan that is not in its place. */
-static void check_missing(struct auditor *auditor, uint32_t number)
+static void check_missing(struct auditor *auditor, struct plan_id id)
 {
     struct audit *audit = auditor->audit;
-    const struct plan_item *items = audit->goal->plan.items;
-    const struct tree_entry *entry = &auditor->wanted->entries[number];
-    uint32_t directory = audit->instances[entry->parent];
-    bool exists = audit->instances[entry->primary] != TREE_NONE;
-    bool stays = is_name_of(auditor->base, items[entry->parent].origin, entry->name,
-                            items[entry->primary].origin);
+    const char *name = plan_entry(auditor->wanted, id)->name;
+    struct plan_id parent = plan_parent(auditor->wanted, id);
+    struct found_id directory = audit_instance(audit, parent);
+    bool exists = found_exists(audit_instance(audit, id));
+    bool stays = base_names(auditor->base, plan_origin(auditor->plan, parent), name,
+                            plan_origin(auditor->plan, plan_primary(auditor->wanted, id)));
     if (audit->mode == AUDIT_UNDER_WAY && exists && !stays)
         return;
     bool explained =
-        directory == TREE_NONE || tree_child(auditor->found, directory, entry->name) != TREE_NONE;
+        !found_exists(directory) || found_exists(found_child(auditor->found, directory, name));
     if (!explained || audit->change_count == 0)
-        note_change(audit, auditor->wanted, number, exists ? "moved away" : "deleted");
+        note_change(audit, auditor->wanted.tree, id.at, exists ? "moved away" : "deleted");
 }
 
 void audit_run(const struct goal *goal, struct scanned_tree *found, enum audit_mode mode,
                struct audit *ret)
 {
-    const struct tree *wanted = &goal->plan.tree;
-    struct short_name staging = staging_name(found->run->name.mirror);
+    struct auditor auditor = {.audit = ret,
+                              .plan = &goal->plan,
+                              .found = {&found->tree},
+                              .base = {&goal->base->tree},
+                              .wanted = plan_tree_of(&goal->plan),
+                              .evidence = base_alloc(found->tree.count * sizeof(struct evidence))};
     *ret = (struct audit){.goal = goal,
                           .found = found,
                           .mode = mode,
-                          .staging = mode == AUDIT_UNDER_WAY
-                                         ? tree_child(&found->tree, TREE_TOP, staging.text)
-                                         : TREE_NONE,
-                          .objects = tree_new_table(&found->tree),
-                          .places = tree_new_table(&found->tree),
-                          .instances = tree_new_table(wanted),
-                          .present = base_alloc(wanted->count * sizeof(bool)),
-                          .altered = base_alloc(wanted->count * sizeof(bool))};
-    struct auditor auditor = {.audit = ret,
-                              .found = &found->tree,
-                              .base = &goal->base->tree,
-                              .wanted = wanted,
-                              .origins = tree_new_table(&found->tree),
-                              .findings = base_alloc(found->tree.count)};
+                          .staging = found_none(),
+                          .of_found = base_alloc(found->tree.count * sizeof *ret->of_found),
+                          .of_plan = base_alloc(goal->plan.tree.count * sizeof *ret->of_plan)};
+    if (mode == AUDIT_UNDER_WAY)
+        ret->staging =
+            found_child(auditor.found, found_top(), staging_name(found->run->name.mirror).text);
+    for (struct plan_id id = plan_top(); id.at < plan_count(auditor.wanted); id.at++)
+        audit_of_plan(ret, id)->instance = found_none();
     for (size_t i = 0; i < goal->journal.staged_count; i++) {
         struct op_key room;
         map_put(&auditor.staged, op_key_of(&room, &goal->journal.staged[i].file),
@@ -291,14 +308,15 @@ void audit_run(const struct goal *goal, struct scanned_tree *found, enum audit_m
     }
     identify(&auditor);
     judge_objects(&auditor);
-    for (uint32_t i = 0; i < found->tree.count; i++)
-        check_name(&auditor, i);
-    for (uint32_t i = 0; i < wanted->count; i++)
-        if (!ret->present[i])
-            check_missing(&auditor, i);
+    for (struct found_id id = found_top(); id.at < found_count(auditor.found); id.at++)
+        check_name(&auditor, id);
+    for (struct plan_id id = plan_top(); id.at < plan_count(auditor.wanted); id.at++) {
+        if (!audit_of_plan(ret, id)->present)
+            check_missing(&auditor, id);
+        assert(ret->change_count > 0 || found_exists(audit_instance(ret, id)));
+    }
     map_free(&auditor.staged);
-    free(auditor.origins);
-    free(auditor.findings);
+    free(auditor.evidence);
 }
 
 void audit_print(const struct audit *audit)
@@ -313,9 +331,6 @@ void audit_free(struct audit *audit)
 {
     for (size_t i = 0; i < min_size(audit->change_count, AUDIT_NAMED_MAX); i++)
         free(audit->changes[i]);
-    free(audit->objects);
-    free(audit->places);
-    free(audit->instances);
-    free(audit->present);
-    free(audit->altered);
+    free(audit->of_found);
+    free(audit->of_plan);
 }

@@ -32,7 +32,8 @@ static uint32_t take_substitute(struct repairer *repairer, const char *below)
     const struct tree *live = &repairer->audit->found->tree;
     uint32_t found = tree_lookup(live, below);
     if (!run->cli->mirror.promote || found == TREE_NONE ||
-        !S_ISREG(live->entries[found].attr.mode) || repairer->audit->objects[found] != TREE_NONE)
+        !S_ISREG(live->entries[found].attr.mode) ||
+        plan_exists(audit_object(repairer->audit, (struct found_id){found})))
         return TREE_NONE;
     found = live->entries[found].primary;
     if (repairer->of_live[found].described)
@@ -92,12 +93,14 @@ static void decide(struct repairer *repairer)
     for (uint32_t i = 0; i < tree->count; i++) {
         if (tree->entries[i].primary != i)
             continue;
-        bool is_gone = repairer->audit->instances[i] == TREE_NONE;
+        /* The audit was for a plan that changes nothing, so every object has a successor. */
+        struct plan_id object = plan_successor(&repairer->audit->goal->plan, (struct base_id){i});
+        bool is_gone = !found_exists(audit_instance(repairer->audit, object));
+        bool is_altered = audit_of_plan(repairer->audit, object)->altered;
         bool is_copied = is_gone && S_ISREG(tree->entries[i].attr.mode);
-        repairer->of_base[i] =
-            (struct plan_item){.origin = is_gone ? TREE_NONE : i,
-                               .basis = is_copied ? i : TREE_NONE,
-                               .described = is_gone || repairer->audit->altered[i]};
+        repairer->of_base[i] = (struct plan_item){.origin = is_gone ? TREE_NONE : i,
+                                                  .basis = is_copied ? i : TREE_NONE,
+                                                  .described = is_gone || is_altered};
         if (is_copied)
             entry_list_add(&restored, i);
     }

@@ -2,135 +2,179 @@
 #include "cli/mirror/send/diff.h"
 
 #include "cli/mirror/describe.h"
+#include "cli/mirror/format/entry_ids.h"
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/window.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>
 
-struct differ {
-    struct scanned_tree *old, *new;
-    const struct tree *theirs;
-    struct diff *diff;
-    uint32_t *copies;  /* old entry -> the entry of `theirs` that is a copy of it */
-    uint32_t *earlier; /* new primary -> the old primary that it continues */
-    uint32_t *later;   /* the inverse */
+/* What is known about an entry of the old tree. */
+struct of_old {
+    struct base_id copy;  /* the receiver's object that is a copy of it, or none */
+    struct plan_id later; /* of a primary: the new primary that continues it, or none */
 };
+
+struct differ {
+    struct scanned_tree *old_files, *new_files;
+    struct old_tree old;
+    struct plan_tree new;
+    struct base_tree theirs;
+    struct diff *diff;
+    struct of_old *of_old;
+    struct old_id *earlier; /* for each new entry: the inverse of `later` */
+    bool *used;             /* for each entry of `theirs`: it is the origin of an item */
+};
+
+static struct of_old *of_old(const struct differ *differ, struct old_id entry)
+{
+    return &differ->of_old[old_row(differ->old, entry)];
+}
+
+static struct old_id *earlier_of(const struct differ *differ, struct plan_id entry)
+{
+    return &differ->earlier[plan_row(differ->new, entry)];
+}
+
+static struct plan_item *item_of(const struct differ *differ, struct plan_id object)
+{
+    assert(plan_is_primary(differ->new, object));
+    return &differ->diff->items[object.at];
+}
+
+/* Accepts old_none(). */
+static struct base_id copy_of(const struct differ *differ, struct old_id entry)
+{
+    return old_exists(entry) ? of_old(differ, entry)->copy : base_none();
+}
 
 /* ---- pairing ---- */
 
 static void find_copies(struct differ *differ)
 {
-    const struct tree *old = &differ->old->tree, *theirs = differ->theirs;
-    differ->copies[TREE_TOP] = TREE_TOP;
-    for (uint32_t i = 1; i < old->count; i++) {
-        const struct tree_entry *entry = &old->entries[i];
-        uint32_t found =
-            theirs == old ? i : tree_child(theirs, differ->copies[entry->parent], entry->name);
-        if (found == TREE_NONE || !tree_same_kind(entry, &theirs->entries[found]))
+    *of_old(differ, old_top()) = (struct of_old){base_top(), plan_none()};
+    for (struct old_id id = {1}; id.at < old_count(differ->old); id.at++) {
+        const struct tree_entry *entry = old_entry(differ->old, id);
+        struct base_id found = {id.at};
+        if (differ->theirs.tree != differ->old.tree)
+            found = base_child(differ->theirs, copy_of(differ, old_parent(differ->old, id)),
+                               entry->name);
+        *of_old(differ, id) = (struct of_old){base_none(), plan_none()};
+        if (!base_exists(found) || !tree_same_kind(entry, base_entry(differ->theirs, found)))
             continue;
-        const struct tree_attributes *copy = &theirs->entries[found].attr;
+        const struct tree_attributes *copy = &base_entry(differ->theirs, found)->attr;
         if (S_ISDIR(copy->mode) ||
             (copy->size == entry->attr.size && copy->rdev == entry->attr.rdev &&
              copy->mtime_ns == entry->attr.mtime_ns))
-            differ->copies[i] = theirs->entries[found].primary;
+            of_old(differ, id)->copy = base_primary(differ->theirs, found);
     }
 }
 
-static void pair(struct differ *differ, uint32_t new, uint32_t old)
+static void pair(struct differ *differ, struct plan_id new, struct old_id old)
 {
-    if (old == TREE_NONE || differ->later[old] != TREE_NONE)
+    assert(plan_is_primary(differ->new, new) && !old_exists(*earlier_of(differ, new)));
+    if (!old_exists(old) || plan_exists(of_old(differ, old)->later))
         return;
-    differ->earlier[new] = old;
-    differ->later[old] = new;
+    assert(old_is_primary(differ->old, old));
+    *earlier_of(differ, new) = old;
+    of_old(differ, old)->later = new;
 }
 
-/* Returns the old entry of the same kind that had the name of a new one, or TREE_NONE. */
-static uint32_t replaced_by(const struct differ *differ, uint32_t new)
+/* Returns the old entry of the same kind that had the name of a new one, or old_none(). */
+static struct old_id replaced_by(const struct differ *differ, struct plan_id new)
 {
-    const struct tree *old = &differ->old->tree;
-    const struct tree_entry *entry = &differ->new->tree.entries[new];
-    uint32_t found = tree_child(old, differ->earlier[entry->parent], entry->name);
-    return found != TREE_NONE && tree_same_kind(entry, &old->entries[found]) ? found : TREE_NONE;
+    const struct tree_entry *entry = plan_entry(differ->new, new);
+    struct old_id directory = *earlier_of(differ, plan_parent(differ->new, new));
+    struct old_id found = old_child(differ->old, directory, entry->name);
+    return old_exists(found) && tree_same_kind(entry, old_entry(differ->old, found)) ? found
+                                                                                     : old_none();
 }
 
 static void pair_all(struct differ *differ)
 {
-    const struct tree *new = &differ->new->tree;
+    struct plan_tree new = differ->new;
     struct map index = {0};
-    pair(differ, TREE_TOP, TREE_TOP);
-    for (uint32_t i = 1; i < new->count; i++)
-        if (new->entries[i].primary == i)
-            pair(differ, i,
-                 tree_find_file(&differ->old->tree, &index, differ->earlier[new->entries[i].parent],
-                                &new->entries[i]));
+    for (struct plan_id id = plan_top(); id.at < plan_count(new); id.at++)
+        *earlier_of(differ, id) = old_none();
+    pair(differ, plan_top(), old_top());
+    for (struct plan_id id = {1}; id.at < plan_count(new); id.at++) {
+        if (!plan_is_primary(new, id))
+            continue;
+        struct old_id directory = *earlier_of(differ, plan_parent(new, id));
+        struct old_id same_file = {
+            tree_find_file(differ->old.tree, &index, directory.at, plan_entry(new, id))};
+        pair(differ, id, same_file);
+    }
     map_free(&index);
     /* A directory that was removed and made again continues, so that its files find a basis. */
-    for (uint32_t i = 1; i < new->count; i++)
-        if (tree_is_directory(new, i) && differ->earlier[i] == TREE_NONE)
-            pair(differ, i, replaced_by(differ, i));
+    for (struct plan_id id = {1}; id.at < plan_count(new); id.at++)
+        if (plan_is_directory(new, id) && !old_exists(*earlier_of(differ, id)))
+            pair(differ, id, replaced_by(differ, id));
 }
 
 /* ---- deciding ---- */
 
-static void create(struct differ *differ, uint32_t new)
+static void create(struct differ *differ, struct plan_id new)
 {
-    struct plan_item *item = &differ->diff->items[new];
-    uint32_t old =
-        differ->earlier[new] != TREE_NONE ? differ->earlier[new] : replaced_by(differ, new);
+    assert(!plan_same(new, plan_top()));
+    struct plan_item *item = item_of(differ, new);
+    struct old_id old = *earlier_of(differ, new);
+    if (!old_exists(old))
+        old = replaced_by(differ, new);
     *item = (struct plan_item){.origin = TREE_NONE, .basis = TREE_NONE, .described = true};
-    if (old == TREE_NONE || differ->copies[old] == TREE_NONE ||
-        differ->old->tree.entries[old].attr.size <= VFS_SMALL_MAX ||
-        differ->new->tree.entries[new].attr.size <= VFS_SMALL_MAX)
+    if (!base_exists(copy_of(differ, old)) ||
+        old_entry(differ->old, old)->attr.size <= VFS_SMALL_MAX ||
+        plan_entry(differ->new, new)->attr.size <= VFS_SMALL_MAX)
         return;
-    item->basis = differ->copies[old];
-    differ->diff->bases[new] = old;
+    item->basis = copy_of(differ, old).at;
+    differ->diff->bases[new.at] = old.at;
 }
 
 /* Decides what the listings can decide, and lists the pairs that must be read. */
 static void decide_by_versions(struct differ *differ, struct entry_list *olds,
                                struct entry_list *news)
 {
-    const struct tree *tree = &differ->new->tree;
-    uint32_t *users = tree_new_table(differ->theirs);
-    for (uint32_t i = 0; i < tree->count; i++) {
-        const struct tree_entry *new = &tree->entries[i];
-        uint32_t earlier = differ->earlier[i];
-        uint32_t origin = earlier == TREE_NONE ? TREE_NONE : differ->copies[earlier];
-        if (new->primary != i)
+    for (struct plan_id id = plan_top(); id.at < plan_count(differ->new); id.at++) {
+        const struct tree_entry *new = plan_entry(differ->new, id);
+        struct old_id earlier = *earlier_of(differ, id);
+        struct base_id origin = copy_of(differ, earlier);
+        bool is_top = plan_same(id, plan_top());
+        if (!plan_is_primary(differ->new, id))
             continue;
-        if (origin == TREE_NONE || users[origin] != TREE_NONE ||
-            new->attr.size != differ->theirs->entries[origin].attr.size) {
-            create(differ, i);
+        if (!base_exists(origin) || differ->used[base_row(differ->theirs, origin)] ||
+            new->attr.size != base_entry(differ->theirs, origin)->attr.size) {
+            create(differ, id);
             continue;
         }
-        users[origin] = i;
-        differ->diff->items[i] = (struct plan_item){
-            .origin = origin,
+        assert(base_is_primary(differ->theirs, origin));
+        differ->used[origin.at] = true;
+        *item_of(differ, id) = (struct plan_item){
+            .origin = origin.at,
             .basis = TREE_NONE,
-            .described = i == TREE_TOP ||
-                         !tree_attributes_equal(&new->attr, &differ->theirs->entries[origin].attr)};
-        if (i != TREE_TOP && !op_equal(&new->identity.version,
-                                       &differ->old->tree.entries[earlier].identity.version)) {
-            entry_list_add(olds, earlier);
-            entry_list_add(news, i);
+            .described = is_top || !tree_attributes_equal(
+                                       &new->attr, &base_entry(differ->theirs, origin)->attr)};
+        if (!is_top &&
+            !op_equal(&new->identity.version, &old_entry(differ->old, earlier)->identity.version)) {
+            entry_list_add(olds, earlier.at);
+            entry_list_add(news, id.at);
         }
     }
-    free(users);
 }
 
 static void decide_by_reading(struct differ *differ, const struct entry_list *olds,
                               const struct entry_list *news)
 {
-    struct inspector old_files = {.scanned = differ->old, .entries = olds};
-    struct inspector new_files = {.scanned = differ->new, .entries = news};
+    struct inspector old_files = {.scanned = differ->old_files, .entries = olds};
+    struct inspector new_files = {.scanned = differ->new_files, .entries = news};
     struct arena *arena = &differ->diff->arena;
     for (size_t i = 0; i < news->count; i++) {
-        struct opened old = {differ->old, olds->items[i], inspector_next(&old_files)};
-        struct opened new = {differ->new, news->items[i], inspector_next(&new_files)};
-        struct plan_item *item = &differ->diff->items[new.entry];
+        struct opened old = {differ->old_files, olds->items[i], inspector_next(&old_files)};
+        struct opened new = {differ->new_files, news->items[i], inspector_next(&new_files)};
+        struct plan_id id = {new.entry};
+        struct plan_item *item = item_of(differ, id);
+        assert(earlier_of(differ, id)->at == old.entry);
         if (new.reply->file && !ranges_are_equal(new, old))
-            create(differ, new.entry);
+            create(differ, id);
         item->xattrs = plan_xattrs_encode(arena, new.reply->xattrs, new.reply->count);
         item->described = item->described || old.reply->error < 0 ||
                           !slice_equal(item->xattrs, plan_xattrs_encode(arena, old.reply->xattrs,
@@ -146,13 +190,15 @@ void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const stru
     struct entry_list olds = {0}, news = {0};
     *ret = (struct diff){.items = plan_items_unchanged(&new->tree),
                          .bases = tree_new_table(&new->tree)};
-    struct differ differ = {.old = old,
-                            .new = new,
-                            .theirs = theirs,
+    struct differ differ = {.old_files = old,
+                            .new_files = new,
+                            .old = {&old->tree},
+                            .new = {&new->tree},
+                            .theirs = {theirs},
                             .diff = ret,
-                            .copies = tree_new_table(&old->tree),
-                            .earlier = tree_new_table(&new->tree),
-                            .later = tree_new_table(&old->tree)};
+                            .of_old = base_alloc(old->tree.count * sizeof(struct of_old)),
+                            .earlier = base_alloc(new->tree.count * sizeof(struct old_id)),
+                            .used = base_alloc(theirs->count * sizeof(bool))};
     find_copies(&differ);
     pair_all(&differ);
     decide_by_versions(&differ, &olds, &news);
@@ -160,9 +206,9 @@ void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const stru
     describe_items(ret->items, new, &ret->arena);
     free(olds.items);
     free(news.items);
-    free(differ.copies);
+    free(differ.of_old);
     free(differ.earlier);
-    free(differ.later);
+    free(differ.used);
 }
 
 void diff_free(struct diff *diff)
