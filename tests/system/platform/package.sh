@@ -15,7 +15,7 @@ package=$(BUILD=$BUILD/package "$top/fs/package" "$work" 2>"$work/package.log") 
 [ ! -s "$work/out" ] || fail "fs/package says on standard output: $(cat "$work/out")"
 
 dpkg-deb --fsys-tarfile "$package" | tar -t >"$work/files"
-for name in "$conf" "$unit" /usr/sbin/toystored /usr/sbin/mount.toystore /usr/bin/toystore \
+for name in /usr/share/toystore/toystored.conf "$unit" /usr/sbin/toystored /usr/sbin/mount.toystore /usr/bin/toystore \
     "/usr/lib/$(gcc -print-multiarch)/"{libtoystore.so,libtoystore.so.0,pkgconfig/toystore.pc} \
     /usr/include/toystore/toystore.h /usr/share/man/man8/toystored.8.gz /usr/share/man/man1/toystore.1.gz \
     /usr/lib/systemd/system/toystore-backup.{service,timer} /usr/lib/toystore/backup \
@@ -24,7 +24,8 @@ for name in "$conf" "$unit" /usr/sbin/toystored /usr/sbin/mount.toystore /usr/bi
     /usr/share/bash-completion/completions/{toystore,toystored,mount.toystore}; do
     grep -qFx ".$name" "$work/files" || fail "$name is not in the package"
 done
-dpkg-deb -I "$package" conffiles | grep -qFx "$conf" || fail "$conf is no conffile"
+grep '^\./etc/.*[^/]$' "$work/files" && fail "an upgrade would replace these files, or ask about them"
+[ "$(dpkg-deb -f "$package" Version)" = "$("$top/node/release" package)" ] || fail "the package has another version"
 
 if [ "$(awk '{sum += $3} END {print sum}' /proc/self/uid_map)" = 1 ]; then
     echo "the rest needs root, for files of another user"
@@ -48,6 +49,7 @@ printf 'PRUNEPATHS="/tmp"\nPRUNEFS="NFS afs"\n' >/etc/updatedb.conf
 dpkg -i "$package" >"$work/dpkg.log" 2>&1 || die "dpkg -i: status $?"
 grep -qx 'PRUNEFS="NFS afs fuse.toystore"' /etc/updatedb.conf || fail "updatedb will read whole clusters: $(cat /etc/updatedb.conf)"
 [ "$(stat -c %U:%G:%a $data)" = toystore:toystore:700 ] || fail "$data is $(stat -c %U:%G:%a $data)"
+cmp $conf "$top/fs/service/toystored.conf" || fail "the first installation creates no configuration"
 grep -q "systemctl enable --now toystored" "$work/dpkg.log" || fail "dpkg does not tell how to start"
 
 if command -v systemd-analyze >/dev/null; then
@@ -173,11 +175,36 @@ data_is_there() { [ -f $data/node/CLUSTER ] && [ "$(stat -c %U $data/node)" = to
 dpkg -i "$package" >"$work/dpkg.log" 2>&1 || fail "dpkg -i over it: status $?"
 [ "$(grep -c fuse.toystore /etc/updatedb.conf)" = 1 ] || fail "updatedb.conf has it twice: $(cat /etc/updatedb.conf)"
 grep -q '^seed = 127.0.0.1$' $conf || fail "an upgrade changes the configuration"
+wanted=/etc/systemd/system/timers.target.wants
+mkdir -p $wanted
+ln -s /lib/systemd/system/toystore-backup.timer $wanted
+ln -s /lib/systemd/system/toystore-mirror@.timer $wanted/toystore-mirror@far.timer
+ln -s ../toystore-own.timer $wanted
 dpkg -r toystore >"$work/dpkg.log" 2>&1 || fail "dpkg -r: status $?"
 grep -qx 'PRUNEFS="NFS afs"' /etc/updatedb.conf || fail "what is left in updatedb.conf: $(cat /etc/updatedb.conf)"
 [ -f $conf ] && data_is_there || fail "dpkg -r removes more than programs"
 [ ! -e /usr/sbin/toystored ] || fail "dpkg -r leaves the programs"
 dpkg -P toystore >"$work/dpkg.log" 2>&1 || fail "dpkg -P: status $?"
 [ ! -e $conf ] || fail "dpkg -P leaves the configuration"
+[ "$(cd $wanted && echo toystore*)" = toystore-own.timer ] || fail "dpkg -P leaves these timers: $(ls $wanted)"
+[ -f /etc/toystore/secret ] || fail "dpkg -P deletes the secret"
 data_is_there || fail "dpkg -P deletes data"
 grep -q "rm -r $data" "$work/dpkg.log" || fail "dpkg -P does not tell how to delete the data"
+
+# ---- an unattended upgrade from 0.1.0, whose configuration was a conffile with other comments ----
+mkdir -p "$work"/old/{DEBIAN,etc/toystore}
+echo "# other comments" >"$work/old$conf"
+echo $conf >"$work/old/DEBIAN/conffiles"
+printf '%s\n' "Package: toystore" "Version: 0.1.0" "Architecture: $(dpkg --print-architecture)" \
+    "Maintainer: toystore <toystore@localhost>" "Description: the previous release" >"$work/old/DEBIAN/control"
+dpkg-deb --build "$work/old" "$work/old.deb" >/dev/null || die "no package of 0.1.0"
+# Container images often set --force-confold.
+unattended() { dpkg --refuse-confold,confnew,confdef,downgrade "$@" </dev/null >"$work/dpkg.log" 2>&1; }
+unattended -i "$work/old.deb" || die "0.1.0 is not installed: $(cat "$work/dpkg.log")"
+echo "seed = 127.0.0.1" >>$conf
+cp $conf "$work/edited"
+unattended -i "$package" && [ -x /usr/sbin/toystored ] || fail "the upgrade stops: $(cat "$work/dpkg.log")"
+cmp $conf "$work/edited" || fail "the upgrade changes the configuration"
+rm $conf
+unattended -i "$package" || fail "the upgrade without a configuration stops: $(cat "$work/dpkg.log")"
+[ ! -e $conf ] || fail "an upgrade gives a member the configuration of a new cluster"
