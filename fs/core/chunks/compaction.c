@@ -280,7 +280,7 @@ static void compaction_on_uploads_ended(void *arg)
 static void compaction_discard(struct compaction *op)
 {
     restart_timer(op);
-    op->fs->face.after(op->fs->face.arg, 0, compaction_on_uploads_ended, op);
+    fs_pause(op->fs, 0, compaction_on_uploads_ended, op);
 }
 
 /* ---- starting ---- */

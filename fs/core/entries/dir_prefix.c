@@ -46,11 +46,10 @@ static void poll_protocol(void *arg)
 {
     struct protocol_wait *protocol_wait = arg;
     struct fs *fs = protocol_wait->fs;
-    struct store_face *face = &fs->face;
     uint64_t now_ns = fs_now_ns(fs);
     bool supported = dir_renames_supported(fs);
     if (!supported && now_ns < protocol_wait->until_ns) {
-        face->after(face->arg, PROTOCOL_POLL_MS, poll_protocol, protocol_wait);
+        fs_pause(fs, PROTOCOL_POLL_MS, poll_protocol, protocol_wait);
         return;
     }
     if (!supported)

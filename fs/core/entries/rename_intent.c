@@ -195,7 +195,6 @@ static void complete_end(struct settling *settling, const struct rename_end *end
 static void wait_or_undo(struct settling *settling, struct slice key,
                          const struct rename_end *begun)
 {
-    struct store_face *face = &settling->fs->face;
     uint64_t now_ns = fs_now_ns(settling->fs);
     if (!op_id_equal(&settling->waits_for, &begun->op)) {
         settling->waits_for = begun->op;
@@ -204,7 +203,7 @@ static void wait_or_undo(struct settling *settling, struct slice key,
     if (now_ns - settling->since_ns >= ABANDONED_MS * 1000000ull)
         settle_replace(settling, key, begun, &begun->here);
     else
-        face->after(face->arg, WAIT_MS, settle_step, settling);
+        fs_pause(settling->fs, WAIT_MS, settle_step, settling);
 }
 
 static bool counts(const struct rename_end *done, const struct rename_end *claim)

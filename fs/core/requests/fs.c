@@ -120,7 +120,7 @@ struct drain {
 
 bool fs_idle(const struct fs *fs)
 {
-    return fs->store.under_way == 0;
+    return fs->store.under_way == 0 && fs->store.pauses == 0;
 }
 
 bool fs_has_file_open(struct fs *fs, const struct toystore_op *file)

@@ -20,7 +20,7 @@ void fs_report_unpublished(struct fs *fs);
 /* Reports that a request which bypassed this layer has removed `name` from a chunked file. Deletes
  * the file if that was its last name. */
 void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name);
-bool fs_idle(const struct fs *fs);     /* no store request is in flight */
+bool fs_idle(const struct fs *fs);     /* no store request is in flight or about to be repeated */
 void fs_free(struct fs *fs);           /* requires that nothing is in flight */
 bool fs_has_open(const struct fs *fs); /* a file or directory is open */
 bool fs_has_file_open(struct fs *fs, const struct toystore_op *file); /* by its FILEID */

@@ -129,6 +129,7 @@ struct fs {
         struct list ahead;      /* prefetches in flight (store/prefetch.c) */
         struct waitq idle;      /* woken when background work may have ended (fs_drain) */
         size_t under_way;       /* requests at the store */
+        size_t pauses;          /* operations in fs_pause() */
         uint64_t heard_ns;      /* when it has answered one, or got the first of these */
         uint64_t now_ns;        /* as fs_now_ns said last */
         uint64_t majority_asked_ns, majority_ns; /* when one was looked for, and was there */
@@ -167,6 +168,9 @@ uint64_t fs_now_ns(struct fs *fs); /* monotonic, and never the same twice */
 uint64_t fs_clock_ns(const struct fs *fs);
 /* Cancels `*timer` unless it is 0, and sets it to 0. */
 void fs_cancel_timer(struct fs *fs, uint64_t *timer);
+/* Continues an operation after `ms`. Use it for a timer that nobody cancels: until it has fired,
+ * the file system is not idle, and is therefore not freed. */
+void fs_pause(struct fs *fs, unsigned ms, void (*resume)(void *arg), void *arg);
 /* Returns attributes with this mode, the owner of the mount's root, and the current time. */
 struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode);
 void fs_log(struct fs *fs, int level, const char *format, ...)

@@ -278,6 +278,29 @@ void fs_cancel_timer(struct fs *fs, uint64_t *timer)
     *timer = 0;
 }
 
+struct pause {
+    struct fs *fs;
+    void (*resume)(void *arg);
+    void *arg;
+};
+
+static void pause_on_timer(void *arg)
+{
+    struct pause pause = *(struct pause *)arg;
+    free(arg);
+    assert(pause.fs->store.pauses > 0);
+    if (--pause.fs->store.pauses == 0)
+        waitq_wake(&pause.fs->store.idle, 0);
+    pause.resume(pause.arg);
+}
+
+void fs_pause(struct fs *fs, unsigned ms, void (*resume)(void *arg), void *arg)
+{
+    struct pause pause = {fs, resume, arg};
+    fs->store.pauses++;
+    fs->face.after(fs->face.arg, ms, pause_on_timer, base_copy(&pause, sizeof pause));
+}
+
 struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode)
 {
     struct toystore_attributes attributes = {
