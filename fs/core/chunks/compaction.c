@@ -247,7 +247,7 @@ static void compaction_pages(struct compaction *op)
     compaction_use_copies(op, map);
     if (map->page_count > 0)
         extent_map_flatten(map);
-    if (map->page_count > RECORD_PAGES_MAX)
+    if (map->page_count > fs_threshold(op->fs->config.thresholds.loose_pages, RECORD_PAGES_MAX))
         extent_map_pack(map);
     if (map->page_count > RECORD_PAGES_MAX)
         op->error = -EFBIG;

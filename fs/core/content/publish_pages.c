@@ -30,16 +30,17 @@ static uint64_t hidden_bytes(const struct extent_map *map)
  * record, so for them no page may overlap an extent in the record. */
 static void arrange_extents(const struct publication *publication, struct extent_map *map)
 {
-    size_t count = chunks_on_top(map);
-    if (map->page_count == 0 && count <= RECORD_EXTENTS_MAX)
+    const struct fs_thresholds *thresholds = &publication->fs->config.thresholds;
+    size_t count = chunks_on_top(map), top_max = fs_threshold(thresholds->top_extents, TOP_MAX);
+    if (map->page_count == 0 && count <= fs_threshold(thresholds->record_extents, RECORD_EXTENTS_MAX))
         return;
     if (!fs_allows(publication->fs, PROTOCOL_PAGES))
         extent_map_flatten(map);
-    else if (hidden_bytes(map) > HIDDEN_MAX)
+    else if (hidden_bytes(map) > fs_threshold(thresholds->hidden_bytes, HIDDEN_MAX))
         extent_map_merge(map, 0);
-    else if (count > TOP_MAX)
-        extent_map_merge(map, TOP_MAX * 3 / 4);
-    if (map->page_count > RECORD_PAGES_MAX)
+    else if (count > top_max)
+        extent_map_merge(map, top_max * 3 / 4);
+    if (map->page_count > fs_threshold(thresholds->loose_pages, RECORD_PAGES_MAX))
         extent_map_pack(map);
 }
 
