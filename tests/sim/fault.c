@@ -137,7 +137,7 @@ static void fault_power(struct sim *sim)
     faults_start_later(sim, node);
 }
 
-static void fault_power_all(struct sim *sim)
+void fault_power_all(struct sim *sim)
 {
     files_on_loss(sim);
     for (unsigned i = 0; i < sim->node_count; i++)

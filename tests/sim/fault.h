@@ -48,6 +48,7 @@ enum fault {
 };
 
 struct sim;
+void fault_power_all(struct sim *sim); /* only in plans with `total_loss` */
 /* fault_rot.c */
 void fault_lose_log(struct sim *sim);
 void fault_lose_table(struct sim *sim);

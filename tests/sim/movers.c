@@ -28,7 +28,7 @@ struct mover_worker {
 
 static const struct fs_caller user = {.uid = 1000, .gid = 1000, .pid = 1};
 
-static uint64_t between(struct sim *sim, uint64_t low, uint64_t high)
+uint64_t movers_between(struct sim *sim, uint64_t low, uint64_t high)
 {
     return low + prng_below(&sim->movers->prng, high - low + 1);
 }
@@ -52,9 +52,35 @@ void movers_free(struct movers *movers)
         return;
     writers_free(movers->writers);
     delegators_free(movers->delegators);
+    if (movers->workload != NULL)
+        movers->workload->free(movers->state);
+    buf_free(&movers->blocking.data);
     free(movers->workers);
     free(movers->look);
     free(movers);
+}
+
+struct mover_mount *movers_use_mount(struct sim *sim, unsigned node)
+{
+    struct movers *movers = sim->movers;
+    if (!node_answers(&sim->nodes[node]))
+        return NULL;
+    if (movers->of_node[node] == NULL)
+        movers->of_node[node] = mover_mount_new(sim, node);
+    movers->of_node[node]->users++;
+    return movers->of_node[node];
+}
+
+struct mover_mount *movers_use_any_mount(struct sim *sim)
+{
+    return movers_use_mount(sim, (unsigned)movers_between(sim, 0, sim->node_count - 1));
+}
+
+void movers_check_failure(struct sim *sim, const char *path, int error)
+{
+    const struct plan *plan = &sim->plan;
+    if (plan->fault_every_us == 0 && plan->spike_chance == 0 && !plan->total_loss && !sim->healed)
+        sim_fail(sim, "a call for %s fails in a healthy cluster: %s", path, strerror(-error));
 }
 
 /* ---- workers ---- */
@@ -67,7 +93,7 @@ static void rest_a_while(struct sim *sim, struct mover_worker *worker)
         worker->mount->users--;
     worker->mount = NULL;
     uint64_t pause_us =
-        between(sim, 0, 9) == 0 ? between(sim, 1, 900) * MS : between(sim, 0, 20 * MS);
+        movers_between(sim, 0, 9) == 0 ? movers_between(sim, 1, 900) * MS : movers_between(sim, 0, 20 * MS);
     sim_at(sim, sim->now_us + 1 + pause_us, begin)->a = (uint64_t)(worker - sim->movers->workers);
 }
 
@@ -84,7 +110,7 @@ static void acted(void *arg, const struct fs_answer *answer)
     note->told = note->told || (heard && worker->act == ACT_NOTE);
     bool renamed = heard && worker->act == ACT_RENAME;
     sim->movers->renamed += renamed;
-    if (renamed && sim->movers->hasty && between(sim, 0, 4) > 0)
+    if (renamed && sim->movers->hasty && movers_between(sim, 0, 4) > 0)
         sim_at(sim, sim->now_us + 1, go_on)->a = (uint64_t)(worker - sim->movers->workers);
     else
         rest_a_while(sim, worker);
@@ -165,11 +191,11 @@ static void draw(struct sim *sim, struct mover_worker *worker)
     *worker = (struct mover_worker){.since_us = sim->now_us, .parents = {FS_ROOT, FS_ROOT}};
     for (unsigned i = 0; i < 2; i++) {
         snprintf(worker->paths[i], PATH_SIZE, "%s",
-                 places[between(sim, 0, ARRAY_COUNT(places) - 1)]);
-        worker->names[i] = names[between(sim, 0, ARRAY_COUNT(names) - 1)];
+                 places[movers_between(sim, 0, ARRAY_COUNT(places) - 1)]);
+        worker->names[i] = names[movers_between(sim, 0, ARRAY_COUNT(names) - 1)];
     }
     worker->rest = worker->paths[0];
-    worker->act = acts[between(sim, 0, ARRAY_COUNT(acts) - 1)];
+    worker->act = acts[movers_between(sim, 0, ARRAY_COUNT(acts) - 1)];
     if (worker->act == ACT_NOTE && sim->movers->note_count == MOVER_NOTES_MAX)
         worker->act = ACT_RENAME;
 }
@@ -196,7 +222,7 @@ static void go_on(struct sim *sim, struct sim_event *event)
     }
     draw(sim, worker);
     worker->mount = before.mount;
-    uint64_t way = between(sim, 0, 4);
+    uint64_t way = movers_between(sim, 0, 4);
     unsigned first = worker->act == ACT_MAKE ? 0 : 1;
     worker->parents[0] = before.parents[first];
     worker->parents[1] = before.parents[!first];
@@ -216,7 +242,7 @@ static void begin(struct sim *sim, struct sim_event *event)
 {
     struct movers *movers = sim->movers;
     struct mover_worker *worker = &movers->workers[event->a];
-    unsigned number = (unsigned)between(sim, 0, sim->node_count - 1);
+    unsigned number = (unsigned)movers_between(sim, 0, sim->node_count - 1);
     if (movers->stopped)
         return;
     if (!node_answers(&sim->nodes[number])) {
@@ -231,8 +257,33 @@ static void begin(struct sim *sim, struct sim_event *event)
     walk(worker);
 }
 
+void movers_start_workers(struct sim *sim, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        rest_a_while(sim, &sim->movers->workers[i]);
+}
+
+void movers_prepare(struct sim *sim)
+{
+    const struct mover_workload *workload = sim->movers != NULL ? sim->movers->workload : NULL;
+    if (workload != NULL && workload->prepare != NULL)
+        workload->prepare(sim);
+}
+
+void movers_run(struct sim *sim)
+{
+    const struct mover_workload *workload = sim->movers != NULL ? sim->movers->workload : NULL;
+    if (workload != NULL && workload->run != NULL)
+        workload->run(sim);
+}
+
 void movers_start(struct sim *sim)
 {
+    if (sim->movers->workload) {
+        if (sim->movers->workload->start)
+            sim->movers->workload->start(sim);
+        return;
+    }
     if (sim->movers->writers) {
         writers_start(sim);
         return;
@@ -241,8 +292,7 @@ void movers_start(struct sim *sim)
         delegators_start(sim);
         return;
     }
-    for (unsigned i = 0; i < MOVER_WORKERS; i++)
-        rest_a_while(sim, &sim->movers->workers[i]);
+    movers_start_workers(sim, MOVER_WORKERS);
 }
 
 void movers_on_write(struct sim *sim, const struct sim_node *node, const struct batch *batch)
@@ -272,6 +322,8 @@ const char *movers_busy(struct sim *sim)
     const char *busy = sim->movers->writers ? writers_busy(sim) : NULL;
     if (sim->movers->delegators)
         busy = delegators_busy(sim);
+    if (sim->movers->workload && sim->movers->workload->busy)
+        busy = sim->movers->workload->busy(sim);
     if (busy)
         return busy;
     return movers_mounted(sim);
@@ -459,7 +511,7 @@ const char *movers_unseen(struct sim *sim)
 {
     struct movers *movers = sim->movers;
     if (movers->look == NULL) {
-        unsigned number = (unsigned)between(sim, 0, sim->node_count - 1);
+        unsigned number = (unsigned)movers_between(sim, 0, sim->node_count - 1);
         while (!node_answers(&sim->nodes[number]))
             number = (number + 1) % sim->node_count;
         if (movers->delegators)
@@ -468,6 +520,8 @@ const char *movers_unseen(struct sim *sim)
         movers->look->mount = movers->of_node[number] = mover_mount_new(sim, number);
         movers->look->count = 1;
         movers->look->directories[0].node = FS_ROOT;
+        if (movers->workload)
+            movers->workload->verify(sim, movers->look->mount);
         look_on(movers->look);
     }
     if (!movers->look->ended)

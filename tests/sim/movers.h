@@ -13,6 +13,7 @@ struct mover_mount {
     struct list link;
     struct sim *sim;
     struct fs *fs;
+    struct store_face face; /* of its node, for the other entry points of that process */
     uint64_t id;
     unsigned node;
     bool dead; /* whatever it asks fails, until it has ended */
@@ -30,6 +31,24 @@ struct mover_note {
 struct delegators;
 struct writers;
 
+/* A workload that runs in the mounts instead of the workers that rename directories. Only
+ * `verify` and `free` are required. */
+struct mover_workload {
+    void (*prepare)(struct sim *sim); /* blocks, before the first fault */
+    void (*start)(struct sim *sim);
+    void (*run)(struct sim *sim); /* blocks, and is repeated while faults are active */
+    const char *(*busy)(struct sim *sim); /* NULL, or words that say what has not ended */
+    void (*verify)(struct sim *sim, struct mover_mount *mount); /* blocks, when all is quiet */
+    void (*free)(void *state);
+};
+
+/* See blocking.h. */
+struct blocking_call {
+    struct fs_answer answer;
+    struct buf data;
+    bool is_answered;
+};
+
 struct movers {
     struct prng prng;
     struct list mounts;
@@ -41,8 +60,23 @@ struct movers {
     bool stopped, hasty;
     struct mover_look *look;       /* at everything, once all is quiet */
     struct writers *writers;       /* NULL: nobody keeps files open */
-    struct delegators *delegators; /* NULL: no mount delegates */
+    struct delegators *delegators; /* NULL: no builders make trees */
+    const struct mover_workload *workload; /* may be NULL */
+    void *state;                           /* of that workload */
+    struct blocking_call blocking;
+
+    /* Options of all mounts. */
+    bool is_strict, delegates;
+    struct fs_thresholds thresholds;
 };
+
+uint64_t movers_between(struct sim *sim, uint64_t low, uint64_t high);
+void movers_start_workers(struct sim *sim, unsigned count); /* that rename directories */
+/* Returns the node's mount with one more user, or NULL if the node does not answer. */
+struct mover_mount *movers_use_mount(struct sim *sim, unsigned node);
+struct mover_mount *movers_use_any_mount(struct sim *sim); /* likewise, of a random node */
+/* A call has failed with `error`. Fails the seed if its plan has no fault that could cause that. */
+void movers_check_failure(struct sim *sim, const char *path, int error);
 
 struct mover_mount *mover_mount_new(struct sim *sim, unsigned node);
 void mover_mount_die(struct mover_mount *mount);

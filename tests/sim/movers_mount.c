@@ -2,6 +2,8 @@
  * node, timers become events, both of the node's process. After that has died all requests fail, so
  * that the file layer comes to its end and gives its memory back. */
 #include "sim/movers.h"
+#include "core/coord/coord_priv.h"
+#include "vfs/simple.h"
 
 #include <stdlib.h>
 
@@ -136,11 +138,59 @@ static int submit(void *arg, const struct toystore_request *request, toystore_do
                                                   : words[request->type],
              request->key, request->kind, request->attributes.flags, &request->attributes.file,
              request->value);
+    struct toystore_request configured = *request;
+    if (request->strict == 0 && sim->movers->is_strict)
+        configured.strict = 1;
     if (mount->dead)
         sim_at(sim, sim->now_us + 1, fail_call)->a = id;
     else
-        node_call(sim, node_of(mount), id, request);
+        node_call(sim, node_of(mount), id, &configured);
     return 0;
+}
+
+/* ---- raw puts that the node hands to the file layer ---- */
+
+struct file_request {
+    struct mover_mount *mount;
+    struct resume resume;
+    struct toystore_request request;
+    struct arena arena; /* the core's own copy ends with its process */
+};
+
+static void file_request_on_result(void *arg, const struct toystore_result *result)
+{
+    static struct toystore_result results[UINT8_MAX]; /* an event only borrows its result */
+    struct file_request *handed = arg;
+    struct mover_mount *mount = handed->mount;
+    assert(result->status < ARRAY_COUNT(results));
+    results[result->status] = (struct toystore_result){.status = result->status, .message = ""};
+    if (!mount->dead)
+        sim_at_node(mount->sim, mount->sim->now_us + 1, node_fire, node_of(mount))->event =
+            (struct core_event){.type = EVENT_FILE_RESULT,
+                                .resume = handed->resume,
+                                .result = &results[result->status]};
+    mount->users--;
+    arena_free(&handed->arena);
+    free(handed);
+}
+
+static void file_request_begin(struct sim *sim, struct sim_event *event)
+{
+    struct file_request *handed = (void *)(uintptr_t)event->a; /* NOLINT(*-no-int-to-ptr) */
+    (void)sim;
+    simple_change(&handed->mount->face, &handed->request, file_request_on_result, handed);
+}
+
+void movers_on_file_request(struct sim *sim, struct sim_node *node, const struct action *action)
+{
+    struct mover_mount *mount = sim->movers != NULL ? sim->movers->of_node[node->index] : NULL;
+    if (mount == NULL)
+        sim_fail(sim, "node %u needs a file layer, though no request is simple", node->index);
+    struct file_request *handed = base_alloc(sizeof *handed);
+    *handed = (struct file_request){.mount = mount, .resume = action->resume};
+    request_copy(&handed->arena, action->request, &handed->request);
+    mount->users++;
+    sim_at(sim, sim->now_us + 1, file_request_begin)->a = (uintptr_t)handed;
 }
 
 /* ---- time ---- */
@@ -247,10 +297,12 @@ struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
     list_push_back(&sim->movers->mounts, &mount->link);
     struct fs_config config = {.face = face, .locks = true, .timeout_ms = TIMEOUT_MS};
     config.show_conflicts = sim->movers->writers != NULL;
-    config.delegates = sim->movers->delegators != NULL;
+    config.delegates = sim->movers->delegates;
+    config.thresholds = sim->movers->thresholds;
     config.log = log_line;
     config.trace = sim->print;
     config.face.arg = config.arg = mount;
+    mount->face = config.face;
     mount->fs = fs_new(&config);
     return mount;
 }

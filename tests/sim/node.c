@@ -156,7 +156,7 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
         node->stop_asked = true;
         break;
     case ACTION_FILE_REQUEST:
-        sim_fail(sim, "node %u needs a file layer, though no request is simple", node->index);
+        movers_on_file_request(sim, node, action);
         break;
     case ACTION_MEMBER:
     case ACTION_UNNAMED:

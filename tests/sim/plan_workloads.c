@@ -12,11 +12,12 @@ const char *const workload_names[WORKLOAD_COUNT] = {
 static bool is_subject(const struct sim *sim, enum workload workload)
 {
     enum flavour flavour = sim->plan.flavour;
+    bool is_about_snapshots = flavour == FLAVOUR_SNAPSHOTS || flavour == FLAVOUR_DENSE;
     switch (workload) {
     case WORKLOAD_KEYS:
-        return sim->movers == NULL && flavour != FLAVOUR_SNAPSHOTS;
+        return sim->movers == NULL && !is_about_snapshots;
     case WORKLOAD_SNAPSHOTS:
-        return flavour == FLAVOUR_SNAPSHOTS;
+        return is_about_snapshots;
     case WORKLOAD_SURVEYS:
         return flavour == FLAVOUR_ADMIN;
     default:

@@ -57,6 +57,7 @@ static void safety_phase(struct sim *sim)
     struct concurrent_check concurrent = {0};
     while (sim->now_us < end) {
         sim_loop_until(sim, sim->now_us + 200 * MS);
+        movers_run(sim);
         references_check_concurrently(sim, &concurrent);
         clients_check_deadlines(sim);
         snapshots_cut_power_if_due(sim);
@@ -163,6 +164,7 @@ static void phases(struct sim *sim)
         sim_loop_until(sim, sim->now_us + 5 * SECOND);
         sim_wait_for(sim, check_settled, 120 * SECOND, "after the stripe was set");
     }
+    movers_prepare(sim);
     safety_phase(sim);
     liveness_phase(sim);
 }

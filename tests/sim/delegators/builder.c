@@ -18,6 +18,7 @@ uint64_t delegators_between(struct sim *sim, uint64_t low, uint64_t high)
 void delegators_new(struct sim *sim)
 {
     sim->movers->delegators = base_alloc(sizeof *sim->movers->delegators);
+    sim->movers->delegates = true;
     prng_seed(&sim->movers->delegators->prng, ~sim->seed * 11);
 }
 
@@ -31,17 +32,6 @@ void delegators_free(struct delegators *delegators)
     if (delegators != NULL)
         map_free(&delegators->by_key);
     free(delegators);
-}
-
-struct mover_mount *delegators_mount(struct sim *sim, unsigned node)
-{
-    struct movers *movers = sim->movers;
-    if (!node_answers(&sim->nodes[node]))
-        return NULL;
-    if (movers->of_node[node] == NULL)
-        movers->of_node[node] = mover_mount_new(sim, node);
-    movers->of_node[node]->users++;
-    return movers->of_node[node];
 }
 
 /* ---- entries ---- */
@@ -321,7 +311,7 @@ static void begin(struct sim *sim, struct sim_event *event)
     unsigned node = (unsigned)delegators_between(sim, 0, sim->node_count - 1);
     if (sim->movers->stopped || delegators->tree_count == SIM_TREES_MAX)
         return;
-    *builder = (struct builder){.sim = sim, .mount = delegators_mount(sim, node)};
+    *builder = (struct builder){.sim = sim, .mount = movers_use_mount(sim, node)};
     if (builder->mount == NULL) {
         rest(builder);
         return;

@@ -73,8 +73,6 @@ struct delegators {
 };
 
 uint64_t delegators_between(struct sim *sim, uint64_t low, uint64_t high);
-/* Returns the node's mount with one more user, or NULL if the node does not answer. */
-struct mover_mount *delegators_mount(struct sim *sim, unsigned node);
 
 /* visitor.c: starts a visit of the tree after `delay_us`. */
 void visit_later(struct sim *sim, struct sim_tree *tree, uint64_t delay_us);

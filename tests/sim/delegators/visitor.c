@@ -129,7 +129,7 @@ static void visit_begin(struct sim *sim, struct sim_event *event)
     struct delegators *delegators = sim->movers->delegators;
     struct sim_tree *tree = &delegators->trees[event->a];
     unsigned node = (unsigned)delegators_between(sim, 0, sim->node_count - 1);
-    struct mover_mount *mount = sim->movers->stopped ? NULL : delegators_mount(sim, node);
+    struct mover_mount *mount = sim->movers->stopped ? NULL : movers_use_mount(sim, node);
     if (mount == NULL)
         return;
     struct visit *visit = base_alloc(sizeof *visit);

@@ -6,6 +6,7 @@
 
 #include "rules/history_edit.h"
 #include "rules/key.h"
+#include "sim/movers.h"
 #include "wire/messages.h"
 
 enum { INSTANT_US = 2 * SECOND };
@@ -347,7 +348,7 @@ void admin_take_last(struct sim *sim)
      * -o delegate fails each request after 2 s, until its registration expires after 60 s. */
     unsigned tries_max = sim->plan.sync_max_us != 0 ? 10 : 1;
     sim->snapshots->admin->taken = false;
-    for (unsigned tries = sim->plan.flavour == FLAVOUR_DELEGATE ? 35 : tries_max;
+    for (unsigned tries = sim->movers != NULL && sim->movers->delegates ? 35 : tries_max;
          tries > 0 && !sim->snapshots->admin->taken; tries--) {
         take(sim, actor_await(sim, SNAPSHOT_ADMIN), true);
         sim_wait_for(sim, snapshots_busy, 600 * SECOND, "while the last snapshot is taken");
