@@ -1,5 +1,6 @@
 /* Chunks as heads and bodies (PROTOCOL 8): filling in, handing over and converting. */
 #include "rule.h"
+#include "snapshots/take.h"
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
@@ -142,9 +143,8 @@ static void a_sync_fetches_the_bodies_that_it_needs(void **state)
     cluster_stop();
 }
 
-static void a_former_replica_keeps_bodies_until_all_replicas_have_them(void **state)
+static bool a_former_replica_keeps_bodies_until_all_replicas_have_them(void)
 {
-    (void)state;
     cluster_start(4);
     store_chunks(CHUNKS);
     unsigned before = body_count(3);
@@ -152,7 +152,8 @@ static void a_former_replica_keeps_bodies_until_all_replicas_have_them(void **st
     cluster_lose(METHOD_BODY, true);
     assert_int_equal(cluster_change(3, "leave", 0, false, false), TOYSTORE_OK);
     cluster_run_ms(10000);
-    assert_int_equal(body_count(3), before);
+    if (body_count(3) != before)
+        return false;
     assert_false(cluster_says(3, "status", "\"left\""));
     cluster_lose(METHOD_BODY, false);
     cluster_run_ms(90000);
@@ -160,7 +161,7 @@ static void a_former_replica_keeps_bodies_until_all_replicas_have_them(void **st
         assert_int_equal(body_count(node), CHUNKS);
     assert_int_equal(body_count(3), 0);
     assert_true(cluster_says(3, "status", "\"left\""));
-    cluster_stop();
+    return true;
 }
 
 static void change_place(unsigned node, const char *what)
@@ -173,6 +174,73 @@ static void set_disks(unsigned node, enum disk_state state)
 {
     for (unsigned i = 0; i < MODEL_DISKS; i++)
         cluster_bodies(node)->disks[i] = state;
+}
+
+/* The replicas lose their bodies before the new one has fetched its own. */
+static bool a_body_is_fetched_from_a_former_replica(void)
+{
+    unsigned owners[CLUSTER_MAX];
+    cluster_start(4);
+    store_chunks(1);
+    cluster_owners(chunk_key(0), owners);
+    cluster_lose(METHOD_BODY, true);
+    change_place(owners[0], "leave");
+    cluster_run_ms(4 * BODY_TIMEOUT_MS); /* ends the fetches that began under the old layout */
+    unsigned former = owners[0];
+    assert_int_equal(cluster_owners(chunk_key(0), owners), 3);
+    for (unsigned i = 0; i < 3; i++)
+        if (has_body(owners[i], 0))
+            cluster_body(owners[i], chunk_key(0))->state = MODEL_BAD_UNNOTICED;
+    assert_true(has_body(former, 0));
+    cluster_lose(METHOD_BODY, false);
+    cluster_run_ms(120000);
+    return has_body(owners[0], 0) && has_body(owners[1], 0) && has_body(owners[2], 0);
+}
+
+static void delete_chunk(unsigned node, unsigned number)
+{
+    struct toystore_request request = {
+        .type = TOYSTORE_STORE, .key = bytes_text(chunk_key(number)), .change = TOYSTORE_DELETE};
+    assert_int_equal(cluster_call(node, &request)->status, TOYSTORE_OK);
+}
+
+/* Node 1 fetches a body from node 2, which misses the deletion of the chunk meanwhile. */
+static bool a_body_that_arrives_after_the_deletion_is_dropped(void)
+{
+    cluster_start(3);
+    store_chunks(1);
+    cluster_lose_comparing(true);
+    cluster_lose_where(METHOD_TRANSFER, 0, 2, true);
+    cluster_lose_where(METHOD_TRANSFER, 1, 2, true);
+    cluster_slow(METHOD_BODY, 1, 2, 500);
+    set_disks(0, DISK_ABSENT);
+    cluster_body(1, chunk_key(0))->state = MODEL_BAD_UNNOTICED;
+    assert_int_equal(fetch(1, 0), TOYSTORE_OK);
+    cluster_run_ms(100);
+    assert_int_not_equal(cluster_sent(METHOD_BODY), 0);
+    delete_chunk(0, 0);
+    cluster_run_ms(1000);
+    assert_true(has_body(2, 0) && !has_head(1, 0));
+    return cluster_body(1, chunk_key(0)) == NULL;
+}
+
+/* The only replica of a deleted chunk hands it over while a snapshot needs it. */
+static bool the_next_replica_frees_a_chunk_with_its_snapshot(void)
+{
+    unsigned owners[CLUSTER_MAX];
+    cluster_copies(1);
+    cluster_start(2);
+    cluster_copies(0);
+    store_chunks(1);
+    cluster_owners(chunk_key(0), owners);
+    unsigned next = 1 - owners[0];
+    take(next, "keeps");
+    delete_chunk(next, 0);
+    change_place(owners[0], "leave");
+    assert_true(has_body(next, 0) && !has_head(owners[0], 0));
+    put_settings(history_turn_off);
+    cluster_run_ms(3 * MINUTE_MS);
+    return !has_body(next, 0);
 }
 
 /* Node a asks b and c whether they keep a chunk. While the request to c is delayed, b hands the
@@ -246,7 +314,10 @@ int main(void)
         cmocka_unit_test(a_failed_disk_costs_only_its_share),
         cmocka_unit_test(a_chunk_without_any_body_is_an_error_and_stays),
         cmocka_unit_test(a_sync_fetches_the_bodies_that_it_needs),
-        cmocka_unit_test(a_former_replica_keeps_bodies_until_all_replicas_have_them),
+        RULE_TEST(a_former_replica_keeps_bodies_until_all_replicas_have_them, give_unconfirmed),
+        RULE_TEST(a_body_is_fetched_from_a_former_replica, fill_replicas_only),
+        RULE_TEST(a_body_that_arrives_after_the_deletion_is_dropped, fill_headless),
+        RULE_TEST(the_next_replica_frees_a_chunk_with_its_snapshot, deletion_local),
         RULE_TEST(keeps_its_body_after_late_answers, give_viewless),
         cmocka_unit_test(chunks_are_converted_once_all_members_are_upgraded),
     };

@@ -1,6 +1,6 @@
 /* Compressed, erasure-coded and cloned chunks (PROTOCOL 8). */
 #include "../sim/body_model.h"
-#include "cluster.h"
+#include "rule.h"
 #include "core/view/view.h"
 #include "rules/frames.h"
 #include "rules/key.h"
@@ -38,15 +38,20 @@ static enum toystore_status store(uint64_t sequence, struct toystore_bytes value
     return cluster_call(0, &request)->status;
 }
 
-/* Returns the clone's sequence. */
-static uint64_t link_to(uint64_t source, uint64_t counter)
+static const struct toystore_result *try_link(uint64_t source, uint64_t counter)
 {
     char key[PART_KEY_SIZE_MAX], source_key[PART_KEY_SIZE_MAX];
     struct toystore_request request = {.type = TOYSTORE_LINK,
                                        .key = key_of(counter, key),
                                        .op = op_to_public(name_of(counter)),
                                        .value = key_of(source, source_key)};
-    const struct toystore_result *result = cluster_call(0, &request);
+    return cluster_call(0, &request);
+}
+
+/* Returns the clone's sequence. */
+static uint64_t link_to(uint64_t source, uint64_t counter)
+{
+    const struct toystore_result *result = try_link(source, counter);
     assert_int_equal(result->status, TOYSTORE_OK);
     return result->op.sequence;
 }
@@ -436,6 +441,33 @@ static void a_clone_shares_its_body_also_on_a_new_replica(void **state)
     cluster_stop();
 }
 
+/* Four shards are a majority, but the loss of any one of them would lose the chunk. */
+static bool a_put_needs_a_spare_shard(void)
+{
+    start_with_coded_chunks();
+    cluster_lose_comparing(true);
+    cluster_lose_where(METHOD_TRANSFER, 0, 4, true);
+    cluster_lose_where(METHOD_TRANSFER, 0, 5, true);
+    enum toystore_status status = store(20 | CHUNK_CODED, value_of(20));
+    assert_true(body_of(3, 20 | CHUNK_CODED) != NULL && body_of(4, 20 | CHUNK_CODED) == NULL);
+    return status != TOYSTORE_OK;
+}
+
+/* Two of three replicas have only the head of the source. */
+static bool a_clone_needs_a_quorum_of_bodies(void)
+{
+    cluster_start(3);
+    assert_int_equal(store(1, value_of(1)), TOYSTORE_OK);
+    cluster_run_ms(100);
+    cluster_lose(METHOD_BODY, true);
+    for (unsigned node = 1; node < 3; node++) {
+        cluster_bodies(node)->disks[body_of(node, 1)->disk] = DISK_FAILED;
+        cluster_report_bodies(node);
+    }
+    cluster_run_ms(100);
+    return try_link(1, 2)->status != TOYSTORE_OK;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -451,6 +483,8 @@ int main(void)
         cmocka_unit_test(any_two_nodes_may_be_destroyed_during_a_join),
         cmocka_unit_test(a_deleted_chunk_with_too_few_shards_does_not_hold_up_a_decommission),
         cmocka_unit_test(a_shard_on_an_absent_disk_holds_up_a_decommission),
+        RULE_TEST(a_put_needs_a_spare_shard, shards_majority),
+        RULE_TEST(a_clone_needs_a_quorum_of_bodies, link_unverified),
         cmocka_unit_test(a_clone_shares_its_body_also_on_a_new_replica),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

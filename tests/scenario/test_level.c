@@ -2,7 +2,7 @@
  * no part in it any more (core/version/negotiate.h). The simulator upgrades clusters while things
  * fail.
  */
-#include "cluster.h"
+#include "rule.h"
 
 #include <stdio.h>
 
@@ -234,9 +234,8 @@ static void test_old_toystore_on_new_data(void **state)
 
 /* Two mounts sleep until they are forgotten. The old one does nothing here any more, the new one
  * goes on: it learns first what holds by now. */
-static void test_asleep(void **state)
+static bool test_asleep(void)
 {
-    (void)state;
     old_cluster(3);
     unsigned old_mount = cluster_join_client();
     cluster_speak(NEW);
@@ -250,13 +249,38 @@ static void test_asleep(void **state)
         speaks_soon(i, NEW);
     cluster_continue(old_mount);
     cluster_continue(new_mount);
-    assert_int_not_equal(cluster_put(old_mount, "k", "old"), TOYSTORE_OK);
+    if (cluster_put(old_mount, "k", "old") == TOYSTORE_OK)
+        return false;
     cluster_run_ms(5000);
-    assert_int_not_equal(cluster_put(old_mount, "k", "old"), TOYSTORE_OK);
+    if (cluster_put(old_mount, "k", "old") == TOYSTORE_OK)
+        return false;
     speaks_soon(new_mount, NEW);
     assert_int_equal(cluster_put(new_mount, "k", "new"), TOYSTORE_OK);
     assert_true(shows(cluster_get(0, "k"), "new"));
-    stop();
+    return true;
+}
+
+/* An old mount starts when a member has begun to reject older peers, but the new version is not
+ * active yet. The mount cannot know that it is too old, so the member must refuse it. */
+static bool an_old_mount_cannot_enter_while_the_version_rises(void)
+{
+    old_cluster(2);
+    unsigned mount = cluster_join_client();
+    cluster_end(mount);
+    cluster_run_ms(2 * DEAD_CLIENT_MS);
+    upgrade(1);
+    cluster_end(0);
+    cluster_restart(0);
+    for (unsigned ms = 0; cluster_core(0)->protocol.lets_in != NEW; ms++) {
+        assert_true(ms < 20000);
+        cluster_run_ms(1);
+    }
+    cluster_pause(1);
+    cluster_speak(OLD);
+    cluster_restart(mount);
+    cluster_run_ms(50);
+    assert_int_equal(answers(0), OLD);
+    return members_find(cluster_core(mount), cluster_id(0)) == NULL;
 }
 
 int main(void)
@@ -272,7 +296,8 @@ int main(void)
         cmocka_unit_test(test_cut_off),
         cmocka_unit_test(test_old_newcomers),
         cmocka_unit_test(test_old_toystore_on_new_data),
-        cmocka_unit_test(test_asleep),
+        RULE_TEST(test_asleep, level_open),
+        RULE_TEST(an_old_mount_cannot_enter_while_the_version_rises, level_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

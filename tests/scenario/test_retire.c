@@ -1,6 +1,6 @@
 /* Sessions of clients that have ended are retired, and what comes late in their name is refused
  * (PROTOCOL 8 Retiring). Sixty probe intervals are 6 s here. */
-#include "cluster.h"
+#include "rule.h"
 
 #include "keys.h"
 
@@ -94,20 +94,21 @@ static void another_member_takes_over(void **state)
     cluster_stop();
 }
 
-static void what_comes_late_is_refused(void **state)
+static bool what_comes_late_is_refused(void)
 {
-    (void)state;
     start(3);
     cluster_end(client);
     cluster_run_ms(2000);
     for (unsigned node = 0; node < 3; node++) {
         enum toystore_status status = put_late(node, 1000 + node, "late")->status;
+        if (status == TOYSTORE_OK)
+            return false;
         assert_true(status == TOYSTORE_INDETERMINATE || status == TOYSTORE_RETIRED);
     }
     cluster_run_ms(6000);
     for (unsigned node = 0; node < 3; node++)
         assert_true(shows(cluster_get(node, "k"), "1"));
-    cluster_stop();
+    return true;
 }
 
 /* Two of the owners are away: nor as a sloppy put. */
@@ -271,7 +272,7 @@ int main(void)
         cmocka_unit_test(who_leaves_is_retired_at_once),
         cmocka_unit_test(the_dead_are_retired_after_a_while),
         cmocka_unit_test(another_member_takes_over),
-        cmocka_unit_test(what_comes_late_is_refused),
+        RULE_TEST(what_comes_late_is_refused, retired_served),
         cmocka_unit_test(nor_does_it_become_a_sloppy_put),
         cmocka_unit_test(who_wakes_up_retired_goes_on),
         cmocka_unit_test(who_wakes_up_is_told),

@@ -1,6 +1,7 @@
 /* The evidence that early expiry and the history limit need, the pause of a refetch, and disks that
  * come back with older contents (PROTOCOL 8 and 12). Each story returns whether its rule held. */
 #include "../rule.h"
+#include "../snapshots/take.h"
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
@@ -9,25 +10,6 @@
 enum { CHUNK_SIZE = 100000, POOL_SIZE = 1000000, MINUTE_US = 10000000, PATIENCE_MS = 45000 };
 
 static char key[PART_KEY_SIZE_MAX];
-
-static void put_settings(void (*edit)(struct history_settings *settings))
-{
-    static struct history_settings settings;
-    const struct toystore_result *stored = cluster_get(0, KEY_HISTORY);
-    struct buf value = {0};
-    history_settings_init(&settings);
-    if (stored->status == TOYSTORE_OK)
-        assert_true(history_settings_decode(slice_public(stored->versions[0].value), &settings));
-    history_begin_edit(&settings, true, core_cluster_us(cluster_core(0)), 0);
-    edit(&settings);
-    history_settings_encode(&settings, &value);
-    struct toystore_request put = put_request_of(KEY_HISTORY, "");
-    put.kind = TOYSTORE_INTERNAL;
-    put.value = slice_to_public(buf_slice(&value));
-    assert_int_equal(cluster_call(0, &put)->status, TOYSTORE_OK);
-    buf_free(&value);
-    cluster_run_ms(31000); /* all nodes have read them */
-}
 
 static void turn_on(struct history_settings *settings)
 {

@@ -5,6 +5,7 @@
 #include "../cluster.h"
 
 #include "core/history/history_priv.h"
+#include "rules/history_edit.h"
 
 #define MINUTE_MS 60000U
 
@@ -26,6 +27,26 @@ static inline const struct history_settings *settings_at(unsigned node)
         snapshot_call(node, (struct snapshot_request){.action = SNAPSHOT_LIST})->status,
         TOYSTORE_OK);
     return &cluster_core(node)->history->cache.settings;
+}
+
+/* Changes the history settings through node 0. */
+static inline void put_settings(void (*edit)(struct history_settings *settings))
+{
+    static struct history_settings settings;
+    const struct toystore_result *stored = cluster_get(0, KEY_HISTORY);
+    struct buf value = {0};
+    history_settings_init(&settings);
+    if (stored->status == TOYSTORE_OK)
+        assert_true(history_settings_decode(slice_public(stored->versions[0].value), &settings));
+    history_begin_edit(&settings, true, core_cluster_us(cluster_core(0)), 0);
+    edit(&settings);
+    history_settings_encode(&settings, &value);
+    struct toystore_request put = put_request_of(KEY_HISTORY, "");
+    put.kind = TOYSTORE_INTERNAL;
+    put.value = slice_to_public(buf_slice(&value));
+    assert_int_equal(cluster_call(0, &put)->status, TOYSTORE_OK);
+    buf_free(&value);
+    cluster_run_ms(31000); /* all nodes have read them */
 }
 
 static inline uint64_t newest_time(unsigned node)
