@@ -41,7 +41,7 @@ void fault_lose_table(struct sim *sim)
 void fault_lose_hour(struct sim *sim)
 {
     struct sim_node *node = victim(sim);
-    if (node == NULL || !rot_same_owners(node))
+    if (node == NULL)
         return;
     end(sim, node);
     trace_say(sim, node, "an older copy takes the place of its directory");

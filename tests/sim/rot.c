@@ -91,19 +91,6 @@ bool rot_loses(const struct sim_node *node)
     return node->rot != NULL && node->rot->then.count > 0;
 }
 
-static struct slice layouts_of(const struct kept *kept)
-{
-    for (size_t i = 0; i < kept->count; i++)
-        if (slice_equal(blob_slice(kept->pairs[i].key), slice_str("layouts")))
-            return blob_slice(kept->pairs[i].value);
-    return slice_of(NULL, 0);
-}
-
-bool rot_same_owners(const struct sim_node *node)
-{
-    return slice_equal(layouts_of(&node->rot->now), layouts_of(&node->rot->then));
-}
-
 void rot_lose_log(struct sim_node *node)
 {
     disk_copy(&node->disk, &node->rot->tables);

@@ -167,6 +167,7 @@ void move_start(struct core *core)
 void move_view_changed(struct core *core)
 {
     core->move->version++;
+    move_forget_on_view_changed(core);
     move_place_changed(core);
     check_ready(core);
     move_wake(core);

@@ -61,6 +61,9 @@ struct move {
     struct timer step;
     uint64_t say_at_us; /* the next "waiting" */
     bool founding;
+    /* move_recover.c: this directory is an older copy, and may still lack layouts */
+    enum { COPY_CURRENT, COPY_RECOVERING, COPY_WITHOUT_SOURCES } copy;
+    uint32_t copy_layout; /* the newest one for which its partitions were marked */
     struct expect *expect; /* expect.c; NULL until its first round */
     /* move_choose.c */
     bool proposing;
@@ -199,6 +202,8 @@ void move_give_free(struct move *move);
 void move_raises_init(struct move *move);
 void move_raises_free(struct move *move);
 /* move_recover.c */
+/* Extends the recovery of an older copy to the layouts that it learns meanwhile. */
+void move_forget_on_view_changed(struct core *core);
 void move_recover(struct core *core);
 bool move_approved(const struct core *core, uint32_t partition);
 void move_recover_free(struct move *move);

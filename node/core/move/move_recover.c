@@ -308,11 +308,33 @@ bool move_forgot(struct core *core, bool forgot, struct batch *batch)
     return any;
 }
 
+static uint32_t newest_number(const struct core *core)
+{
+    return view_newest(core) != NULL ? view_newest(core)->number : 0;
+}
+
+/* The node may have voted in layouts that its copy does not know. No recovery ends before it has
+ * learned them, because the sources refuse an older view. */
+void move_forget_on_view_changed(struct core *core)
+{
+    struct move *move = core->move;
+    if (move->copy == COPY_CURRENT || move->copy_layout == newest_number(core))
+        return;
+    bool may_have_voted = move->copy == COPY_WITHOUT_SOURCES;
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        may_have_voted = may_have_voted || view_partition(core, i)->mute;
+    if (may_have_voted)
+        move_forget(core);
+    else
+        move->copy = COPY_CURRENT;
+}
+
 void move_forget(struct core *core)
 {
     struct batch batch = {0};
     core->forgot = true;
-    move_forgot(core, true, &batch);
+    core->move->copy = move_forgot(core, true, &batch) ? COPY_RECOVERING : COPY_WITHOUT_SOURCES;
+    core->move->copy_layout = newest_number(core);
     identity_put(core, &batch);
     disk_commit(core, &batch, true, (struct resume){0});
     core->move->version++;

@@ -19,6 +19,7 @@ disk_tests = [
   'power_loss',
   'refetch_pause',
   'repair',
+  'restored_first_node',
   'several_disks',
   'slow_disk',
   'trouble_damage',
