@@ -171,6 +171,39 @@ static void an_acknowledged_put_stays_in_while_a_replica_is_down(void)
     cluster_configure(NULL);
 }
 
+/* C misses a put, and two snapshots follow before it is repaired. A later put is stranded on A at
+ * the second one. A round without B cannot decide that put, and the newest version that C shows it
+ * is older than the first snapshot. */
+static void a_stranded_put_leaves_an_earlier_snapshot_alone(void)
+{
+    start(3);
+    cluster_kill(C);
+    assert_int_equal(cluster_put(A, "k", "acknowledged"), TOYSTORE_OK);
+    cluster_run_ms(2500);
+    cluster_lose(METHOD_TRANSFER, true);
+    cluster_lose(METHOD_ROOTS, true);
+    cluster_lose(METHOD_COMPARE, true);
+    cluster_restart(C);
+    cluster_run_ms(100);
+    uint64_t time_us = take(C, "first");
+    cluster_slow(METHOD_PUT, A, B, 10 * MINUTE_MS);
+    cluster_slow(METHOD_PUT, A, C, 10 * MINUTE_MS);
+    submit(A, "late");
+    cluster_run_ms(5);
+    snapshot_call(C, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str("next")});
+    cluster_slow(METHOD_PUT, A, B, 0);
+    cluster_slow(METHOD_PUT, A, C, 0);
+    cluster_kill(A);
+    cluster_kill(B);
+    cluster_restart(A);
+    cluster_run_ms(100);
+    cluster_put(A, "k", "next");
+    hide_puts(false);
+    cluster_restart(B);
+    cluster_run_ms(10000);
+    EXPECT(shows(get_at(A, "k", time_us), "acknowledged"));
+}
+
 static void a_delayed_accept_changes_nothing(void)
 {
     start(3);
@@ -344,6 +377,7 @@ int main(void)
         STORY(it_stays_out_after_a_power_cut_everywhere, WITHOUT(salvage_takes_late)),
         STORY(it_stays_out_when_nodes_join, 0),
         STORY(an_acknowledged_put_stays_in_while_a_replica_is_down, WITHOUT(audit_uncompared)),
+        STORY(a_stranded_put_leaves_an_earlier_snapshot_alone, 0),
         STORY(a_delayed_accept_changes_nothing, 0),
         STORY(an_accept_behind_the_audit_is_refused, WITHOUT(audit_accepts)),
         STORY(nothing_is_built_on_a_put_that_was_not_chosen, WITHOUT(built_on_unchosen)),
