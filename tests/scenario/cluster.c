@@ -1158,6 +1158,8 @@ void cluster_end(unsigned node)
 void cluster_stop(void)
 {
     struct heap_node *first;
+    if (cluster.count == 0)
+        return;
     for (unsigned i = 0; i < cluster.count; i++)
         if (cluster.nodes[i].up)
             cluster_kill(i);
@@ -1171,7 +1173,6 @@ void cluster_stop(void)
     cluster.count = 0;
     LIST_EACH(link, &cluster.asked)
     free(container_of(link, struct asked, link)); /* who was never answered */
-    list_init(&cluster.asked);
     answer_free();
     blob_unref(&cluster.stored);
     arena_free(&cluster.arena);

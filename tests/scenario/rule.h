@@ -2,8 +2,8 @@
  *
  * A story starts a cluster, and returns whether the property that the rule protects has held. It
  * asserts everything else, such as the steps that set the situation up. The story must return true
- * in the product, and false in the build that omits the rule (tests/sim/scenario_gate.c). A failed
- * assertion or a crash is a failure in both. */
+ * in the product, and false in the build that omits the rule (tests/sim/gate/scenario_gate.c). A
+ * failed assertion or a crash is a failure in both. */
 #ifndef TOYSTORE_TEST_RULE_H
 #define TOYSTORE_TEST_RULE_H
 

@@ -7,7 +7,7 @@
  *     --all-workloads      no seed switches a workload off
  *     --seconds S          like --minutes
  *     --break NAME         a build that omits a rule (broken.def)
- *       --caught           search for the first seed that catches it (search.h)
+ *       --caught           search for the first seed that catches it (gate/search.h)
  *       --rate             count the seeds that catch it
  *       --control          run the same plans with the rule in place
  *     --jobs J             processes
@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #include "sim/broken.h"
-#include "sim/search.h"
+#include "sim/gate/search.h"
 #include "sim/sim.h"
 
 enum { JOBS_MAX = 64, LIST_MAX = 4096, REPEAT_EVERY = 20, FAILURES_MAX = 20, STUCK_S = 120 };

@@ -1,5 +1,5 @@
 /* search: see search.h. */
-#include "sim/search.h"
+#include "sim/gate/search.h"
 
 #include <inttypes.h>
 #include <signal.h>
