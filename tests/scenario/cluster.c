@@ -33,6 +33,7 @@ struct link {
     unsigned node[2];
     uint64_t conn[2]; /* [0] connected */
     bool open;
+    uint64_t due_us[2]; /* of the last frame that each side has sent; see cluster_spikes() */
 };
 
 struct test_node {
@@ -77,6 +78,10 @@ static struct cluster {
         enum wire_method method;
         unsigned from, to, ms;
     } slow;
+    struct {
+        struct prng prng;
+        unsigned percent, max_us;
+    } spikes;
     struct {
         unsigned node, lines;
         const char *words; /* NULL: nobody counts */
@@ -188,6 +193,21 @@ static struct link *link_of(unsigned node, uint64_t conn, int *ret_side)
     return NULL;
 }
 
+void cluster_spikes(unsigned percent, unsigned max_ms, uint64_t seed)
+{
+    cluster.spikes.percent = percent;
+    cluster.spikes.max_us = 1000 * max_ms;
+    prng_seed(&cluster.spikes.prng, seed);
+}
+
+static unsigned draw_spike_us(void)
+{
+    if (cluster.spikes.percent == 0 ||
+        !prng_chance(&cluster.spikes.prng, cluster.spikes.percent, 100))
+        return 0;
+    return (unsigned)prng_below(&cluster.spikes.prng, cluster.spikes.max_us);
+}
+
 static void connect_to(unsigned from, const struct action *action)
 {
     int to = node_at(&action->address);
@@ -198,9 +218,9 @@ static void connect_to(unsigned from, const struct action *action)
     assert_true(cluster.link_count < LINKS_MAX);
     uint64_t inbound = CONN_INBOUND | (cluster.link_count + 1);
     cluster.links[cluster.link_count++] =
-        (struct link){{from, (unsigned)to}, {action->conn, inbound}, true};
+        (struct link){.node = {from, (unsigned)to}, .conn = {action->conn, inbound}, .open = true};
     deliver((unsigned)to, EVENT_OPENED, cluster.delay_us)->conn = inbound;
-    deliver(from, EVENT_OPENED, cluster.delay_us)->conn = action->conn;
+    deliver(from, EVENT_OPENED, cluster.delay_us + draw_spike_us())->conn = action->conn;
 }
 
 static void close_link(struct link *link, int told)
@@ -259,6 +279,11 @@ static void send_frame(unsigned from, const struct action *action)
     if (delay_us == 0) {
         buf_free(&bytes);
         return;
+    }
+    if (cluster.spikes.percent != 0) {
+        link->due_us[side] =
+            max_u64(link->due_us[side] + 1, cluster.now_us + delay_us + draw_spike_us());
+        delay_us = (unsigned)(link->due_us[side] - cluster.now_us);
     }
     struct core_event *event = deliver(link->node[!side], EVENT_FRAME, delay_us);
     event->conn = link->conn[!side];
@@ -637,7 +662,7 @@ static void act(unsigned node, struct action *action)
         if (to < 0 || cluster.cut[node][to])
             break;
         struct core_event *event =
-            deliver((unsigned)to, EVENT_DATAGRAM, way_us(node, (unsigned)to));
+            deliver((unsigned)to, EVENT_DATAGRAM, way_us(node, (unsigned)to) + draw_spike_us());
         event->from = address_of(node);
         event->bytes = blob_ref(action->body);
         break;

@@ -147,6 +147,9 @@ static inline void cluster_lose_comparing(bool lost)
 }
 /* So long each message takes from now on. */
 void cluster_delay(unsigned us);
+/* From now on this share of all frames, datagrams and new connections takes up to `max_ms` longer.
+ * A late frame holds up those behind it on its connection. */
+void cluster_spikes(unsigned percent, unsigned max_ms, uint64_t seed);
 /* Those from and to this node so much longer. */
 void cluster_far(unsigned node, unsigned us);
 /* From now on requests of this method between the two take so long; 0: as long as all others. */

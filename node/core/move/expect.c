@@ -4,6 +4,10 @@
  * storage node that it has heard of, whether that node is empty. Its seed set is the ids of itself
  * and of the nodes that answered for its seeds; each answer carries the hash of the sender's own.
  *
+ * A question that fails is repeated within the round, if the round needs its answer. One slow
+ * message thus delays a round, and does not spoil it. Otherwise no cluster would arise until the
+ * messages between all pairs of seeds were fast at once.
+ *
  * A node creates the cluster at the end of a round in which
  *   1. every seed answered, and at least N nodes in all, and each of them is empty;
  *   2. its seed set was the same as in the round before, and every seed reported that same set;
@@ -14,6 +18,8 @@
  * empty. So X reported Y's set before X's last round, and Y reported X's set before Y's last round.
  * But each of these reports is made during the other's last round, so each round would begin before
  * the other. No timing and no stored state is involved: lost messages and restarts only delay it.
+ * The proof needs only that an answer is given during the round that uses it, however often the
+ * question was asked. So it also covers nodes of releases that ask once in a round.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -25,6 +31,11 @@
 
 enum {
     POLL_TIMEOUT_MS = 2000,
+    RETRY_TIMEOUT_MS = 5000,
+    RETRY_PAUSE_MS = 200,
+    PATIENCE_MS = 12000, /* from the first question to the last repetition */
+    REFUSAL_MS = 500,    /* a question that fails sooner has met a closed port, not a delay */
+    REFUSALS_MAX = 3,    /* a single one may be the pause between two connections */
     ROUND_TIMEOUT_MS = 30000, /* name lookups have no timeout of their own */
     POLLS_MAX = MEMBERS_MAX + TOYSTORE_SEEDS_MAX * 16,
     NO_SEED = TOYSTORE_SEEDS_MAX,
@@ -37,7 +48,8 @@ enum poll_state {
     POLL_KNOWS_CLUSTER, /* it is empty, but has heard of a storage node that is in a cluster */
     POLL_CLIENT,
     POLL_WAITING,
-    POLL_SILENT,
+    POLL_FAILED, /* the question may be repeated */
+    POLL_SILENT, /* it will not be, in this round */
     POLL_OLDER,
     POLL_TWIN,
 };
@@ -49,6 +61,8 @@ struct poll {
     node_id id;
     uint32_t expects;
     uint64_t seed_set;
+    uint64_t first_asked_us, asked_us;
+    unsigned tries, refusals;
 };
 
 struct expect {
@@ -59,8 +73,23 @@ struct expect {
     bool resolving[TOYSTORE_SEEDS_MAX];
     struct poll polls[POLLS_MAX];
     size_t poll_count;
-    char reason[400]; /* why the last round created no cluster */
+    char reason[400];      /* why the last round created no cluster */
+    struct address silent; /* the address that `reason` calls silent; else its port is 0 */
 };
+
+/* Records a printf-style reason why this node does not create the cluster yet, and returns
+ * false. */
+__attribute__((format(printf, 2, 3))) static bool wait_because(struct core *core,
+                                                               const char *format, ...)
+{
+    struct expect *expect = core->move->expect;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(expect->reason, sizeof expect->reason, format, args);
+    va_end(args);
+    expect->silent.port = 0;
+    return false;
+}
 
 /* ---- answering ---- */
 
@@ -114,7 +143,8 @@ static void poll_on_answer(struct core *core, uint64_t round, uint64_t index,
     if (round != expect->round)
         return;
     struct poll *poll = &expect->polls[index];
-    poll->state = answer->status == TOYSTORE_NO_METHOD ? POLL_OLDER : POLL_SILENT;
+    poll->state = answer->status == TOYSTORE_NO_METHOD ? POLL_OLDER : POLL_FAILED;
+    poll->refusals += core->now_us - poll->asked_us < REFUSAL_MS * 1000ULL;
     if (answer->status != TOYSTORE_OK || !empty_reply_decode(answer->result, &reply) ||
         reply.status != TOYSTORE_OK || reply.state > POLL_CLIENT)
         return;
@@ -123,6 +153,20 @@ static void poll_on_answer(struct core *core, uint64_t round, uint64_t index,
     poll->id = answer->from;
     poll->expects = reply.expects;
     poll->seed_set = reply.seed_set;
+    if (address_equal(&poll->address, &expect->silent))
+        wait_because(core, "the seeds are being confirmed");
+}
+
+static void poll_ask(struct core *core, size_t index)
+{
+    struct expect *expect = core->move->expect;
+    struct poll *poll = &expect->polls[index];
+    unsigned timeout_ms = poll->tries++ == 0 ? POLL_TIMEOUT_MS : RETRY_TIMEOUT_MS;
+    poll->state = POLL_WAITING;
+    poll->asked_us = core->now_us;
+    rpc_call_address(core, &poll->address, METHOD_EMPTY,
+                     RPC_PARAMS(empty_request, {.expects = core->config.expect}), timeout_ms,
+                     poll_on_answer, expect->round, index);
 }
 
 static void poll_begin(struct core *core, const struct address *address, unsigned seed)
@@ -134,16 +178,14 @@ static void poll_begin(struct core *core, const struct address *address, unsigne
     }
     size_t index = expect->poll_count++;
     struct poll *poll = &expect->polls[index];
-    *poll = (struct poll){.address = *address, .seed = seed, .state = POLL_WAITING};
+    *poll = (struct poll){.address = *address, .seed = seed, .first_asked_us = core->now_us};
     /* Behind NAT a node may not reach its own advertised address. */
     if (address_equal(address, &core->self.gossip)) {
         poll->state = POLL_EMPTY;
         poll->id = core->id;
         return;
     }
-    rpc_call_address(core, address, METHOD_EMPTY,
-                     RPC_PARAMS(empty_request, {.expects = core->config.expect}), POLL_TIMEOUT_MS,
-                     poll_on_answer, expect->round, index);
+    poll_ask(core, index);
 }
 
 static void round_on_resolved(struct core *core, const struct core_event *event,
@@ -182,25 +224,12 @@ static bool round_is_complete(const struct core *core)
         if (expect->resolving[i])
             return false;
     for (size_t i = 0; i < expect->poll_count; i++)
-        if (expect->polls[i].state == POLL_WAITING)
+        if (expect->polls[i].state == POLL_WAITING || expect->polls[i].state == POLL_FAILED)
             return false;
     return true;
 }
 
 /* ---- deciding ---- */
-
-/* Records a printf-style reason why this node does not create the cluster yet, and returns
- * false. */
-__attribute__((format(printf, 2, 3))) static bool wait_because(struct core *core,
-                                                               const char *format, ...)
-{
-    struct expect *expect = core->move->expect;
-    va_list args;
-    va_start(args, format);
-    vsnprintf(expect->reason, sizeof expect->reason, format, args);
-    va_end(args);
-    return false;
-}
 
 static bool is_ipv6(const struct address *address)
 {
@@ -212,7 +241,7 @@ static bool is_ipv6(const struct address *address)
  * this node does not use. */
 static bool seed_has_answered(struct core *core, unsigned seed)
 {
-    const struct expect *expect = core->move->expect;
+    struct expect *expect = core->move->expect;
     const struct poll *silent = NULL;
     bool answered = false;
     for (size_t i = 0; i < expect->poll_count; i++) {
@@ -224,11 +253,14 @@ static bool seed_has_answered(struct core *core, unsigned seed)
         else if (silent == NULL || is_ipv6(&poll->address) == is_ipv6(&core->self.gossip))
             silent = poll;
     }
-    if (silent != NULL && (!answered || is_ipv6(&silent->address) == is_ipv6(&core->self.gossip)))
-        return wait_because(core,
-                            "seed %s does not answer at %s:%u. Every seed must answer, because it "
-                            "may hold an existing cluster",
-                            core->config.seeds[seed], silent->address.host, silent->address.port);
+    if (silent != NULL && (!answered || is_ipv6(&silent->address) == is_ipv6(&core->self.gossip))) {
+        wait_because(core,
+                     "seed %s does not answer at %s:%u. Every seed must answer, because it may "
+                     "hold an existing cluster",
+                     core->config.seeds[seed], silent->address.host, silent->address.port);
+        expect->silent = silent->address;
+        return false;
+    }
     return answered ||
            wait_because(core, "the name of seed %s does not resolve", core->config.seeds[seed]);
 }
@@ -346,6 +378,50 @@ static bool round_allows_founding(struct core *core)
     return expect->seed_set == reported || wait_because(core, "the seeds are being confirmed");
 }
 
+/* ---- repeating ---- */
+
+static bool poll_is_answered(const struct poll *poll)
+{
+    return poll->state != POLL_WAITING && poll->state != POLL_FAILED && poll->state != POLL_SILENT;
+}
+
+/* Whether the round fails without an answer to this poll; compare seed_has_answered(). */
+static bool poll_is_needed(const struct core *core, const struct poll *poll)
+{
+    const struct expect *expect = core->move->expect;
+    node_id ids[POLLS_MAX + 1];
+    if (poll->seed == NO_SEED)
+        return empty_nodes(core, false, ids) < core->config.expect;
+    if (is_ipv6(&poll->address) == is_ipv6(&core->self.gossip))
+        return true;
+    for (size_t i = 0; i < expect->poll_count; i++)
+        if (expect->polls[i].seed == poll->seed && poll_is_answered(&expect->polls[i]))
+            return false;
+    return true;
+}
+
+/* A node that only refuses connections is down. Giving it up early lets the log say so at once, and
+ * the next round resolve its name again. */
+static bool poll_has_hope(const struct core *core, const struct poll *poll)
+{
+    bool is_down = poll->refusals == poll->tries && poll->refusals >= REFUSALS_MAX;
+    return !is_down && core->now_us - poll->first_asked_us < PATIENCE_MS * 1000ULL;
+}
+
+static void round_repeat_failed(struct core *core)
+{
+    struct expect *expect = core->move->expect;
+    for (size_t i = 0; i < expect->poll_count; i++) {
+        struct poll *poll = &expect->polls[i];
+        if (poll->state != POLL_FAILED)
+            continue;
+        if (!poll_has_hope(core, poll) || !poll_is_needed(core, poll))
+            poll->state = POLL_SILENT;
+        else if (core->now_us - poll->asked_us >= RETRY_PAUSE_MS * 1000ULL)
+            poll_ask(core, i);
+    }
+}
+
 bool expect_step(struct core *core)
 {
     if (core->config.expect == 0 || !core->config.storing || core->stopping ||
@@ -361,6 +437,7 @@ bool expect_step(struct core *core)
             round_begin(core);
         return false;
     }
+    round_repeat_failed(core);
     bool overdue = core->now_us >= expect->until_us;
     if (!overdue && !round_is_complete(core))
         return false;

@@ -1,9 +1,9 @@
 /* --expect: empty nodes create exactly one cluster, whatever is started, lost or wiped when. */
-#include "../cluster.h"
+#include "../rule.h"
 
 #include <stdio.h>
 
-enum { NODES_MAX = 6, SEEDS = 150, FAULTS = 25, ALL = (1 << NODES_MAX) - 1 };
+enum { NODES_MAX = 15, FAULTY_MAX = 6, SEEDS = 150, FAULTS = 25, ALL = (1 << NODES_MAX) - 1 };
 
 static struct {
     unsigned count, seeds[NODES_MAX], expect[NODES_MAX]; /* seeds: a bit for each node */
@@ -162,6 +162,59 @@ static void wiped_nodes_wait_for_the_old_cluster(void **state)
     assert_memory_equal(before, after, CLUSTER_ID_SIZE);
 }
 
+/* It accepts connections, so only the time tells it from a slow seed. */
+static void a_hanging_seed_is_named(void **state)
+{
+    (void)state;
+    prepare(3, 0x7, 3);
+    begin(ALL);
+    cluster_pause(2);
+    cluster_run_ms(12000);
+    expect_waiting(0, "seed 2 does not answer");
+    cluster_continue(2);
+    run_until_all_are_members();
+}
+
+/* Returns the time until one of the nodes has created the cluster, or `limit_ms`. */
+static unsigned measure_forming_ms(unsigned limit_ms)
+{
+    unsigned ms = 0;
+    for (; ms < limit_ms && members(NULL) == 0; ms += 100)
+        cluster_run_ms(100);
+    return ms;
+}
+
+/* 4 % of the messages are up to 4 s late. */
+static bool slow_messages_only_delay(void)
+{
+    enum { RUNS = 5, LIMIT_MS = 30000 };
+    static const struct {
+        unsigned nodes, seeds;
+    } sizes[] = {{3, 3}, {7, 7}, {15, 15}, {15, 3}};
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        unsigned nodes = sizes[i].nodes, total_ms = 0, slowest_ms = 0;
+        for (uint64_t run = 1; run <= RUNS; run++) {
+            plan.random_seed = run << 32;
+            prepare(nodes, (1U << sizes[i].seeds) - 1, nodes);
+            cluster_delay(20000);
+            cluster_spikes(4, 4000, run);
+            begin(ALL);
+            cluster_logged((unsigned)run % nodes, "does not answer at");
+            unsigned ms = measure_forming_ms(LIMIT_MS);
+            if (ms == LIMIT_MS || cluster_logged((unsigned)run % nodes, "does not answer at") > 0)
+                return false;
+            total_ms += ms;
+            slowest_ms = ms > slowest_ms ? ms : slowest_ms;
+            if (run == 1)
+                run_until_all_are_members();
+            cluster_stop();
+        }
+        print_message("%u nodes, %u seeds: created after %u ms on average, %u ms at most\n", nodes,
+                      sizes[i].seeds, total_ms / RUNS, slowest_ms);
+    }
+    return true;
+}
+
 static void inject_fault(struct prng *prng)
 {
     unsigned node = (unsigned)prng_below(prng, plan.count);
@@ -193,18 +246,21 @@ static void faults_never_give_two_clusters(void **state)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct prng prng;
         prng_seed(&prng, seed);
-        unsigned count = 2 + (unsigned)prng_below(&prng, NODES_MAX - 1);
+        unsigned count = 2 + (unsigned)prng_below(&prng, FAULTY_MAX - 1);
         plan.random_seed = seed << 32;
         prepare(count, 1 + (unsigned)prng_below(&prng, (1u << count) - 1),
                 1 + (unsigned)prng_below(&prng, count));
         cluster_lose(METHOD_EXCHANGE, seed % 2 == 0);
+        bool is_slow = seed % 3 == 0; /* so that faults hit repeated questions */
+        cluster_spikes(is_slow ? 15 : 0, 4000, seed);
         begin(prng_chance(&prng, 1, 2) ? ALL : (unsigned)prng_next(&prng));
         for (int i = 0; i < FAULTS; i++) {
             inject_fault(&prng);
-            cluster_run_ms((unsigned)prng_below(&prng, 150));
+            cluster_run_ms((unsigned)prng_below(&prng, is_slow ? 1500 : 150));
             members(NULL);
         }
         cluster_heal();
+        cluster_spikes(0, 0, 0);
         cluster_slow(METHOD_EMPTY, 0, 0, 0);
         cluster_lose(METHOD_EXCHANGE, false);
         for (unsigned i = 0; i < count; i++)
@@ -232,6 +288,8 @@ int main(void)
         TEST(each_node_may_list_only_the_others), TEST(seeds_that_disagree_create_nothing),
         TEST(a_seed_without_expect_is_named),     TEST(wiped_nodes_wait_for_the_old_cluster),
         TEST(faults_never_give_two_clusters),
+        TEST(a_hanging_seed_is_named),
+        RULE_TEST(slow_messages_only_delay, expect_asks_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
