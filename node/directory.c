@@ -3,7 +3,11 @@
  * Enters from node/node.c; leaves to the store.
  *
  * The file CLUSTER says in words what the directory is: format, cluster, store. It is written
- * first and completely, so a directory that has files but not this one is somebody else's. */
+ * first and completely, so a directory that has files but not this one is somebody else's.
+ *
+ * Every release checks that format before it opens the database. A directory starts in format 1,
+ * which all releases read, and changes to format 2 when its cluster has activated protocol version
+ * 6: until then the node can be downgraded. */
 #include "directory.h"
 
 #include "base/base.h"
@@ -24,7 +28,8 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { DIRECTORY_FORMAT = 1, HOLDER_WAIT_MS = 10000, HOLDER_PAUSE_MS = 50 };
+enum { FIRST_FORMAT = 1, DIRECTORY_FORMAT = 2, DIRECTORY_FORMAT_PROTOCOL = 6 };
+enum { HOLDER_WAIT_MS = 10000, HOLDER_PAUSE_MS = 50 };
 
 /* Like mkdir -p; the last directory is the node's alone. */
 static int make_directory(const char *path, char *error, size_t error_size)
@@ -60,6 +65,7 @@ static int make_directory(const char *path, char *error, size_t error_size)
 
 struct label {
     unsigned format;
+    int format_end; /* the offset behind its last digit */
     char cluster[128], store[64];
 };
 
@@ -70,8 +76,8 @@ static int read_label(const char *path, struct label *ret)
     if (file == NULL)
         return -errno;
     *ret = (struct label){0};
-    int read = fscanf(file, "toystore %u cluster %127[^\n] store %63[^\n]", &ret->format,
-                      ret->cluster, ret->store);
+    int read = fscanf(file, "toystore %u%n cluster %127[^\n] store %63[^\n]", &ret->format,
+                      &ret->format_end, ret->cluster, ret->store);
     bool whole = read == 3;
     for (const char *at = ret->store; whole && *at != '\0'; at++)
         whole = isgraph((unsigned char)*at); /* a message could not show the difference */
@@ -94,7 +100,7 @@ static int check_label(const struct toystore_config *config, const char *store,
     if (label->format == 0)
         snprintf(error, error_size,
                  "--data %s: its file CLUSTER is corrupt; to recreate it, run: " LABEL_COMMAND,
-                 config->data, DIRECTORY_FORMAT, config->cluster, store, config->data);
+                 config->data, FIRST_FORMAT, config->cluster, store, config->data);
     else if (label->format > DIRECTORY_FORMAT)
         snprintf(
             error, error_size,
@@ -106,13 +112,13 @@ static int check_label(const struct toystore_config *config, const char *store,
                  "--data %s belongs to the cluster \"%s\", not to \"%s\", according to its file "
                  "CLUSTER; use --cluster \"%s\", or if that file is corrupt, recreate "
                  "it: " LABEL_COMMAND,
-                 config->data, label->cluster, config->cluster, label->cluster, DIRECTORY_FORMAT,
+                 config->data, label->cluster, config->cluster, label->cluster, FIRST_FORMAT,
                  config->cluster, store, config->data);
     else if (strcmp(label->store, store) != 0)
         snprintf(error, error_size,
                  "--data %s was created with --store \"%s\", not \"%s\", according to its file "
                  "CLUSTER; if that file is corrupt, recreate it: " LABEL_COMMAND,
-                 config->data, label->store, store, DIRECTORY_FORMAT, config->cluster, store,
+                 config->data, label->store, store, FIRST_FORMAT, config->cluster, store,
                  config->data);
     else
         return 0;
@@ -141,7 +147,7 @@ static int write_label(const struct toystore_config *config, const char *store, 
     if (file == NULL)
         return -errno;
     int status = 0;
-    if (fprintf(file, "toystore %d\ncluster %s\nstore %s\n", DIRECTORY_FORMAT, config->cluster,
+    if (fprintf(file, "toystore %d\ncluster %s\nstore %s\n", FIRST_FORMAT, config->cluster,
                 store) < 0 ||
         fflush(file) != 0 || fsync(fileno(file)) != 0)
         status = -errno;
@@ -164,7 +170,7 @@ static int claim(const struct toystore_config *config, const char *store, char *
         if (is_there(config->data, "FORMAT") || is_there(config->data, "db")) {
             snprintf(error, error_size,
                      "--data %s: the file CLUSTER is missing; to recreate it, run: " LABEL_COMMAND,
-                     config->data, DIRECTORY_FORMAT, config->cluster, store, config->data);
+                     config->data, FIRST_FORMAT, config->cluster, store, config->data);
             return -EPROTO;
         }
         if (holds_files(config->data)) {
@@ -183,6 +189,31 @@ static int claim(const struct toystore_config *config, const char *store, char *
         return status;
     }
     return check_label(config, store, &label, error, error_size);
+}
+
+/* Overwrites one digit in place. That is atomic, and keeps the file's inode number, by which a node
+ * tells its directory from a copy (add_place() in node.c). */
+int directory_note_protocol(const char *data, unsigned version)
+{
+    _Static_assert(DIRECTORY_FORMAT <= 9, "the format is one digit");
+    const char digit = '0' + DIRECTORY_FORMAT;
+    char path[PATH_MAX];
+    struct label label = {0};
+    if (version < DIRECTORY_FORMAT_PROTOCOL)
+        return 0;
+    snprintf(path, sizeof path, "%s/CLUSTER", data);
+    int status = read_label(path, &label);
+    if (status < 0 || label.format >= DIRECTORY_FORMAT)
+        return status;
+    if (label.format == 0)
+        return -EUCLEAN;
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    if (pwrite(fd, &digit, 1, label.format_end - 1) < 0 || fdatasync(fd) < 0)
+        status = -errno;
+    close(fd);
+    return status;
 }
 
 /* ---- the store in it ---- */
@@ -290,6 +321,7 @@ int directory_open(const struct toystore_config *config, const struct driver_opt
             status = claim(config, ops->name, error, error_size);
         if (status == 0)
             unmounted_note(config->data);
+        ret->labelled = status == 0;
     }
     if (status == 0)
         status = open_store(ops, config->data, callbacks, ret, error, error_size);

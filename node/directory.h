@@ -9,6 +9,7 @@
 struct opened_store {
     struct toystore_store *store; /* NULL: the node is a client */
     bool repaired;                /* it was damaged: what it still holds may be old */
+    bool labelled;                /* it is in a directory with the file CLUSTER */
 };
 
 /* Makes the directory when it is not there, waits for a holder that is ending, repairs what is
@@ -16,5 +17,8 @@ struct opened_store {
  * store's or a newer toystore's, -ENOTEMPTY somebody else's files; the words name the option. */
 int directory_open(const struct toystore_config *config, const struct driver_options *callbacks,
                    struct opened_store *ret, char *error, size_t error_size);
+/* Raises the format of a labelled directory to the one that the active protocol `version` calls
+ * for, so that older releases refuse the directory. Returns 0 or a negative errno. */
+int directory_note_protocol(const char *data, unsigned version);
 
 #endif

@@ -141,6 +141,7 @@ static int open_once(const struct toystore_config *config, const struct options_
         return -EINVAL;
     }
     options.store = opened.store;
+    options.note_protocol = opened.labelled ? directory_note_protocol : NULL;
     options.core.storing = opened.store != NULL;
     options.core.on_disk = opened.store != NULL && config->data != NULL;
     options.core.store_repaired = opened.repaired;

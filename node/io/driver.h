@@ -20,6 +20,9 @@ struct driver_options {
                                      reads them */
     bool (*disk_is_unmounted)(const char *path); /* see struct mount_notes; may be NULL */
     void (*disk_note_mount)(const char *path);
+    /* Records the active protocol version in `data`, once the store has it durably. Called again
+     * after a negative errno. May be NULL. */
+    int (*note_protocol)(const char *data, unsigned version);
     char host[HOST_SIZE_MAX];     /* numeric address to bind; may be a wildcard */
     char host_here[HOST_SIZE_MAX]; /* to listen on as well, where that can be done; "": none */
     const char *host_given;       /* as in the seeds, perhaps: a name; may be NULL */

@@ -130,6 +130,8 @@ struct ledger {
     bool sync_log; /* the one that runs is of the log alone */
     uint64_t values_synced_ms;
     int sync_status;
+    unsigned noted_protocol; /* the last version that note_protocol has recorded */
+    uint64_t note_again_ms;  /* after it has failed */
     uint64_t complained_us;
     uint64_t room, reserve, unmeasured; /* bytes: on the disk, kept free, written since a look */
 };

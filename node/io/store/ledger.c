@@ -16,7 +16,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-enum { VALUE_READ_THREADS = 4 };
+enum { VALUE_READ_THREADS = 4, NOTE_RETRY_MS = 60000 };
 
 void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_store *store,
                  const char *data)
@@ -336,6 +336,26 @@ void ledger_flush_all(struct ledger *ledger)
     }
 }
 
+/* The core's active version rises only when the commit that stores it has been synced. */
+static void note_protocol(struct ledger *ledger)
+{
+    struct driver *driver = ledger->driver;
+    unsigned version = core_protocol(driver->core);
+    if (driver->options.note_protocol == NULL || version <= ledger->noted_protocol ||
+        uv_now(&driver->loop) < ledger->note_again_ms)
+        return;
+    int status = driver->options.note_protocol(ledger->data, version);
+    if (status == 0) {
+        ledger->noted_protocol = version;
+        return;
+    }
+    ledger->note_again_ms = uv_now(&driver->loop) + NOTE_RETRY_MS;
+    driver_log(driver, 1,
+               "%s/CLUSTER: cannot record the directory's new format: %s; the node goes on, and "
+               "tries again",
+               ledger->data, strerror(-status));
+}
+
 bool ledger_deliver(struct ledger *ledger)
 {
     bool any = false;
@@ -350,6 +370,8 @@ bool ledger_deliver(struct ledger *ledger)
                                                               .status = waiter.status,
                                                               .written = waiter.written});
     }
+    if (any)
+        note_protocol(ledger);
     return any;
 }
 

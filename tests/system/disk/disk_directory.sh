@@ -47,10 +47,11 @@ back 1 k
 
 # A newer version.
 stop_node 1
-for file in FORMAT CLUSTER; do
+for known in FORMAT:1 CLUSTER:2; do
+    file=${known%:*} format=${known#*:}
     cp "$work/d1/$file" "$work/saved"
-    sed -i 's/^\(toystore \|\)1$/\177/' "$work/d1/$file"
-    refused 1 "made by a newer toystore, in format 77; this one reads up to format 1"
+    sed -i "s/^\(toystore \|\)$format\$/\177/" "$work/d1/$file"
+    refused 1 "made by a newer toystore, in format 77; this one reads up to format $format"
     cp "$work/saved" "$work/d1/$file"
 done
 back 1 k

@@ -28,6 +28,7 @@ speaks() { [ "$(ts "$1" status --json | json_number protocol)" = "$2" ]; }
 speaks_new() { [ "$(ts "$1" status --json | json_number protocol)" -ge 2 ]; }
 mount_speaks() { [ "$(json_number protocol <"$work/m/.toystore/status")" = "$1" ]; }
 mount_speaks_new() { [ "$(json_number protocol <"$work/m/.toystore/status")" -ge 2 ]; }
+format_is() { [ "$(head -n 1 "$work/d$1/CLUSTER")" = "toystore $2" ]; }
 waits_for() { ts "$1" status | grep -q "$2.*speaks no newer version than 1"; }
 
 TOYSTORED=$old/toystored_old start_cluster 3
@@ -65,6 +66,8 @@ wait_for 30 settled 2 3 || fail "node 2 is not back with the new version"
 for i in 1 2 3; do wait_for 10 waits_for $i old-mount || fail "node $i does not say who holds it up"; done
 grep -q old-mount "$work/m/.toystore/status" || fail "the mount does not say who holds it up"
 for i in 1 2 3; do speaks $i 1 || fail "node $i leaves the old mount behind"; done
+for i in 1 2 3; do format_is $i 1 || fail "node $i raises its directory's format too early"; done
+label_inode=$(stat -c %i "$work/d1/CLUSTER")
 mount_speaks 1 || fail "the mount leaves the old one behind"
 renames() { python3 -c 'import os, sys; os.rename(*sys.argv[1:])' "$work/m/$1" "$work/m/$2" 2>"$work/rename.err"; }
 mkdir "$work/m/album" && echo picture >"$work/m/album/file" || fail "mkdir"
@@ -84,6 +87,8 @@ start_mount second --seed "$(host 2)"
 mv -T "$work/second/album" "$work/second/pictures" || fail "a directory is not renamed"
 [ "$(cat "$work/m/pictures/file")" = picture ] || fail "what was in it is not there"
 for i in 1 2 3; do wait_for 20 speaks $i "$newest" || fail "node $i does not know that directories are renamed"; done
+for i in 1 2 3; do wait_for 5 format_is $i 2 || fail "node $i does not raise its directory's format"; done
+[ "$(stat -c %i "$work/d1/CLUSTER")" = "$label_inode" ] || fail "the directory would be taken for a copy"
 
 # No way back, and nobody else of the old version.
 refusal="this cluster has moved to protocol version $newest, but the connecting toystore supports only"
@@ -108,8 +113,10 @@ stop_node 3 || fail "node 3: status $?"
 grep -q "of a newer toystore" "$work/back.out" || fail "it does not say why: $(cat "$work/back.out")"
 grep -qE "damaged|corrupt" "$work/back.out" && fail "a downgrade is called damage: $(cat "$work/back.out")"
 grep -q "install the newer version" "$work/back.out" || fail "no remedy: $(cat "$work/back.out")"
+sed -i '1s/2/1/' "$work/d3/CLUSTER" # as after a crash between the activation and the new format
 start_node 3
 wait_for 30 settled 3 3 || fail "node 3 is not back"
+format_is 3 2 || fail "node 3 does not raise its directory's format when it starts"
 speaks 3 "$newest" || fail "node 3 went back to the old version"
 
 # [0, 1, "CoordinateGet", ["before/0"]], without a Hello
