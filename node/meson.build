@@ -297,6 +297,7 @@ core_names = [
   'core/report/gap_log.c',
   'core/report/lost_data.c',
   'core/report/health_last_check.c',
+  'core/report/member_versions.c',
   'core/report/paths.c',
   'core/report/report.c',
   'core/report/report_cluster.c',

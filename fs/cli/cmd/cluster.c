@@ -70,6 +70,8 @@ int run_report(struct cli *cli)
 {
     struct lookup found = {0};
     const char *path = cli->argc > 1 ? cli->argv[1] : "";
+    if (strcmp(cli->argv[0], "members") == 0)
+        return print_report(cli, "members", "versions");
     /* A top-level name is its own key. That includes .toystore, which holds the root's attributes.
      */
     if (strchr(path, '/') != NULL && !lookup_run(cli, LOOKUP_KEY, path, &found))

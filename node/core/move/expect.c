@@ -33,9 +33,9 @@ enum {
     POLL_TIMEOUT_MS = 2000,
     RETRY_TIMEOUT_MS = 5000,
     RETRY_PAUSE_MS = 200,
-    PATIENCE_MS = 12000, /* from the first question to the last repetition */
-    REFUSAL_MS = 500,    /* a question that fails sooner has met a closed port, not a delay */
-    REFUSALS_MAX = 3,    /* a single one may be the pause between two connections */
+    PATIENCE_MS = 12000,      /* from the first question to the last repetition */
+    REFUSAL_MS = 500,         /* a question that fails sooner has met a closed port, not a delay */
+    REFUSALS_MAX = 3,         /* a single one may be the pause between two connections */
     ROUND_TIMEOUT_MS = 30000, /* name lookups have no timeout of their own */
     POLLS_MAX = MEMBERS_MAX + TOYSTORE_SEEDS_MAX * 16,
     NO_SEED = TOYSTORE_SEEDS_MAX,

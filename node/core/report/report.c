@@ -19,6 +19,7 @@
 #include "core/report/corrupt_files.h"
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
+#include "core/report/member_versions.h"
 #include "core/report/paths.h"
 #include "core/report/report_cluster.h"
 #include "core/delegate/delegate.h"
@@ -51,6 +52,7 @@ struct reports *reports_new(void)
     pool_init(&reports->drains, sizeof(struct rpc_origin), REPORTS_MAX);
     pool_init(&reports->surveys, sizeof(struct rpc_origin), REPORTS_MAX);
     report_cluster_init(&reports->collections);
+    member_versions_init(&reports->version_queries);
     return reports;
 }
 
@@ -72,6 +74,7 @@ void reports_free(struct reports *reports)
     clear(&reports->plans, report_plan_clear);
     clear(&reports->samples, report_sample_clear);
     clear(&reports->collections, report_cluster_clear);
+    clear(&reports->version_queries, member_versions_clear);
     pool_free(&reports->drains);
     pool_free(&reports->surveys);
     free(reports);
@@ -100,7 +103,8 @@ static void put_disk(struct json *json, const struct condition *condition)
     json_u64(json, "disk_free_bytes", condition->disk_free);
 }
 
-static void report_members(const struct core *core, struct json *json)
+void report_members(const struct core *core, struct json *json,
+                    const struct member_versions *versions)
 {
     const struct layout *newest = view_newest(core);
     json_open(json, NULL, '[');
@@ -121,6 +125,11 @@ static void report_members(const struct core *core, struct json *json)
         json_i64(json, "clock_ahead_ms", swim_clock_ahead_us(core, i) / 1000);
         put_disk(json, members_condition(core, member->id));
         json_bool(json, "in_ring", newest != NULL && layout_find(newest, member->id) != NULL);
+        const char *version = versions != NULL ? member_versions_find(versions, member->id) : NULL;
+        if (version != NULL)
+            json_text(json, "version", version);
+        else if (versions != NULL)
+            json_null(json, "version");
         json_close(json, '}');
     }
     json_close(json, ']');
@@ -349,7 +358,9 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
     if (!core->started)
         return false;
     if (slice_equal(what, slice_str("members")))
-        report_members(core, &json);
+        report_members(core, &json, NULL);
+    else if (slice_equal(what, slice_str("version")))
+        json_text(&json, NULL, core->config.release);
     else if (slice_equal(what, slice_str("ring")))
         report_ring(core, &json);
     else if (slice_equal(what, slice_str("status")))
@@ -448,6 +459,11 @@ void report_handle(struct core *core, const struct rpc_request *request)
     }
     if (slice_equal(ask.what, slice_str("cluster"))) {
         report_cluster_handle(core, &request->origin, ask.argument);
+        return;
+    }
+    if (slice_equal(ask.what, slice_str("members")) &&
+        slice_equal(ask.argument, slice_str("versions")) && core->started) {
+        member_versions_handle(core, &request->origin);
         return;
     }
     if (slice_equal(ask.what, slice_str("moments")) && core->started) {

@@ -20,6 +20,7 @@ struct reports {
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */
     struct pool surveys;               /* likewise (report_tolerance.c) */
     struct pool collections;           /* of report_cluster.c */
+    struct pool version_queries;       /* of member_versions.c */
     struct secret_ids secrets;
 };
 struct reports *reports_new(void);
@@ -47,6 +48,10 @@ void report_sizes_handle(struct core *core, const struct rpc_request *request);
 struct json;
 struct layout;
 void report_cluster(struct json *json, const char *name, const uint8_t *id);
+/* The report "members"; with the key "version" unless `versions` is NULL. */
+struct member_versions;
+void report_members(const struct core *core, struct json *json,
+                    const struct member_versions *versions);
 /* The layouts that are live (report_ring.c). */
 void report_ring(const struct core *core, struct json *json);
 /* What keeps a layout from standing as it should: "why", a list of sentences. */

@@ -35,6 +35,9 @@ stop_node 4
 stopped() { ts 1 members | grep -q "^n4 .* stopped "; }
 wait_for 20 stopped || fail "members: $(ts 1 members)"
 ts 1 --json members | grep -q '"name": "n4".*"state": "left"' || fail "the JSON has another word"
+version=$(toystored --version) && version=${version#* }
+ts 1 members | grep "^n2 " | grep -qF " $version" || fail "members lacks the version $version: $(ts 1 members)"
+ts 1 --json members | grep -q '"name": "n4"[^}]*"version": null' || fail "a stopped member has a version"
 start_node 4
 for i in 1 2 4; do wait_for 30 settled $i 3 || die "node 4 does not come back"; done
 
