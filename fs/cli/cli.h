@@ -31,6 +31,7 @@ struct cli {
     bool release;     /* a snapshot */
     bool forget;      /* history: takes it out of all moments */
     bool acknowledge; /* history and losses --acknowledge */
+    bool no_follow;   /* put and get */
     bool live;        /* backup --live */
     bool confirm;     /* backup --confirm */
     bool check, settings; /* restore */

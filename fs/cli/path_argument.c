@@ -76,6 +76,10 @@ static bool take_mounted(struct cli *cli, enum path_role role, struct path_argum
         return refuse(cli, path, EXIT_USAGE,
                       "this is a symbolic link outside the store; to delete its target, name %s",
                       path->local.resolved);
+    if (cli->no_follow && path->local.last_is_local_link)
+        return refuse(cli, path, EXIT_USAGE,
+                      "this is a symbolic link outside the store; omit --no-follow, or name %s",
+                      path->local.resolved);
     if (strstr(mount->root, "//deleted") != NULL)
         return refuse(cli, path, EXIT_NO, "the directory mounted at %s was deleted", mount->point);
     int error = local_path_identify(&path->local, &path->identity);
@@ -115,7 +119,8 @@ static bool take_rooted_key(struct cli *cli, struct path_argument *path)
 static bool take_local(struct cli *cli, enum path_role role, struct path_argument *path)
 {
     struct local_path *local = &path->local;
-    int error = local_path_resolve(path->typed, role == PATH_FILE || role == PATH_DIRECTORY, local);
+    bool follow_last = (role == PATH_FILE && !cli->no_follow) || role == PATH_DIRECTORY;
+    int error = local_path_resolve(path->typed, follow_last, local);
     if (error < 0)
         return refuse_unreadable(cli, path, local->resolved, error);
     if (local->mount != NULL)

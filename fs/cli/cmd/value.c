@@ -44,6 +44,11 @@ static struct command command_begin(struct cli *cli, unsigned path_flags)
                             .path = {.text = cli->argv[1], .flags = path_flags}};
 }
 
+static unsigned follow_flags(const struct cli *cli)
+{
+    return cli->no_follow ? VFS_FOLLOW_PARENTS : VFS_FOLLOW;
+}
+
 /* Reports a failure of the latest call, and returns the exit status. */
 static int command_end(struct command *command, bool writes)
 {
@@ -127,7 +132,7 @@ int run_put(struct cli *cli)
         cli_complain(cli->argv[1], "the value is larger than 1 MiB; give it on standard input");
         return EXIT_USAGE;
     }
-    struct command command = command_begin(cli, VFS_FOLLOW | VFS_MAKE_PARENTS);
+    struct command command = command_begin(cli, follow_flags(cli) | VFS_MAKE_PARENTS);
     int input_error = 0;
     if (cli->argc == 3)
         put_whole(&command, slice_str(cli->argv[2]));
@@ -179,9 +184,39 @@ static int get_copy(struct command *command, struct vfs_file *file, uint64_t siz
     return error;
 }
 
+static void get_on_link(void *arg, const struct vfs_result *result)
+{
+    struct command *command = arg;
+    struct slice target = result->bytes;
+    command_on_result(command, result);
+    if (result->error == 0 && fwrite(target.data, 1, target.size, stdout) != target.size)
+        command->cli->output_error = -errno;
+}
+
+/* Prints the path that a symbolic link contains, without a newline. */
+static void get_link(struct command *command)
+{
+    static const struct vfs_result replaced = {
+        .error = -EAGAIN, .why = "the symbolic link was replaced while it was read; try again"};
+    vfs_readlink(command->vfs, command->path, get_on_link, command);
+    if (!command_wait(command)) {
+        if (command->result.error == -EINVAL)
+            command_on_result(command, &replaced);
+        return;
+    }
+    struct vfs_result link = command->result;
+    if (link.siblings) { /* the warning needs the key */
+        vfs_resolve(command->vfs, command->path, command_on_result, command);
+        if (!command_wait(command))
+            return;
+        command->result = link;
+    }
+    get_warn(command);
+}
+
 int run_get(struct cli *cli)
 {
-    struct command command = command_begin(cli, VFS_FOLLOW);
+    struct command command = command_begin(cli, follow_flags(cli));
     vfs_open(command.vfs, command.path, command_on_result, &command);
     if (command_wait(&command)) {
         struct vfs_file *file = command.result.file;
@@ -189,6 +224,8 @@ int run_get(struct cli *cli)
             cli->output_error = get_copy(&command, file, (uint64_t)command.result.attr.st_size);
         if (!command.disconnected)
             vfs_close(file);
+    } else if (cli->no_follow && command.result.error == -ELOOP) {
+        get_link(&command);
     }
     int status = command_end(&command, false);
     return cli->output_error < 0 ? cli_complain_of_file("-", cli->output_error) : status;

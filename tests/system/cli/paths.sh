@@ -72,6 +72,25 @@ says 2 "No such file or directory" get ./m/missing/../docs/a
 says 2 "Too many levels" get ./loop
 says 2 "only the mount has this file" get ./m/.toystore/status
 
+# --no-follow works on a link in the last component.
+echo old >m/release && ln -s release m/current && ln -s release m/mounted && ln -s release m/large && ln -s nowhere m/dangling
+prints old "${node[@]}" get current
+prints release "${node[@]}" get --no-follow current
+prints release get --no-follow ./m/mounted
+prints nowhere "${node[@]}" get --no-follow dangling
+prints "$work/key" get --no-follow ./m/outside
+prints b "${node[@]}" get --no-follow link/b
+says 1 "no such file" "${node[@]}" get --no-follow missing
+says 2 "symbolic link outside the store" put --no-follow ./file-link wrong
+prints "" "${node[@]}" put --no-follow current new
+prints "" put --no-follow ./m/mounted new
+head -c 1500000 /dev/urandom >large
+ts 1 put --no-follow large <large || fail "put --no-follow of a large file: status $?"
+cmp large m/large || fail "put --no-follow of a large file stores other bytes"
+for name in current mounted large; do [ ! -L m/$name ] || fail "put --no-follow keeps the link $name"; done
+prints new "${node[@]}" get --no-follow current
+prints old "${node[@]}" get release
+
 # rm deletes a link in the store, and never the target of a link.
 says 2 "symbolic link outside the store" rm ./file-link
 says 2 "not a directory" rm ./m/link/
