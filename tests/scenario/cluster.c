@@ -54,7 +54,7 @@ struct test_node {
     unsigned seek_us, seeks;
     uint64_t seeks_end_us;
     struct batch undo; /* restores what the commits since the last sync have replaced */
-    bool syncs_fail;
+    bool syncs_fail, is_full;
 };
 
 static struct cluster {
@@ -479,8 +479,27 @@ void cluster_power_cut(unsigned node)
     batch_free(&own->undo);
 }
 
+void cluster_fill_disk(unsigned node, bool is_full)
+{
+    cluster.nodes[node].is_full = is_full;
+}
+
+static bool adds_records(const struct batch *batch)
+{
+    for (size_t i = 0; i < batch->count && batch->need == BATCH_ADDS; i++)
+        if (batch->writes[i].space == TOYSTORE_RECORDS && !batch->writes[i].remove)
+            return true;
+    return false;
+}
+
 static void commit(unsigned node, const struct action *action)
 {
+    if (cluster.nodes[node].is_full && adds_records(&action->batch)) {
+        struct core_event *refusal = deliver(node, EVENT_COMMITTED, 10);
+        refusal->resume = action->resume;
+        refusal->status = -ENOSPC;
+        return;
+    }
     struct toystore_store *store = cluster.nodes[node].store;
     size_t count = action->batch.count;
     struct toystore_write *writes = base_alloc(count * sizeof *writes + 1);

@@ -159,6 +159,8 @@ void cluster_slow(enum wire_method method, unsigned from, unsigned to, unsigned 
 void cluster_disk(unsigned node, unsigned ms);
 /* While set, the node's commits are written, but their syncs fail with EIO. */
 void cluster_fail_syncs(unsigned node, bool fail);
+/* While set, the node's commits of new records fail with ENOSPC. */
+void cluster_fill_disk(unsigned node, bool is_full);
 /* From now on each load of a chunk's record takes so long, one at a time, as on a spinning disk. */
 void cluster_seek(unsigned node, unsigned ms);
 /* Returns the number of such loads since the last call. */
