@@ -37,6 +37,17 @@ void move_free(struct move *move)
     free(move);
 }
 
+/* With --expect, the other nodes are connected already. An older one among them must be able to
+ * join, because the cluster cannot reach its size without it. */
+static uint32_t first_protocol(const struct core *core)
+{
+    enum { EXPECT_PROTOCOL = 5 }; /* of the first release with --expect */
+    char name[1];
+    uint64_t oldest = max_u64(rpc_guest(core, name, sizeof name), EXPECT_PROTOCOL);
+    return core->config.expect != 0 ? (uint32_t)min_u64(oldest, core->protocol.speaks)
+                                    : core->protocol.speaks;
+}
+
 /* Layout 1 has the founder alone, which holds everything. */
 static void found_cluster(struct core *core)
 {
@@ -48,7 +59,7 @@ static void found_cluster(struct core *core)
     struct layout *layout = layout_new(1, cluster, config->partitions, config->replicas,
                                        config->write_quorum, config->read_quorum, &self, 1);
     core->move->founding = true;
-    protocol_activate(core, core->protocol.speaks); /* on the disk before the layout is */
+    protocol_activate(core, first_protocol(core)); /* on the disk before the layout is */
     core_log(core, LOG_INFO, "creating a new cluster");
     history_found(core);
     view_found(core, layout);

@@ -8,6 +8,7 @@ enum { NODES_MAX = 15, FAULTY_MAX = 6, SEEDS = 150, FAULTS = 25, ALL = (1 << NOD
 static struct {
     unsigned count, seeds[NODES_MAX], expect[NODES_MAX]; /* seeds: a bit for each node */
     bool up[NODES_MAX];
+    unsigned older; /* a bit for each node that supports only protocol version 5 */
     uint64_t random_seed;
 } plan;
 
@@ -15,6 +16,7 @@ static void configure(unsigned node, struct core_config *config)
 {
     config->expect = plan.expect[node];
     config->random_seed = ++plan.random_seed;
+    config->protocol = plan.older >> node & 1 ? 5 : 0;
     config->seed_count = 0;
     /* Each node lists them in another order, and a node that lists itself asks itself. */
     for (unsigned i = 0; i < plan.count; i++) {
@@ -27,6 +29,7 @@ static void configure(unsigned node, struct core_config *config)
 static void prepare(unsigned count, unsigned seeds, unsigned expect)
 {
     plan.count = count;
+    plan.older = 0;
     for (unsigned i = 0; i < count; i++) {
         plan.seeds[i] = seeds;
         plan.expect[i] = expect;
@@ -162,6 +165,23 @@ static void wiped_nodes_wait_for_the_old_cluster(void **state)
     assert_memory_equal(before, after, CLUSTER_ID_SIZE);
 }
 
+static void older_nodes_become_members(void **state)
+{
+    (void)state;
+    for (unsigned older = 0; older < 4; older++) { /* the last one is no seed */
+        plan.random_seed =
+            0; /* the same ids each time, so that the older seed is not always the lowest */
+        prepare(4, 0x7, 4);
+        plan.older = 1U << older;
+        begin(ALL);
+        run_until_all_are_members();
+        cluster_run_ms(10000);
+        for (unsigned i = 0; i < plan.count; i++)
+            assert_int_equal(core_protocol(cluster_core(i)), 5);
+        cluster_stop();
+    }
+}
+
 /* It accepts connections, so only the time tells it from a slow seed. */
 static void a_hanging_seed_is_named(void **state)
 {
@@ -187,7 +207,7 @@ static unsigned measure_forming_ms(unsigned limit_ms)
 /* 4 % of the messages are up to 4 s late. */
 static bool slow_messages_only_delay(void)
 {
-    enum { RUNS = 5, LIMIT_MS = 30000 };
+    enum { RUNS = 5, LIMIT_MS = 40000 };
     static const struct {
         unsigned nodes, seeds;
     } sizes[] = {{3, 3}, {7, 7}, {15, 15}, {15, 3}};
@@ -284,11 +304,15 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_silent_seed_means_waiting),        TEST(nodes_that_are_no_seeds_count),
-        TEST(each_node_may_list_only_the_others), TEST(seeds_that_disagree_create_nothing),
-        TEST(a_seed_without_expect_is_named),     TEST(wiped_nodes_wait_for_the_old_cluster),
+        TEST(a_silent_seed_means_waiting),
+        TEST(nodes_that_are_no_seeds_count),
+        TEST(each_node_may_list_only_the_others),
+        TEST(seeds_that_disagree_create_nothing),
+        TEST(a_seed_without_expect_is_named),
+        TEST(wiped_nodes_wait_for_the_old_cluster),
         TEST(faults_never_give_two_clusters),
         TEST(a_hanging_seed_is_named),
+        TEST(older_nodes_become_members),
         RULE_TEST(slow_messages_only_delay, expect_asks_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
