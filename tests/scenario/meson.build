@@ -44,7 +44,7 @@ foreach name : [
        suite: 'scenario', timeout: 120)
 endforeach
 # With the file layer on top.
-foreach name : ['bury', 'check_passes', 'losses', 'rename_races', 'renamed', 'round_trips', 'sum', 'quota']
+foreach name : ['bury', 'check_passes', 'losses', 'parent', 'rename_races', 'renamed', 'round_trips', 'sum', 'quota']
   test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
                                       include_directories: include, link_with: scenario_lib,
                                       dependencies: [cmocka, rocksdb, threads]),
