@@ -184,11 +184,9 @@ static const struct situation {
     {"renamed", rename_to_e, {"e", "e", "e", "e"}},
     {"sealed", seal, {"d", "d", "d", "d"}},
     {"sealed, with a prefix", seal_with_prefix, {"d", "d", "d", "d"}},
-    /* A raw put clears all flags with the seal. Only the prefix flags are restored by the replicas.
-     * Nothing needs that difference. */
     {"sealed, with another flag",
      seal_with_other_flag,
-     {"d flagged", "d", "d flagged", "d flagged"}},
+     {"d flagged", "d flagged", "d flagged", "d flagged"}},
     /* A write beats a concurrent delete. A late batch may be hours late, so its directory returns
      * as a conflict that the user sees. An object must have exactly its key, so an installation
      * withdraws its entry and starts again. */

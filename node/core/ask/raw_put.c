@@ -38,7 +38,8 @@ static void looked_again(struct core *core, uint64_t handle, const struct toysto
         raw->closing = true;
         raw->shown = *there;
         raw->shown.extra = slice_to_public(arena_copy(&raw->arena, slice_public(there->extra)));
-        raw->shown.attributes.flags = 0; /* which leaves its entries where they are */
+        raw->shown.attributes.flags &= ~(uint32_t)(TOYSTORE_FLAG_CLOSING | TOYSTORE_FLAG_APART |
+                                                   TOYSTORE_FLAG_PREFIX);
         raw_move(core, raw, RAW_REVIVE);
     } else {
         check_next(core, raw);
