@@ -226,7 +226,9 @@ static void restore_on_read(struct core *core, uint64_t handle,
     } else if (is_there && (flags & TOYSTORE_FLAG_CLOSING) &&
                !is_sealed_here(restore->dir, found)) {
         struct toystore_request put = put_of_version(blob_slice(restore->key), found, &found->op);
-        put.attributes.flags &= ~(uint32_t)TOYSTORE_FLAG_CLOSING;
+        put.attributes.flags &=
+            ~(uint32_t)(TOYSTORE_FLAG_CLOSING | TOYSTORE_FLAG_APART | TOYSTORE_FLAG_PREFIX);
+        put.value = (struct toystore_bytes){0};
         ask_put(core, &put, NULL, restore_on_unsealed, 0);
     } else if (is_there || is_moving) {
         restore_run(core);
