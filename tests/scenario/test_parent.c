@@ -353,8 +353,24 @@ static void each_creator_has_its_outcome(void **state)
     assert_int_equal(wrong, 0);
 }
 
+/* If the rename completes meanwhile, a put at the old name would give the directory two names. */
+static void a_raw_put_does_not_recreate_a_directory_that_is_being_renamed(void **state)
+{
+    (void)state;
+    start(RAW_PUT);
+    begin_rename();
+    cluster_logged(run.node, "-> REVIVE");
+    cluster_continue(run.node);
+    cluster_run_ms(SETTLE_MS);
+    assert_int_equal(cluster_logged(run.node, NULL), 0);
+    stop();
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_creator_has_its_outcome)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_creator_has_its_outcome),
+        cmocka_unit_test(a_raw_put_does_not_recreate_a_directory_that_is_being_renamed),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

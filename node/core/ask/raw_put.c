@@ -4,7 +4,7 @@
  * in the same way. */
 #include "core/ask/raw.h"
 
-enum { MAKE_TRIES_MAX = 16 };
+enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100 };
 
 /* The directory exists. Goes on with the nearest one above that has got a new entry. */
 static void check_next(struct core *core, struct raw *raw)
@@ -24,6 +24,23 @@ static void check_next(struct core *core, struct raw *raw)
     raw_move(core, raw, RAW_BEHIND);
 }
 
+static void behind_on_timer(struct core *core, struct timer *timer)
+{
+    raw_move(core, raw_find(core, timer->handle), RAW_BEHIND);
+}
+
+/* Reads the name again after a pause. While it has an intent record, the location record may still
+ * be the old one, and the name may be deleted at any time. */
+static void await_rename(struct core *core, struct raw *raw)
+{
+    if (++raw->tries >= MAKE_TRIES_MAX) {
+        raw_move(core, raw, RAW_DONE);
+        return;
+    }
+    raw->pause.handle = raw->op.handle;
+    timer_set_after_ms(core, &raw->pause, RENAME_PAUSE_MS, behind_on_timer);
+}
+
 static void looked_again(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
@@ -32,7 +49,9 @@ static void looked_again(struct core *core, uint64_t handle, const struct toysto
     struct op_id is = there ? op_from_public(there->attributes.file) : (struct op_id){0};
     struct op_id was = op_from_public(raw->directory->attributes.file);
     raw->closing = false;
-    if (result->status == TOYSTORE_NOT_FOUND || (there && !op_id_equal(&is, &was))) {
+    if (there && version_is_rename_intent(there)) {
+        await_rename(core, raw);
+    } else if (result->status == TOYSTORE_NOT_FOUND || (there && !op_id_equal(&is, &was))) {
         raw_move(core, raw, ++raw->tries < MAKE_TRIES_MAX ? RAW_HOME : RAW_DONE);
     } else if (there && (there->attributes.flags & TOYSTORE_FLAG_CLOSING)) {
         raw->closing = true;
