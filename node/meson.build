@@ -48,6 +48,7 @@ rules_names = [
   'rules/history_settings.c',
   'rules/judge.c',
   'rules/key.c',
+  'rules/key_suffix.c',
   'rules/late_put.c',
   'rules/layout.c',
   'rules/listing.c',

@@ -35,6 +35,7 @@ static struct {
     struct mounted *mount, *other;
     struct vfs *vfs;
     struct vfs_file *file;
+    char path[TEXT_SIZE]; /* of d */
     struct directory top, d;
     struct arena arena;
     bool answered, failed;
@@ -135,7 +136,7 @@ static void replace(void)
 
 static void rename_to_e(void)
 {
-    must(mounted_rename(run.other, "/top/d", "/top/e"));
+    must(mounted_rename(run.other, run.path, "/top/e"));
 }
 
 /* Takes the first step of a rename, as a mount that is then killed. */
@@ -226,8 +227,10 @@ static void create_on_installed(void *arg, const struct vfs_result *result)
 
 static void create_begin(enum creator creator)
 {
+    char path[2 * TEXT_SIZE];
+    snprintf(path, sizeof path, "%.*s/f", TEXT_SIZE, run.path + 1);
     if (creator == RAW_PUT) {
-        struct toystore_request put = put_request_of("top/d/f", "value");
+        struct toystore_request put = put_request_of(path, "value");
         put.change = TOYSTORE_SET_VALUE;
         put.simple = true;
         cluster_submit(run.node, &put, create_on_result, NULL);
@@ -235,18 +238,19 @@ static void create_begin(enum creator creator)
         run.vfs = vfs_new(&(struct vfs_config){
             .face = *mounted_face(run.mount), .timeout_ms = 10000, .durable = true, .strict = 1});
         run.file = vfs_stage(run.vfs);
-        vfs_install(run.file, (struct vfs_path){.text = "top/d/f"},
+        vfs_install(run.file, (struct vfs_path){.text = path},
                     &(struct vfs_placement){.mark = "user.implicit"}, create_on_installed, NULL);
     } else {
-        fs_mknod(mounted_fs(run.mount), mounted_node(run.mount, "/top/d"), "f", S_IFIFO | 0644, 0,
+        fs_mknod(mounted_fs(run.mount), mounted_node(run.mount, run.path), "f", S_IFIFO | 0644, 0,
                  (struct fs_caller){0}, create_on_answer, NULL);
     }
 }
 
 /* Starts a cluster and the create, and pauses the creator before the reply to its put arrives. */
-static void start(enum creator creator)
+static void start(enum creator creator, const char *name)
 {
     memset(&run, 0, sizeof run);
+    snprintf(run.path, TEXT_SIZE, "/top/%s", name);
     cluster_keeps_past(false);
     cluster_start(3);
     cluster_delay(WAY_US);
@@ -257,11 +261,11 @@ static void start(enum creator creator)
     run.other = mounted_new(cluster_join_client());
     cluster_run_ms(5000);
     must(mounted_mkdir(run.mount, "/top"));
-    must(mounted_mkdir(run.mount, "/top/d"));
+    must(mounted_mkdir(run.mount, run.path));
     cluster_run_ms(800);
     snprintf(run.top.key, TEXT_SIZE, "top");
     directory_read(&run.top);
-    key_below(run.d.key, &run.top, slice_str("d"));
+    key_below(run.d.key, &run.top, slice_str(name));
     directory_read(&run.d);
 
     create_begin(creator);
@@ -272,7 +276,7 @@ static void start(enum creator creator)
     assert_int_equal(run.answered, creator == DELEGATED);
     cluster_pause(run.node);
     if (creator == DELEGATED) /* a visitor ends the delegation, which makes the batch late */
-        must(mounted_stat(run.other, "/top/d"));
+        must(mounted_stat(run.other, run.path));
 }
 
 static void stop_on_freed(void *arg)
@@ -335,7 +339,7 @@ static void each_creator_has_its_outcome(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(situations); i++) {
         for (enum creator creator = 0; creator < CREATORS; creator++) {
             char outcome[TEXT_SIZE];
-            start(creator);
+            start(creator, "d");
             situations[i].change();
             cluster_continue(run.node);
             cluster_run_ms(SETTLE_MS);
@@ -353,11 +357,28 @@ static void each_creator_has_its_outcome(void **state)
     assert_int_equal(wrong, 0);
 }
 
+static void a_long_name_is_shortened_for_its_suffix(void **state)
+{
+    static const enum creator creators[] = {MOUNT, DELEGATED};
+    char name[TOYSTORE_COMPONENT_SIZE_MAX + 1] = "", outcome[TEXT_SIZE];
+    (void)state;
+    memset(name, 'd', TOYSTORE_COMPONENT_SIZE_MAX);
+    for (size_t i = 0; i < ARRAY_COUNT(creators); i++) {
+        start(creators[i], name);
+        replace();
+        cluster_continue(run.node);
+        cluster_run_ms(SETTLE_MS);
+        describe_outcome(outcome);
+        assert_non_null(strstr(outcome, creators[i] == DELEGATED ? "d.conflict" : "d.restored"));
+        stop();
+    }
+}
+
 /* If the rename completes meanwhile, a put at the old name would give the directory two names. */
 static void a_raw_put_does_not_recreate_a_directory_that_is_being_renamed(void **state)
 {
     (void)state;
-    start(RAW_PUT);
+    start(RAW_PUT, "d");
     begin_rename();
     cluster_logged(run.node, "-> REVIVE");
     cluster_continue(run.node);
@@ -370,6 +391,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_creator_has_its_outcome),
+        cmocka_unit_test(a_long_name_is_shortened_for_its_suffix),
         cmocka_unit_test(a_raw_put_does_not_recreate_a_directory_that_is_being_renamed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

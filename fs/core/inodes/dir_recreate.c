@@ -14,7 +14,8 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/store/xattr_list.h"
 
-#include <stdio.h>
+#include "rules/key_suffix.h"
+
 #include <stdlib.h>
 
 enum { CHECK_TRIES = 20 };
@@ -188,14 +189,10 @@ static void recreate_on_location_put(void *arg, int error)
  * over it. */
 static void use_restored_name(struct revival *revival)
 {
-    struct buf name = {0};
-    char suffix[32];
-    snprintf(suffix, sizeof suffix, ".restored-%llx",
-             (unsigned long long)revival->inode->seen.file.sequence + revival->tries);
-    buf_append(&name, revival->name.data, revival->name.size);
-    buf_append(&name, suffix, strlen(suffix));
-    slice_replace(&revival->name, buf_slice(&name));
-    buf_free(&name);
+    struct blob *key =
+        key_restored(revival->name, revival->inode->seen.file.sequence + revival->tries);
+    slice_replace(&revival->name, blob_slice(key));
+    blob_unref(&key);
 }
 
 static void recreate_on_name_read(void *arg, int error, const struct seen *seen)

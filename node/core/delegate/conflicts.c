@@ -4,6 +4,7 @@
 #include "core/delegate/delegate_priv.h"
 
 #include "base/utc.h"
+#include "rules/key_suffix.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,17 +64,9 @@ struct blob *conflict_key_new(struct core *core, struct slice key)
 {
     char time[UTC_TEXT_SIZE], suffix[UTC_TEXT_SIZE + 32];
     utc_text(core_hybrid_us(core), true, time);
-    size_t size = (size_t)snprintf(suffix, sizeof suffix, ".conflict-%s-%llu", time,
-                                   (unsigned long long)core_op_new(core).sequence);
-    size_t excess = max_size(key_name(key).size + size, TOYSTORE_COMPONENT_SIZE_MAX) -
-                    TOYSTORE_COMPONENT_SIZE_MAX;
-    size_t kept = key.size - excess;
-    for (int i = 0; i < 3 && kept < key.size && (key.data[kept] & 0xc0) == 0x80; i++)
-        kept--; /* do not cut a UTF-8 character */
-    struct buf out = {0};
-    buf_append(&out, key.data, kept);
-    buf_append(&out, suffix, size);
-    return buf_take(&out);
+    snprintf(suffix, sizeof suffix, ".conflict-%s-%llu", time,
+             (unsigned long long)core_op_new(core).sequence);
+    return key_with_suffix(key, suffix);
 }
 
 /* ---- forgetting the files that the user has dealt with ---- */
