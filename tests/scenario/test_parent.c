@@ -192,8 +192,8 @@ static const struct situation {
      * as a conflict that the user sees. An object must have exactly its key, so an installation
      * withdraws its entry and starts again. */
     {"removed", remove_d, {"d", "d", "d.conflict", "new d"}},
-    /* The same, but the name is taken. A raw put cannot choose another name, and gives up. */
-    {"replaced", replace, {"d.restored", "unreachable", "d.conflict", "new d"}},
+    /* The same, but the name is taken. */
+    {"replaced", replace, {"d.restored", "d.restored", "d.conflict", "new d"}},
     /* Only the file layer can undo an abandoned rename. The core leaves the directory inside the
      * intent record, for the next mount that reads the name. After a batch, that is the creator,
      * which updates the directory's times. */
@@ -359,7 +359,7 @@ static void each_creator_has_its_outcome(void **state)
 
 static void a_long_name_is_shortened_for_its_suffix(void **state)
 {
-    static const enum creator creators[] = {MOUNT, DELEGATED};
+    static const enum creator creators[] = {MOUNT, RAW_PUT, DELEGATED};
     char name[TOYSTORE_COMPONENT_SIZE_MAX + 1] = "", outcome[TEXT_SIZE];
     (void)state;
     memset(name, 'd', TOYSTORE_COMPONENT_SIZE_MAX);

@@ -30,7 +30,8 @@ static void raw_end(struct core *core, struct operation *operation);
     S(PIECES, raw_pieces, TO(PIECES) | TO(DO) | ANSWERED)                                          \
     S(FILES, raw_delegate, TO(DONE))                                                               \
     S(BEHIND, raw_behind, TO(BEHIND) | TO(HOME) | TO(REVIVE) | TO(DONE))                           \
-    S(HOME, raw_home, TO(BEHIND) | TO(REVIVE) | TO(DONE))                                          \
+    S(HOME, raw_home, TO(BEHIND) | TO(CLAIM) | TO(REVIVE) | TO(DONE))                              \
+    S(CLAIM, raw_claim, TO(BEHIND) | TO(DONE))                                                     \
     S(REVIVE, raw_revive, TO(BEHIND) | TO(DONE))                                                   \
     S(DONE, raw_end, 0)
 

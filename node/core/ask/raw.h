@@ -41,6 +41,8 @@ struct raw {
     /* a put, a delete */
     enum { RAW_ROOT_UNREAD, RAW_ROOT_PLAIN, RAW_ROOT_PASSES_ON } root;
     bool closing; /* the directory is about to be removed: the mark is taken away */
+    bool taken;   /* another file has the directory's name */
+    struct toystore_op location; /* the location record's version when the name was read; or zero */
     struct toystore_op match[VISIBLE_MAX];
 
     /* a get of a file whose content is in chunks */
@@ -66,6 +68,7 @@ enum {
     RAW_FILES,  /* handed to the file layer */
     RAW_BEHIND, /* answered; the parent of a new name is looked at once more */
     RAW_HOME,   /* where it is, if it was renamed */
+    RAW_CLAIM,  /* writes a new name to the location record, if its last one is taken */
     RAW_REVIVE, /* and made again when it is gone */
     RAW_DONE
 };
@@ -112,6 +115,7 @@ void raw_delegate(struct core *core, struct operation *operation);
 
 void raw_behind(struct core *core, struct operation *operation);
 void raw_home(struct core *core, struct operation *operation);
+void raw_claim(struct core *core, struct operation *operation);
 void raw_revive(struct core *core, struct operation *operation);
 
 void raw_record(struct core *core, struct operation *operation);

@@ -1,8 +1,11 @@
 /* After a raw put has created a name, it reads the name's directory again. A concurrent rmdir may
- * have removed that; a write beats a delete, so the directory is restored as the put's walk saw it.
- * A directory that the put has created or restored is a new name too, so its parent is checked
- * in the same way. */
+ * have removed that; a write beats a delete, so the directory is restored as the put's walk saw it,
+ * as NAME.restored-... if its name is taken. A directory that the put has created or restored is a
+ * new name too, so its parent is checked in the same way. */
 #include "core/ask/raw.h"
+#include "core/members/protocol.h"
+#include "rules/delegation.h"
+#include "rules/key_suffix.h"
 
 enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100 };
 
@@ -10,7 +13,8 @@ enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100 };
 static void check_next(struct core *core, struct raw *raw)
 {
     struct raw_directory *child = raw->directory;
-    if (!slice_equal(raw->above, child->key)) /* renamed: whoever did that checks its new parent */
+    /* The client that has renamed a directory to another parent checks that parent. */
+    if (!slice_equal(key_parent(raw->above), key_parent(child->key)))
         child = NULL;
     while (child && !child->is_new)
         child = child->parent;
@@ -21,6 +25,7 @@ static void check_next(struct core *core, struct raw *raw)
     raw->directory = child->parent;
     raw->above = raw->directory->key;
     raw->tries = 0;
+    raw->location = (struct toystore_op){0};
     raw_move(core, raw, RAW_BEHIND);
 }
 
@@ -49,6 +54,7 @@ static void looked_again(struct core *core, uint64_t handle, const struct toysto
     struct op_id is = there ? op_from_public(there->attributes.file) : (struct op_id){0};
     struct op_id was = op_from_public(raw->directory->attributes.file);
     raw->closing = false;
+    raw->taken = there != NULL;
     if (there && version_is_rename_intent(there)) {
         await_rename(core, raw);
     } else if (result->status == TOYSTORE_NOT_FOUND || (there && !op_id_equal(&is, &was))) {
@@ -74,29 +80,68 @@ void raw_behind(struct core *core, struct operation *operation)
     ask(core, &look, &raw->session, looked_again, raw->op.handle);
 }
 
-/* It has another name, or none: then it is made again, under the last one that is known. */
+/* Follows the location record to another name, or else recreates the directory at its last one. A
+ * new name is only chosen if the last one was read after this version of the location record;
+ * otherwise another client may have recreated the directory there. */
 static void home_seen(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    if (result->status == TOYSTORE_OK) {
-        struct slice home = arena_copy(&raw->arena, slice_public(result->versions[0].value));
-        bool elsewhere = !slice_equal(home, raw->above);
-        raw->above = home;
-        raw_move(core, raw, elsewhere ? RAW_BEHIND : RAW_REVIVE);
+    bool exists = result->status == TOYSTORE_OK;
+    struct toystore_op location = exists ? result->versions[0].op : (struct toystore_op){0};
+    struct slice home = exists ? slice_public(result->versions[0].value) : raw->above;
+    bool is_newer = !same_op(location, raw->location);
+    raw->location = location;
+    if (!exists && result->status != TOYSTORE_NOT_FOUND) {
+        raw_move(core, raw, RAW_DONE);
+    } else if (!slice_equal(home, raw->above) || (raw->taken && is_newer)) {
+        raw->above = arena_copy(&raw->arena, home);
+        raw_move(core, raw, RAW_BEHIND);
     } else {
-        raw_move(core, raw, result->status == TOYSTORE_NOT_FOUND ? RAW_REVIVE : RAW_DONE);
+        raw_move(core, raw,
+                 raw->taken && protocol_allows(core, PROTOCOL_MOVES) ? RAW_CLAIM : RAW_REVIVE);
     }
+}
+
+enum { LOCATION_KEY_SIZE = sizeof KEY_DIRS + OP_TEXT_SIZE };
+
+static struct slice location_key(const struct raw *raw, char key[LOCATION_KEY_SIZE])
+{
+    struct op_id file = op_from_public(raw->directory->attributes.file);
+    memcpy(key, KEY_DIRS, sizeof KEY_DIRS);
+    op_text(key + sizeof KEY_DIRS - 1, &file);
+    return slice_str(key);
 }
 
 void raw_home(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
-    char key[sizeof KEY_DIRS + OP_TEXT_SIZE];
-    memcpy(key, KEY_DIRS, sizeof KEY_DIRS);
-    struct op_id file = op_from_public(raw->directory->attributes.file);
-    op_text(key + sizeof KEY_DIRS - 1, &file);
-    struct toystore_request look = {.type = TOYSTORE_GET, .key = slice_to_public(slice_str(key))};
+    char key[LOCATION_KEY_SIZE];
+    struct toystore_request look = {.type = TOYSTORE_GET,
+                                    .key = slice_to_public(location_key(raw, key))};
     ask(core, &look, &raw->session, home_seen, raw->op.handle);
+}
+
+/* The check begins again, and follows the location record, whichever client has written it. */
+static void claim_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct raw *raw = raw_find(core, handle);
+    bool again = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT;
+    raw_move(core, raw, again ? RAW_BEHIND : RAW_DONE);
+}
+
+void raw_claim(struct core *core, struct operation *operation)
+{
+    struct raw *raw = raw_of(operation);
+    char key[LOCATION_KEY_SIZE];
+    struct blob *name =
+        key_restored(raw->above, raw->directory->attributes.file.sequence + raw->tries);
+    struct toystore_version location = {.kind = TOYSTORE_INTERNAL,
+                                        .value = slice_to_public(blob_slice(name))};
+    struct toystore_request request = put_of_version(
+        location_key(raw, key), &location, raw->location.sequence != 0 ? &raw->location : NULL);
+    request.deadline_ms = raw_left_ms(core, raw);
+    ask(core, &request, &raw->session, claim_on_put, raw->op.handle);
+    blob_unref(&name);
 }
 
 static void revived(struct core *core, uint64_t handle, const struct toystore_result *result)
