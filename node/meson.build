@@ -54,6 +54,7 @@ rules_names = [
   'rules/listing.c',
   'rules/loss_list.c',
   'rules/old_versions.c',
+  'rules/parent.c',
   'rules/quota.c',
   'rules/rank.c',
   'rules/rename_intent.c',

@@ -8,6 +8,7 @@
  * because another installation may have created one of them in a removed directory. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_seal.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/xattr_list.h"
 #include "vfs/vfs_priv.h"
@@ -168,22 +169,15 @@ static void confirm_on_read(void *arg, int error, const struct seen *seen)
 {
     struct confirmation *confirmation = arg;
     struct vfs_call *call = confirmation->call;
-    if (error == -ENOENT || error == -ESTALE) {
+    enum parent_verdict verdict = dir_seal_judge(error, seen);
+    if (verdict == PARENT_GONE || verdict == PARENT_REPLACED) {
         call->dead = confirmation->at;
         confirmation->next(call);
-    } else if (error < 0) {
+    } else if (verdict == PARENT_UNKNOWN) {
         vfs_finish(call, error);
-    } else if (seen->attributes.flags & FLAG_CLOSING) {
-        struct match match;
-        match_of(&match, &seen->op, seen->equal);
-        struct toystore_request request =
-            put_over(inode_key(vfs_inode(confirmation->at)), TOYSTORE_DIRECTORY, &match);
-        request.attributes = seen->attributes;
-        request.attributes.file = seen->file;
-        request.attributes.flags =
-            dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
-        request.extra = bytes_of(blob_slice(seen->extra));
-        fs_submit(call->vfs->fs, &request, confirm_on_unsealed, confirmation);
+    } else if (verdict == PARENT_SEALED) {
+        dir_seal_remove(call->vfs->fs, inode_key(vfs_inode(confirmation->at)), seen,
+                        confirm_on_unsealed, confirmation);
     } else {
         confirmation->at = confirmation->at->parent;
         confirm_read(confirmation);

@@ -86,18 +86,42 @@ static void seal_list(struct seal *seal, void (*listed)(struct seal *, int error
     seal_submit_list(seal);
 }
 
-static void seal_put_flag(struct seal *seal, uint32_t flag, toystore_done_fn *done)
+static struct toystore_version version_of(const struct seen *seen)
 {
-    const struct seen *seen = seal->seen;
+    struct toystore_version version = {.op = seen->op,
+                                       .kind = seen->kind,
+                                       .attributes = seen->attributes,
+                                       .extra = bytes_of(blob_slice(seen->extra))};
+    version.attributes.file = seen->file;
+    return version;
+}
+
+enum parent_verdict dir_seal_judge(int error, const struct seen *seen)
+{
+    if (error < 0)
+        return error == -ENOENT ? PARENT_GONE : error == -ESTALE ? PARENT_REPLACED : PARENT_UNKNOWN;
+    struct toystore_version version = version_of(seen);
+    return parent_judge(&(struct toystore_result){.versions = &version, .version_count = 1}, NULL);
+}
+
+/* Puts the directory again, with `flag` as its seal. That also replaces its equal siblings. */
+static void put_with_seal(struct fs *fs, struct slice key, const struct seen *seen, uint32_t flag,
+                          toystore_done_fn *done, void *arg)
+{
+    struct toystore_version version = version_of(seen);
+    struct toystore_request request = parent_unseal_request(key, &version);
     struct match match;
     match_of(&match, &seen->op, seen->equal);
-    struct toystore_request request = put_over(seal->key, TOYSTORE_DIRECTORY, &match);
-    request.attributes = seen->attributes;
-    request.attributes.file = seen->file;
-    request.attributes.flags =
-        (dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING) | flag;
-    request.extra = bytes_of(blob_slice(seen->extra));
-    fs_submit(seal->fs, &request, done, seal);
+    request.match = match.ops;
+    request.match_count = match.count;
+    request.attributes.flags |= flag;
+    fs_submit(fs, &request, done, arg);
+}
+
+void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
+                     toystore_done_fn *done, void *arg)
+{
+    put_with_seal(fs, key, seen, 0, done, arg);
 }
 
 static void seal_on_flag_cleared(void *arg, const struct toystore_result *result)
@@ -113,7 +137,7 @@ static void seal_on_second_listing(struct seal *seal, int error)
     if (seal->error == 0)
         seal_end(seal, 0);
     else
-        seal_put_flag(seal, 0, seal_on_flag_cleared);
+        dir_seal_remove(seal->fs, seal->key, seal->seen, seal_on_flag_cleared, seal);
 }
 
 static void seal_on_flag_set(void *arg, const struct toystore_result *result)
@@ -131,7 +155,7 @@ static void seal_on_flag_set(void *arg, const struct toystore_result *result)
 static void seal_on_first_listing(struct seal *seal, int error)
 {
     if (error == 0)
-        seal_put_flag(seal, FLAG_CLOSING, seal_on_flag_set);
+        put_with_seal(seal->fs, seal->key, seal->seen, FLAG_CLOSING, seal_on_flag_set, seal);
     else
         seal_end(seal, error);
 }

@@ -4,10 +4,19 @@
 
 #include "fs/core/store/fs_priv.h"
 
+#include "rules/parent.h"
+
 /* Seals the directory `seen` at `key` against new entries, and checks that it is empty. On success
  * `seen` is updated to the sealed version. Both must remain valid until `done`. Errors: -ENOTEMPTY;
  * -EAGAIN if the directory was changed concurrently and must be read again. */
 void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
               void (*done)(void *arg, int error), void *arg);
+
+/* Like parent_judge(), for the result of a read of a directory by the file layer. That read has
+ * waited for a rename in progress, and gives -ESTALE if another file has the name. */
+enum parent_verdict dir_seal_judge(int error, const struct seen *seen);
+/* Removes the seal from the directory `seen` at `key`, unless the directory has changed since. */
+void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
+                     toystore_done_fn *done, void *arg);
 
 #endif

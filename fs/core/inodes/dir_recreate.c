@@ -10,6 +10,7 @@
  *   4. Put the directory, and read the location record again. If that has another name by now,
  *      delete the new entry.
  *   5. Check the directory's own parent in the same way. */
+#include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/store/xattr_list.h"
@@ -160,18 +161,6 @@ static void recreate_put(struct revival *revival)
     blob_unref(&value);
 }
 
-static void remove_seal(struct revival *revival, const struct seen *seen)
-{
-    struct match match;
-    match_of(&match, &seen->op, seen->equal);
-    struct toystore_request request = put_over(revival->name, TOYSTORE_DIRECTORY, &match);
-    request.attributes = seen->attributes;
-    request.extra = bytes_of(blob_slice(seen->extra));
-    request.attributes.flags =
-        dir_prefix_strip_flags(seen->attributes.flags) & ~(uint32_t)FLAG_CLOSING;
-    fs_submit(revival->fs, &request, check_on_undo_put, revival);
-}
-
 /* ---- choosing the name ---- */
 
 static void recreate_on_location_put(void *arg, int error)
@@ -234,15 +223,16 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
 static void check_on_read(void *arg, int error, const struct seen *seen)
 {
     struct revival *revival = arg;
+    enum parent_verdict verdict = dir_seal_judge(error, seen);
     bool renames_enabled = dir_renames_supported(revival->fs);
     if (revival->inode)
         slice_replace(&revival->name, inode_key(revival->inode));
-    if (error == 0 && (seen->attributes.flags & FLAG_CLOSING))
-        remove_seal(revival, seen);
-    else if (renames_enabled && (error == -ENOENT || error == -ESTALE))
+    if (verdict == PARENT_SEALED)
+        dir_seal_remove(revival->fs, revival->name, seen, check_on_undo_put, revival);
+    else if (renames_enabled && (verdict == PARENT_GONE || verdict == PARENT_REPLACED))
         dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_read,
                           revival);
-    else if (error == -ENOENT)
+    else if (verdict == PARENT_GONE)
         recreate_put(revival);
     else
         check_finish(revival);

@@ -4,6 +4,7 @@
 #define TOYSTORE_CORE_RAW_H
 
 #include "core/ask/ask_priv.h"
+#include "rules/parent.h"
 #include "rules/rename_intent.h"
 #include "wire/file_pieces.h"
 
@@ -40,8 +41,7 @@ struct raw {
 
     /* a put, a delete */
     enum { RAW_ROOT_UNREAD, RAW_ROOT_PLAIN, RAW_ROOT_PASSES_ON } root;
-    bool closing; /* the directory is about to be removed: the mark is taken away */
-    bool taken;   /* another file has the directory's name */
+    enum parent_verdict verdict; /* of the last read of the directory, after the put */
     struct toystore_op location; /* the location record's version when the name was read; or zero */
     struct toystore_op match[VISIBLE_MAX];
 

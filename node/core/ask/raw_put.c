@@ -49,25 +49,25 @@ static void await_rename(struct core *core, struct raw *raw)
 static void looked_again(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    const struct toystore_version *there =
-        result->status == TOYSTORE_OK ? &result->versions[0] : NULL;
-    struct op_id is = there ? op_from_public(there->attributes.file) : (struct op_id){0};
-    struct op_id was = op_from_public(raw->directory->attributes.file);
-    raw->closing = false;
-    raw->taken = there != NULL;
-    if (there && version_is_rename_intent(there)) {
+    raw->verdict = parent_judge(result, &raw->directory->attributes.file);
+    switch (raw->verdict) {
+    case PARENT_MOVING:
         await_rename(core, raw);
-    } else if (result->status == TOYSTORE_NOT_FOUND || (there && !op_id_equal(&is, &was))) {
+        break;
+    case PARENT_GONE:
+    case PARENT_REPLACED:
         raw_move(core, raw, ++raw->tries < MAKE_TRIES_MAX ? RAW_HOME : RAW_DONE);
-    } else if (there && (there->attributes.flags & TOYSTORE_FLAG_CLOSING)) {
-        raw->closing = true;
-        raw->shown = *there;
-        raw->shown.extra = slice_to_public(arena_copy(&raw->arena, slice_public(there->extra)));
-        raw->shown.attributes.flags &= ~(uint32_t)(TOYSTORE_FLAG_CLOSING | TOYSTORE_FLAG_APART |
-                                                   TOYSTORE_FLAG_PREFIX);
+        break;
+    case PARENT_SEALED:
+        raw->shown = result->versions[0];
+        raw->shown.value = (struct toystore_bytes){NULL, 0};
+        raw->shown.extra = slice_to_public(arena_copy(&raw->arena, slice_public(raw->shown.extra)));
         raw_move(core, raw, RAW_REVIVE);
-    } else {
+        break;
+    case PARENT_PRESENT:
+    case PARENT_UNKNOWN: /* left to the second listing by the client that removes it */
         check_next(core, raw);
+        break;
     }
 }
 
@@ -90,15 +90,16 @@ static void home_seen(struct core *core, uint64_t handle, const struct toystore_
     struct toystore_op location = exists ? result->versions[0].op : (struct toystore_op){0};
     struct slice home = exists ? slice_public(result->versions[0].value) : raw->above;
     bool is_newer = !same_op(location, raw->location);
+    bool is_taken = raw->verdict == PARENT_REPLACED;
     raw->location = location;
     if (!exists && result->status != TOYSTORE_NOT_FOUND) {
         raw_move(core, raw, RAW_DONE);
-    } else if (!slice_equal(home, raw->above) || (raw->taken && is_newer)) {
+    } else if (!slice_equal(home, raw->above) || (is_taken && is_newer)) {
         raw->above = arena_copy(&raw->arena, home);
         raw_move(core, raw, RAW_BEHIND);
     } else {
         raw_move(core, raw,
-                 raw->taken && protocol_allows(core, PROTOCOL_MOVES) ? RAW_CLAIM : RAW_REVIVE);
+                 is_taken && protocol_allows(core, PROTOCOL_MOVES) ? RAW_CLAIM : RAW_REVIVE);
     }
 }
 
@@ -133,6 +134,7 @@ void raw_claim(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
     char key[LOCATION_KEY_SIZE];
+    assert(raw->verdict == PARENT_REPLACED);
     struct blob *name =
         key_restored(raw->above, raw->directory->attributes.file.sequence + raw->tries);
     struct toystore_version location = {.kind = TOYSTORE_INTERNAL,
@@ -147,7 +149,7 @@ void raw_claim(struct core *core, struct operation *operation)
 static void revived(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    if (result->status == TOYSTORE_OK && !raw->closing)
+    if (result->status == TOYSTORE_OK && raw->verdict != PARENT_SEALED)
         raw->directory->is_new = true;
     if (result->status == TOYSTORE_CONFLICT && ++raw->tries < MAKE_TRIES_MAX)
         raw_move(core, raw, RAW_BEHIND);
@@ -155,32 +157,27 @@ static void revived(struct core *core, uint64_t handle, const struct toystore_re
         check_next(core, raw);
 }
 
-/* The mark is taken away, or the directory made again, with the same entries. */
+/* Removes the directory's seal, or recreates the directory with the same entries. */
 void raw_revive(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
     struct buf value = {0};
-    struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = slice_to_public(raw->above),
-                                       .kind = TOYSTORE_DIRECTORY,
-                                       .exclusive = true,
-                                       .deadline_ms = raw_left_ms(core, raw)};
-    if (raw->closing) {
-        request.condition = TOYSTORE_IF_MATCH;
-        request.match = &raw->shown.op;
-        request.match_count = 1;
-        request.attributes = raw->shown.attributes;
-        request.extra = raw->shown.extra;
+    struct toystore_request request;
+    if (raw->verdict == PARENT_SEALED) {
+        request = parent_unseal_request(raw->above, &raw->shown);
     } else {
+        assert(raw->verdict == PARENT_GONE || raw->verdict == PARENT_REPLACED);
         dir_place_encode(&value, &(struct dir_place){.prefix = raw->directory->prefix});
-        request.condition = TOYSTORE_IF_ABSENT;
-        request.attributes = raw->directory->attributes;
-        request.attributes.mtime_ns = request.attributes.ctime_ns =
+        struct toystore_version version = {.kind = TOYSTORE_DIRECTORY,
+                                           .attributes = raw->directory->attributes,
+                                           .value = slice_to_public(buf_slice(&value)),
+                                           .extra = slice_to_public(raw->directory->extra)};
+        version.attributes.mtime_ns = version.attributes.ctime_ns =
             (int64_t)core_hybrid_us(core) * 1000;
-        request.extra = slice_to_public(raw->directory->extra);
-        request.attributes.flags = TOYSTORE_FLAG_PREFIX;
-        request.value = slice_to_public(buf_slice(&value));
+        version.attributes.flags = TOYSTORE_FLAG_PREFIX;
+        request = put_of_version(raw->above, &version, NULL);
     }
+    request.deadline_ms = raw_left_ms(core, raw);
     ask(core, &request, &raw->session, revived, raw->op.handle);
     buf_free(&value);
 }

@@ -6,6 +6,8 @@
  * parent is checked. A failed step is repeated from the start. */
 #include "core/delegate/delegate_priv.h"
 
+#include "rules/parent.h"
+
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -215,26 +217,20 @@ static void restore_on_read(struct core *core, uint64_t handle,
                             const struct toystore_result *result)
 {
     struct restore *restore = core->delegations->restore;
-    const struct toystore_version *found = result->status == TOYSTORE_OK ? result->versions : NULL;
-    uint32_t flags = found ? found->attributes.flags : 0;
-    bool is_there = found != NULL && same_op(found->attributes.file, restore->dir->file);
-    bool is_moving = (flags & TOYSTORE_FLAG_MOVING) != 0;
+    enum parent_verdict verdict = parent_judge(result, &restore->dir->file);
     (void)handle;
-    if ((found == NULL && result->status != TOYSTORE_NOT_FOUND) ||
-        (is_moving && ++restore->intent_reads < INTENT_READS_MAX)) {
+    if (verdict == PARENT_UNKNOWN ||
+        (verdict == PARENT_MOVING && ++restore->intent_reads < INTENT_READS_MAX)) {
         read_later(core);
-    } else if (is_there && (flags & TOYSTORE_FLAG_CLOSING) &&
-               !is_sealed_here(restore->dir, found)) {
-        struct toystore_request put = put_of_version(blob_slice(restore->key), found, &found->op);
-        put.attributes.flags &=
-            ~(uint32_t)(TOYSTORE_FLAG_CLOSING | TOYSTORE_FLAG_APART | TOYSTORE_FLAG_PREFIX);
-        put.value = (struct toystore_bytes){0};
+    } else if (verdict == PARENT_SEALED && !is_sealed_here(restore->dir, result->versions)) {
+        struct toystore_request put =
+            parent_unseal_request(blob_slice(restore->key), result->versions);
         ask_put(core, &put, NULL, restore_on_unsealed, 0);
-    } else if (is_there || is_moving) {
-        restore_run(core);
-    } else {
-        restore->key_is_taken = found != NULL;
+    } else if (verdict == PARENT_GONE || verdict == PARENT_REPLACED) {
+        restore->key_is_taken = verdict == PARENT_REPLACED;
         move(core, RESTORE_LOCATE);
+    } else {
+        restore_run(core);
     }
 }
 
