@@ -222,30 +222,30 @@ const char *vfs_names_pop(struct slice *names)
     return name;
 }
 
-static void trampoline_on_timer(void *arg)
-{
-    struct vfs_call *call = arg;
-    call->bounced(call);
-}
-
-void vfs_trampoline(struct vfs_call *call, vfs_step_fn *step)
+void vfs_trampoline(struct vfs_call *call, void (*step)(void *arg), void *arg)
 {
     enum { ROUNDS_ON_STACK = 32 };
     const struct store_face *face = &call->vfs->config.face;
-    call->bounced = step;
     if (++call->rounds % ROUNDS_ON_STACK == 0)
-        face->after(face->arg, 0, trampoline_on_timer, call);
+        face->after(face->arg, 0, step, arg);
     else
-        step(call);
+        step(arg);
+}
+
+void vfs_call_init(struct vfs_call *call, const struct vfs_call_kind *kind, struct vfs *vfs,
+                   struct vfs_path path, vfs_done_fn *done, void *arg)
+{
+    *call =
+        (struct vfs_call){.vfs = vfs, .kind = kind, .done = done, .arg = arg, .marks = vfs->marks};
+    call->path = (struct vfs_path){.at = vfs_node_ref(path.at ? path.at : &vfs->root),
+                                   .text = vfs_text(call, slice_str(path.text ? path.text : "")),
+                                   .flags = path.flags};
 }
 
 struct vfs_call *vfs_call_new(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
     struct vfs_call *call = base_alloc(sizeof *call);
-    *call = (struct vfs_call){.vfs = vfs, .done = done, .arg = arg, .marks = vfs->marks};
-    call->path = (struct vfs_path){.at = vfs_node_ref(path.at ? path.at : &vfs->root),
-                                   .text = vfs_text(call, slice_str(path.text ? path.text : "")),
-                                   .flags = path.flags};
+    vfs_call_init(call, NULL, vfs, path, done, arg);
     return call;
 }
 
@@ -286,7 +286,8 @@ static void deliver(void *arg)
     vfs_node_unref(call->path.at);
     vfs_node_unref(call->dir);
     vfs_node_unref(call->node);
-    vfs_node_unref(call->made);
+    if (call->kind && call->kind->release)
+        call->kind->release(call);
     call->done(call->arg, &call->result);
     for (size_t i = 0; call->result.entries && i < call->result.count; i++)
         vfs_node_unref(call->result.entries[i].node);
@@ -295,29 +296,34 @@ static void deliver(void *arg)
     free(call);
 }
 
-void vfs_retry(struct vfs_call *call, int error)
+int vfs_again_or(const struct vfs_call *call, int error)
 {
-    if (call->restart && ++call->tries < VFS_TRIES_MAX) {
-        call->context = NULL;
-        call->result.error = 0;
+    return call->restart && call->tries + 1 < VFS_TRIES_MAX ? VFS_AGAIN : error;
+}
+
+bool vfs_is_stale(const struct vfs_call *call, int error)
+{
+    return error == -ESTALE && vfs_cause(call, error) == TOYSTORE_OK;
+}
+
+bool vfs_take_try(struct vfs_call *call)
+{
+    if (++call->tries >= VFS_TRIES_MAX)
+        return false;
+    call->context = NULL;
+    return true;
+}
+
+void vfs_finish(struct vfs_call *call, int outcome)
+{
+    const struct store_face *face = &call->vfs->config.face;
+    if ((outcome == VFS_AGAIN || vfs_is_stale(call, outcome)) && call->restart &&
+        vfs_take_try(call)) {
         call->restart(call);
         return;
     }
-    call->restart = NULL;
-    vfs_finish(call, error);
-}
-
-void vfs_finish(struct vfs_call *call, int error)
-{
-    const struct store_face *face = &call->vfs->config.face;
-    if (error == -ESTALE && call->restart && vfs_cause(call, error) == TOYSTORE_OK) {
-        vfs_retry(call, error);
-        return;
-    }
-    if (error == -ENOENT && vfs_is_conditional(&call->condition))
-        error = -ECANCELED;
-    if (call->closes_file)
-        vfs_close(call->file);
+    assert(outcome <= 0); /* VFS_AGAIN comes from vfs_again_or() */
+    int error = call->kind && call->kind->finish ? call->kind->finish(call, outcome) : outcome;
     call->result.error = error;
     call->result.sloppy = call->writes ? call->vfs->marks.sloppy_puts != call->marks.sloppy_puts
                                        : call->vfs->marks.sloppy_reads != call->marks.sloppy_reads;

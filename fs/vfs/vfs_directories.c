@@ -11,99 +11,95 @@
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/xattr_list.h"
-#include "vfs/vfs_priv.h"
+#include "vfs/vfs_install_priv.h"
 
 #include "base/hash.h"
 
 enum { RACES_MAX = 200, RACES_WITHOUT_PAUSE = 2, PAUSE_MAX_MS = 100 };
 
-static void race_on_timer(void *arg)
+bool vfs_pause_after_race(struct vfs_install_call *install, void (*resume)(void *arg), void *arg)
 {
-    struct vfs_call *call = arg;
-    call->restart(call);
-}
-
-void vfs_race_lost(struct vfs_call *call)
-{
-    const struct store_face *face = &call->vfs->config.face;
+    const struct store_face *face = &install->call.vfs->config.face;
     struct toystore_op random = face->op_new(face->arg);
     uint64_t hash = hash64_seeded(slice_of(random.session, sizeof random.session), random.sequence);
-    if (++call->races >= RACES_MAX) {
-        vfs_finish(call, -EAGAIN);
-        return;
-    }
-    uint64_t longest_ms = min_u64((uint64_t)call->races * call->races, PAUSE_MAX_MS);
-    unsigned pause_ms = call->races <= RACES_WITHOUT_PAUSE ? 0 : (unsigned)(hash % longest_ms);
-    face->after(face->arg, pause_ms, race_on_timer, call);
+    if (++install->races >= RACES_MAX)
+        return false;
+    uint64_t longest_ms = min_u64((uint64_t)install->races * install->races, PAUSE_MAX_MS);
+    unsigned pause_ms = install->races <= RACES_WITHOUT_PAUSE ? 0 : (unsigned)(hash % longest_ms);
+    face->after(face->arg, pause_ms, resume, arg);
+    return true;
 }
 
 /* ---- creating ---- */
 
-struct toystore_attributes vfs_inherit(struct vfs_call *call, mode_t kind, struct blob **ret_xattrs)
+struct toystore_attributes vfs_inherit(const struct vfs_node *dir, mode_t kind,
+                                       struct blob **ret_xattrs)
 {
-    return fresh_attributes(vfs_inode(call->dir), kind | (kind == S_IFDIR ? 01777 : 0666),
+    return fresh_attributes(vfs_inode(dir), kind | (kind == S_IFDIR ? 01777 : 0666),
                             (struct fs_caller){.creator = FS_CREATOR_PARENT}, ret_xattrs);
 }
 
 static void make_on_put(void *arg, const struct toystore_result *result)
 {
-    struct vfs_call *call = arg;
+    struct vfs_install_call *install = arg;
+    struct vfs_call *call = &install->call;
     if (result->status == TOYSTORE_OK) {
         quotas_count(call->vfs->fs, vfs_node_prefix(call->dir), 1, 0);
-        if (call->made == NULL)
-            call->made = vfs_node_ref(call->dir);
+        if (install->changed == NULL)
+            install->changed = vfs_node_ref(call->dir);
     }
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_CONFLICT)
-        vfs_finish(call, error_of(result));
-    else if (++call->mkdir_races >= CONFLICTS_MAX)
-        vfs_finish(call, -EAGAIN);
+        install->made(call, error_of(result));
     else
-        vfs_walk_resume(call);
+        install->made(call, ++install->mkdir_races >= CONFLICTS_MAX ? -EAGAIN : 0);
 }
 
 static void make_put(struct vfs_call *call)
 {
+    struct vfs_install_call *install = vfs_install_call_of(call);
     struct fs *fs = call->vfs->fs;
     struct blob *inherited = NULL, *xattrs = NULL;
-    struct toystore_attributes attributes = vfs_inherit(call, S_IFDIR, &inherited);
+    struct toystore_attributes attributes = vfs_inherit(call->dir, S_IFDIR, &inherited);
     attributes.flags = FLAG_INSTALLED;
     int error = fs_allows(fs, PROTOCOL_XATTRS) ? vfs_find_key(call) : -EOPNOTSUPP;
     if (error == 0)
         error = quotas_check(fs, vfs_node_prefix(call->dir));
-    if (error == 0 &&
-        xattr_set(blob_slice(inherited), slice_str(call->mark), slice_str("1"), 0, &xattrs) < 0)
+    if (error == 0 && xattr_set(blob_slice(inherited), slice_str(install->placement.mark),
+                                slice_str("1"), 0, &xattrs) < 0)
         error = -E2BIG;
     blob_unref(&inherited);
     if (error < 0) {
-        vfs_finish(call, error);
+        install->made(call, error);
         return;
     }
     struct blob *extra = xattr_to_extra(blob_slice(xattrs));
     struct toystore_request request = put_over(call->key, TOYSTORE_DIRECTORY, NULL);
     request.attributes = attributes;
     request.extra = bytes_of(blob_slice(extra));
-    fs_submit(fs, &request, make_on_put, call);
+    fs_submit(fs, &request, make_on_put, install);
     blob_unref(&extra);
     blob_unref(&xattrs);
 }
 
-void vfs_make_marked(struct vfs_call *call)
+void vfs_make_marked(struct vfs_install_call *install, vfs_report_fn *done)
 {
-    if (vfs_inode(call->dir)->removed) {
-        call->dead = call->dir;
-        vfs_leave_dead(call, call->dir);
-    } else {
+    struct vfs_call *call = &install->call;
+    assert(call->dir != NULL && call->node == NULL);
+    install->made = done;
+    if (vfs_inode(call->dir)->removed)
+        vfs_leave_dead(install, call->dir, call->dir, done);
+    else
         vfs_prepare_directory(call, make_put);
-    }
 }
 
 /* Updates the times of the directories in which this call has created a directory, from `dir` up to
- * call->made, the highest of them. This must follow the confirmation, because a changed directory
- * no longer counts as unacknowledged (FLAG_INSTALLED). */
-void vfs_confirmed_changed(struct vfs_call *call, struct vfs_node *dir)
+ * install->changed, the highest of them. This must follow the confirmation, because a changed
+ * directory no longer counts as unacknowledged (FLAG_INSTALLED). */
+void vfs_confirmed_changed(struct vfs_install_call *install, struct vfs_node *dir)
 {
-    struct fs *fs = call->vfs->fs;
-    for (; call->made && dir != call->made && dir != call->path.at; dir = dir->parent)
+    struct fs *fs = install->call.vfs->fs;
+    const struct vfs_node *highest = install->changed;
+    for (; highest && dir != highest && dir != install->call.path.at; dir = dir->parent)
         parent_changed(fs, inode_key(vfs_inode(dir)), fs_wall_ns(fs));
 }
 
@@ -113,7 +109,7 @@ struct confirmation {
     struct vfs_call *call;
     struct vfs_node *first, *at;
     unsigned conflicts;
-    vfs_step_fn *next;
+    vfs_confirmed_fn *done;
 };
 
 /* Returns the slot for `dir` in the cache of directories whose entries are known to be durable, and
@@ -133,10 +129,7 @@ static void confirm_on_synced(void *arg, int error)
         uint64_t id, *slot = synced_slot(dir, &id);
         *slot = id;
     }
-    if (error < 0)
-        vfs_finish(confirmation->call, -ETIMEDOUT);
-    else
-        confirmation->next(confirmation->call);
+    confirmation->done(confirmation->call, error < 0 ? -ETIMEDOUT : 0, NULL);
 }
 
 static void confirm_sync(struct confirmation *confirmation)
@@ -162,7 +155,7 @@ static void confirm_on_unsealed(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK || (conflict && ++confirmation->conflicts < CONFLICTS_MAX))
         confirm_read(confirmation);
     else
-        vfs_finish(confirmation->call, conflict ? -ETIMEDOUT : error_of(result));
+        confirmation->done(confirmation->call, conflict ? -ETIMEDOUT : error_of(result), NULL);
 }
 
 static void confirm_on_read(void *arg, int error, const struct seen *seen)
@@ -171,10 +164,9 @@ static void confirm_on_read(void *arg, int error, const struct seen *seen)
     struct vfs_call *call = confirmation->call;
     enum parent_verdict verdict = dir_seal_judge(error, seen);
     if (verdict == PARENT_GONE || verdict == PARENT_REPLACED) {
-        call->dead = confirmation->at;
-        confirmation->next(call);
+        confirmation->done(call, 0, confirmation->at);
     } else if (verdict == PARENT_UNKNOWN) {
-        vfs_finish(call, error);
+        confirmation->done(call, error, NULL);
     } else if (verdict == PARENT_SEALED) {
         dir_seal_remove(call->vfs->fs, inode_key(vfs_inode(confirmation->at)), seen,
                         confirm_on_unsealed, confirmation);
@@ -192,11 +184,10 @@ static void confirm_read(struct confirmation *confirmation)
         confirm_sync(confirmation);
 }
 
-void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_step_fn *next)
+void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_confirmed_fn *done)
 {
     struct confirmation *confirmation = arena_alloc(&call->arena, sizeof *confirmation);
-    *confirmation = (struct confirmation){.call = call, .first = dir, .at = dir, .next = next};
-    call->dead = NULL;
+    *confirmation = (struct confirmation){.call = call, .first = dir, .at = dir, .done = done};
     confirm_read(confirmation);
 }
 
@@ -204,8 +195,10 @@ void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_step_fn *next)
 
 struct pruning {
     struct vfs_call *call;
+    const char *mark;
     struct vfs_node *at, *stop;
-    void (*done)(struct vfs_call *call, int error);
+    void (*end)(const struct pruning *pruning, int error);
+    vfs_report_fn *done; /* of vfs_leave_dead() */
 };
 
 static void prune_next(struct pruning *pruning);
@@ -222,20 +215,20 @@ static void prune_on_removed(void *arg, const struct fs_answer *answer)
     /* With ESTALE and ENOTDIR, something else has the name now, and keeps the parent. */
     bool stays =
         error == -ENOTEMPTY || error == -ECANCELED || error == -ESTALE || error == -ENOTDIR;
-    pruning->done(pruning->call, stays ? 0 : error);
+    pruning->end(pruning, stays ? 0 : error);
 }
 
 static void prune_next(struct pruning *pruning)
 {
     struct vfs_call *call = pruning->call;
     const struct inode *inode = vfs_inode(pruning->at);
-    if (pruning->at == pruning->stop || !xattr_has(vfs_xattrs_of(&inode->seen), call->mark) ||
+    if (pruning->at == pruning->stop || !xattr_has(vfs_xattrs_of(&inode->seen), pruning->mark) ||
         quotas_is_set(call->vfs->fs, inode_prefix(inode)))
-        pruning->done(call, 0);
+        pruning->end(pruning, 0);
     else
         fs_rmdir_marked(call->vfs->fs, pruning->at->parent->id,
-                        vfs_text(call, key_last_of(inode_key(inode))), call->mark, prune_on_removed,
-                        pruning);
+                        vfs_text(call, key_last_of(inode_key(inode))), pruning->mark,
+                        prune_on_removed, pruning);
 }
 
 static void prune_start(struct pruning pruning)
@@ -245,33 +238,51 @@ static void prune_start(struct pruning pruning)
     prune_next(copy);
 }
 
-static void leave_on_pruned(struct vfs_call *call, int error)
+static bool is_at_or_below(const struct vfs_node *dir, const struct vfs_node *ancestor)
 {
-    (void)error; /* what remains is unreachable and empty */
-    for (const struct vfs_node *dir = call->path.at; dir; dir = dir->parent)
-        if (dir == call->dead) {
-            vfs_finish(call, -ENOENT);
-            return;
-        }
-    vfs_race_lost(call);
+    while (dir && dir != ancestor)
+        dir = dir->parent;
+    return dir != NULL;
 }
 
-void vfs_leave_dead(struct vfs_call *call, struct vfs_node *dir)
+static void leave_on_pruned(const struct pruning *pruning, int error)
 {
-    prune_start((struct pruning){call, dir, call->dead, leave_on_pruned});
+    struct vfs_call *call = pruning->call;
+    (void)error; /* what remains is unreachable and empty */
+    pruning->done(call, is_at_or_below(call->path.at, pruning->stop) ? -ENOENT : VFS_AGAIN);
+}
+
+void vfs_leave_dead(struct vfs_install_call *install, struct vfs_node *dir, struct vfs_node *dead,
+                    vfs_report_fn *done)
+{
+    assert(is_at_or_below(dir, dead));
+    prune_start((struct pruning){&install->call, install->placement.mark, dir, dead,
+                                 leave_on_pruned, done});
+}
+
+struct prune_call {
+    struct vfs_call call;
+    const char *mark;
+    unsigned keep;
+};
+
+static void prune_on_pruned(const struct pruning *pruning, int error)
+{
+    vfs_finish(pruning->call, error);
 }
 
 static void prune_on_walked(struct vfs_call *call)
 {
+    const struct prune_call *prune = container_of(call, struct prune_call, call);
     struct vfs_node *deepest = call->node, *stop;
     if (deepest == NULL || vfs_kind(deepest) != S_IFDIR)
         deepest = call->dir ? call->dir : call->path.at;
-    size_t depth = 0, keep = call->index;
+    size_t depth = 0;
     for (stop = deepest; stop != call->path.at; stop = stop->parent)
         depth++;
-    for (stop = deepest; depth > keep; depth--)
+    for (stop = deepest; depth > prune->keep; depth--)
         stop = stop->parent;
-    prune_start((struct pruning){call, deepest, stop, vfs_finish});
+    prune_start((struct pruning){call, prune->mark, deepest, stop, prune_on_pruned, NULL});
 }
 
 static void prune_walk(void *arg, int error)
@@ -291,10 +302,11 @@ void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned
                vfs_done_fn *done, void *arg)
 {
     assert(path.flags == 0);
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    call->mark = mark;
-    call->index = keep;
-    vfs_call_start_restartable(call, prune_read_quotas, true);
+    struct prune_call *prune = base_alloc(sizeof *prune);
+    vfs_call_init(&prune->call, NULL, vfs, path, done, arg);
+    prune->mark = mark;
+    prune->keep = keep;
+    vfs_call_start_restartable(&prune->call, prune_read_quotas, true);
 }
 
 /* ---- hidden directories ----
@@ -302,12 +314,17 @@ void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned
  * They are the entries of a directory whose FILEID is all zeroes, and which has no entry itself. To
  * the nodes, they and their files are like any others. */
 
+struct hidden_call {
+    struct vfs_call call;
+    enum vfs_missing missing;
+};
+
 static void hidden_read(struct vfs_call *call);
 
 static void hidden_on_put(void *arg, const struct toystore_result *result)
 {
     struct vfs_call *call = arg;
-    call->missing = VFS_MISSING_FAILS;
+    container_of(call, struct hidden_call, call)->missing = VFS_MISSING_FAILS;
     if (result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT)
         hidden_read(call);
     else
@@ -318,7 +335,8 @@ static void hidden_on_read(void *arg, int error, const struct seen *seen)
 {
     struct vfs_call *call = arg;
     struct fs *fs = call->vfs->fs;
-    if (error == -ENOENT && call->missing == VFS_MISSING_IS_MADE) {
+    const struct hidden_call *hidden = container_of(call, struct hidden_call, call);
+    if (error == -ENOENT && hidden->missing == VFS_MISSING_IS_MADE) {
         struct toystore_request request = put_over(call->key, TOYSTORE_DIRECTORY, NULL);
         int64_t now_ns = fs_wall_ns(fs);
         request.attributes = (struct toystore_attributes){.mode = S_IFDIR | 0700,
@@ -350,7 +368,9 @@ static void hidden_read(struct vfs_call *call)
 void vfs_hidden(struct vfs *vfs, const char *name, enum vfs_missing missing, vfs_done_fn *done,
                 void *arg)
 {
-    struct vfs_call *call = vfs_call_new(vfs, (struct vfs_path){0}, done, arg);
+    struct hidden_call *hidden = base_alloc(sizeof *hidden);
+    struct vfs_call *call = &hidden->call;
+    vfs_call_init(call, NULL, vfs, (struct vfs_path){0}, done, arg);
     struct file_key prefix;
     struct slice key;
     dirs_key(&prefix, &(struct toystore_op){0});
@@ -358,6 +378,6 @@ void vfs_hidden(struct vfs *vfs, const char *name, enum vfs_missing missing, vfs
     assert(error == 0);
     call->key = arena_copy(&call->arena, key);
     slice_free(key);
-    call->missing = missing;
+    hidden->missing = missing;
     vfs_call_start(call, hidden_read);
 }

@@ -111,6 +111,18 @@ void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t co
 
 /* ---- committing ---- */
 
+struct edit_commit_call {
+    struct vfs_call call;
+    struct vfs_file *file;
+    const char *mark;
+    uint64_t started_ns;
+};
+
+static struct edit_commit_call *commit_of(struct vfs_call *call)
+{
+    return container_of(call, struct edit_commit_call, call);
+}
+
 static void commit_on_synced(void *arg, const struct fs_answer *answer)
 {
     vfs_finish(arg, answer->error < 0 ? -ETIMEDOUT : 0);
@@ -122,12 +134,12 @@ static void commit_on_synced(void *arg, const struct fs_answer *answer)
 static void commit_on_published(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
+    const struct edit_commit_call *commit = commit_of(call);
     struct fs *fs = call->vfs->fs;
-    const uint64_t *started_ns = call->state;
-    if (content_is_unlinked(vfs_content(call->file)) || answer->error == -ESTALE)
+    if (content_is_unlinked(vfs_content(commit->file)) || answer->error == -ESTALE)
         vfs_finish(call, -ECANCELED);
-    else if (answer->error == 0 && fs->chunks->firm_again_ns >= *started_ns)
-        fs_fsync(fs, call->file->handle, commit_on_synced, call);
+    else if (answer->error == 0 && fs->chunks->firm_again_ns >= commit->started_ns)
+        fs_fsync(fs, commit->file->handle, commit_on_synced, call);
     else
         vfs_finish(call, answer->error);
 }
@@ -135,14 +147,15 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
 static void commit_on_loaded(void *arg, int error)
 {
     struct vfs_call *call = arg;
-    struct content *content = vfs_content(call->file);
-    content_require_xattr(content, call->mark);
+    const struct edit_commit_call *commit = commit_of(call);
+    struct content *content = vfs_content(commit->file);
+    content_require_xattr(content, commit->mark);
     if (error < 0)
         vfs_finish(call, error == -ENOENT || error == -ESTALE ? -ECANCELED : error);
-    else if (!xattr_has(blob_slice(content->view.xattrs), call->mark))
+    else if (!xattr_has(blob_slice(content->view.xattrs), commit->mark))
         vfs_finish(call, -ECANCELED);
     else
-        fs_flush(call->vfs->fs, call->file->handle, commit_on_published, call);
+        fs_flush(call->vfs->fs, commit->file->handle, commit_on_published, call);
 }
 
 static void commit_on_read(void *arg, int error, const struct seen *seen)
@@ -151,7 +164,7 @@ static void commit_on_read(void *arg, int error, const struct seen *seen)
     if (error < 0)
         commit_on_loaded(call, error);
     else
-        content_revalidate(vfs_content(call->file), seen, false, commit_on_loaded, call);
+        content_revalidate(vfs_content(commit_of(call)->file), seen, false, commit_on_loaded, call);
 }
 
 /* Starts a commit by reading the file's current version, or fails it if a write has failed. After a
@@ -159,19 +172,27 @@ static void commit_on_read(void *arg, int error, const struct seen *seen)
  * whose chunks could then not be deleted before this node's session ends. */
 static void commit_start(struct vfs_call *call)
 {
-    if (call->file->error < 0)
-        vfs_finish(call, call->file->error);
+    const struct edit_commit_call *commit = commit_of(call);
+    if (commit->file->error < 0)
+        vfs_finish(call, commit->file->error);
     else
-        inode_revalidate(vfs_inode(call->file->node), commit_on_read, call);
+        inode_revalidate(vfs_inode(commit->file->node), commit_on_read, call);
+}
+
+static int commit_finish(struct vfs_call *call, int error)
+{
+    vfs_close(commit_of(call)->file);
+    return error;
 }
 
 void vfs_edit_commit(struct vfs_file *file, const char *mark, vfs_done_fn *done, void *arg)
 {
+    static const struct vfs_call_kind kind = {.finish = commit_finish};
     assert(file->vfs->config.durable);
-    struct vfs_call *call = vfs_file_call_new(file, done, arg);
-    uint64_t *started_ns = call->state = arena_alloc(&call->arena, sizeof *started_ns);
-    *started_ns = fs_now_ns(file->vfs->fs);
-    call->mark = mark;
-    call->closes_file = true;
-    vfs_call_start(call, commit_start);
+    struct edit_commit_call *commit = base_alloc(sizeof *commit);
+    vfs_file_call_init(&commit->call, &kind, file, done, arg);
+    commit->file = file;
+    commit->mark = mark;
+    commit->started_ns = fs_now_ns(file->vfs->fs);
+    vfs_call_start(&commit->call, commit_start);
 }

@@ -46,17 +46,24 @@ const struct slice *vfs_xattr_find(const struct vfs_result *result, const char *
 }
 
 struct inspection {
+    struct vfs_call call;
     bool keeps_open;
+    struct vfs_file *file;
 };
+
+static struct inspection *inspection_of(struct vfs_call *call)
+{
+    return container_of(call, struct inspection, call);
+}
 
 static void inspect_end(struct vfs_call *call, int error)
 {
-    const struct inspection *inspection = call->state;
+    struct inspection *inspection = inspection_of(call);
     if (error == 0 && inspection->keeps_open)
-        call->result.file = call->file;
+        call->result.file = inspection->file;
     else
-        vfs_close(call->file);
-    call->file = NULL;
+        vfs_close(inspection->file);
+    inspection->file = NULL;
     vfs_finish(call, error);
 }
 
@@ -72,7 +79,7 @@ static void inspect_on_opened(void *arg, const struct fs_answer *answer)
         vfs_finish(call, answer->error);
         return;
     }
-    struct vfs_file *file = call->file = vfs_file_new(call->node, answer->handle);
+    struct vfs_file *file = inspection_of(call)->file = vfs_file_new(call->node, answer->handle);
     const struct image *view = &vfs_content(file)->view;
     uint64_t size = view->attributes.size;
     vfs_describe(call, call->node);
@@ -96,7 +103,7 @@ static void inspect_on_opened(void *arg, const struct fs_answer *answer)
 
 static void inspect_found(struct vfs_call *call)
 {
-    const struct inspection *inspection = call->state;
+    const struct inspection *inspection = inspection_of(call);
     const struct inode *inode = vfs_inode(call->node);
     const struct seen *seen = &inode->seen;
     bool described = !inspection->keeps_open && seen->attributes.size > VFS_SMALL_MAX &&
@@ -136,19 +143,20 @@ static void inspect_start(struct vfs_call *call)
     vfs_walk(call, VFS_WALK_EXISTS, inspect_on_walked);
 }
 
-static void inspect(struct vfs_call *call, struct inspection inspection)
+static void inspect(struct inspection wanted, struct vfs *vfs, struct vfs_path path,
+                    vfs_done_fn *done, void *arg)
 {
-    struct inspection *state = call->state = arena_alloc(&call->arena, sizeof *state);
-    *state = inspection;
-    vfs_call_start_restartable(call, inspect_start, false);
+    struct inspection *inspection = base_copy(&wanted, sizeof wanted);
+    vfs_call_init(&inspection->call, NULL, vfs, path, done, arg);
+    vfs_call_start_restartable(&inspection->call, inspect_start, false);
 }
 
 void vfs_inspect(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    inspect(vfs_call_new(vfs, path, done, arg), (struct inspection){.keeps_open = false});
+    inspect((struct inspection){.keeps_open = false}, vfs, path, done, arg);
 }
 
 void vfs_inspect_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    inspect(vfs_call_new(vfs, path, done, arg), (struct inspection){.keeps_open = true});
+    inspect((struct inspection){.keeps_open = true}, vfs, path, done, arg);
 }

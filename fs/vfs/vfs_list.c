@@ -18,6 +18,7 @@ struct entry_lookup {
 };
 
 struct page {
+    struct vfs_call call;
     uint64_t after;
     enum vfs_list_detail detail;
     struct fs_caller caller;
@@ -30,9 +31,14 @@ struct page {
     bool looping; /* list_lookups() is on the stack */
 };
 
+static struct page *page_of(struct vfs_call *call)
+{
+    return container_of(call, struct page, call);
+}
+
 static void list_end(struct vfs_call *call, int error)
 {
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     fs_releasedir(call->vfs->fs, page->handle);
     call->result.entries = page->entries;
     for (size_t i = 0; error == 0 && i < page->count; i++)
@@ -51,7 +57,7 @@ static void list_on_lookup(void *arg, const struct fs_answer *answer)
 {
     struct entry_lookup *lookup = arg;
     struct vfs_call *call = lookup->call;
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     struct vfs_entry *entry = lookup->entry;
     if (answer->error == -ESTALE && ++lookup->tries < VFS_TRIES_MAX) {
         fs_lookup(call->vfs->fs, call->node->id, entry->name, page->caller, list_on_lookup, lookup);
@@ -82,7 +88,7 @@ static int list_outage(const struct vfs_call *call)
 
 static void list_lookups(struct vfs_call *call)
 {
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     page->looping = true;
     while (page->started < page->lookup_count && page->pending < LOOKUPS_MAX) {
         struct entry_lookup *lookup = &page->lookups[page->started++];
@@ -103,7 +109,7 @@ static void list_lookups(struct vfs_call *call)
 static bool list_take(void *arg, const char *name, const struct fs_entry *entry, uint64_t next)
 {
     struct vfs_call *call = arg;
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     page->full = page->count == VFS_LIST_MAX;
     if (!page->full)
         page->entries[page->count++] = (struct vfs_entry){
@@ -139,7 +145,7 @@ static void describe_listed(struct vfs_entry *entry, const struct seen *seen)
  * and files with a file record. */
 static void list_plan_lookups(struct vfs_call *call, const struct dir *dir)
 {
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     size_t front = 0, back = page->count, at = 0;
     page->lookups = arena_alloc(&call->arena, (page->count + 1) * sizeof *page->lookups);
     for (size_t i = 0; i < page->count; i++) {
@@ -167,7 +173,7 @@ static void list_plan_lookups(struct vfs_call *call, const struct dir *dir)
 static void list_on_readdir(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     if (answer->error < 0) {
         list_end(call, answer->error);
         return;
@@ -185,7 +191,7 @@ static void list_on_readdir(void *arg, const struct fs_answer *answer)
 static void list_on_opened(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     if (answer->error < 0) {
         vfs_finish(call, answer->error);
         return;
@@ -197,7 +203,7 @@ static void list_on_opened(void *arg, const struct fs_answer *answer)
 
 static void list_on_walked(struct vfs_call *call)
 {
-    struct page *page = call->state;
+    struct page *page = page_of(call);
     if (vfs_kind(call->node) == S_IFDIR)
         fs_opendir(call->vfs->fs, call->node->id, page->caller, list_on_opened, call);
     else
@@ -212,10 +218,10 @@ static void list_start(struct vfs_call *call)
 void vfs_list(struct vfs *vfs, struct vfs_path path, uint64_t after, enum vfs_list_detail detail,
               vfs_done_fn *done, void *arg)
 {
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    struct page *page = call->state = arena_alloc(&call->arena, sizeof *page);
+    struct page *page = base_alloc(sizeof *page);
+    vfs_call_init(&page->call, NULL, vfs, path, done, arg);
     page->after = after;
     page->detail = detail;
     page->caller.pid = ++vfs->listings | 1U << 31; /* never 0 */
-    vfs_call_start_restartable(call, list_start, false);
+    vfs_call_start_restartable(&page->call, list_start, false);
 }

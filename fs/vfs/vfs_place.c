@@ -12,38 +12,41 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static bool made_is_directory(const struct vfs_call *call)
+static struct vfs_place_call *place_of(struct vfs_call *call)
 {
-    return vfs_kind(call->made) == S_IFDIR;
+    return container_of(call, struct vfs_place_call, call);
 }
 
-static void place_end(struct vfs_call *call, int error)
+static bool made_is_directory(const struct vfs_place_call *place)
 {
-    call->result.error = error;
-    call->placed(call);
+    return vfs_kind(place->made) == S_IFDIR;
+}
+
+static void place_end(struct vfs_place_call *place, int outcome)
+{
+    place->placed(&place->call, outcome);
 }
 
 /* ---- undoing ---- */
 
 static void place_on_undone(void *arg, const struct fs_answer *answer)
 {
-    struct vfs_call *call = arg;
+    struct vfs_place_call *place = arg;
     (void)answer; /* the caller needs the first error */
-    /* Until all members can rename directories. The name is free by now. */
-    if (call->result.error == -EXDEV)
-        vfs_retry(call, -EXDEV);
-    else
-        call->placed(call);
+    /* -EXDEV: until all members can rename directories. The name is free by now. */
+    place_end(place, place->error == -EXDEV ? vfs_again_or(&place->call, -EXDEV) : place->error);
 }
 
-static void place_undo(struct vfs_call *call, int error)
+static void place_undo(struct vfs_place_call *place, int error)
 {
-    const char *name = call->temporary ? call->temporary : call->name;
-    call->result.error = error;
-    if (made_is_directory(call))
-        fs_rmdir(call->vfs->fs, call->dir->id, name, place_on_undone, call);
+    const struct vfs_call *call = &place->call;
+    const char *name = place->temporary ? place->temporary : call->name;
+    assert(error < 0);
+    place->error = error;
+    if (made_is_directory(place))
+        fs_rmdir(call->vfs->fs, call->dir->id, name, place_on_undone, place);
     else
-        fs_unlink(call->vfs->fs, call->dir->id, name, place_on_undone, call);
+        fs_unlink(call->vfs->fs, call->dir->id, name, place_on_undone, place);
 }
 
 /* ---- from the temporary name to the real one ---- */
@@ -58,86 +61,104 @@ static void place_on_renamed(void *arg, const struct fs_answer *answer)
 
 static void place_on_cleared(void *arg, const struct fs_answer *answer)
 {
-    struct vfs_call *call = arg;
+    struct vfs_place_call *place = arg;
+    const struct vfs_call *call = &place->call;
     if (answer->error < 0 && answer->error != -ENOENT)
-        place_undo(call, answer->error);
+        place_undo(place, answer->error);
     else
-        fs_rename(call->vfs->fs, call->dir->id, call->temporary, call->dir->id, call->name, 0,
-                  place_on_renamed, call);
+        fs_rename(call->vfs->fs, call->dir->id, place->temporary, call->dir->id, call->name, 0,
+                  place_on_renamed, place);
 }
 
-static void place_on_applied(struct vfs_call *call)
+static void place_on_applied(struct vfs_call *call, int error)
 {
-    if (call->result.error < 0)
-        place_undo(call, call->result.error);
-    else if (call->temporary == NULL)
-        place_end(call, 0);
+    struct vfs_place_call *place = place_of(call);
+    if (error < 0)
+        place_undo(place, error);
+    else if (place->temporary == NULL)
+        place_end(place, 0);
     else if (vfs_kind(call->node) == S_IFDIR)
-        fs_rmdir(call->vfs->fs, call->dir->id, call->name, place_on_cleared, call);
-    else if (made_is_directory(call))
-        fs_unlink(call->vfs->fs, call->dir->id, call->name, place_on_cleared, call);
+        fs_rmdir(call->vfs->fs, call->dir->id, call->name, place_on_cleared, place);
+    else if (made_is_directory(place))
+        fs_unlink(call->vfs->fs, call->dir->id, call->name, place_on_cleared, place);
     else
-        place_on_cleared(call, &(struct fs_answer){0});
+        place_on_cleared(place, &(struct fs_answer){0});
 }
 
 static void place_on_created(void *arg, const struct fs_answer *answer)
 {
-    struct vfs_call *call = arg;
-    if (answer->error == -EEXIST && call->existing != VFS_EXCLUSIVE &&
-        call->tries + 1 < VFS_TRIES_MAX) {
-        vfs_retry(call, answer->error);
+    struct vfs_place_call *place = arg;
+    struct vfs_call *call = &place->call;
+    if (answer->error == -EEXIST && place->existing != VFS_EXCLUSIVE) {
+        place_end(place, vfs_again_or(call, -EEXIST));
     } else if (answer->error < 0) {
         if (answer->error == -EXDEV)
             call->result.why = "a hard link cannot lead into or out of a directory that has "
                                "snapshots off; see toystore class";
-        place_end(call, answer->error);
+        place_end(place, answer->error);
     } else {
-        vfs_node_set(&call->made, vfs_node_new(call->dir, answer->node));
-        call->result.created = call->temporary == NULL;
-        vfs_attributes_apply(call, place_on_applied);
+        vfs_node_set(&place->made, vfs_node_new(call->dir, answer->node));
+        call->result.created = place->temporary == NULL;
+        vfs_attributes_apply(call, place->made, NULL, &place->attributes, place_on_applied);
     }
 }
 
 static void place_create(struct vfs_call *call)
 {
-    call->temporary = NULL;
+    struct vfs_place_call *place = place_of(call);
+    place->temporary = NULL;
     if (call->node) {
         const struct store_face *face = &call->vfs->config.face;
         struct toystore_op op = face->op_new(face->arg);
         char name[48];
         snprintf(name, sizeof name, ".toystore-tmp-%016" PRIx64,
                  hash64(slice_of(op.session, sizeof op.session)) + op.sequence);
-        call->temporary = vfs_text(call, slice_str(name));
+        place->temporary = vfs_text(call, slice_str(name));
     }
-    call->create(call, call->temporary ? call->temporary : call->name, place_on_created);
+    place->create(place, place->temporary ? place->temporary : call->name, place_on_created);
 }
 
-void vfs_place(struct vfs_call *call, vfs_entry_fn *create, vfs_step_fn *next)
+void vfs_place(struct vfs_place_call *place, vfs_entry_fn *create, vfs_report_fn *done)
 {
-    call->create = create;
-    call->placed = next;
-    if (call->node && call->existing == VFS_EXCLUSIVE)
-        place_end(call, -EEXIST);
+    struct vfs_call *call = &place->call;
+    place->create = create;
+    place->placed = done;
+    if (call->node && place->existing == VFS_EXCLUSIVE)
+        place_end(place, -EEXIST);
     else if (call->dir == NULL)
-        place_end(call, -EISDIR);
+        place_end(place, -EISDIR);
     else
         vfs_prepare_directory(call, place_create);
 }
 
-static void finish_with_made(struct vfs_call *call)
+void vfs_place_release(struct vfs_call *call)
 {
-    if (call->result.error == 0)
-        vfs_describe(call, call->made);
-    vfs_finish(call, call->result.error);
+    vfs_node_unref(place_of(call)->made);
+}
+
+static const struct vfs_call_kind place_kind = {.release = vfs_place_release};
+
+static void finish_with_made(struct vfs_call *call, int outcome)
+{
+    if (outcome == 0)
+        vfs_describe(call, place_of(call)->made);
+    vfs_finish(call, outcome);
 }
 
 /* ---- vfs_make() ---- */
 
-static void make_entry(struct vfs_call *call, const char *name, fs_done_fn *done)
+struct make_call {
+    struct vfs_place_call place;
+    const char *target; /* of a symbolic link */
+};
+
+static void make_entry(struct vfs_place_call *place, const char *name, fs_done_fn *done)
 {
+    const struct make_call *make = container_of(place, struct make_call, place);
+    const struct vfs_call *call = &place->call;
     struct fs *fs = call->vfs->fs;
-    const struct stat *attr = &call->attributes.attr;
-    unsigned set = call->attributes.set;
+    const struct stat *attr = &place->attributes.attr;
+    unsigned set = place->attributes.set;
     mode_t kind = attr->st_mode & S_IFMT, mode = attr->st_mode & 07777;
     struct fs_caller caller = vfs_caller;
     if (set & VFS_SET_MODE) {
@@ -151,36 +172,36 @@ static void make_entry(struct vfs_call *call, const char *name, fs_done_fn *done
     caller.uid = (set & VFS_SET_UID) ? attr->st_uid : 0;
     caller.gid = (set & VFS_SET_GID) ? attr->st_gid : 0;
     if (kind == S_IFDIR)
-        fs_mkdir(fs, call->dir->id, name, mode, caller, done, call);
+        fs_mkdir(fs, call->dir->id, name, mode, caller, done, place);
     else if (kind == S_IFLNK)
-        fs_symlink(fs, call->dir->id, name, (const char *)call->data.data, caller, done, call);
+        fs_symlink(fs, call->dir->id, name, make->target, caller, done, place);
     else
-        fs_mknod(fs, call->dir->id, name, kind | mode, attr->st_rdev, caller, done, call);
+        fs_mknod(fs, call->dir->id, name, kind | mode, attr->st_rdev, caller, done, place);
 }
 
 static void make_on_walked(struct vfs_call *call)
 {
-    bool keeps = call->node && call->existing == VFS_REPLACE && vfs_kind(call->node) == S_IFDIR &&
-                 S_ISDIR(call->attributes.attr.st_mode);
+    struct vfs_place_call *place = place_of(call);
+    bool keeps = call->node && place->existing == VFS_REPLACE && vfs_kind(call->node) == S_IFDIR &&
+                 S_ISDIR(place->attributes.attr.st_mode);
     if (keeps) {
-        vfs_node_set(&call->made, vfs_node_ref(call->node));
-        vfs_attributes_apply(call, finish_with_made);
+        vfs_node_set(&place->made, vfs_node_ref(call->node));
+        vfs_attributes_apply(call, place->made, NULL, &place->attributes, finish_with_made);
     } else {
-        vfs_place(call, make_entry, finish_with_made);
+        vfs_place(place, make_entry, finish_with_made);
     }
 }
 
 /* Validates the kind and symlink target given to vfs_make(), as mknod(2) and symlink(2) do. Returns
  * 0, -ENOENT for an empty target, -ENAMETOOLONG for a long one, or -EINVAL for an unsupported
  * kind. */
-static int make_check(const struct vfs_call *call)
+static int make_check(const struct make_call *make)
 {
     enum { TARGET_SIZE_MAX = 4095 };
-    mode_t mode = call->attributes.attr.st_mode;
+    mode_t mode = make->place.attributes.attr.st_mode;
+    size_t size = strlen(make->target);
     if (S_ISLNK(mode))
-        return call->data.size == 0                ? -ENOENT
-               : call->data.size > TARGET_SIZE_MAX ? -ENAMETOOLONG
-                                                   : 0;
+        return size == 0 ? -ENOENT : size > TARGET_SIZE_MAX ? -ENAMETOOLONG : 0;
     bool known =
         S_ISDIR(mode) || S_ISFIFO(mode) || S_ISSOCK(mode) || S_ISCHR(mode) || S_ISBLK(mode);
     return known ? 0 : -EINVAL;
@@ -188,7 +209,7 @@ static int make_check(const struct vfs_call *call)
 
 static void make_start(struct vfs_call *call)
 {
-    int error = make_check(call);
+    int error = make_check(container_of(call, struct make_call, place.call));
     if (error < 0)
         vfs_finish(call, error);
     else
@@ -199,31 +220,33 @@ void vfs_make(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes
               const char *target, enum vfs_existing existing, vfs_done_fn *done, void *arg)
 {
     assert(existing != VFS_OVERWRITE);
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    struct slice text = slice_str(target ? target : "");
-    vfs_attributes_copy(call, attributes);
-    call->existing = existing;
-    call->data = slice_of(vfs_text(call, text), text.size);
+    struct make_call *make = base_alloc(sizeof *make);
+    struct vfs_call *call = &make->place.call;
+    vfs_call_init(call, &place_kind, vfs, path, done, arg);
+    make->place.attributes = vfs_attributes_copy(call, attributes);
+    make->place.existing = existing;
+    make->target = vfs_text(call, slice_str(target ? target : ""));
     vfs_call_start_restartable(call, make_start, true);
 }
 
 /* ---- vfs_link() ---- */
 
-void vfs_link_entry(struct vfs_call *call, const char *name, fs_done_fn *done)
+void vfs_link_entry(struct vfs_place_call *place, const char *name, fs_done_fn *done)
 {
-    fs_link(call->vfs->fs, call->made->id, call->dir->id, name, done, call);
+    fs_link(place->call.vfs->fs, place->made->id, place->call.dir->id, name, done, place);
 }
 
 static void link_on_target_walked(struct vfs_call *call)
 {
-    bool same = call->node && call->existing == VFS_REPLACE &&
-                op_equal(&vfs_inode(call->node)->seen.file, &vfs_inode(call->made)->seen.file) &&
-                (call->node->id == call->made->id ||
+    struct vfs_place_call *place = place_of(call);
+    bool same = call->node && place->existing == VFS_REPLACE &&
+                op_equal(&vfs_inode(call->node)->seen.file, &vfs_inode(place->made)->seen.file) &&
+                (call->node->id == place->made->id ||
                  vfs_inode(call->node)->seen.kind == TOYSTORE_REFERENCE);
     if (same)
-        finish_with_made(call);
+        finish_with_made(call, 0);
     else
-        vfs_place(call, vfs_link_entry, finish_with_made);
+        vfs_place(place, vfs_link_entry, finish_with_made);
 }
 
 static void link_walk_target(struct vfs_call *call)
@@ -241,7 +264,7 @@ static void link_on_source(void *arg, const struct vfs_result *source)
     } else if (S_ISDIR(source->attr.st_mode) || call->vfs->config.snapshot) {
         vfs_finish(call, call->vfs->config.snapshot ? -EROFS : -EPERM);
     } else {
-        call->made = vfs_node_ref(source->node);
+        place_of(call)->made = vfs_node_ref(source->node);
         call->restart = link_walk_target;
         link_walk_target(call);
     }
@@ -251,8 +274,10 @@ void vfs_link(struct vfs *vfs, struct vfs_path from, struct vfs_path to, enum vf
               vfs_done_fn *done, void *arg)
 {
     assert(existing != VFS_OVERWRITE);
-    struct vfs_call *call = vfs_call_new(vfs, to, done, arg);
-    call->existing = existing;
+    struct vfs_place_call *place = base_alloc(sizeof *place);
+    struct vfs_call *call = &place->call;
+    vfs_call_init(call, &place_kind, vfs, to, done, arg);
+    place->existing = existing;
     call->writes = true;
     from.flags &= ~(unsigned)VFS_MAKE_PARENTS;
     vfs_stat(vfs, from, link_on_source, call);

@@ -3,26 +3,28 @@
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"
-#include "vfs/vfs_priv.h"
+#include "vfs/vfs_install_priv.h"
 
 #include "base/hash.h"
 #include "rules/listing.h"
 
 #include <endian.h>
 
-struct vfs_call *vfs_placement_call(struct vfs *vfs, struct vfs_path path,
-                                    const struct vfs_placement *placement, vfs_done_fn *done,
-                                    void *arg)
+void vfs_install_call_init(struct vfs_install_call *install, const struct vfs_call_kind *kind,
+                           struct vfs *vfs, struct vfs_path path,
+                           const struct vfs_placement *placement, vfs_done_fn *done, void *arg)
 {
     assert(vfs->config.durable && vfs->config.strict > 0 && path.flags == 0);
     assert((placement->attributes.set & ~(unsigned)(VFS_SET_MTIME | VFS_SET_XATTRS_BELOW)) == 0);
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    vfs_attributes_copy(call, &placement->attributes);
-    call->mark = placement->mark;
-    call->existing = placement->exclusive ? VFS_EXCLUSIVE : VFS_REPLACE;
-    call->condition.if_version = placement->if_version;
+    vfs_call_init(&install->call, kind, vfs, path, done, arg);
+    install->placement = *placement;
+    install->placement.attributes = vfs_attributes_copy(&install->call, &placement->attributes);
     quotas_expire(vfs->fs);
-    return call;
+}
+
+void vfs_install_call_release(struct vfs_call *call)
+{
+    vfs_node_unref(vfs_install_call_of(call)->changed);
 }
 
 /* ---- attributes ---- */
@@ -41,14 +43,14 @@ static bool set_xattr(struct content *content, const char *name, struct slice va
     return xattr_has(blob_slice(content->view.xattrs), name) || strcmp(name, ACL_ACCESS) == 0;
 }
 
-/* Gives call->file the owner and mode of `base`, the extended attributes in `kept` that the call
- * does not replace, and the call's own mtime and extended attributes. First removes all extended
+/* Gives `file` the owner and mode of `base`, the extended attributes in `kept` that `wanted` does
+ * not replace, and the wanted mtime and extended attributes. First removes all extended
  * attributes, since an earlier attempt may have set others. Returns 0, -E2BIG if they do not fit,
  * or -EOPNOTSUPP if the cluster does not support them. */
-static int set_attributes(struct vfs_call *call, struct toystore_attributes base, struct slice kept)
+static int set_attributes(struct vfs_file *file, const struct vfs_attributes *wanted,
+                          struct toystore_attributes base, struct slice kept)
 {
-    struct content *content = vfs_content(call->file);
-    const struct vfs_attributes *wanted = &call->attributes;
+    struct content *content = vfs_content(file);
     struct blob *all = xattr_names(blob_slice(content->view.xattrs));
     for (struct slice names = blob_slice(all); names.size > 0;)
         change_xattr(content, vfs_names_pop(&names), NULL);
@@ -73,7 +75,7 @@ static int set_attributes(struct vfs_call *call, struct toystore_attributes base
     content_lose_privileges(content, false);
     for (size_t i = 0; i < wanted->xattr_count; i++)
         fits = set_xattr(content, wanted->xattrs[i].name, wanted->xattrs[i].value) && fits;
-    if (blob_slice(content->view.xattrs).size > 0 && !fs_allows(call->vfs->fs, PROTOCOL_XATTRS))
+    if (blob_slice(content->view.xattrs).size > 0 && !fs_allows(file->vfs->fs, PROTOCOL_XATTRS))
         return -EOPNOTSUPP;
     return fits ? 0 : -E2BIG;
 }
@@ -134,17 +136,19 @@ static void withhold(struct vfs_file *file)
                    (struct change){.type = CHANGE_SET, .set = SET_MODE, .attributes = limited});
 }
 
-int vfs_take_attributes(struct vfs_call *call, const struct seen *target)
+int vfs_take_attributes(const struct vfs_install_call *install, struct vfs_file *file,
+                        const struct seen *target)
 {
+    const struct vfs_attributes *wanted = &install->placement.attributes;
     mode_t kind = target->attributes.mode & S_IFMT;
-    take_withheld(call->file);
+    take_withheld(file);
     if (kind_is_file(target->kind) && (kind == S_IFREG || kind == 0))
-        return set_attributes(call, target->attributes, vfs_xattrs_of(target));
+        return set_attributes(file, wanted, target->attributes, vfs_xattrs_of(target));
     struct blob *inherited = NULL;
-    struct toystore_attributes attributes = vfs_inherit(call, S_IFREG, &inherited);
-    int error = set_attributes(call, attributes, blob_slice(inherited));
+    struct toystore_attributes attributes = vfs_inherit(install->call.dir, S_IFREG, &inherited);
+    int error = set_attributes(file, wanted, attributes, blob_slice(inherited));
     blob_unref(&inherited);
-    withhold(call->file);
+    withhold(file);
     return error;
 }
 
@@ -168,11 +172,17 @@ int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uin
                : quotas_check(call->vfs->fs, vfs_node_prefix(call->dir));
 }
 
+struct quota_call {
+    struct vfs_call call;
+    uint64_t size;
+};
+
 static void quota_on_prepared(struct vfs_call *call)
 {
+    const struct quota_call *quota = container_of(call, struct quota_call, call);
     const struct seen absent = {.kind = TOYSTORE_TOMBSTONE};
     vfs_finish(call, vfs_quota_admits(call, call->node ? &vfs_inode(call->node)->seen : &absent,
-                                      call->offset));
+                                      quota->size));
 }
 
 static void quota_on_walked(struct vfs_call *call)
@@ -191,31 +201,51 @@ static void quota_walk(struct vfs_call *call)
 void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                      void *arg)
 {
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    call->offset = size;
+    struct quota_call *quota = base_alloc(sizeof *quota);
+    vfs_call_init(&quota->call, NULL, vfs, path, done, arg);
+    quota->size = size;
     quotas_expire(vfs->fs);
-    vfs_call_start_restartable(call, quota_walk, false);
+    vfs_call_start_restartable(&quota->call, quota_walk, false);
 }
 
 /* ---- vfs_install_directory() ----
  *
  * The directory is created with the mark, and loses it only once it is known to be reachable. */
 
-static void directory_on_confirmed_again(struct vfs_call *call)
+static void directory_on_walked(struct vfs_call *call);
+
+static void directory_walk(struct vfs_call *call)
 {
-    if (call->dead)
-        vfs_leave_dead(call, call->node);
-    else
-        vfs_finish(call, call->result.xattr_skipped ? -E2BIG : 0);
+    vfs_node_set(&vfs_install_call_of(call)->changed, NULL);
+    vfs_walk(call, VFS_WALK_PARTIAL, directory_on_walked);
 }
 
-static void directory_on_applied(struct vfs_call *call)
+static void directory_on_timer(void *arg)
 {
-    int error = call->result.error;
-    if (error == -ENOENT || error == -ESTALE)
-        vfs_race_lost(call);
-    else if (error < 0)
-        vfs_finish(call, error);
+    directory_walk(arg);
+}
+
+/* Ends the call, or starts it again after VFS_AGAIN. */
+static void directory_end(struct vfs_call *call, int outcome)
+{
+    if (outcome != VFS_AGAIN)
+        vfs_finish(call, outcome);
+    else if (!vfs_pause_after_race(vfs_install_call_of(call), directory_on_timer, call))
+        vfs_finish(call, -EAGAIN);
+}
+
+static void directory_on_confirmed_again(struct vfs_call *call, int error, struct vfs_node *dead)
+{
+    if (dead)
+        vfs_leave_dead(vfs_install_call_of(call), call->node, dead, directory_end);
+    else
+        directory_end(call, error == 0 && call->result.xattr_skipped ? -E2BIG : error);
+}
+
+static void directory_on_applied(struct vfs_call *call, int error)
+{
+    if (error < 0)
+        directory_end(call, error == -ENOENT || error == -ESTALE ? VFS_AGAIN : error);
     else
         vfs_confirm(call, call->node, directory_on_confirmed_again);
 }
@@ -223,46 +253,54 @@ static void directory_on_applied(struct vfs_call *call)
 static void directory_on_unmarked(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    call->result.error = answer->error;
-    if (answer->error == -ENODATA)
-        call->result.error = call->existing == VFS_EXCLUSIVE ? -EEXIST : 0;
-    vfs_node_set(&call->made, vfs_node_ref(call->node));
-    if (call->result.error < 0)
-        directory_on_applied(call);
+    const struct vfs_placement *placement = &vfs_install_call_of(call)->placement;
+    int error = answer->error;
+    if (error == -ENODATA)
+        error = placement->exclusive ? -EEXIST : 0;
+    if (error < 0)
+        directory_on_applied(call, error);
     else
-        vfs_attributes_apply(call, directory_on_applied);
+        vfs_attributes_apply(call, call->node, NULL, &placement->attributes, directory_on_applied);
 }
 
-static void directory_on_confirmed(struct vfs_call *call)
+static void directory_on_confirmed(struct vfs_call *call, int error, struct vfs_node *dead)
 {
-    if (call->dead) {
-        vfs_leave_dead(call, call->node);
-        return;
+    struct vfs_install_call *install = vfs_install_call_of(call);
+    if (error < 0) {
+        directory_end(call, error);
+    } else if (dead) {
+        vfs_leave_dead(install, call->node, dead, directory_end);
+    } else {
+        vfs_confirmed_changed(install, call->node);
+        fs_removexattr(call->vfs->fs, call->node->id, install->placement.mark,
+                       directory_on_unmarked, call);
     }
-    vfs_confirmed_changed(call, call->node);
-    fs_removexattr(call->vfs->fs, call->node->id, call->mark, directory_on_unmarked, call);
+}
+
+static void directory_on_made(struct vfs_call *call, int outcome)
+{
+    if (outcome == 0)
+        vfs_walk_resume(call);
+    else
+        directory_end(call, outcome);
 }
 
 static void directory_on_walked(struct vfs_call *call)
 {
     if (call->node == NULL)
-        vfs_make_marked(call);
+        vfs_make_marked(vfs_install_call_of(call), directory_on_made);
     else if (vfs_kind(call->node) != S_IFDIR)
-        vfs_finish(call, -ENOTDIR);
+        directory_end(call, -ENOTDIR);
     else
         vfs_confirm(call, call->node, directory_on_confirmed);
-}
-
-static void directory_walk(struct vfs_call *call)
-{
-    vfs_node_set(&call->made, NULL);
-    vfs_walk(call, VFS_WALK_PARTIAL, directory_on_walked);
 }
 
 void vfs_install_directory(struct vfs *vfs, struct vfs_path path,
                            const struct vfs_placement *placement, vfs_done_fn *done, void *arg)
 {
+    static const struct vfs_call_kind kind = {.release = vfs_install_call_release};
     assert(op_none(&placement->if_version));
-    vfs_call_start_restartable(vfs_placement_call(vfs, path, placement, done, arg), directory_walk,
-                               true);
+    struct vfs_install_call *install = base_alloc(sizeof *install);
+    vfs_install_call_init(install, &kind, vfs, path, placement, done, arg);
+    vfs_call_start_restartable(&install->call, directory_walk, true);
 }

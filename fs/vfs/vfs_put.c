@@ -2,6 +2,14 @@
  * between. */
 #include "vfs/vfs_priv.h"
 
+struct put_call {
+    struct vfs_call call;
+    enum vfs_existing existing;
+    struct vfs_condition condition;
+    struct slice contents;
+    struct vfs_file *file; /* between the create and the commit */
+};
+
 static void put_end(struct vfs_call *call, const struct vfs_result *result)
 {
     call->result = *result;
@@ -13,55 +21,55 @@ static void put_end(struct vfs_call *call, const struct vfs_result *result)
 
 static void put_on_committed(void *arg, const struct vfs_result *result)
 {
+    struct put_call *put = arg;
     if (result->error == -EAGAIN)
-        vfs_retry(arg, result->error);
+        vfs_finish(&put->call, vfs_again_or(&put->call, -EAGAIN));
     else
-        put_end(arg, result);
+        put_end(&put->call, result);
 }
 
 /* Commits the file once its contents are written. The commit reports a failed write. */
 static void put_on_written(void *arg, const struct vfs_result *result)
 {
-    struct vfs_call *call = arg;
+    struct put_call *put = arg;
     (void)result;
-    vfs_commit(call->file, NULL, put_on_committed, call);
+    vfs_commit(put->file, NULL, put_on_committed, put);
 }
 
 static void put_on_created(void *arg, const struct vfs_result *result)
 {
-    struct vfs_call *call = arg;
-    call->file = result->file;
+    struct put_call *put = arg;
+    put->file = result->file;
     if (result->file)
-        vfs_write(call->file, 0, call->data, put_on_written, call);
-    else /* an error, or put_corrupt() has done all */
-        put_end(call, result);
-}
-
-static void put_corrupt(struct vfs_call *create)
-{
-    vfs_replace_corrupt(create, TOYSTORE_SET_VALUE, create->data);
+        vfs_write(put->file, 0, put->contents, put_on_written, put);
+    else /* an error, or the contents have replaced a corrupt record */
+        put_end(&put->call, result);
 }
 
 static void put_start(struct vfs_call *call)
 {
-    struct vfs_call *create = vfs_create_call(call->vfs, call->path, call->existing,
-                                              &call->condition, put_on_created, call);
-    if (call->existing == VFS_OVERWRITE && !vfs_is_conditional(&call->condition)) {
-        create->on_corrupt = put_corrupt;
-        create->data = call->data;
-    }
-    vfs_create_start(create);
+    struct put_call *put = container_of(call, struct put_call, call);
+    bool repairs = put->existing == VFS_OVERWRITE && !vfs_is_conditional(&put->condition);
+    vfs_create_or_repair(call->vfs, call->path, put->existing, &put->condition,
+                         repairs ? &put->contents : NULL, put_on_created, put);
+}
+
+static int put_finish(struct vfs_call *call, int error)
+{
+    return vfs_condition_error(&container_of(call, struct put_call, call)->condition, error);
 }
 
 void vfs_put(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
              const struct vfs_condition *condition, struct slice contents, vfs_done_fn *done,
              void *arg)
 {
+    static const struct vfs_call_kind kind = {.finish = put_finish};
     assert(contents.size <= VFS_PUT_MAX);
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    call->existing = existing;
-    call->data = arena_copy(&call->arena, contents);
+    struct put_call *put = base_alloc(sizeof *put);
+    vfs_call_init(&put->call, &kind, vfs, path, done, arg);
+    put->existing = existing;
+    put->contents = arena_copy(&put->call.arena, contents);
     if (condition)
-        call->condition = *condition;
-    vfs_call_start_restartable(call, put_start, true);
+        put->condition = *condition;
+    vfs_call_start_restartable(&put->call, put_start, true);
 }

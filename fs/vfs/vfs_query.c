@@ -94,30 +94,43 @@ void vfs_readlink(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void
 
 /* ---- extended attributes ---- */
 
-static void xattrs_next(struct vfs_call *call);
+struct xattrs_call {
+    struct vfs_call call;
+    struct slice names; /* whose values are still to be read */
+    struct vfs_xattr *xattrs;
+};
+
+static struct xattrs_call *xattrs_of(struct vfs_call *call)
+{
+    return container_of(call, struct xattrs_call, call);
+}
+
+static void xattrs_next(void *arg);
 
 static void xattrs_on_value(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    struct vfs_xattr *xattrs = call->state;
-    const char *name = vfs_names_pop(&call->names);
+    struct xattrs_call *query = xattrs_of(call);
+    const char *name = vfs_names_pop(&query->names);
     if (answer->error == 0)
-        xattrs[call->result.count++] =
+        query->xattrs[call->result.count++] =
             (struct vfs_xattr){name, arena_copy(&call->arena, answer->bytes)};
     if (answer->error == 0 || answer->error == -ENODATA) /* removed since it was listed */
-        vfs_trampoline(call, xattrs_next);
+        vfs_trampoline(call, xattrs_next, call);
     else
         vfs_finish(call, answer->error);
 }
 
-static void xattrs_next(struct vfs_call *call)
+static void xattrs_next(void *arg)
 {
-    if (call->names.size > 0) {
-        fs_getxattr(call->vfs->fs, call->node->id, (const char *)call->names.data, xattrs_on_value,
+    struct vfs_call *call = arg;
+    const struct xattrs_call *query = xattrs_of(call);
+    if (query->names.size > 0) {
+        fs_getxattr(call->vfs->fs, call->node->id, (const char *)query->names.data, xattrs_on_value,
                     call);
         return;
     }
-    call->result.xattrs = call->state;
+    call->result.xattrs = query->xattrs;
     vfs_describe(call, call->node);
     vfs_finish(call, 0);
 }
@@ -129,11 +142,12 @@ static void xattrs_on_names(void *arg, const struct fs_answer *answer)
         vfs_finish(call, answer->error);
         return;
     }
+    struct xattrs_call *query = xattrs_of(call);
     size_t count = 0;
-    call->names = arena_copy(&call->arena, answer->bytes);
-    for (size_t i = 0; i < call->names.size; i++)
-        count += call->names.data[i] == '\0';
-    call->state = arena_alloc(&call->arena, (count + 1) * sizeof(struct vfs_xattr));
+    query->names = arena_copy(&call->arena, answer->bytes);
+    for (size_t i = 0; i < query->names.size; i++)
+        count += query->names.data[i] == '\0';
+    query->xattrs = arena_alloc(&call->arena, (count + 1) * sizeof(struct vfs_xattr));
     call->result.count = 0;
     xattrs_next(call);
 }
@@ -154,5 +168,7 @@ static void xattrs_start(struct vfs_call *call)
 
 void vfs_xattrs(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    query_start(vfs, path, xattrs_start, done, arg);
+    struct xattrs_call *query = base_alloc(sizeof *query);
+    vfs_call_init(&query->call, NULL, vfs, path, done, arg);
+    vfs_call_start_restartable(&query->call, xattrs_start, false);
 }

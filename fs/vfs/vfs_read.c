@@ -82,6 +82,8 @@ void vfs_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *ar
 /* ---- read and seek ---- */
 
 struct position {
+    struct vfs_call call;
+    struct vfs_file *file;
     uint64_t offset;
     int whence;
     uint8_t *buffer;
@@ -95,54 +97,60 @@ static int check_version(const struct vfs_file *file, int error)
 
 static void read_next(struct vfs_call *call);
 
+static void read_continue(void *arg)
+{
+    read_next(arg);
+}
+
 static void read_on_piece(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    const struct position *position = call->state;
-    int error = check_version(call->file, answer->error);
+    const struct position *position = container_of(call, struct position, call);
+    int error = check_version(position->file, answer->error);
     for (size_t i = 0; error == 0 && i < answer->iov_count; i++) {
         assert(call->result.size + answer->iov[i].iov_len <= position->size);
         memcpy(position->buffer + call->result.size, answer->iov[i].iov_base,
                answer->iov[i].iov_len);
         call->result.size += answer->iov[i].iov_len;
     }
-    uint64_t end = vfs_content(call->file)->view.attributes.size;
+    uint64_t end = vfs_content(position->file)->view.attributes.size;
     if (error < 0 || call->result.size == position->size ||
         position->offset + call->result.size >= end)
         vfs_finish(call, error);
     else
-        vfs_trampoline(call, read_next);
+        vfs_trampoline(call, read_continue, call);
 }
 
 static void read_next(struct vfs_call *call)
 {
-    const struct position *position = call->state;
-    fs_read(call->vfs->fs, call->file->handle, position->offset + call->result.size,
+    const struct position *position = container_of(call, struct position, call);
+    fs_read(call->vfs->fs, position->file->handle, position->offset + call->result.size,
             min_u64(position->size - call->result.size, VFS_PIECE_SIZE), read_on_piece, call);
 }
 
 static void seek_on_answer(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
+    const struct position *position = container_of(call, struct position, call);
     call->result.size = answer->offset;
-    vfs_finish(call, check_version(call->file, answer->error));
+    vfs_finish(call, check_version(position->file, answer->error));
 }
 
 static void seek_start(struct vfs_call *call)
 {
-    const struct position *position = call->state;
-    fs_seek(call->vfs->fs, call->file->handle, position->offset, position->whence, seek_on_answer,
-            call);
+    const struct position *position = container_of(call, struct position, call);
+    fs_seek(call->vfs->fs, position->file->handle, position->offset, position->whence,
+            seek_on_answer, call);
 }
 
 static void position_start(struct vfs_file *file, struct position position, vfs_step_fn *first,
                            vfs_done_fn *done, void *arg)
 {
     assert(!op_none(&file->version));
-    struct vfs_call *call = vfs_call_new(file->vfs, (struct vfs_path){0}, done, arg);
-    call->file = file;
-    call->state = memcpy(arena_alloc(&call->arena, sizeof position), &position, sizeof position);
-    vfs_call_start(call, first);
+    struct position *copy = base_copy(&position, sizeof position);
+    vfs_call_init(&copy->call, NULL, file->vfs, (struct vfs_path){0}, done, arg);
+    copy->file = file;
+    vfs_call_start(&copy->call, first);
 }
 
 void vfs_read(struct vfs_file *file, uint64_t offset, void *buffer, size_t size, vfs_done_fn *done,

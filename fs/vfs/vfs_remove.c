@@ -4,12 +4,11 @@
 
 #include "rules/put_flags.h"
 
-bool vfs_condition_holds(const struct vfs_call *call)
+bool vfs_condition_holds(const struct vfs_condition *condition, const struct vfs_node *node)
 {
-    const struct vfs_condition *condition = &call->condition;
-    if (call->node == NULL)
+    if (node == NULL)
         return !vfs_is_conditional(condition);
-    struct toystore_op version = vfs_version(call->node);
+    struct toystore_op version = vfs_version(node);
     return op_none(&condition->if_version) || op_equal(&condition->if_version, &version);
 }
 
@@ -44,16 +43,18 @@ void vfs_replace_corrupt(struct vfs_call *call, enum toystore_change change, str
 /* ---- remove ---- */
 
 struct removal {
+    struct vfs_call call;
     enum vfs_removal kind;
+    struct vfs_condition condition;
     unsigned versions; /* removed so far */
     bool had_siblings;
 };
 
 static void remove_start(struct vfs_call *call);
 
-static void remove_corrupt(struct vfs_call *call)
+static struct removal *removal_of(struct vfs_call *call)
 {
-    vfs_replace_corrupt(call, TOYSTORE_DELETE, slice_of(NULL, 0));
+    return container_of(call, struct removal, call);
 }
 
 /* Ends the call after a removal, or starts another removal if the name had siblings: removing the
@@ -61,9 +62,9 @@ static void remove_corrupt(struct vfs_call *call)
 static void remove_on_removed(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    struct removal *removal = call->state;
+    struct removal *removal = removal_of(call);
     if (answer->error == 0 && removal->had_siblings && ++removal->versions < SIBLINGS_MAX) {
-        call->condition = (struct vfs_condition){0};
+        removal->condition = (struct vfs_condition){0};
         remove_start(call);
     } else if (answer->error == -ENOENT && removal->versions > 0) {
         vfs_finish(call, 0);
@@ -74,27 +75,30 @@ static void remove_on_removed(void *arg, const struct fs_answer *answer)
 
 static void remove_entry(struct vfs_call *call)
 {
+    const struct removal *removal = removal_of(call);
     struct fs *fs = call->vfs->fs;
     if (vfs_kind(call->node) == S_IFDIR)
         fs_rmdir(fs, call->dir->id, call->name, remove_on_removed, call);
-    else if (op_none(&call->condition.if_version))
+    else if (op_none(&removal->condition.if_version))
         fs_unlink(fs, call->dir->id, call->name, remove_on_removed, call);
     else
-        fs_unlink_version(fs, call->dir->id, call->name, &call->condition.if_version,
+        fs_unlink_version(fs, call->dir->id, call->name, &removal->condition.if_version,
                           remove_on_removed, call);
 }
 
 static void remove_on_walked(struct vfs_call *call)
 {
-    struct removal *removal = call->state;
-    if (call->node == NULL) {
+    struct removal *removal = removal_of(call);
+    if (call->lookup == NAME_CORRUPT) {
+        vfs_replace_corrupt(call, TOYSTORE_DELETE, slice_of(NULL, 0));
+    } else if (call->node == NULL) {
         remove_on_removed(call, &(struct fs_answer){.error = -ENOENT});
     } else if (call->dir == NULL ||
                (vfs_kind(call->node) == S_IFDIR && removal->kind == VFS_UNLINK)) {
         vfs_finish(call, -EISDIR);
     } else if (vfs_kind(call->node) != S_IFDIR && removal->kind == VFS_RMDIR) {
         vfs_finish(call, -ENOTDIR);
-    } else if (!vfs_condition_holds(call)) {
+    } else if (!vfs_condition_holds(&removal->condition, call->node)) {
         vfs_finish(call, -ECANCELED);
     } else {
         const struct seen *seen = &vfs_inode(call->node)->seen;
@@ -105,18 +109,24 @@ static void remove_on_walked(struct vfs_call *call)
 
 static void remove_start(struct vfs_call *call)
 {
-    call->on_corrupt = vfs_is_conditional(&call->condition) ? NULL : remove_corrupt;
-    vfs_walk(call, 0, remove_on_walked);
+    bool is_conditional = vfs_is_conditional(&removal_of(call)->condition);
+    vfs_walk(call, is_conditional ? 0 : VFS_WALK_CORRUPT, remove_on_walked);
+}
+
+static int remove_finish(struct vfs_call *call, int error)
+{
+    return vfs_condition_error(&removal_of(call)->condition, error);
 }
 
 void vfs_remove(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
                 const struct vfs_condition *condition, vfs_done_fn *done, void *arg)
 {
+    static const struct vfs_call_kind kind = {.finish = remove_finish};
+    struct removal *state = base_alloc(sizeof *state);
     path.flags &= ~(unsigned)VFS_MAKE_PARENTS;
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    struct removal *state = call->state = arena_alloc(&call->arena, sizeof *state);
+    vfs_call_init(&state->call, &kind, vfs, path, done, arg);
     state->kind = removal;
     if (condition)
-        call->condition = *condition;
-    vfs_call_start_restartable(call, remove_start, true);
+        state->condition = *condition;
+    vfs_call_start_restartable(&state->call, remove_start, true);
 }

@@ -28,7 +28,7 @@ struct swap {
 };
 
 struct rewrite {
-    struct vfs_call *call;
+    struct vfs_call call;
     vfs_progress_fn *progress;
     struct vfs_file *file;
     struct extent *pieces; /* with references, sorted by chunk */
@@ -55,7 +55,7 @@ static void rewrite_close(struct rewrite *rewrite)
 static void rewrite_end(struct rewrite *rewrite, int error)
 {
     rewrite_close(rewrite);
-    vfs_finish(rewrite->call, error);
+    vfs_finish(&rewrite->call, error);
 }
 
 static bool has_class(const struct content *content, const struct segment *chunk)
@@ -65,7 +65,12 @@ static bool has_class(const struct content *content, const struct segment *chunk
 }
 
 static void rewrite_open(struct vfs_call *call);
-static void rewrite_upload(struct vfs_call *call);
+static void rewrite_upload(void *arg);
+
+static void rewrite_reopen(void *arg)
+{
+    rewrite_open(arg);
+}
 
 /* ---- PUBLISH ---- */
 
@@ -73,11 +78,11 @@ static void rewrite_continue(void *arg)
 {
     struct rewrite *rewrite = arg;
     if (rewrite->next < rewrite->piece_count) {
-        vfs_trampoline(rewrite->call, rewrite_upload);
+        vfs_trampoline(&rewrite->call, rewrite_upload, rewrite);
         return;
     }
     rewrite_close(rewrite);
-    vfs_trampoline(rewrite->call, rewrite_open);
+    vfs_trampoline(&rewrite->call, rewrite_reopen, &rewrite->call);
 }
 
 /* Nodes may only seem down for a moment, so chunks that were not coded are left to the next pass.
@@ -85,7 +90,7 @@ static void rewrite_continue(void *arg)
 static void rewrite_on_published(void *arg, int error)
 {
     struct rewrite *rewrite = arg;
-    struct vfs_call *call = rewrite->call;
+    struct vfs_call *call = &rewrite->call;
     const struct store_face *face = &call->vfs->config.face;
     if (error == 0) {
         call->result.size += rewrite->step_bytes;
@@ -167,9 +172,9 @@ static void swap_on_fetched(void *arg, int error)
         swap_on_ended(rewrite, content->outbox->failed);
 }
 
-static void rewrite_upload(struct vfs_call *call)
+static void rewrite_upload(void *arg)
 {
-    struct rewrite *rewrite = call->state;
+    struct rewrite *rewrite = arg;
     rewrite->pending = 1;
     rewrite->swap_count = 0;
     while (rewrite->swap_count < STEP_CHUNKS && rewrite->next < rewrite->piece_count) {
@@ -181,7 +186,7 @@ static void rewrite_upload(struct vfs_call *call)
             rewrite->next++;
         swap->end = rewrite->next;
         rewrite->pending++;
-        segment_fetch(call->vfs->fs, old, swap_on_fetched, swap);
+        segment_fetch(rewrite->call.vfs->fs, old, swap_on_fetched, swap);
     }
     swap_on_ended(rewrite, 0);
 }
@@ -221,7 +226,7 @@ static void list_pieces(struct rewrite *rewrite, const struct content *content)
 static void rewrite_on_classes_read(void *arg, int error)
 {
     struct rewrite *rewrite = arg;
-    struct vfs_call *call = rewrite->call;
+    struct vfs_call *call = &rewrite->call;
     struct content *content = vfs_content(rewrite->file);
     if (error == 0) {
         outbox_set_directory(content->outbox, vfs_node_prefix(call->dir));
@@ -233,13 +238,13 @@ static void rewrite_on_classes_read(void *arg, int error)
     else if (++rewrite->passes > PASSES_MAX)
         rewrite_end(rewrite, -ESTALE);
     else
-        rewrite_upload(call);
+        rewrite_upload(rewrite);
 }
 
 static void rewrite_on_opened(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
-    struct rewrite *rewrite = call->state;
+    struct rewrite *rewrite = container_of(call, struct rewrite, call);
     if (answer->error < 0) {
         vfs_finish(call, answer->error);
         return;
@@ -267,11 +272,11 @@ static void rewrite_open(struct vfs_call *call)
 void vfs_rewrite(struct vfs *vfs, struct vfs_path path, vfs_progress_fn *progress,
                  vfs_done_fn *done, void *arg)
 {
-    struct vfs_call *call = vfs_call_new(vfs, path, done, arg);
-    struct rewrite *rewrite = call->state = arena_alloc(&call->arena, sizeof *rewrite);
-    *rewrite = (struct rewrite){.call = call, .progress = progress};
-    call->writes = true;
-    vfs_call_start(call, rewrite_open);
+    struct rewrite *rewrite = base_alloc(sizeof *rewrite);
+    vfs_call_init(&rewrite->call, NULL, vfs, path, done, arg);
+    rewrite->progress = progress;
+    rewrite->call.writes = true;
+    vfs_call_start(&rewrite->call, rewrite_open);
 }
 
 uint64_t vfs_each_chunk(const struct vfs_file *file, void (*each)(void *arg, struct slice key),

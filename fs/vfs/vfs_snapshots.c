@@ -91,38 +91,37 @@ void vfs_set_staging(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, v
 
 /* ---- staged files ---- */
 
-void vfs_inherit_snapshots(struct vfs_call *call)
+void vfs_inherit_snapshots(struct vfs_file *file, const struct vfs_node *dir)
 {
-    if (call->dir != NULL && transient_applies(vfs_inode(call->dir)))
-        content_make_transient(vfs_content(call->file));
-}
-
-static void flag_on_stored(void *arg, int error)
-{
-    if (error == 0 || error == -EEXIST || error == -ENOENT || error == -ESTALE)
-        vfs_race_lost(arg);
-    else
-        vfs_finish(arg, error);
+    if (dir != NULL && transient_applies(vfs_inode(dir)))
+        content_make_transient(vfs_content(file));
 }
 
 /* An upload may have become transient days ago, under a setting that has changed since. Backups
  * find out from the directories that a snapshot omits files. An empty file is an upload that
  * begins. */
-bool vfs_flag_transient_files(struct vfs_call *call)
+bool vfs_needs_transient_flag(const struct vfs_file *file, const struct vfs_node *dir)
 {
-    const struct content *content = vfs_content(call->file);
-    if (!file_is_transient(content->file.sequence) || content->view.attributes.size == 0 ||
-        vfs_may_have_transient_files(call->dir))
-        return false;
+    const struct content *content = vfs_content(file);
+    return file_is_transient(content->file.sequence) && content->view.attributes.size > 0 &&
+           !vfs_may_have_transient_files(dir);
+}
+
+void vfs_flag_transient_files(struct vfs_node *dir, void (*done)(void *arg, int error), void *arg)
+{
     struct change change = transient_change(SNAPSHOTS_ON_AGAIN);
     change.flags = XATTR_CREATE; /* must not undo a setting that is newer than the cached one */
-    inode_change(vfs_inode(call->dir), &change, 1, false, 0, flag_on_stored, call);
-    return true;
+    inode_change(vfs_inode(dir), &change, 1, false, 0, done, arg);
 }
+
+struct follow_call {
+    struct vfs_call call;
+    struct vfs_file *file;
+};
 
 static void follow_on_walked(struct vfs_call *call)
 {
-    vfs_inherit_snapshots(call);
+    vfs_inherit_snapshots(container_of(call, struct follow_call, call)->file, call->dir);
     vfs_finish(call, 0);
 }
 
@@ -134,7 +133,8 @@ static void follow_start(struct vfs_call *call)
 void vfs_follow_snapshots_of(struct vfs_file *file, struct vfs_path path, vfs_done_fn *done,
                              void *arg)
 {
-    struct vfs_call *call = vfs_call_new(file->vfs, path, done, arg);
-    call->file = file;
-    vfs_call_start_restartable(call, follow_start, false);
+    struct follow_call *follow = base_alloc(sizeof *follow);
+    vfs_call_init(&follow->call, NULL, file->vfs, path, done, arg);
+    follow->file = file;
+    vfs_call_start_restartable(&follow->call, follow_start, false);
 }

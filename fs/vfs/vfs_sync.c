@@ -10,14 +10,26 @@ static void finish_with_answer(void *arg, const struct fs_answer *answer)
     vfs_finish(arg, answer->error);
 }
 
-/* ---- vfs_rename(): call->made is the new directory, and call->data the new name ---- */
+/* ---- vfs_rename() ---- */
+
+struct rename_call {
+    struct vfs_call call;
+    struct vfs_node *to_dir; /* a reference */
+    const char *to_name;
+};
+
+static struct rename_call *rename_of(struct vfs_call *call)
+{
+    return container_of(call, struct rename_call, call);
+}
 
 static void rename_now(struct vfs_call *call)
 {
+    const struct rename_call *move = rename_of(call);
     vfs_directory_changes(call->dir);
-    vfs_directory_changes(call->made);
-    fs_rename(call->vfs->fs, call->dir->id, call->name, call->made->id,
-              (const char *)call->data.data, 0, finish_with_answer, call);
+    vfs_directory_changes(move->to_dir);
+    fs_rename(call->vfs->fs, call->dir->id, call->name, move->to_dir->id, move->to_name, 0,
+              finish_with_answer, call);
 }
 
 static void rename_on_target_read(void *arg, const struct fs_answer *answer)
@@ -35,14 +47,15 @@ static void rename_on_target_read(void *arg, const struct fs_answer *answer)
  * expect the directory that it last returned for that name, even if that has been removed. */
 static void rename_on_walked(struct vfs_call *call)
 {
-    bool staged = transient_setting(vfs_inode(call->made)) == SNAPSHOTS_STAGING ||
+    const struct rename_call *move = rename_of(call);
+    bool staged = transient_setting(vfs_inode(move->to_dir)) == SNAPSHOTS_STAGING ||
                   (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
     bool directory = vfs_kind(call->node) == S_IFDIR;
     if (call->dir == NULL || (directory && !staged))
         vfs_finish(call, -EINVAL);
     else if (directory)
-        fs_lookup(call->vfs->fs, call->made->id, (const char *)call->data.data, vfs_caller,
-                  rename_on_target_read, call);
+        fs_lookup(call->vfs->fs, move->to_dir->id, move->to_name, vfs_caller, rename_on_target_read,
+                  call);
     else
         rename_now(call);
 }
@@ -52,13 +65,20 @@ static void rename_start(struct vfs_call *call)
     vfs_walk(call, VFS_WALK_EXISTS, rename_on_walked);
 }
 
+static void rename_release(struct vfs_call *call)
+{
+    vfs_node_unref(rename_of(call)->to_dir);
+}
+
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
                 void *arg)
 {
-    struct vfs_call *call = vfs_call_new(vfs, from, done, arg);
-    call->made = vfs_node_ref(to.at ? to.at : &vfs->root);
-    call->data = slice_str(vfs_text(call, slice_str(to.text)));
-    vfs_call_start_restartable(call, rename_start, true);
+    static const struct vfs_call_kind kind = {.release = rename_release};
+    struct rename_call *move = base_alloc(sizeof *move);
+    vfs_call_init(&move->call, &kind, vfs, from, done, arg);
+    move->to_dir = vfs_node_ref(to.at ? to.at : &vfs->root);
+    move->to_name = vfs_text(&move->call, slice_str(to.text));
+    vfs_call_start_restartable(&move->call, rename_start, true);
 }
 
 /* ---- extents ---- */
@@ -116,17 +136,26 @@ void vfs_update(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *
     vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), update_start, true);
 }
 
+struct checkpoint_call {
+    struct vfs_call call;
+    struct vfs_file *file;
+};
+
 static void checkpoint_start(struct vfs_call *call)
 {
-    if (call->file->error < 0)
-        vfs_finish(call, call->file->error);
+    const struct vfs_file *file = container_of(call, struct checkpoint_call, call)->file;
+    if (file->error < 0)
+        vfs_finish(call, file->error);
     else
-        fs_fsync(call->vfs->fs, call->file->handle, finish_with_answer, call);
+        fs_fsync(call->vfs->fs, file->handle, finish_with_answer, call);
 }
 
 void vfs_checkpoint(struct vfs_file *file, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start(vfs_file_call_new(file, done, arg), checkpoint_start);
+    struct checkpoint_call *checkpoint = base_alloc(sizeof *checkpoint);
+    vfs_file_call_init(&checkpoint->call, NULL, file, done, arg);
+    checkpoint->file = file;
+    vfs_call_start(&checkpoint->call, checkpoint_start);
 }
 
 void vfs_belongs_in(struct vfs_file *file, const struct vfs_node *directory)

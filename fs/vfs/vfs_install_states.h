@@ -1,0 +1,81 @@
+/* The states of vfs_install(); see vfs_install.c. */
+#ifndef TOYSTORE_FS_VFS_VFS_INSTALL_STATES_H
+#define TOYSTORE_FS_VFS_VFS_INSTALL_STATES_H
+
+#include "vfs/vfs_install_priv.h"
+
+struct install {
+    struct vfs_install_call base;
+    uint8_t state;
+    struct fs *fs;
+    struct vfs_file *file;
+    int error; /* in END */
+
+    /* Of the current try. */
+    struct seen target;     /* what has the name; kind TOMBSTONE: nothing */
+    struct toystore_op put; /* the version of our entry */
+    struct vfs_node *dead;  /* borrowed: the directory or an ancestor, if it has been removed */
+    bool is_synced;         /* the file's record and all that it names are durable */
+    bool is_confirmed;      /* vfs_confirm() has ended while the name had an entry */
+};
+
+/*   WALK      resolves the path, as far as its directories exist
+ *   MKDIR     creates a missing directory, and continues the walk
+ *   READ      reads the entry; if there is one, confirms its directory
+ *   DECIDE    checks conditions and quotas, and sets the attributes
+ *   RECORD    publishes the file record, and syncs all that it names
+ *   PUT       puts the entry over the version that was read
+ *   CONFIRM   confirms a further name in the file record, and the directory of a new entry
+ *   WITHDRAW  deletes the entry from a directory that was removed
+ *   LEAVE     removes the implicit directories below a directory that was removed
+ *   PAUSE     waits after a lost race
+ *
+ * Each state that makes requests may fail, which leads to END, or after -ESTALE to WALK. */
+#define STATE(name) INSTALL_##name
+#define TO(name)    (1u << INSTALL_##name)
+#define FAILS       (TO(WALK) | TO(END))
+#define INSTALL_STATES(S)                                                                          \
+    S(NEW, NULL, TO(WALK))                                                                         \
+    S(WALK, install_walk, TO(READ) | TO(MKDIR) | FAILS)                                            \
+    S(MKDIR, install_mkdir, TO(READ) | TO(MKDIR) | TO(PAUSE) | FAILS)                              \
+    S(READ, install_read, TO(DECIDE) | TO(LEAVE) | FAILS)                                          \
+    S(DECIDE, install_decide, TO(RECORD) | TO(PUT) | TO(PAUSE) | FAILS)                            \
+    S(RECORD, install_record, TO(PUT) | FAILS)                                                     \
+    S(PUT, install_put, TO(CONFIRM) | TO(PAUSE) | FAILS)                                           \
+    S(CONFIRM, install_confirm, TO(WITHDRAW) | FAILS)                                              \
+    S(WITHDRAW, install_withdraw, TO(LEAVE) | FAILS)                                               \
+    S(LEAVE, install_leave, TO(PAUSE) | TO(END))                                                   \
+    S(PAUSE, install_pause, TO(WALK) | TO(END))                                                    \
+    S(END, install_reply, 0)
+enum { INSTALL_STATES(OPERATION_ENUM) };
+
+static inline struct install *install_of(struct vfs_call *call)
+{
+    return container_of(call, struct install, base.call);
+}
+
+static inline bool target_is_absent(const struct seen *target)
+{
+    return target->kind == TOYSTORE_TOMBSTONE;
+}
+
+/* Returns a struct seen with only the id of the file being installed. The functions of
+ * chunks/links.h then read the file's record themselves. */
+static inline struct seen install_own_file(const struct install *install)
+{
+    return (struct seen){.file = vfs_content(install->file)->file};
+}
+
+/* ---- vfs_install.c ---- */
+/* Checks the transition and the invariant, and runs the new state, which may free `install`. */
+void install_enter(struct install *install, unsigned state);
+/* Ends the current try with 0, a negative errno or VFS_AGAIN. */
+void install_end_try(struct install *install, int outcome);
+
+/* ---- vfs_install_put.c ---- */
+void install_record(struct install *install);
+void install_put(struct install *install);
+void install_confirm(struct install *install);
+void install_withdraw(struct install *install);
+
+#endif
