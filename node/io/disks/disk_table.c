@@ -177,7 +177,8 @@ void pack_destroy(struct pack *pack)
 
 struct pack_name pack_name_of(const struct disk *disk, const struct shared_fd *dir, uint32_t pack)
 {
-    return (struct pack_name){dir->fd, dir->path, disk->packs->label.owner, pack};
+    return (struct pack_name){dir->fd, dir->path, disk->packs->label.owner, pack,
+                              disk->number == DATA_DISK};
 }
 
 /* ---- descriptors ---- */

@@ -179,6 +179,9 @@ static int open_cached(const struct pack_name *name)
     char relative[NAME_SIZE];
     relative_path(name, relative);
     int fd = (int)syscall(SYS_openat2, name->dir, relative, how, sizeof how);
+    /* A seccomp filter or an old kernel: a plain open may wait for the device. */
+    if (fd < 0 && name->in_data && (errno == ENOSYS || errno == EPERM || errno == EINVAL))
+        return pack_open(name, O_RDONLY);
     return fd < 0 ? -errno : fd;
 }
 

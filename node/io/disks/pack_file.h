@@ -11,6 +11,7 @@ struct pack_name {
     const char *path;
     uint64_t owner;
     uint32_t number;
+    bool in_data; /* below the data directory, for which the event loop may wait */
 };
 
 struct pack_range {

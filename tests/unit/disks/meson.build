@@ -5,3 +5,9 @@ foreach name : ['bodies', 'disks', 'outdated', 'sharing']
                         dependencies: [cmocka, uv, rocksdb, cc.find_library('dl', required: false)]),
        suite: 'unit', timeout: 240)
 endforeach
+
+test('without_openat2',
+     executable('test_without_openat2', 'test_without_openat2.c', '../../../node/io/disks/pack_file.c',
+                c_args: '-Dsyscall=filtered_syscall', include_directories: include, link_with: io_lib,
+                dependencies: [cmocka, uv, rocksdb]),
+     suite: 'unit', timeout: 60)
