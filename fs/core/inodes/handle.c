@@ -29,6 +29,8 @@ void handle_free(struct fs *fs, struct handle *handle)
         inode->paged_opens -= !handle->direct;
         content_unref(content);
     }
+    if (inode->control == CONTROL_REPORT && handle->text && --inode->report_opens == 0)
+        inode->seen.attributes.size = 0;
     free(handle->text);
     pool_delete(&fs->inodes->handles, handle->id);
     inode_release(inode);

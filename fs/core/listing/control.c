@@ -120,6 +120,12 @@ int control_open(struct inode *inode, struct handle *handle)
     size_t size = strlen(text); /* a line, as a shell has it */
     handle->text = base_realloc(text, size + 2);
     memcpy(handle->text + size, "\n", 2);
+    /* sendfile(2) reads through the page cache, which ends at the size. So while a report is open,
+     * its size is that of the longest text; handle_free() resets it. */
+    inode->report_opens++;
+    inode->seen.attributes.size = max_u64(inode->seen.attributes.size, size + 1);
+    if (fs->config.invalidate)
+        fs->config.invalidate(fs->config.arg, inode->id);
     return 0;
 }
 
