@@ -1,5 +1,6 @@
 /* Creates and frees a vfs, its nodes and its calls, and builds error messages. */
 #include "fs/core/chunks/segments.h"
+#include "rules/content_version.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdio.h>
@@ -133,6 +134,7 @@ struct vfs_identity vfs_node_identity(const struct vfs_node *node)
 {
     const struct seen *seen = &vfs_inode(node)->seen;
     struct vfs_identity identity = {.version = vfs_version(node),
+                                    .content_version = content_version_of(&seen->attributes),
                                     .has_record = seen->kind == TOYSTORE_REFERENCE};
     if (node->id != FS_ROOT) /* the root has no FILEID */
         identity.file = seen->file;

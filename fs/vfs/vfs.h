@@ -51,6 +51,7 @@ struct vfs_xattr {
 struct vfs_identity {
     struct toystore_op file;    /* FILEID */
     struct toystore_op version; /* as in struct vfs_result */
+    uint32_t content_version;   /* rules/content_version.h */
     bool has_record;            /* only then are other names with this FILEID hard links */
 };
 

@@ -27,23 +27,35 @@ static void add_record(struct buf *out, const struct file_record *record)
     }
 }
 
+struct hash128 vfs_fingerprint_record(const struct file_record *record, uint64_t size)
+{
+    struct buf summary = {0};
+    add_number(&summary, size);
+    add_record(&summary, record);
+    struct hash128 fingerprint = hash128(buf_slice(&summary));
+    buf_free(&summary);
+    return fingerprint;
+}
+
+/* Without the record, only the same version is known to be equal. */
+static struct hash128 fingerprint_version(const struct toystore_op *version)
+{
+    uint8_t bytes[sizeof version->session + sizeof version->sequence];
+    memcpy(bytes, version->session, sizeof version->session);
+    memcpy(bytes + sizeof version->session, &version->sequence, sizeof version->sequence);
+    return hash128(slice_of(bytes, sizeof bytes));
+}
+
 struct hash128 vfs_fingerprint(const struct vfs_result *inspected)
 {
     if (inspected->attr.st_size <= VFS_SMALL_MAX)
         return hash128(inspected->bytes);
     const struct seen *seen = &vfs_inode(inspected->node)->seen;
     struct file_record record;
-    struct buf summary = {0};
-    add_number(&summary, (uint64_t)inspected->attr.st_size);
-    if (op_equal(&seen->record_op, &inspected->version) &&
-        file_record_decode(blob_slice(seen->value), &seen->file, &record) == 0) {
-        add_record(&summary, &record);
-        file_record_free(&record);
-    } else { /* without the record, only the same version is known to be equal */
-        buf_append(&summary, inspected->version.session, sizeof inspected->version.session);
-        add_number(&summary, inspected->version.sequence);
-    }
-    struct hash128 fingerprint = hash128(buf_slice(&summary));
-    buf_free(&summary);
+    if (!op_equal(&seen->record_op, &inspected->version) ||
+        file_record_decode(blob_slice(seen->value), &seen->file, &record) != 0)
+        return fingerprint_version(&inspected->version);
+    struct hash128 fingerprint = vfs_fingerprint_record(&record, (uint64_t)inspected->attr.st_size);
+    file_record_free(&record);
     return fingerprint;
 }

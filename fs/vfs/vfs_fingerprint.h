@@ -10,4 +10,9 @@
  * fingerprint. Equal files over VFS_SMALL_MAX bytes may differ in it if they were written apart. */
 struct hash128 vfs_fingerprint(const struct vfs_result *inspected);
 
+struct file_record;
+/* Returns the fingerprint of a file of `size` bytes from its file record. It is comparable with
+ * those of other records, and for a file over VFS_SMALL_MAX bytes with vfs_fingerprint(). */
+struct hash128 vfs_fingerprint_record(const struct file_record *record, uint64_t size);
+
 #endif

@@ -4,6 +4,7 @@
  * listing where the entry is the whole truth, and reads the file record or the directory's own
  * record otherwise (listing/plus.c). */
 #include "fs/core/listing/readdir.h"
+#include "rules/content_version.h"
 #include "vfs/vfs_priv.h"
 
 enum {
@@ -137,7 +138,8 @@ static void describe_listed(struct vfs_entry *entry, const struct seen *seen)
     entry->attr.st_atim = timespec_from(from->atime_ns);
     entry->attr.st_mtim = timespec_from(from->mtime_ns);
     entry->attr.st_ctim = timespec_from(from->ctime_ns);
-    entry->identity = (struct vfs_identity){.file = seen->file, .version = seen->op};
+    entry->identity = (struct vfs_identity){
+        .file = seen->file, .version = seen->op, .content_version = content_version_of(from)};
 }
 
 /* Builds the ordered list of lookups for a page's entries, and sets their `siblings`. The cached

@@ -1,5 +1,6 @@
 /* judge: conditions, changes and the bookkeeping of a register's chain. */
 #include "rules/judge.h"
+#include "rules/content_version.h"
 #include "rules/put_flags.h"
 #include "rules/shown_sibling.h"
 
@@ -37,6 +38,8 @@ static enum toystore_status set_value(const struct version *old, const struct ju
     version->attributes.mtime_ns = version->attributes.ctime_ns = now_ns;
     if (!old)
         version->attributes.atime_ns = now_ns;
+    else
+        content_version_advance(&version->attributes);
     return TOYSTORE_OK;
 }
 

@@ -223,8 +223,10 @@ static int copy_file_once(struct pass *pass, struct scan_entry *entry, const str
         entry->stamp = first->stamp;
         return 0;
     }
+    struct first_link link = {
+        .path = entry->path,
+        .stamp = stamp_of(&found->attr, vfs_node_identity(found->node).content_version)};
     int error = copy_member(pass, entry->path, found->node, &found->attr);
-    struct first_link link = {.path = entry->path, .stamp = stamp_of(&found->attr)};
     if (error == 0)
         entry->stamp = link.stamp;
     if (error == 0 && has_links)

@@ -17,20 +17,22 @@ static int64_t ns_of(struct timespec time)
     return (int64_t)((uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec);
 }
 
-struct stamp stamp_of(const struct stat *attr)
+struct stamp stamp_of(const struct stat *attr, uint32_t content_version)
 {
     return (struct stamp){.inode = attr->st_ino,
                           .size = S_ISDIR(attr->st_mode) ? 0 : (uint64_t)attr->st_size,
                           .links = S_ISDIR(attr->st_mode) ? 0 : attr->st_nlink,
                           .ctime_ns = ns_of(attr->st_ctim),
                           .mtime_ns = ns_of(attr->st_mtim),
-                          .mode = attr->st_mode};
+                          .mode = attr->st_mode,
+                          .content_version = content_version};
 }
 
 bool stamp_equal(const struct stamp *a, const struct stamp *b)
 {
     return a->inode == b->inode && a->size == b->size && a->links == b->links &&
-           a->ctime_ns == b->ctime_ns && a->mtime_ns == b->mtime_ns && a->mode == b->mode;
+           a->ctime_ns == b->ctime_ns && a->mtime_ns == b->mtime_ns && a->mode == b->mode &&
+           a->content_version == b->content_version;
 }
 
 bool stamp_same_kind(const struct stamp *before, const struct stamp *now)
@@ -100,11 +102,15 @@ static int read_field(FILE *in, struct field *field)
     return size <= 0 ? 0 : field->text[size - 1] == '\0' ? 1 : -1;
 }
 
+/* Releases before 0.2.0 do not write the content version, and ignore it when they read. */
 static bool parse_stamp(const char *text, struct stamp *ret)
 {
-    return sscanf(text, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " %" SCNd64 " %" SCNo32,
-                  &ret->inode, &ret->size, &ret->links, &ret->ctime_ns, &ret->mtime_ns,
-                  &ret->mode) == 6;
+    ret->content_version = 0;
+    return sscanf(text,
+                  "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " %" SCNd64 " %" SCNo32
+                  " %" SCNu32,
+                  &ret->inode, &ret->size, &ret->links, &ret->ctime_ns, &ret->mtime_ns, &ret->mode,
+                  &ret->content_version) >= 6;
 }
 
 enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *ret)
@@ -148,8 +154,10 @@ void index_encode(FILE *out, const char *directory, const struct index *index)
     {
         const struct stamp *stamp = entry->value;
         fwrite(entry->key, 1, entry->key_size, out);
-        fprintf(out, "%c%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRIo32 "%c",
+        fprintf(out,
+                "%c%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRIo32 " %" PRIu32
+                "%c",
                 0, stamp->inode, stamp->size, stamp->links, stamp->ctime_ns, stamp->mtime_ns,
-                stamp->mode, 0);
+                stamp->mode, stamp->content_version, 0);
     }
 }

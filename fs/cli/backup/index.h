@@ -17,6 +17,7 @@ struct stamp {
     uint64_t inode, size, links;
     int64_t ctime_ns, mtime_ns;
     uint32_t mode;
+    uint32_t content_version; /* differs after a write, even if the writer's clock stood still */
 };
 
 struct index {
@@ -24,7 +25,7 @@ struct index {
     struct chain_link next; /* of the next archive, without its id; chain 0: not chosen yet */
 };
 
-struct stamp stamp_of(const struct stat *attr);
+struct stamp stamp_of(const struct stat *attr, uint32_t content_version);
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 /* Returns true if both stamps are of directories, or neither is, so that restoring `now` does not
  * require deleting `before` first. Returns false if the kind of `before` is unknown. */

@@ -24,14 +24,15 @@ static void walk_failed(struct walk *walk, const char *path, const char *why)
 /* Appends an entry to the scan, and returns its position. Takes over `path`, and takes a reference
  * to `node` if it is a directory. */
 static size_t append(struct scan *scan, char *path, size_t parent, const struct stat *attr,
-                     struct vfs_node *node)
+                     uint32_t content_version, struct vfs_node *node)
 {
     if (scan->count == scan->capacity) {
         scan->capacity = scan->capacity ? 2 * scan->capacity : 64;
         scan->entries = base_realloc(scan->entries, scan->capacity * sizeof *scan->entries);
     }
     struct scan_entry *entry = &scan->entries[scan->count];
-    *entry = (struct scan_entry){.path = path, .parent = parent, .stamp = stamp_of(attr)};
+    *entry = (struct scan_entry){
+        .path = path, .parent = parent, .stamp = stamp_of(attr, content_version)};
     if (node && S_ISDIR(attr->st_mode)) {
         struct scan_directory directory = {.node = vfs_node_ref(node), .attr = *attr};
         entry->directory = base_copy(&directory, sizeof directory);
@@ -48,6 +49,7 @@ static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry 
     struct reply reply = {0};
     const struct stat *attr = &listed->attr;
     struct vfs_node *node = listed->node;
+    struct vfs_identity identity = listed->identity;
     int error = 0;
     /* An entry that could not be read is read again, which also yields the cause in words. */
     if (listed->error < 0 || (S_ISDIR(attr->st_mode) && node == NULL)) {
@@ -56,6 +58,7 @@ static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry 
         error = store_io_wait(walk->io, &reply);
         attr = error == 0 ? &reply.attr : attr;
         node = reply.node;
+        identity = error == 0 ? vfs_node_identity(node) : identity;
     }
     if (error < 0 && error != -ENOENT) {
         walk_failed(walk, path, reply.why);
@@ -65,7 +68,7 @@ static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry 
             report_path(path, "socket skipped: the tar format cannot hold it");
         free(path);
     } else {
-        size_t position = append(scan, path, parent, attr, node);
+        size_t position = append(scan, path, parent, attr, identity.content_version, node);
         if (error == -ENOENT)
             scan->entries[position].mark = SCAN_VANISHED;
         else if (S_ISDIR(attr->st_mode))
@@ -127,7 +130,7 @@ void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, con
         walk_failed(&walk, "", reply.why);
     } else {
         scan->top_is_stored = !op_none(&reply.version);
-        append(scan, base_string(slice_str("")), 0, &reply.attr, reply.node);
+        append(scan, base_string(slice_str("")), 0, &reply.attr, 0, reply.node);
         walk_directory(&walk, 0);
     }
     scan->errors += scan->errors == 0 && store_io_failed(io);

@@ -4,22 +4,25 @@
 #include "fs/core/chunks/file_record.h"
 #include "cli/client/lookup.h"
 #include "rules/key.h"
+#include "vfs/vfs_fingerprint.h"
 
 struct answer {
     struct toystore_op file; /* whose record was asked for; zero: the key is no record */
     enum toystore_status status;
     struct toystore_version version; /* without its value */
     struct toystore_op op;
+    struct hash128 fingerprint;
     bool has_tombstone_note;
     struct op_id piece;
     bool piece_is_page;
 };
 
-static void find_last_piece(struct answer *answer, struct slice value)
+static void take_record(struct answer *answer, struct slice value)
 {
     struct file_record record;
     if (file_record_decode(value, &answer->file, &record) != 0)
         return;
+    answer->fingerprint = vfs_fingerprint_record(&record, answer->version.attributes.size);
     answer->piece_is_page = record.page_count > 0;
     if (answer->piece_is_page)
         answer->piece = op_from_public(record.pages[record.page_count - 1].page);
@@ -34,8 +37,9 @@ static void on_answer(void *arg, const struct toystore_result *result)
     *answer = (struct answer){.file = answer->file, .status = result->status, .op = result->op};
     if (result->status == TOYSTORE_OK && result->version_count > 0)
         answer->version = result->versions[0];
+    answer->fingerprint = hash128(slice_public(answer->version.value));
     if (answer->file.sequence != 0 && result->status == TOYSTORE_OK)
-        find_last_piece(answer, slice_public(answer->version.value));
+        take_record(answer, slice_public(answer->version.value));
     answer->has_tombstone_note = result->status == TOYSTORE_NOT_FOUND && result->version_count > 0;
 }
 
@@ -53,6 +57,7 @@ static bool get(struct cli *cli, struct toystore_bytes key, uint64_t time_us, st
     switch (answer->status) {
     case TOYSTORE_OK:
         ret->state = VERSION_PRESENT;
+        ret->fingerprint = answer->fingerprint;
         return true;
     case TOYSTORE_NOT_FOUND:
         ret->state = VERSION_ABSENT;

@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_CLI_CLIENT_FILE_VERSION_H
 #define TOYSTORE_CLI_CLIENT_FILE_VERSION_H
 
+#include "base/hash.h"
 #include "cli/cli.h"
 #include "wire/types.h"
 
@@ -14,6 +15,7 @@ struct file_version {
     } state;
     enum toystore_kind kind;
     struct toystore_attributes attributes; /* of the file record, if the file has one */
+    struct hash128 fingerprint;            /* of the contents; see vfs/vfs_fingerprint.h */
     struct op_id name_op;   /* the version of the name; also of a deleted one, in the present */
     struct op_id record_op; /* the version of the file record; zero: the file has none */
     uint64_t changed_us;    /* when that record was written */

@@ -4,6 +4,7 @@
 #include "cli/client/file_version.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
+#include "rules/content_version.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -77,6 +78,15 @@ static void print_snapshots(const json_t *report, bool terminal)
 
 /* ---- the versions of a path ---- */
 
+/* An older mount does not advance the content version, so the stored data is compared too. A
+ * rewrite or a compaction changes that data, but not the ctime. */
+static bool same_contents(const struct file_version *a, const struct file_version *b)
+{
+    return content_version_of(&a->attributes) == content_version_of(&b->attributes) &&
+           (a->kind == TOYSTORE_DIRECTORY || a->attributes.ctime_ns == b->attributes.ctime_ns ||
+            memcmp(&a->fingerprint, &b->fingerprint, sizeof a->fingerprint) == 0);
+}
+
 static bool same_version(const struct file_version *a, const struct file_version *b)
 {
     struct op_id file = op_from_public(a->attributes.file);
@@ -84,7 +94,8 @@ static bool same_version(const struct file_version *a, const struct file_version
     return a->state == b->state &&
            (a->state != VERSION_PRESENT ||
             (a->kind == b->kind && a->attributes.size == b->attributes.size &&
-             a->attributes.mtime_ns == b->attributes.mtime_ns && op_id_equal(&file, &other)));
+             a->attributes.mtime_ns == b->attributes.mtime_ns && op_id_equal(&file, &other) &&
+             same_contents(a, b)));
 }
 
 static json_t *version_json(const json_t *snapshot, const struct file_version *version)

@@ -23,6 +23,9 @@ struct entry_state {
     enum toystore_kind kind; /* TOMBSTONE: no entry */
     struct toystore_op op, record_op, file;
     struct toystore_attributes attributes;
+    /* Not 0: only the file's identity is known. Any change from this time on counts as a write,
+     * because an old mtime does not prove that the contents are the same. */
+    int64_t unknown_since_ns;
 };
 
 static inline bool entry_exists(const struct entry_state *state)

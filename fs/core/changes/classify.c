@@ -5,6 +5,7 @@
 #include "fs/core/changes/change_feed_priv.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/entries/rename_intent.h"
+#include "rules/content_version.h"
 
 #include <stdlib.h>
 
@@ -88,8 +89,11 @@ static struct entry_state state_from_read(int error, const struct seen *seen)
 {
     struct entry_state is = {.kind = TOYSTORE_TOMBSTONE, .op = seen->op};
     if (error == 0)
-        is = (struct entry_state){seen->kind, seen->op, seen->record_op, seen->file,
-                                  seen->attributes};
+        is = (struct entry_state){.kind = seen->kind,
+                                  .op = seen->op,
+                                  .record_op = seen->record_op,
+                                  .file = seen->file,
+                                  .attributes = seen->attributes};
     return is;
 }
 
@@ -121,10 +125,16 @@ static void classify(struct event *event)
         return;
     const struct toystore_attributes *a = &was->attributes, *b = &is->attributes;
     bool directory = is->kind == TOYSTORE_DIRECTORY; /* its times only reflect its entries */
-    bool atime_set = a->atime_ns != b->atime_ns;     /* no write changes atime */
-    /* Other explicit times may hide a write, as those of `cp -p` do. */
+    if (was->unknown_since_ns != 0) {
+        event->written = !directory && b->ctime_ns >= was->unknown_since_ns;
+        return;
+    }
+    bool atime_set = a->atime_ns != b->atime_ns; /* no write changes atime */
+    /* An older mount does not advance the content version. Explicit times other than those of
+     * `touch` may then hide its write. */
     bool touched = atime_set && b->atime_ns == b->mtime_ns && b->mtime_ns == b->ctime_ns;
-    event->written = !directory && (a->size != b->size || (a->mtime_ns != b->mtime_ns && !touched));
+    event->written = !directory && (content_version_of(a) != content_version_of(b) ||
+                                    a->size != b->size || (a->mtime_ns != b->mtime_ns && !touched));
     event->changed = (atime_set && !directory) || (a->mode & 07777) != (b->mode & 07777) ||
                      a->uid != b->uid || a->gid != b->gid;
 }
@@ -329,6 +339,8 @@ static void event_merge(struct event *event, const struct toystore_op *op,
     }
     if (op_equal(&event->op, op))
         return;
+    if (event->was.unknown_since_ns != 0 && !op_none(op))
+        event->was.unknown_since_ns = 1; /* it has changed, whatever the writer's clock says */
     event->several = true;
     event->outdated = event->outdated || event->state == EVENT_READING;
 }

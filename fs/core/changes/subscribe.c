@@ -40,6 +40,7 @@ struct catch_up {
     struct change_feed *feed;
     struct slice directory; /* owned */
     int64_t since_ns;
+    bool after_gap; /* notifications were lost; otherwise the directory is newly followed */
     size_t entries;
 };
 
@@ -47,24 +48,34 @@ static void catch_up_list(struct catch_up *catch_up, uint64_t after);
 
 static void catch_up_entry(struct catch_up *catch_up, const struct toystore_entry *entry)
 {
+    static const struct toystore_op no_op;
     struct change_feed *feed = catch_up->feed;
     const struct toystore_attributes *attributes = &entry->attributes;
+    bool is_recent =
+        attributes->ctime_ns >= catch_up->since_ns && !session_equal(&entry->op, &feed->session);
+    /* A write to a file record leaves no trace in the entry, so the record must be read. That is
+     * too costly for every new watch, and must leave space in the queue for notifications. */
+    bool reads_record = entry->kind == TOYSTORE_REFERENCE && catch_up->after_gap &&
+                        feed->event_count < EVENTS_WAIT_MAX / 2;
     struct slice key;
-    if (attributes->ctime_ns < catch_up->since_ns || session_equal(&entry->op, &feed->session) ||
+    if ((!is_recent && !reads_record) ||
         name_join(catch_up->directory, slice_from(entry->name), &key) < 0)
         return;
     struct entry_state was = {.kind = TOYSTORE_TOMBSTONE};
     const struct reported_name *reported = reported_get(feed, key);
-    if (reported) {
+    bool is_known = reported && (!reads_record || !op_equal(&reported->is.op, &entry->op));
+    if (is_known && is_recent) {
         was = reported->is;
-    } else if (attributes->atime_ns < catch_up->since_ns) { /* an older file was changed */
-        was = (struct entry_state){.kind = entry->kind, .attributes = *attributes};
-        was.file = op_none(&attributes->file) ? entry->op : attributes->file;
-        was.attributes.ctime_ns = 0;
-        if (attributes->mtime_ns >= catch_up->since_ns)
-            was.attributes.mtime_ns = 0;
+    } else if (reported || !is_recent || attributes->atime_ns < catch_up->since_ns) {
+        was =
+            (struct entry_state){/* an older file, which may have been changed */
+                                 .kind = entry->kind,
+                                 .file = op_none(&attributes->file) ? entry->op : attributes->file,
+                                 .attributes = *attributes,
+                                 .unknown_since_ns = catch_up->since_ns};
     }
-    event_enqueue(feed, key, (uint64_t)attributes->ctime_ns / 1000, &entry->op, &was);
+    event_enqueue(feed, key, (uint64_t)attributes->ctime_ns / 1000,
+                  reads_record && was.unknown_since_ns != 0 ? &no_op : &entry->op, &was);
     slice_free(key);
 }
 
@@ -94,14 +105,16 @@ static void catch_up_list(struct catch_up *catch_up, uint64_t after)
 static void catch_up_start(struct change_feed *feed, struct slice directory, int64_t missed_ns)
 {
     struct followed *followed = map_get(&feed->followed, directory);
-    if (followed && followed->since_ns == 0)
+    bool after_gap = followed && followed->since_ns == 0;
+    if (after_gap)
         followed->since_ns = missed_ns;
     if (followed == NULL || followed->since_ns == 0)
         return;
     struct catch_up *catch_up = base_alloc(sizeof *catch_up);
     *catch_up = (struct catch_up){.feed = feed,
                                   .directory = slice_of(base_string(directory), directory.size),
-                                  .since_ns = followed->since_ns};
+                                  .since_ns = followed->since_ns,
+                                  .after_gap = after_gap};
     followed->since_ns = 0;
     catch_up_list(catch_up, 0);
 }

@@ -3,6 +3,7 @@
 #include "fs/core/store/acl.h"
 #include "fs/core/store/keys.h"
 #include "fs/core/store/xattr_list.h"
+#include "rules/content_version.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -94,14 +95,15 @@ void changes_free(struct changes *changes)
     *changes = (struct changes){0};
 }
 
-/* Sets mtime and ctime after a change of the contents, and removes the extended attributes that
- * describe the old contents: the ETag, and the times and checksums that rclone and s3cmd store and
- * later trust. */
+/* Sets mtime, ctime and the content version after a change of the contents, and removes the
+ * extended attributes that describe the old contents: the ETag, and the times and checksums that
+ * rclone and s3cmd store and later trust. */
 static void modified(struct image *image, const struct change *change)
 {
     static const char *const outdated[] = {XATTR_ETAG, "user.s3.meta.mtime",
                                            "user.s3.meta.md5chksum", "user.s3.meta.s3cmd-attrs"};
     image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
+    content_version_advance(&image->attributes);
     if (xattr_has(blob_slice(image->xattrs), XATTR_UPLOAD_KEY))
         return; /* an upload's metadata describes the finished object */
     for (size_t i = 0; i < ARRAY_COUNT(outdated); i++) {

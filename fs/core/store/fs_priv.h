@@ -45,7 +45,7 @@ enum {
 /* A file's size at most: what an extent can say. */
 #define FILE_SIZE_MAX (1ull << 62)
 
-/* The file system's bits in toystore_attributes.flags. */
+/* The file system's bits in toystore_attributes.flags. Bits 9 to 27: rules/content_version.h. */
 enum {
     FLAG_CLOSING = TOYSTORE_FLAG_CLOSING,
     /* The creator of this entry reports success only after it has found the directory intact

@@ -71,13 +71,17 @@ static unsigned select_part(struct download *download, const struct vfs_result *
     return place.size > 0 ? 206 : 200;
 }
 
+/* A date identifies no contents if a writer may have restored the mtime afterwards. The client then
+ * gets the whole object, instead of a range that does not fit what it has. */
 static bool if_range_holds(const char *header, const struct s3_object_info *object)
 {
     int64_t date;
     if (header == NULL)
         return true;
-    return date_read(slice_str(header), &date) ? date == object->modified.tv_sec
-                                               : s3_etag_matches(header, object->etag);
+    if (!date_read(slice_str(header), &date))
+        return s3_etag_matches(header, object->etag);
+    return date == object->modified.tv_sec &&
+           (object->etag_stored || date == object->changed.tv_sec);
 }
 
 static unsigned select_range(struct download *download, const struct s3_object_info *object)

@@ -51,7 +51,8 @@ static void version_etag(const struct toystore_op *version, char ret[S3_ETAG_SIZ
 
 void s3_object_describe(const struct vfs_result *found, struct s3_object_info *ret_info)
 {
-    *ret_info = (struct s3_object_info){.modified = found->attr.st_mtim};
+    *ret_info =
+        (struct s3_object_info){.modified = found->attr.st_mtim, .changed = found->attr.st_ctim};
     if (S_ISDIR(found->attr.st_mode)) {
         ret_info->kind =
             vfs_xattr_find(found, S3_XATTR_IMPLICIT) ? S3_OBJECT_IMPLICIT : S3_OBJECT_DIRECTORY;

@@ -43,9 +43,9 @@ enum s3_object_kind {
 struct s3_object_info {
     enum s3_object_kind kind;
     uint64_t size;
-    struct timespec modified;
-    char etag[S3_ETAG_SIZE]; /* without quotes */
-    bool etag_stored;        /* the contents are still those that were uploaded */
+    struct timespec modified, changed; /* mtime and ctime */
+    char etag[S3_ETAG_SIZE];           /* without quotes */
+    bool etag_stored;                  /* the contents are still those that were uploaded */
 };
 
 /* Fills *ret_info with an object's kind, size, mtime and ETag from the result of a successful

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "core/members/members.h"
 #include "core/state/state.h"
+#include "rules/content_version.h"
 #include "rules/key.h"
 #include "rules/version.h"
 #include "wire/file_pieces.h"
@@ -261,12 +262,13 @@ static const struct version *current_version(const struct record *record)
                                   : NULL;
 }
 
-/* Whether the size, mtime, atime, mode, owner or group differ. False if a put of a file record has
- * changed only its list of names. */
+/* Whether the contents, mtime, atime, mode, owner or group differ. False if a put of a file record
+ * has changed only its list of names. */
 static bool file_differs(const struct toystore_attributes *a, const struct toystore_attributes *b)
 {
     return a->size != b->size || a->mtime_ns != b->mtime_ns || a->atime_ns != b->atime_ns ||
-           a->mode != b->mode || a->uid != b->uid || a->gid != b->gid;
+           a->mode != b->mode || a->uid != b->uid || a->gid != b->gid ||
+           content_version_of(a) != content_version_of(b);
 }
 
 /* Queues a notification of a file record's change under each name that the record lists. A name in

@@ -9,6 +9,7 @@ files_tests = [
   'outage_told',
   'random_reads',
   'random_writes',
+  'same_size_and_time',
   'space_comes_back',
   'trees_move',
 ]
