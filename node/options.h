@@ -21,7 +21,7 @@ static inline bool option_given(const struct toystore_config *config, enum optio
 /* What struct toystore_config, which keeps its size, has no room for. Beside --config FILE. */
 struct options_more {
     const char *file; /* --config, of the command line */
-    char *secret_file, *http_cert;
+    char *secret_file, *http_cert, *s3_cert;
     char *http, *s3; /* [ADDR:]PORT */
     char *s3_domain;
     char *advertise;

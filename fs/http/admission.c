@@ -3,7 +3,7 @@
  * A page from another site must not use a visitor's browser to read or change stored data. Its
  * requests either name its own host (DNS rebinding) or state their origin, and both are checked
  * first. If the cluster has a secret, each request also needs a password: the one derived from the
- * secret, or one that is read-only or limited to a directory. */
+ * secret, one that is read-only or limited to a directory, or the one for metrics and health. */
 #include "http/exchange.h"
 #include "http/headers.h"
 #include "rules/access_scope.h"
@@ -49,25 +49,43 @@ static bool is_password(struct slice given, const char *password)
            CRYPTO_memcmp(given.data, password, given.size) == 0;
 }
 
-/* Returns true if the request has the cluster's password, with any user name, or the password of
- * the limited scope that its user name describes. The latter sets *ret_limited and *ret_right. */
-static bool authenticate(const struct admission *admission, const struct exchange *exchange,
-                         struct access_scope *ret_right, bool *ret_limited)
+enum grant { GRANT_NOTHING, GRANT_METRICS, GRANT_SCOPE, GRANT_ALL };
+
+/* Returns what the request's password grants. The cluster's password is valid with any user name,
+ * and the others only with the name that they were derived for. GRANT_SCOPE sets *ret_right. */
+static enum grant authenticate(const struct admission *admission, const struct exchange *exchange,
+                               struct access_scope *ret_right)
 {
+    if (admission->password_count == 0)
+        return GRANT_ALL;
     const char *header = exchange_header(exchange, "Authorization");
     struct buf name = {0}, given = {0};
-    bool valid = false, has_password = header && password_read(slice_str(header), &name, &given);
-    for (unsigned i = 0; has_password && i < admission->password_count; i++)
-        valid |= is_password(buf_slice(&given), admission->passwords[i]);
-    *ret_limited = has_password && !valid && access_scope_parse(buf_slice(&name), ret_right);
-    for (unsigned i = 0; *ret_limited && i < admission->password_count; i++) {
-        char *password = scope_password(admission->rights[i], buf_slice(&name));
-        valid |= is_password(buf_slice(&given), password);
-        free(password);
+    bool has_password = header && password_read(slice_str(header), &name, &given);
+    enum grant granted = GRANT_NOTHING, claimed = GRANT_NOTHING;
+    if (slice_equal(buf_slice(&name), slice_str(ACCESS_METRICS_NAME)))
+        claimed = GRANT_METRICS;
+    else if (access_scope_parse(buf_slice(&name), ret_right))
+        claimed = GRANT_SCOPE;
+    for (unsigned i = 0; has_password && i < admission->password_count; i++) {
+        char *limited = claimed != GRANT_NOTHING
+                            ? scope_password(admission->rights[i], buf_slice(&name))
+                            : NULL;
+        if (is_password(buf_slice(&given), admission->passwords[i]))
+            granted = GRANT_ALL;
+        else if (is_password(buf_slice(&given), limited))
+            granted = claimed;
+        free(limited);
     }
     buf_free(&name);
     buf_free(&given);
-    return valid;
+    return granted;
+}
+
+static bool reads_metrics_or_health(const struct exchange *exchange)
+{
+    return (exchange->method == HTTP_GET || exchange->method == HTTP_HEAD) &&
+           (strcmp(exchange->path, ".toystore/metrics") == 0 ||
+            strcmp(exchange->path, ".toystore/health") == 0);
 }
 
 /* Returns true if the scope allows the request. Within .toystore/ it allows only HTTP_TREE. POST /
@@ -100,7 +118,7 @@ bool admission_check(const struct admission *admission, struct exchange *exchang
     const char *authority = exchange->host;
     char host[HOST_SIZE] = "";
     struct access_scope right;
-    bool limited = false;
+    enum grant grant = authenticate(admission, exchange, &right);
     if (authority && !host_read(slice_str(authority), host)) {
         reply_problem(exchange, 400, "the Host header must be HOST or HOST:PORT");
     } else if (authority && !is_own_host(admission, host)) {
@@ -108,14 +126,16 @@ bool admission_check(const struct admission *admission, struct exchange *exchang
                       "%.100s is not a name of this node; use its IP address or host name", host);
     } else if (!is_same_origin(exchange, authority ? authority : "")) {
         reply_problem(exchange, 403, "requests from pages of other sites are refused");
-    } else if (admission->password_count > 0 &&
-               !authenticate(admission, exchange, &right, &limited)) {
+    } else if (grant == GRANT_NOTHING) {
         reply_problem(
             exchange, 401,
             "authentication failed; `toystore secret --http` prints the password, and the "
             "user name if it is not toystore");
         reply_header(exchange, "WWW-Authenticate", "Basic realm=\"toystore\", charset=\"UTF-8\"");
-    } else if (limited && !scope_allows(&right, exchange)) {
+    } else if (grant == GRANT_METRICS && !reads_metrics_or_health(exchange)) {
+        reply_problem(exchange, 403,
+                      "this password allows only reading /.toystore/metrics and /.toystore/health");
+    } else if (grant == GRANT_SCOPE && !scope_allows(&right, exchange)) {
         refuse_out_of_scope(&right, exchange);
     }
     return exchange->response == NULL;

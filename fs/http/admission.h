@@ -17,16 +17,29 @@ struct credentials {
     int address_error; /* of getifaddrs(): the certificate lacks some addresses */
     X509 *names;       /* the certificate of --http-cert, whose host names are accepted */
 };
-/* Gets the certificate and key for HTTPS: reads `file` (--http-cert) if given, or else derives them
- * from the cluster's `secrets` for `host`, where the server listens. With no file, and no secrets
- * or a loopback host, sets none (plain HTTP). Returns 0, or a negative errno with a message that
- * names the option. */
-int credentials_find(const char *file, const struct secrets *secrets, const char *host,
-                     struct credentials *ret, char *error, size_t error_size);
+/* Reads the certificate and key for HTTPS from `file`, the value of `option`. Returns 0, or a
+ * negative errno with a message that names the option. */
+int credentials_read(const char *option, const char *file, struct credentials *ret, char *error,
+                     size_t error_size);
+/* Derives the certificate and key for HTTPS from the cluster's `secrets`, for `host`, where the
+ * server listens. For a loopback host, sets none (plain HTTP). Returns like credentials_read(). */
+int credentials_derive(const struct secrets *secrets, const char *host, struct credentials *ret,
+                       char *error, size_t error_size);
 bool credentials_match_host(const struct credentials *credentials, const char *host);
 void credentials_free(struct credentials *credentials);
 
+/* A process runs at most one server of each kind. */
+enum admission_server { ADMISSION_HTTP, ADMISSION_S3, ADMISSION_SERVERS };
+
+struct admission_config {
+    enum admission_server server;
+    const char *secret_file, *certificate_file; /* NULL: none */
+    const char *certificate_option;             /* a literal, for messages: "--http-cert" */
+};
+
 struct admission {
+    enum admission_server server;
+    const char *certificate_option;
     char *passwords[SECRETS_MAX]; /* one for each secret */
     char *rights[SECRETS_MAX];    /* from secret_of_rights() */
     unsigned password_count;      /* 0: no password is required */
@@ -41,13 +54,13 @@ struct admission {
 /* Reads the secret and certificate files; admission->host must be set. Returns 0, or a negative
  * errno with a message that names the option. */
 int admission_begin(struct admission *admission, struct toystore *node,
-                    const struct http_config *config, char *error, size_t error_size);
+                    const struct admission_config *config, char *error, size_t error_size);
 /* Reloads the secret and certificate files if they have changed. An invalid file changes nothing,
  * and is logged. */
 void admission_reload(struct admission *admission);
 void admission_free(struct admission *admission);
-/* Supplies the server's certificate during a TLS handshake. libmicrohttpd passes it no argument, so
- * it uses the latest admission_begin(). A second server must have the same certificate file. */
-extern gnutls_certificate_retrieve_function3 admission_certificate;
+/* Returns the callback that supplies this server's certificate during a TLS handshake, or NULL if
+ * the server has none and speaks plain HTTP. */
+gnutls_certificate_retrieve_function3 *admission_certificate(const struct admission *admission);
 
 #endif

@@ -161,26 +161,24 @@ static int check_pair(struct credentials *credentials, char *reason, size_t reas
     return -EINVAL;
 }
 
-static int read_file(const char *file, struct credentials *ret, char *error, size_t error_size)
+int credentials_read(const char *option, const char *file, struct credentials *ret, char *error,
+                     size_t error_size)
 {
     char reason[200];
     int status = text_read(file, &ret->certificate, reason, sizeof reason);
     if (status == 0)
         status = check_pair(ret, reason, sizeof reason);
     if (status < 0)
-        snprintf(error, error_size, "--http-cert %s: %s", file, reason);
+        snprintf(error, error_size, "%s %s: %s", option, file, reason);
     else
         ret->key = base_string(slice_str(ret->certificate));
     return status;
 }
 
-int credentials_find(const char *file, const struct secrets *secrets, const char *host,
-                     struct credentials *ret, char *error, size_t error_size)
+int credentials_derive(const struct secrets *secrets, const char *host, struct credentials *ret,
+                       char *error, size_t error_size)
 {
-    bool loopback = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
-    if (file)
-        return read_file(file, ret, error, error_size);
-    if (secrets == NULL || loopback)
+    if (strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0)
         return 0;
     struct buf names = {0};
     ret->address_error = own_names(host, &names);

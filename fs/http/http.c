@@ -413,9 +413,13 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
     int status = listener_parse_address("--http", config->address, &address, error, error_size);
     if (status == 0) {
         snprintf(http->admission.host, sizeof http->admission.host, "%s", address.host);
-        status = admission_begin(&http->admission, node, config, error, error_size);
+        struct admission_config files = {.server = ADMISSION_HTTP,
+                                         .secret_file = config->secret_file,
+                                         .certificate_file = config->certificate,
+                                         .certificate_option = "--http-cert"};
+        status = admission_begin(&http->admission, node, &files, error, error_size);
     }
-    struct listener_config serving = {.secure = http->admission.credentials.certificate != NULL,
+    struct listener_config serving = {.certificate = admission_certificate(&http->admission),
                                       .memory = HEADERS_MAX,
                                       .on_request = on_request,
                                       .on_ended = on_ended,

@@ -1,6 +1,5 @@
 #include "http/listener.h"
 
-#include "http/admission.h"
 #include "http/escape.h"
 
 #include <arpa/inet.h>
@@ -213,12 +212,12 @@ static bool start_daemon(struct listener *listener, const struct listener_config
     union {
         gnutls_certificate_retrieve_function3 *function;
         void *pointer;
-    } certificate = {.function = admission_certificate};
+    } certificate = {.function = config->certificate};
     struct MHD_OptionItem secure[] = {{MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, certificate.pointer},
                                       {MHD_OPTION_END, 0, NULL}};
     struct MHD_OptionItem none[] = {{MHD_OPTION_END, 0, NULL}};
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME;
-    flags |= config->secure ? (unsigned)MHD_USE_TLS : 0;
+    flags |= config->certificate ? (unsigned)MHD_USE_TLS : 0;
     listener->daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, config->on_request, config->arg, MHD_OPTION_LISTEN_SOCKET, fd,
         MHD_OPTION_URI_LOG_CALLBACK, config->on_target, config->arg, MHD_OPTION_NOTIFY_COMPLETED,
@@ -226,7 +225,7 @@ static bool start_daemon(struct listener *listener, const struct listener_config
         MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
         config->memory, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_TIMEOUT_S,
         MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
-        config->secure ? secure : none, MHD_OPTION_END);
+        config->certificate ? secure : none, MHD_OPTION_END);
     return listener->daemon != NULL;
 }
 
@@ -239,8 +238,9 @@ int listener_start(struct listener *listener, struct toystore *node,
     list_init(&listener->lingering);
     int fd = listen_at(&address->socket);
     if (fd < 0 || !start_daemon(listener, config, fd)) {
-        snprintf(error, error_size, "%s %.100s: %s", address->option, address->text,
-                 fd < 0 ? strerror(-fd) : "libmicrohttpd did not start; it needs epoll and TLS");
+        snprintf(error, error_size, "%s %.100s: %s%s", address->option, address->text,
+                 fd < 0 ? strerror(-fd) : "libmicrohttpd did not start; it needs epoll and TLS",
+                 fd == -EACCES ? "; a port below 1024 needs CAP_NET_BIND_SERVICE" : "");
         return fd < 0 ? fd : -ENOTSUP;
     }
     const union MHD_DaemonInfo *info =

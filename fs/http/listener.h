@@ -5,6 +5,7 @@
 
 #include <toystore/toystore.h>
 
+#include <gnutls/abstract.h>
 #include <microhttpd.h>
 #include <sys/socket.h>
 
@@ -22,7 +23,7 @@ int listener_parse_address(const char *option, const char *text, struct listener
                            char *error, size_t error_size);
 
 struct listener_config {
-    bool secure;   /* HTTPS, with admission_certificate() */
+    gnutls_certificate_retrieve_function3 *certificate; /* for HTTPS; NULL: plain HTTP */
     size_t memory; /* per connection, for the headers and for each piece of a body */
     /* The callbacks of libmicrohttpd, and their first argument. `on_target` may be NULL. */
     void *(*on_target)(void *arg, const char *target, struct MHD_Connection *connection);

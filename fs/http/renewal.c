@@ -10,7 +10,8 @@
 
 enum { CHECK_NS = 1000000000, CHAIN_MAX = 16 };
 
-static struct admission *serving;
+/* libmicrohttpd passes no argument to a certificate callback, so each server has its own. */
+static struct admission *serving[ADMISSION_SERVERS];
 
 /* Derives an HTTP password from each cluster secret, and stores them in `admission`: during a
  * rotation, clients may have the old or the new one. */
@@ -38,9 +39,12 @@ static int read_all(struct admission *admission, char *error, size_t error_size)
     struct secrets secrets;
     bool secret = admission->secret_file != NULL;
     int status = secret ? secrets_read(admission->secret_file, &secrets, error, error_size) : 0;
-    if (status == 0)
-        status = credentials_find(admission->certificate_file, secret ? &secrets : NULL,
-                                  admission->host, &admission->credentials, error, error_size);
+    if (status == 0 && admission->certificate_file)
+        status = credentials_read(admission->certificate_option, admission->certificate_file,
+                                  &admission->credentials, error, error_size);
+    else if (status == 0 && secret)
+        status = credentials_derive(&secrets, admission->host, &admission->credentials, error,
+                                    error_size);
     if (status == 0 && admission->credentials.address_error < 0) {
         char line[300];
         snprintf(
@@ -77,13 +81,16 @@ static bool has_changed(struct admission *admission)
 }
 
 int admission_begin(struct admission *admission, struct toystore *node,
-                    const struct http_config *config, char *error, size_t error_size)
+                    const struct admission_config *config, char *error, size_t error_size)
 {
     admission->node = node;
+    admission->server = config->server;
+    admission->certificate_option = config->certificate_option;
     admission->secret_file = config->secret_file ? text_path(config->secret_file) : NULL;
-    admission->certificate_file = config->certificate ? text_path(config->certificate) : NULL;
+    admission->certificate_file =
+        config->certificate_file ? text_path(config->certificate_file) : NULL;
     has_changed(admission);
-    serving = admission;
+    serving[config->server] = admission;
     return read_all(admission, error, error_size);
 }
 
@@ -100,7 +107,10 @@ void admission_reload(struct admission *admission)
     next.credentials = (struct credentials){0};
     next.password_count = 0;
     if (read_all(&next, error, sizeof error) < 0) {
-        snprintf(line, sizeof line, "%s; HTTP keeps its previous passwords and certificate", error);
+        snprintf(line, sizeof line, "%s; %s", error,
+                 admission->server == ADMISSION_S3
+                     ? "S3 keeps its previous certificate"
+                     : "HTTP keeps its previous passwords and certificate");
         node_log(admission->node, 1, line);
         free_keys(&next);
         return;
@@ -133,15 +143,12 @@ static bool client_verifies_ed25519(gnutls_session_t session)
 /* Supplies GnuTLS with the certificate chain and private key for a new connection, after reloading
  * changed files. Prefers the member certificate if the client can verify Ed25519. Returns 0, or -1
  * on failure. GnuTLS frees the returned chain and key when the connection ends. */
-int admission_certificate(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
-                          gnutls_pcert_st **ret_chain, unsigned *ret_count,
-                          gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count,
-                          gnutls_privkey_t *ret_key, unsigned *flags)
+static int supply_certificate(struct admission *admission, gnutls_session_t session,
+                              gnutls_pcert_st **ret_chain, unsigned *ret_count,
+                              gnutls_privkey_t *ret_key, unsigned *flags)
 {
-    (void)info;
-    (void)ocsp;
-    admission_reload(serving);
-    const struct credentials *credentials = &serving->credentials;
+    admission_reload(admission);
+    const struct credentials *credentials = &admission->credentials;
     /* Every ca.crt has the members' authority; only a browser needs the other one. */
     bool member = credentials->member_certificate && client_verifies_ed25519(session);
     gnutls_datum_t certificate =
@@ -150,7 +157,6 @@ int admission_certificate(gnutls_session_t session, const struct gnutls_cert_ret
     gnutls_pcert_st *chain = gnutls_malloc(CHAIN_MAX * sizeof *chain);
     unsigned count = CHAIN_MAX;
     gnutls_privkey_t private = NULL;
-    *ocsp_count = 0;
     bool listed = chain && gnutls_pcert_list_import_x509_raw(chain, &count, &certificate,
                                                              GNUTLS_X509_FMT_PEM, 0) >= 0;
     if (listed && gnutls_privkey_init(&private) >= 0 &&
@@ -167,4 +173,34 @@ int admission_certificate(gnutls_session_t session, const struct gnutls_cert_ret
         gnutls_privkey_deinit(private);
     gnutls_free(chain);
     return -1;
+}
+
+static int http_on_handshake(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
+                             gnutls_pcert_st **ret_chain, unsigned *ret_count,
+                             gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count,
+                             gnutls_privkey_t *ret_key, unsigned *flags)
+{
+    (void)info;
+    (void)ocsp;
+    *ocsp_count = 0;
+    return supply_certificate(serving[ADMISSION_HTTP], session, ret_chain, ret_count, ret_key,
+                              flags);
+}
+
+static int s3_on_handshake(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
+                           gnutls_pcert_st **ret_chain, unsigned *ret_count,
+                           gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count,
+                           gnutls_privkey_t *ret_key, unsigned *flags)
+{
+    (void)info;
+    (void)ocsp;
+    *ocsp_count = 0;
+    return supply_certificate(serving[ADMISSION_S3], session, ret_chain, ret_count, ret_key, flags);
+}
+
+gnutls_certificate_retrieve_function3 *admission_certificate(const struct admission *admission)
+{
+    if (admission->credentials.certificate == NULL)
+        return NULL;
+    return admission->server == ADMISSION_S3 ? s3_on_handshake : http_on_handshake;
 }

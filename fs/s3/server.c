@@ -145,8 +145,8 @@ static int check_options(const struct options_more *options, char *error, size_t
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.";
     const char *domain = options->s3_domain;
     size_t size = domain ? strlen(domain) : 0;
-    if (domain && options->s3 == NULL) {
-        snprintf(error, error_size, "--s3-domain needs --s3");
+    if ((domain || options->s3_cert) && options->s3 == NULL) {
+        snprintf(error, error_size, "%s needs --s3", domain ? "--s3-domain" : "--s3-cert");
         return -EINVAL;
     }
     if (domain && (size > DOMAIN_MAX || strspn(domain, letters) != size || domain[0] == '.' ||
@@ -190,16 +190,19 @@ int s3_server_start(struct toystore *node, const struct options_more *options,
     if (status < 0 || options->s3 == NULL)
         return status;
     struct s3_server *server = server_new(node, options->s3_domain);
-    struct http_config secure = {.certificate = options->http_cert};
-    struct listener_config serving = {.secure = options->http_cert != NULL,
+    struct admission_config files = {
+        .server = ADMISSION_S3,
+        .certificate_file = options->s3_cert ? options->s3_cert : options->http_cert,
+        .certificate_option = options->s3_cert ? "--s3-cert" : "--http-cert"};
+    status = listener_parse_address("--s3", options->s3, &address, error, error_size);
+    if (status == 0)
+        status = admission_begin(&server->admission, node, &files, error, error_size);
+    struct listener_config serving = {.certificate = admission_certificate(&server->admission),
                                       .memory = CONNECTION_MEMORY,
                                       .on_target = server_on_target,
                                       .on_request = server_on_request,
                                       .on_ended = server_on_ended,
                                       .arg = server};
-    status = listener_parse_address("--s3", options->s3, &address, error, error_size);
-    if (status == 0 && serving.secure)
-        status = admission_begin(&server->admission, node, &secure, error, error_size);
     if (status == 0)
         status = listener_start(&server->listener, node, &address, &serving, error, error_size);
     if (status < 0) {

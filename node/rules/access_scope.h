@@ -7,6 +7,10 @@
 
 #include "base/buf.h"
 
+/* The user name of the HTTP password that reads only metrics and health. It is no scope's name, so
+ * it gives access to no file. */
+#define ACCESS_METRICS_NAME "metrics"
+
 enum { ACCESS_SCOPE_KEY_MAX = 1000, ACCESS_SCOPE_NAME_MAX = 2 + 3 * ACCESS_SCOPE_KEY_MAX };
 
 struct access_scope {

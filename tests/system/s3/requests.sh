@@ -18,6 +18,8 @@ start_s3_cluster 1 --http 8001 --s3-domain s3.example.org
 refused "--s3 host:9000: must be [ADDR:]PORT" --s3 host:9000
 refused "Address already in use" --http 8009 --s3 "$(s3_address 1)"
 refused "--s3-domain needs --s3" --s3-domain s3.example.org
+refused "--s3-cert needs --s3" --s3-cert "$work/none"
+refused "--s3-cert $work/none" --s3 9009 --s3-cert "$work/none"
 refused "must be a host name" --s3 9009 --s3-domain http://s3.example.org
 refused "--http-cert $work/none" --s3 9009 --http-cert "$work/none"
 
