@@ -58,6 +58,10 @@ struct cli {
 /* To the node, or where none is given to that of this machine's service: `node` says which. NULL:
  * `error` says why. */
 struct remote *cli_connect(struct cli *cli, char *error, size_t error_size);
+/* Like cli_connect(), but does not wait for a node that is starting. */
+struct remote *cli_connect_once(struct cli *cli, char *error, size_t error_size);
+/* Returns true if this machine's service is enabled or has a data directory, even if it is down. */
+bool cli_machine_has_node(void);
 
 static inline struct toystore_bytes cli_key(const char *text)
 {

@@ -172,8 +172,12 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return mirror_usage_problem(cli);
     if (command->run == run_receive)
         return receive_usage_problem(cli);
+    if (command->run == run_snapshot)
+        return snapshot_usage_problem(cli);
     if (command->run == run_key)
         return key_usage_problem(cli);
+    if (secret->metrics && (!secret->http || secret->client || secret->below || secret->reads_only))
+        return "--metrics needs --http, and takes no other option";
     if ((secret->below != NULL || secret->reads_only) && secret->client == NULL && !secret->http)
         return "--below and --read-only limit a certificate or a password: add --client DIR or "
                "--http";

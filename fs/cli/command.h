@@ -43,6 +43,7 @@ struct command {
     const char *name;
     int (*run)(struct cli *cli); /* returns the exit status */
     bool offline;                /* needs no node */
+    bool changes_this_node;      /* so a mount must not stand in for the machine's node */
     struct {
         int min, max;
     } operands;

@@ -103,6 +103,7 @@ static const char *const synonyms[][2] = {
     {"rmdir", "rm"},
     {"scrub", "repair"},
     {"set", "put"},
+    {"snapshots", "history"},
     {"upload", "put"},
     {"version", "--version"},
     {"versions", "history"},

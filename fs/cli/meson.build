@@ -4,6 +4,7 @@ subdir('backup')
 subdir('mirror')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
+  'parse/key_pair.c',
   'parse/mountinfo.c',
   'parse/path.c',
   'parse/size.c',
@@ -47,6 +48,7 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'cmd/list.c',
   'cmd/losses.c',
   'cmd/lost_found.c',
+  'cmd/members.c',
   'cmd/quota.c',
   'cmd/repair.c',
   'cmd/rewrite.c',
@@ -56,6 +58,7 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'cmd/stripe.c',
   'cmd/value.c',
   'command.c',
+  'default_mount.c',
   'help.c',
   'local_path.c',
   'path_argument.c',

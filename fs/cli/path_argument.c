@@ -3,6 +3,7 @@
 #include "cli/path_argument.h"
 
 #include "cli/client/lookup.h"
+#include "cli/default_mount.h"
 #include "cli/parse/path.h"
 #include "rules/key.h"
 #include "secret/secrets.h"
@@ -185,6 +186,20 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
     else
         cli->argv[operand] = ret->key;
     return true;
+}
+
+bool path_argument_use_default_mount(struct cli *cli, struct path_argument *path)
+{
+    /* A script that waits for this machine's node must not get the answer of some mount. */
+    int found = default_mount_find(cli_machine_has_node(), &path->local, &path->identity);
+    if (found < 0)
+        cli->exit_status = EXIT_NO_QUORUM;
+    if (found > 0) {
+        path->typed = path->typed ? path->typed : path->local.mount->point; /* for messages */
+        cli->node = cli_node;
+        select_cluster(cli, path);
+    }
+    return found >= 0;
 }
 
 /* ---- checks that need a node ---- */

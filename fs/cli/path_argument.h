@@ -30,6 +30,9 @@ struct path_argument {
  * whatever the result. */
 bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
+/* For a command whose path is in no mount: selects the node and secret file of this machine's mount
+ * (default_mount.h), as if the path led into it. Changes nothing if there is no mount. */
+bool path_argument_use_default_mount(struct cli *cli, struct path_argument *path);
 /* Returns true if checking the path needs a connection to a node, even for a command that otherwise
  * needs none. */
 bool path_argument_needs_node(const struct path_argument *path);

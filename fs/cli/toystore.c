@@ -39,21 +39,48 @@ static int explain_no_connection(const struct cli *cli, const struct command *co
     return EXIT_NO_QUORUM;
 }
 
-static int run_connected(struct cli *cli, const struct command *command,
-                         const struct path_argument *path)
+/* Replaces *guard by that of the secret that `cli` now names, for the connections that follow. */
+static bool use_guard(const struct cli *cli, struct guard **guard)
 {
     char error[400];
-    struct guard *guard = NULL;
-    if (!find_guard(cli, &guard, error, sizeof error)) {
+    guard_free(*guard);
+    *guard = NULL;
+    bool found = find_guard(cli, guard, error, sizeof error);
+    if (!found)
         fprintf(stderr, "toystore: %s\n", error);
+    remote_guard(*guard);
+    return found;
+}
+
+/* Sets cli->remote, or returns an exit status. If no node answers on this machine, a mount may stand
+ * in for it. The caller frees *guard. */
+static int connect_to_node(struct cli *cli, const struct command *command,
+                           struct path_argument *path, struct guard **guard)
+{
+    char error[400];
+    if (!use_guard(cli, guard))
         return EXIT_USAGE;
-    }
-    remote_guard(guard);
     if (command->run == run_status && cli->change.wait_s > 0)
         remote_give_up_after(cli->change.wait_s * 1000);
+    if (cli->node == cli_node && !command->changes_this_node) {
+        cli->remote = cli_connect_once(cli, error, sizeof error);
+        if (cli->remote != NULL)
+            return EXIT_DONE;
+        if (!remote_refused() && !path_argument_use_default_mount(cli, path))
+            return cli->exit_status;
+        if (path->selects_node && !use_guard(cli, guard))
+            return EXIT_USAGE;
+    }
     cli->remote = cli_connect(cli, error, sizeof error);
-    if (cli->remote == NULL) {
-        int status = explain_no_connection(cli, command, path, guard != NULL, error);
+    return cli->remote != NULL ? EXIT_DONE
+                               : explain_no_connection(cli, command, path, *guard != NULL, error);
+}
+
+static int run_connected(struct cli *cli, const struct command *command, struct path_argument *path)
+{
+    struct guard *guard = NULL;
+    int status = connect_to_node(cli, command, path, &guard);
+    if (status != EXIT_DONE) {
         guard_free(guard);
         return status;
     }
@@ -62,7 +89,7 @@ static int run_connected(struct cli *cli, const struct command *command,
     bool checked = path_argument_check_cluster(cli, path) &&
                    (cli->at == NULL || snapshot_switch_to(cli, cli->at)) &&
                    path_argument_check_store(cli, path);
-    int status = checked ? command->run(cli) : cli->exit_status;
+    status = checked ? command->run(cli) : cli->exit_status;
     remote_close(cli->remote);
     guard_free(guard);
     return status;

@@ -4,10 +4,13 @@
 #include "options.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #define SERVICE_FILE "/etc/toystore/toystored.conf"
+#define SERVICE_LINK "/etc/systemd/system/multi-user.target.wants/toystored.service"
+#define SERVICE_DATA "/var/lib/toystore/node"
 const char cli_node[] = "127.0.0.1:3001";
 enum { CONNECT_MS = 200, REFUSALS_SURE = 2 };
 
@@ -31,7 +34,23 @@ static bool find_service(char *ret_node, size_t size)
     return found;
 }
 
-static struct remote *connect_once(struct cli *cli, char *error, size_t error_size)
+bool cli_machine_has_node(void)
+{
+    struct toystore_config config;
+    struct options_more more = {.file = access(SERVICE_FILE, R_OK) == 0 ? SERVICE_FILE : NULL};
+    struct stat attr;
+    char error[400];
+    toystore_config_init(&config);
+    /* A file with errors has been edited, which only a node needs. */
+    bool has_node = (more.file && options_finish(&config, &more, error, sizeof error) != 0) ||
+                    lstat(SERVICE_LINK, &attr) == 0 || config.data != NULL ||
+                    stat(SERVICE_DATA, &attr) == 0;
+    options_more_free(&more);
+    toystore_config_free(&config);
+    return has_node;
+}
+
+struct remote *cli_connect_once(struct cli *cli, char *error, size_t error_size)
 {
     static char service[300];
     struct remote *remote = remote_open(cli->node, error, error_size);
@@ -48,11 +67,11 @@ static struct remote *connect_once(struct cli *cli, char *error, size_t error_si
  * repeated: a node that is shutting down looks the same, but only once. */
 struct remote *cli_connect(struct cli *cli, char *error, size_t error_size)
 {
-    struct remote *remote = connect_once(cli, error, error_size);
+    struct remote *remote = cli_connect_once(cli, error, error_size);
     unsigned refusals = remote_refused();
     while (remote == NULL && refusals < REFUSALS_SURE && remote_left_ms() > 0) {
         nanosleep(&(struct timespec){0, CONNECT_MS * 1000000L}, NULL);
-        remote = connect_once(cli, error, error_size);
+        remote = cli_connect_once(cli, error, error_size);
         refusals = remote_refused() ? refusals + 1 : 0;
     }
     return remote;

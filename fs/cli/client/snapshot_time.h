@@ -35,6 +35,7 @@ int snapshot_take_named(const struct cli *cli, char *name, uint64_t *ret_time_us
 /* Run `toystore history`, `snapshot` and `undelete`. Each returns the exit status. */
 int run_history(struct cli *cli);
 int run_snapshot(struct cli *cli);
+const char *snapshot_usage_problem(const struct cli *cli); /* or NULL */
 int run_undelete(struct cli *cli);
 
 #endif

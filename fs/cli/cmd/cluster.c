@@ -1,6 +1,7 @@
 /* The commands that print a node's reports, and the entry points of those that change the cluster's
  * membership (change.h) or repair it (repair.h). */
 #include "cli/client/lookup.h"
+#include "cli/cmd/members.h"
 #include "cli/render.h"
 #include "cli/cmd/repair.h"
 
@@ -26,25 +27,6 @@ static enum toystore_status status_of_stat(const char *report)
     return status;
 }
 
-/* Prints the report "members", showing the state "left" as "stopped". Gossip says "left" after any
- * clean stop, which readers would take for a decommission. */
-static void print_members(const char *report)
-{
-    json_t *members = json_loads(report, 0, NULL), *member;
-    size_t index;
-    json_array_foreach(members, index, member)
-    {
-        const char *state = json_string_value(json_object_get(member, "state"));
-        if (state && strcmp(state, "left") == 0)
-            json_object_set_new(member, "state", json_string("stopped"));
-    }
-    char *text = members ? json_dumps(members, 0) : NULL;
-    if (text == NULL || !render(text))
-        puts(report);
-    free(text);
-    json_decref(members);
-}
-
 static int print_report(struct cli *cli, const char *what, const char *argument)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
@@ -52,7 +34,7 @@ static int print_report(struct cli *cli, const char *what, const char *argument)
     bool alive = remote_report(cli->remote, what, slice_str(argument), &status, &text);
     bool answered = alive && status == TOYSTORE_OK;
     if (answered && !cli->json && strcmp(what, "members") == 0)
-        print_members(text);
+        members_print(text);
     else if (answered && (cli->json || !render(text)))
         puts(text);
     if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {

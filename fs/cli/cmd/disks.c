@@ -2,6 +2,7 @@
  * it asks directly. `toystore disks drain NODE PATH` empties a disk, and follows the progress. */
 #include "cli/backup/progress.h"
 #include "cli/cli.h"
+#include "cli/parse/size.h"
 #include "cli/render.h"
 
 #include <jansson.h>
@@ -78,12 +79,8 @@ static json_t *ask_disks(struct remote *remote, const json_t *member)
 
 static json_t *size_cell(json_int_t bytes)
 {
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    double size = (double)bytes;
-    size_t unit = 0;
-    for (; size >= 1024 && unit + 1 < ARRAY_COUNT(units); unit++)
-        size /= 1024;
-    return json_sprintf(unit == 0 ? "%.0f %s" : "%.1f %s", size, units[unit]);
+    char text[SIZE_TEXT_SIZE];
+    return json_string(size_format((uint64_t)bytes, text));
 }
 
 static json_t *scrub_cell(const json_t *disk)

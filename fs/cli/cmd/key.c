@@ -1,6 +1,7 @@
 /* The command key: adds, lists and revokes the access keys of the S3 endpoint. All keys are in one
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
 #include "cli/client/lookup.h"
+#include "cli/parse/key_pair.h"
 #include "s3/auth/access_keys.h"
 #include "fs/core/store/keys.h"
 
@@ -11,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { TRIES_MAX = 100, ID_SIZE = 20, SECRET_SIZE = 40, INPUT_MAX = 400 };
+enum { TRIES_MAX = 100, ID_SIZE = 20, SECRET_SIZE = 40 };
 
 /* ---- the record ---- */
 
@@ -214,25 +215,24 @@ static bool generate(char *text, size_t size, const char alphabet[32])
     return true;
 }
 
-/* Reads an existing access key ID and secret key into `key`: two words from standard input or, if
- * that is a terminal or empty, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Neither source shows up
- * in the list of processes. Returns false if the input is missing or malformed. */
-static bool import(char input[INPUT_MAX + 1], struct s3_access_key *key)
+/* Reads an existing access key ID and secret key into `key`: from standard input, with `pair` as
+ * their storage, or, if that is a terminal or empty, from AWS_ACCESS_KEY_ID and
+ * AWS_SECRET_ACCESS_KEY. Neither source shows up in the list of processes. Returns what is wrong
+ * with the input, or NULL. */
+static const char *import(struct key_pair *pair, struct s3_access_key *key)
 {
-    static const char blanks[] = " \t\r\n";
-    size_t size = isatty(STDIN_FILENO) ? 0 : fread(input, 1, INPUT_MAX, stdin);
-    char *rest;
-    input[size] = '\0';
-    if (size == 0) {
-        key->id = getenv("AWS_ACCESS_KEY_ID");
-        key->secret = getenv("AWS_SECRET_ACCESS_KEY");
-        return key->id && key->secret;
-    }
-    if (size == INPUT_MAX || strlen(input) != size)
-        return false;
-    key->id = strtok_r(input, blanks, &rest);
-    key->secret = strtok_r(NULL, blanks, &rest);
-    return key->id && key->secret && strtok_r(NULL, blanks, &rest) == NULL;
+    static char input[KEY_PAIR_INPUT_MAX + 1];
+    size_t size = isatty(STDIN_FILENO) ? 0 : fread(input, 1, sizeof input, stdin);
+    key->id = size > 0 ? pair->id : getenv("AWS_ACCESS_KEY_ID");
+    key->secret = size > 0 ? pair->secret : getenv("AWS_SECRET_ACCESS_KEY");
+    if (ferror(stdin) && errno != EBADF)
+        return "cannot read standard input; redirect it from the file that has the keys";
+    if (size > 0)
+        return key_pair_parse(slice_of(input, size), pair);
+    return key->id && key->secret
+               ? NULL
+               : "--import needs the access key and the secret key on standard input, or in "
+                 "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
 }
 
 static void warn_unless_directory(struct cli *cli, const char *below)
@@ -258,7 +258,8 @@ static void print_added(const struct cli *cli, const struct s3_access_key *key)
 
 static int add_key(struct cli *cli)
 {
-    char id[ID_SIZE + 1] = "TS", secret[SECRET_SIZE + 1], input[INPUT_MAX + 1];
+    char id[ID_SIZE + 1] = "TS", secret[SECRET_SIZE + 1];
+    struct key_pair imported;
     struct s3_access_key key = {.name = cli->argv[2],
                                 .id = id,
                                 .secret = secret,
@@ -268,13 +269,12 @@ static int add_key(struct cli *cli)
     const char *problem = NULL;
     if (cli->secret.below && key.below[0] == '\0')
         problem = "--below takes a directory other than the root; omit it for the whole store";
-    else if (cli->import && !import(input, &key))
-        problem = "--import needs the access key and the secret key as two words on standard "
-                  "input, or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
-    else if (!cli->import && !(generate(id + 2, ID_SIZE - 2, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") &&
-                               generate(secret, SECRET_SIZE, "abcdefghijklmnopqrstuvwxyz234567")))
+    else if (cli->import)
+        problem = import(&imported, &key);
+    else if (!generate(id + 2, ID_SIZE - 2, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") ||
+             !generate(secret, SECRET_SIZE, "abcdefghijklmnopqrstuvwxyz234567"))
         return cli_complain("key add", "cannot get random numbers from the kernel");
-    else
+    if (problem == NULL)
         problem = s3_access_key_check(&key);
     if (problem) {
         cli_complain("key add", problem);

@@ -1,6 +1,6 @@
 /* secret: `toystore secret` generates a cluster secret, a client certificate that allows only the
  * client methods, or the HTTP password. A certificate or password can be read-only, or limited to
- * one directory. */
+ * one directory; a password also to metrics and health. */
 #include "cli/cmd/secret.h"
 
 #include "cli/cli.h"
@@ -112,6 +112,8 @@ static int issue_credentials(const struct secrets *secrets, const struct secret_
     struct buf name = {0};
     bool limited = wanted->below || wanted->reads_only;
     int status = EXIT_USAGE;
+    if (wanted->metrics)
+        return print_password(secrets, ACCESS_METRICS_NAME);
     if (!limited || scope_name(wanted, &name)) {
         const char *right = limited ? (const char *)buf_slice(&name).data : NULL;
         status = wanted->http                                   ? print_password(secrets, right)

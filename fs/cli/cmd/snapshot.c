@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <unistd.h>
 
 enum {
@@ -230,6 +231,26 @@ int snapshot_take_named(const struct cli *cli, char *name, uint64_t *ret_time_us
     taker.argc = ARRAY_COUNT(argv);
     taker.argv = argv;
     return take_named(&taker, ret_time_us, text);
+}
+
+const char *snapshot_usage_problem(const struct cli *cli)
+{
+    static const char lists[] =
+        "this word is no snapshot name; toystore history lists the snapshots";
+    static const char releases[] =
+        "this word is no snapshot name; toystore snapshot --release NAME removes a snapshot";
+    static const char creates[] =
+        "this word is no snapshot name; toystore snapshot NAME creates a snapshot";
+    /* Subcommands of other tools. As names, they would keep deleted data for ever, unnoticed. */
+    static const char *const verbs[][2] = {
+        {"list", lists},       {"ls", lists},        {"show", lists},   {"status", lists},
+        {"info", lists},       {"rm", releases},     {"del", releases}, {"delete", releases},
+        {"destroy", releases}, {"remove", releases}, {"add", creates},  {"create", creates},
+        {"help", creates}};
+    for (size_t i = 0; i < ARRAY_COUNT(verbs) && !cli->release; i++)
+        if (strcasecmp(cli->argv[1], verbs[i][0]) == 0)
+            return verbs[i][1];
+    return NULL;
 }
 
 int run_snapshot(struct cli *cli)

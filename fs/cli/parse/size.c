@@ -1,7 +1,10 @@
 /* The size parser. It uses integers only, so every 64-bit size is read exactly. */
 #include "cli/parse/size.h"
 
+#include "base/base.h"
+
 #include <ctype.h>
+#include <stdio.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
@@ -76,4 +79,15 @@ const char *size_parse(const char *text, uint64_t *ret)
 const char *size_parse_count(const char *text, uint64_t *ret)
 {
     return parse(text, false, ret);
+}
+
+const char *size_format(uint64_t bytes, char ret[SIZE_TEXT_SIZE])
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    double size = (double)bytes;
+    size_t unit = 0;
+    for (; size >= 1024 && unit + 1 < ARRAY_COUNT(units); unit++)
+        size /= 1024;
+    snprintf(ret, SIZE_TEXT_SIZE, unit == 0 ? "%.0f %s" : "%.1f %s", size, units[unit]);
+    return ret;
 }

@@ -14,4 +14,8 @@ const char *size_parse(const char *text, uint64_t *ret);
 /* Like size_parse(), for a number of things: units that end in B are refused. */
 const char *size_parse_count(const char *text, uint64_t *ret);
 
+enum { SIZE_TEXT_SIZE = 16 };
+/* Writes a size for people to read, such as "512 B" or "7.3 TiB", and returns `ret`. */
+const char *size_format(uint64_t bytes, char ret[SIZE_TEXT_SIZE]);
+
 #endif

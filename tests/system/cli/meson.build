@@ -5,6 +5,7 @@ endforeach
 
 cli_tests = [
   'bad_options',
+  'client_machine',
   'command_line',
   'completion',
   'disks_command',

@@ -25,7 +25,7 @@ done
 ends_with 2 add x --import <<<"only-one-word"
 ends_with 2 add x --import <<<"OLDKEY short"
 ends_with 1 add twice --import </dev/null # the environment has admin's key
-ends_with 0 add old --import <<<$'minioadmin\nold/secret+key='
+ends_with 0 add old --import <<<$'AWS_ACCESS_KEY_ID=minioadmin\r\nAWS_SECRET_ACCESS_KEY="old/secret+key="'
 AWS_ACCESS_KEY_ID=minioadmin AWS_SECRET_ACCESS_KEY=old/secret+key= s3 3 GET / >/dev/null ||
     fail "an imported key does not work"
 ends_with 0 add early --below later
