@@ -10,6 +10,8 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
 #include <unistd.h>
 
 static int numeric(const struct sockaddr *socket, socklen_t size, char ret[HOST_SIZE_MAX])
@@ -38,7 +40,37 @@ static bool is_placeholder(const struct sockaddr *address)
     return address->sa_family == AF_INET && v4->sin_addr.s_addr == htonl(0x7f000101);
 }
 
+/* A loopback or link-local address, which machines on other links cannot reach. */
+static bool is_local_only(const struct sockaddr *address)
+{
+    const void *raw = address;
+    const struct sockaddr_in *v4 = raw;
+    const struct sockaddr_in6 *v6 = raw;
+    if (address->sa_family == AF_INET)
+        return ntohl(v4->sin_addr.s_addr) >> 24 == 127 ||
+               ntohl(v4->sin_addr.s_addr) >> 16 == 0xa9fe;
+    return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) || IN6_IS_ADDR_LINKLOCAL(&v6->sin6_addr);
+}
+
 /* ---- the address of this machine ---- */
+
+/* Returns true if `host` is this machine's host name, with or without a domain. */
+static bool is_own_name(const char *host)
+{
+    char own[256] = "";
+    size_t size = gethostname(own, sizeof own - 1) == 0 ? strcspn(own, ".") : 0;
+    return size > 0 && strcspn(host, ".") == size && strncasecmp(host, own, size) == 0 &&
+           strcmp(host, "localhost") != 0;
+}
+
+static int no_own_address(const char *name, char *error, size_t error_size)
+{
+    snprintf(error, error_size,
+             "%.100s is this machine, which has no network address yet. To use it without a "
+             "network, give --host 127.0.0.1",
+             name);
+    return HOST_NOT_YET;
+}
 
 /* The interface of the default route of IPv4; "": there is none. */
 static void find_default_interface(char ret[IF_NAMESIZE])
@@ -102,8 +134,11 @@ static int from_option(const char *option, const char *host, struct host_found *
         wrong = numeric(chosen->ai_addr, chosen->ai_addrlen, ret->host);
     if (found != NULL)
         freeaddrinfo(found);
-    if (wrong == 0 && placeholder && strcmp(host, ret->host) != 0 && own_address(ret->host))
+    if (wrong == 0 && placeholder && strcmp(host, ret->host) != 0) {
+        if (!own_address(ret->host))
+            return no_own_address(host, error, error_size);
         snprintf(ret->here, sizeof ret->here, PLACEHOLDER);
+    }
     if (wrong != 0)
         snprintf(error, error_size, "--%s %.100s: %s", option, host, gai_strerror(wrong));
     return wrong == 0 ? 0 : -EADDRNOTAVAIL;
@@ -111,26 +146,27 @@ static int from_option(const char *option, const char *host, struct host_found *
 
 /* ---- by the seeds ---- */
 
-/* Connecting a datagram socket sends nothing, but chooses the source address. */
+/* Finds the address from which this machine reaches `to`. Connecting a datagram socket sends
+ * nothing, but chooses the source address. While an interface has a route and no usable address,
+ * the kernel chooses one that the seed could not answer; that counts as no route. */
 static bool source_towards(const struct addrinfo *to, char ret[HOST_SIZE_MAX])
 {
-    struct sockaddr_storage own;
+    struct sockaddr_storage own = {0};
     socklen_t size = sizeof own;
     int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
     void *raw = &own;
     bool known = connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
-                 getsockname(fd, raw, &size) == 0 && numeric(raw, size, ret) == 0;
+                 getsockname(fd, raw, &size) == 0 && !is_any(raw) &&
+                 (!is_local_only(raw) || is_local_only(to->ai_addr) || is_any(to->ai_addr)) &&
+                 numeric(raw, size, ret) == 0;
     close(fd);
     return known;
 }
 
-/* The address from which the seed is reached. False: it has none yet, or is this very machine by
- * its name, which is noted. */
-static bool from_seed(const char *seed, struct host_found *ret)
+unsigned host_split_seed(const char *seed, char *host, size_t host_size)
 {
-    char host[300];
     const char *colon = strrchr(seed, ':');
     bool bracket = seed[0] == '[';
     bool has_port =
@@ -140,19 +176,67 @@ static bool from_seed(const char *seed, struct host_found *ret)
         seed++;
         size -= 2;
     }
-    snprintf(host, sizeof host, "%.*s", (int)size, seed);
+    snprintf(host, host_size, "%.*s", (int)size, seed);
+    return has_port ? (unsigned)strtoul(colon + 1, NULL, 10) : 0;
+}
+
+/* What a seed shows about this machine's address. */
+enum seed_route {
+    SEED_REACHED,     /* the source address is known */
+    SEED_PLACEHOLDER, /* the seed is this machine, by a name that means 127.0.1.1 */
+    SEED_OWN_NAME,    /* the seed is this machine's name, and the source is a loopback address */
+    SEED_UNRESOLVED,
+    SEED_NO_ROUTE,
+};
+
+/* Writes the source address to `ret` for SEED_REACHED and SEED_OWN_NAME. */
+static enum seed_route route_to_seed(const char *seed, char ret[HOST_SIZE_MAX])
+{
+    char host[300];
+    host_split_seed(seed, host, sizeof host);
     struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *found = NULL;
-    bool known = false;
+    enum seed_route route = SEED_NO_ROUTE;
     if (getaddrinfo(host, "9", &hints, &found) != 0)
-        return false;
-    for (const struct addrinfo *one = found; one && !known; one = one->ai_next) {
+        return SEED_UNRESOLVED;
+    for (const struct addrinfo *one = found; one && route != SEED_REACHED; one = one->ai_next) {
         if (is_placeholder(one->ai_addr) && strcmp(host, PLACEHOLDER) != 0)
-            snprintf(ret->here, sizeof ret->here, "127.0.0.1");
-        else
-            known = source_towards(one, ret->host);
+            route = SEED_PLACEHOLDER;
+        else if (route != SEED_OWN_NAME && source_towards(one, ret))
+            route = is_local_only(one->ai_addr) && is_own_name(host) ? SEED_OWN_NAME : SEED_REACHED;
     }
     freeaddrinfo(found);
-    return known;
+    return route;
+}
+
+/* Takes the address from which the first reachable seed is reached. A seed that is this machine by
+ * name shows nothing about the network, so it decides only if every seed is such a one. */
+static int find_by_seeds(const struct toystore_config *config, struct host_found *ret, char *error,
+                         size_t error_size)
+{
+    bool is_waiting = false, has_placeholder = false;
+    for (unsigned i = 0; i < config->seed_count; i++) {
+        enum seed_route route = route_to_seed(config->seeds[i], ret->host);
+        if (route == SEED_REACHED)
+            return 0;
+        if (route == SEED_PLACEHOLDER || route == SEED_OWN_NAME) {
+            has_placeholder = has_placeholder || route == SEED_PLACEHOLDER;
+            snprintf(ret->here, sizeof ret->here, "127.0.0.1");
+        } else if (!is_waiting) {
+            is_waiting = true;
+            snprintf(error, error_size,
+                     "seed %.100s: %s, so this machine's own address is unknown. Check the %s, or "
+                     "give the address with --host",
+                     config->seeds[i],
+                     route == SEED_UNRESOLVED ? "no such host is known yet" : "no route to it yet",
+                     route == SEED_UNRESOLVED ? "name and the name service" : "network");
+        }
+    }
+    if (is_waiting)
+        return HOST_NOT_YET;
+    if (has_placeholder)
+        return own_address(ret->host) ? 0 : no_own_address("the seed", error, error_size);
+    ret->here[0] = 0;
+    return 0;
 }
 
 /* Without --advertise: one address serves for everything. */
@@ -160,15 +244,8 @@ static int find_single(const struct toystore_config *config, struct host_found *
                        size_t error_size)
 {
     bool any;
-    if (!option_given(config, OPTION_host)) {
-        for (unsigned i = 0; i < config->seed_count; i++) {
-            if (from_seed(config->seeds[i], ret))
-                return 0;
-        }
-        if (ret->here[0] && own_address(ret->host))
-            return 0;
-        ret->here[0] = 0;
-    }
+    if (!option_given(config, OPTION_host) && config->seed_count > 0)
+        return find_by_seeds(config, ret, error, error_size);
     int status = from_option("host", config->host, ret, &any, error, error_size);
     if (status < 0 || !any)
         return status;

@@ -398,7 +398,7 @@ node_sources = files(
   'node.c',
   'secret_file.c',
   )
-toystored_sources = files('sd_notify.c', 'toystored.c')
+toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c')
 toystore_map = files('libtoystore.map')
 install_headers('../include/toystore/options.def', '../include/toystore/status.def',
   '../include/toystore/store.h', '../include/toystore/toystore.h', subdir: 'toystore')

@@ -1,5 +1,7 @@
 /* toystored: a storing node as a process: options in, log lines out, a clean stop on SIGTERM. As a
  * service it also tells systemd when the node serves, and what the node waits for. */
+#include "host.h"
+#include "host_watch.h"
 #include "sd_notify.h"
 #include "options.h"
 #include "process.h"
@@ -24,9 +26,17 @@
 static struct toystore *running; /* for the signal handler */
 static bool service;             /* systemd has started this process, and is told how it is */
 
-static void on_signal(int signal)
+static volatile sig_atomic_t is_told_to_stop;
+
+static void on_signal_without_node(int signal)
 {
     (void)signal;
+    is_told_to_stop = 1;
+}
+
+static void on_signal(int signal)
+{
+    on_signal_without_node(signal);
     toystore_stop(running);
     notify_send("STOPPING=1\nSTATUS=Answering the requests under way, then leaving");
 }
@@ -126,7 +136,6 @@ static void *tell_ready(void *node)
 static int run_service(struct toystore *node)
 {
     pthread_t teller;
-    atomic_store(&serving, false);
     int status = -pthread_create(&teller, NULL, tell_ready, node);
     if (status != 0)
         return status;
@@ -137,17 +146,65 @@ static int run_service(struct toystore *node)
 
 /* ---- the node ---- */
 
-enum { DAMAGED = -1, SOON_S = 60 };
+enum { DAMAGED = -1, READDRESSED = -2, SOON_S = 60 };
+
+static void warn(const char *what, const char *detail)
+{
+    char line[1100];
+    snprintf(line, sizeof line, "%s: %s", what, detail);
+    if (service)
+        log_to_journal(NULL, 1, line);
+    else
+        fprintf(stderr, "toystored: warning: %s\n", line);
+}
+
+static void handle_stop_signals(void (*handler)(int))
+{
+    struct sigaction action = {.sa_handler = handler};
+    sigaction(SIGTERM, &action, NULL);
+    sigaction(SIGINT, &action, NULL);
+}
+
+/* Creates the node in `running` as soon as its address is known. Returns HOST_NOT_YET only after a
+ * signal to stop. */
+static int create_node(const struct toystore_config *config, const struct options_more *more,
+                       struct host_watch *watch, char *error, size_t error_size)
+{
+    char logged[1000] = "";
+    atomic_store(&serving, false);
+    for (;;) {
+        host_watch_init(watch, config, more);
+        int status = node_new(config, more, &running, error, error_size);
+        if (status != HOST_NOT_YET)
+            return status;
+        handle_stop_signals(on_signal_without_node);
+        if (strcmp(error, logged) != 0)
+            warn("waiting for the network", error);
+        snprintf(logged, sizeof logged, "%s", error);
+        if (!is_told_to_stop)
+            sleep(1);
+        if (is_told_to_stop)
+            return HOST_NOT_YET;
+    }
+}
+
+static void on_better_address(void *node, const char *address)
+{
+    warn("restarting on this machine's new address", address);
+    toystore_stop(node);
+}
 
 /* DAMAGED: what was read or written of the store turned out to be so, and opening it again saves
- * what can be saved. */
+ * what can be saved. READDRESSED: the node must start again on another address. */
 static int run(const struct toystore_config *config, const struct options_more *more)
 {
     struct http *http = NULL;
     struct s3_server *s3 = NULL;
     char error[1000] = "";
-    if (node_new(config, more, &running, error, sizeof error) != 0)
-        return fail(error, 1);
+    struct host_watch watch;
+    int created = create_node(config, more, &watch, error, sizeof error);
+    if (created != 0)
+        return created == HOST_NOT_YET ? 0 : fail(error, 1);
     int status = more->secret_file
                      ? toystore_secret_file(running, more->secret_file, error, sizeof error)
                      : 0;
@@ -161,22 +218,25 @@ static int run(const struct toystore_config *config, const struct options_more *
         /* An address may be free, or there, at the next start. */
         return fail(error, status == -EADDRINUSE || status == -EADDRNOTAVAIL ? 1 : 2);
     }
-    struct sigaction action = {.sa_handler = on_signal};
-    sigaction(SIGTERM, &action, NULL);
-    sigaction(SIGINT, &action, NULL);
+    handle_stop_signals(on_signal);
+    if (is_told_to_stop)
+        toystore_stop(running);
     signal(SIGPIPE, SIG_IGN);
-    status = service ? run_service(running) : toystore_run(running);
+    status = host_watch_start(&watch, on_better_address, running);
+    if (status == 0)
+        status = service ? run_service(running) : toystore_run(running);
+    bool is_readdressed = host_watch_stop(&watch);
     if (status != 0) {
         const char *reason = toystore_stop_reason(running);
         fail(reason[0] ? reason : strerror(-status), 1);
     }
     struct toystore *node = running;
-    action.sa_handler = SIG_IGN;
-    sigaction(SIGTERM, &action, NULL);
-    sigaction(SIGINT, &action, NULL);
+    handle_stop_signals(on_signal_without_node);
     toystore_free(node);
     s3_server_free(s3);
     http_free(http);
+    if (status == 0 && is_readdressed && !is_told_to_stop)
+        return READDRESSED;
     return status == -EUCLEAN ? DAMAGED : status != 0;
 }
 
@@ -197,6 +257,8 @@ static int run_on(const struct toystore_config *config, const struct options_mor
     for (bool in_vain = false;;) {
         time_t began = time(NULL);
         int status = run(config, more);
+        if (status == READDRESSED)
+            continue;
         bool soon = time(NULL) - began < SOON_S;
         if (status != DAMAGED || (soon && in_vain))
             return status == DAMAGED ? 1 : status;
