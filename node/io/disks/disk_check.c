@@ -92,14 +92,18 @@ static int test_write(struct disk_check *check, int dir)
     return error_is_lack_of_space(status) ? 0 : status;
 }
 
+static bool is_btrfs(int dir)
+{
+    struct statfs kind;
+    return fstatfs(dir, &kind) == 0 && (uint32_t)kind.f_type == BTRFS_SUPER_MAGIC;
+}
+
 /* Identifies the file system whose space the directory uses. Each Btrfs subvolume has a device
  * number of its own, so there the file system's UUID is taken. */
 static uint64_t identify_file_system(int dir, const struct stat *directory)
 {
-    struct statfs kind;
     struct btrfs_ioctl_fs_info_args btrfs = {0};
-    if (fstatfs(dir, &kind) == 0 && (uint32_t)kind.f_type == BTRFS_SUPER_MAGIC &&
-        ioctl(dir, BTRFS_IOC_FS_INFO, &btrfs) == 0)
+    if (is_btrfs(dir) && ioctl(dir, BTRFS_IOC_FS_INFO, &btrfs) == 0)
         return hash64(slice_of(btrfs.fsid, sizeof btrfs.fsid));
     return directory->st_dev;
 }
@@ -174,6 +178,7 @@ static enum check_result check_directory(struct disk_check *check, int dir)
         return fail(check, CHECKED_UNREADABLE, status);
     check->device = identify_file_system(dir, &directory);
     check->inode = directory.st_ino;
+    check->frees_whole_extents = is_btrfs(dir);
     status = read_label(check, dir);
     if (status == -ENOENT)
         return in_use ? CHECKED_UNMOUNTED : check_unlabelled(check, dir);

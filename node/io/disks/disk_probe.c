@@ -91,6 +91,22 @@ void disk_fail(struct disk *disk, enum disk_health at_best, const char *what, in
     }
 }
 
+static const char *remedy_for(int error)
+{
+    if (error == -EACCES)
+        return ". Mount the disk, and chown it to the node's user";
+    if (error == -EROFS)
+        return ". Check the mount; the service needs ReadWritePaths=, see toystored(8)";
+    return "";
+}
+
+/* Returns true for the errors of a dead device, which no change of the options would cure. */
+static bool is_device_error(int error)
+{
+    return error == -EIO || error == -ENXIO || error == -ENODEV || error == -ENOTCONN ||
+           error == -EUCLEAN || error == -EBADMSG;
+}
+
 static void describe(const struct disk_check *check, char *text, size_t size)
 {
     static const char unmounted[] = "it is not mounted, or has lost its file DISK. Mount it; or, "
@@ -109,8 +125,8 @@ static void describe(const struct disk_check *check, char *text, size_t size)
                  "that node's --data, or empty it",
                  check->found.node, (unsigned long long)check->found.owner, check->found.cluster);
     else
-        snprintf(text, size, "%s%s%s", texts[check->result], check->error < 0 ? ": " : "",
-                 check->error < 0 ? strerror(-check->error) : "");
+        snprintf(text, size, "%s%s%s%s", texts[check->result], check->error < 0 ? ": " : "",
+                 check->error < 0 ? strerror(-check->error) : "", remedy_for(check->error));
 }
 
 static void log_label_command(struct disk *disk)
@@ -131,14 +147,18 @@ static void check_failed(struct disk *disk, const struct disk_check *check)
     struct packs *packs = disk->packs;
     char text[320];
     describe(check, text, sizeof text);
-    bool is_mistake = check->is_fresh || check->result == CHECKED_FOREIGN ||
-                      check->result == CHECKED_LOCKED || check->result == CHECKED_TOO_NEW;
+    bool is_mistake = (check->is_fresh && !is_device_error(check->error)) ||
+                      check->result == CHECKED_FOREIGN || check->result == CHECKED_LOCKED ||
+                      check->result == CHECKED_TOO_NEW;
     if (packs->state == PACKS_STARTING && is_mistake) {
         packs->refusal = check->error < 0 ? check->error : -EPROTO;
         snprintf(packs->refusal_text, sizeof packs->refusal_text, "--disk %s: %s", disk->path,
                  text);
         return;
     }
+    /* Once this device is unmounted, the empty directory below it must not become a disk. */
+    if (disk->option == OPTION_FRESH && is_device_error(check->error))
+        disk->option = OPTION_KNOWN;
     bool is_news = strncmp(text, disk->problem, sizeof disk->problem - 1) != 0;
     bool is_readable =
         check->result == CHECKED_UNWRITABLE &&
@@ -225,6 +245,7 @@ static void go_online(struct disk *at, struct disk_check *check)
     disk->space = check->space;
     disk->can_read_cached = check->can_read_cached;
     disk->cannot_punch = check->cannot_punch;
+    disk->frees_whole_extents = check->frees_whole_extents;
     audit_restart(disk);
     audit_patrol(disk);
     disk_advance(disk);

@@ -146,6 +146,11 @@ int pack_write_body(const struct pack_name *name, int fd, uint32_t offset, struc
     return transfer(pwritev, fd, parts, offset);
 }
 
+int pack_end_extent(int fd, uint32_t offset, uint32_t span)
+{
+    return sync_file_range(fd, offset, span, SYNC_FILE_RANGE_WRITE) == 0 ? 0 : -errno;
+}
+
 static int verify(const uint8_t *bytes, uint64_t seed, struct slice key, const struct blob *body)
 {
     struct pack_header header;

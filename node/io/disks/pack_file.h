@@ -81,6 +81,10 @@ int pack_punch(int fd, struct pack_range range);
 bool pack_has_data(int fd, struct pack_range range);
 /* Tests whether the file system can punch holes, by trying it on the empty file `fd`. */
 bool pack_can_punch(int fd);
+/* Starts the writeback of a body that was just written, so that it shares no extent with the next.
+ * Btrfs frees an extent only when all of it is punched, and would merge up to 128 MiB of bodies
+ * into one. May block. Returns 0 or a negative errno. */
+int pack_end_extent(int fd, uint32_t offset, uint32_t span);
 
 /* Scans a range of the pack file, and calls `found` for each intact body that starts in it. */
 void pack_search(const struct pack_name *name, int fd, struct pack_range range,

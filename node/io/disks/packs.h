@@ -189,7 +189,7 @@ struct disk {
     int tidy_error;
     uint64_t tidy_generation; /* the oldest among the ranges of the running chore */
     size_t tickets;
-    bool can_read_cached, cannot_punch, writes_slowly;
+    bool can_read_cached, cannot_punch, frees_whole_extents, writes_slowly;
     struct write_health write_health;
     bool syncs_each_write; /* see the invariants */
     uint64_t device;       /* identifies the file system whose space it uses */

@@ -30,6 +30,7 @@ struct write_job {
     struct slice bytes;
     uint64_t reserve;
     bool leaves_share; /* of the disk free, for clients */
+    bool ends_extent;
     struct pack_watch watch;
 
     int status;
@@ -103,6 +104,8 @@ static int write_body(struct write_job *write)
     write->refused = false;
     status = pack_write_body(&write->name, write->file->fd, write->staged.place.offset,
                              blob_slice(write->key), write->bytes);
+    if (status == 0 && write->ends_extent)
+        status = pack_end_extent(write->file->fd, write->staged.place.offset, write->staged.span);
     write->watch.after = pack_stamp_of(write->file->fd);
     write->space.available -= write->staged.span;
     write->space.used += write->staged.span;
@@ -247,6 +250,7 @@ static void write_begin(struct request *request, struct disk *disk)
         .key = blob_ref(request->key),
         .body = blob_ref(request->body),
         .bytes = request->bytes,
+        .ends_extent = disk->frees_whole_extents,
         .watch = pack_watch_change(pack),
         .reserve = disk_reserve(disk) / (request->uses_reserve ? 4 : 1),
         .leaves_share = (request->flags & (BODY_BACKGROUND | BODY_REPLACES)) == BODY_BACKGROUND};
@@ -257,7 +261,7 @@ static void write_begin(struct request *request, struct disk *disk)
     list_push_back(&disk->writes, &request->link);
     /* A punch holds the file's lock while it waits for the disk. */
     if (disk->number == DATA_DISK && priority_of(request) == JOB_CLIENT && !disk->writes_slowly &&
-        !pack->tidying && lane_jobs(disk->lanes[LANE_WRITE]) == 0) {
+        !write->ends_extent && !pack->tidying && lane_jobs(disk->lanes[LANE_WRITE]) == 0) {
         write_run(&write->job);
         write_finish(write);
     } else {
