@@ -135,9 +135,11 @@ mount_sources = files(
   'mount/notify/replay_ops.c',
   'mount/past_view.c',
   'mount/point.c',
+  'mount/ports.c',
   'mount/remount.c',
   'mount/snapshot_fs.c',
   'mount/subdir.c',
+  'mount/supervision.c',
   'mount/watchdog.c',
   )
 mount_toystore = executable('mount.toystore', mount_sources,

@@ -202,6 +202,10 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
         options->small_numbers = word[5] == '3';
         return 0;
     }
+    if (strcmp(word, "retry") == 0) {
+        options->retries = true;
+        return 0;
+    }
     if (take_locks(options, word))
         return 0;
     if (strcmp(word, "cache=none") == 0 || strcmp(word, "cache=lease") == 0) {
@@ -290,7 +294,7 @@ static void usage(void)
         "                              noexec, noatime, allow_other, noallow_other, acl, export,\n"
         "                              delegate, inode32, timeout=SECONDS (30), cache=lease|none,\n"
         "                              notify=on|off, locks=cluster|local|none, conflicts=show,\n"
-        "                              and the options below as name=value\n"
+        "                              retry, and the options below as name=value\n"
         "  --root DIR                  mount only this directory of the store (needs root)\n");
     options_help(print_line);
     puts("  --help, --version\n\nSee mount.toystore(8).");
@@ -411,6 +415,11 @@ enum parse_result mount_options_parse(struct mount_options *options, int argc, c
     }
     if (options->mountpoint == NULL || options->mountpoint[0] == 0) {
         snprintf(error, error_size, "a mount point is missing; see mount.toystore --help");
+        return PARSE_WRONG;
+    }
+    if (options->retries && options->foreground) {
+        snprintf(error, error_size,
+                 "-o retry does not work with -f or -d; let the supervisor start the mount again");
         return PARSE_WRONG;
     }
     if (options->source && take_source(options, error, error_size) < 0)

@@ -27,6 +27,7 @@ struct mount_options {
     bool small_numbers; /* inode32 */
     bool exports;
     bool delegates;
+    bool retries;
     bool deaf;        /* notify=off */
     bool no_symlinks; /* nosymfollow */
     bool read_only;

@@ -12,10 +12,13 @@
 #include "mount/mount_table.h"
 #include "mount/namespace.h"
 #include "mount/point.h"
+#include "mount/ports.h"
 #include "mount/proc.h"
 #include "mount/fuse/session.h"
 #include "mount/subdir.h"
+#include "mount/supervision.h"
 
+#include "host.h"
 #include "process.h"
 #include "secret/secrets.h"
 
@@ -31,7 +34,7 @@
 
 enum { EXIT_USAGE = 1, EXIT_FAILED = 32 }; /* mount(8) */
 
-enum { START_POLL_MS = 100, REFUSED_MS = 2000, END_GRACE_S = 40 };
+enum { START_POLL_MS = 100, REFUSED_MS = 2000, ADDRESS_POLL_MS = 500, END_GRACE_S = 40 };
 
 struct mount {
     struct mount_options options;
@@ -39,6 +42,7 @@ struct mount {
     char *mountpoint, *fuse_options, *secret_file;
     int namespace;
     struct toystore *node;
+    struct mount_ports ports;
     struct session *session;
     struct mount_losses *losses;
     struct http *http;
@@ -186,13 +190,43 @@ static int wait_ready(struct mount *mount, const sigset_t *signals, char *refusa
     }
 }
 
+/* Waits up to the mount's timeout for the network and the name service. */
+static int wait_for_address(struct mount *mount, const sigset_t *signals, struct host_found *ret,
+                            char *error, size_t error_size)
+{
+    const struct mount_options *options = &mount->options;
+    const struct timespec pause = {.tv_nsec = ADDRESS_POLL_MS * 1000000L};
+    struct timespec began, now;
+    clock_gettime(CLOCK_MONOTONIC, &began);
+    for (bool is_first = true;; is_first = false) {
+        int result = host_find(&options->config, &options->more, ret, error, error_size);
+        clock_gettime(CLOCK_MONOTONIC, &now);
+        if (result != HOST_NOT_YET || now.tv_sec - began.tv_sec > (time_t)options->timeout_s)
+            return result;
+        if (is_first) {
+            char line[1100];
+            snprintf(line, sizeof line, "waiting for a seed and the network: %s", error);
+            log_line(mount, 1, line);
+        }
+        if (sigtimedwait(signals, NULL, &pause) > 0 || background_abandoned(&mount->background)) {
+            snprintf(error, error_size, "interrupted before the file system was mounted");
+            return -EINTR;
+        }
+    }
+}
+
 static int start_node(struct mount *mount, const sigset_t *signals, char *error, size_t error_size)
 {
     struct toystore_config *config = &mount->options.config;
+    struct host_found address;
     config->pick_ports = true;
     config->log = log_line;
     config->log_arg = mount;
-    int result = node_new(config, &mount->options.more, &mount->node, error, error_size);
+    int result = wait_for_address(mount, signals, &address, error, error_size);
+    if (result < 0)
+        return result;
+    mount_ports_choose(&mount->ports, mount->mountpoint, &address, config, &mount->options.more);
+    result = node_new(config, &mount->options.more, &mount->node, error, error_size);
     if (result < 0)
         return result;
     const char *secret = mount->options.more.secret_file;
@@ -231,6 +265,33 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
             mount->options.timeout_s, mount->options.config.seeds[0]);
     else
         snprintf(error, error_size, "cannot start the mount's node: %s", strerror(-result));
+    return result;
+}
+
+static void free_node(struct mount *mount)
+{
+    toystore_free(mount->node);
+    s3_server_free(mount->s3);
+    http_free(mount->http);
+    free(mount->secret_file);
+    mount->node = NULL;
+    mount->s3 = NULL;
+    mount->http = NULL;
+    mount->secret_file = NULL;
+}
+
+/* Starts the node, and once more if the cluster shows that its ports are a storage node's. */
+static int join_cluster(struct mount *mount, const sigset_t *signals, char *error,
+                        size_t error_size)
+{
+    int result = start_node(mount, signals, error, error_size);
+    if (result == 0 && mount_ports_must_yield(&mount->ports, mount->node)) {
+        log_line(mount, 2, "these ports belong to a storage node that is down; choosing others");
+        free_node(mount);
+        result = start_node(mount, signals, error, error_size);
+    }
+    if (result == 0)
+        mount_ports_remember(&mount->ports);
     return result;
 }
 
@@ -292,9 +353,9 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
                                     .lost = lost,
                                     .ended = ended,
                                     .arg = mount};
-    struct view view = {.namespace = mount->namespace,
-                        .mountpoint = mount->mountpoint,
-                        .directory = mount->options.root};
+    struct subdir_view view = {.namespace = mount->namespace,
+                               .mountpoint = mount->mountpoint,
+                               .directory = mount->options.root};
     mount->losses = mount_losses_new(mount->node);
     mount_losses_update(mount->losses);
     int result = view.directory ? subdir_begin(&view, error, error_size) : 0;
@@ -355,20 +416,21 @@ static int run(struct mount *mount)
     int status = EXIT_FAILED, result = watchdog_start();
     if (result < 0)
         return fail(mount, strerror(-result), EXIT_FAILED);
-    if (start_node(mount, &signals, error, sizeof error) < 0 ||
-        begin_session(mount, error, sizeof error) < 0) {
+    result = join_cluster(mount, &signals, error, sizeof error);
+    int marker = result == 0 ? supervision_begin(mount->mountpoint) : -1;
+    if (result < 0 || begin_session(mount, error, sizeof error) < 0) {
         status = fail(mount, error, EXIT_FAILED);
     } else {
         background_ready(&mount->background);
         wait_for_end(mount, &signals);
+        supervision_note_failure(marker, toystore_stop_reason(mount->node));
         bool has_lost = mount_losses_end(mount->losses, mount->session);
         status = has_lost || toystore_stop_reason(mount->node)[0] ? EXIT_FAILED : 0;
     }
     if (mount->session)
         session_close(mount->session);
-    toystore_free(mount->node);
-    s3_server_free(mount->s3);
-    http_free(mount->http);
+    free_node(mount);
+    mount_ports_forget(&mount->ports);
     if (mount->session)
         session_free(mount->session);
     mount_losses_free(mount->losses);
@@ -402,6 +464,8 @@ static int remount(struct mount *mount)
 static int mount_it(struct mount *mount)
 {
     char error[1000] = "";
+    if (mount->options.retries && !mount->options.fake)
+        supervision_retry(EXIT_FAILED);
     int result = find_mount_point(mount, error, sizeof error);
     if (result == -EALREADY)
         return 0;
@@ -441,7 +505,6 @@ int main(int argc, char **argv)
     }
     free(mount.mountpoint);
     free(mount.fuse_options);
-    free(mount.secret_file);
     mount_options_free(&mount.options);
     return status;
 }

@@ -90,7 +90,7 @@ static int check_directory(const char *path, char *error, size_t error_size)
             empty = false;
     closedir(directory);
     if (!empty) {
-        snprintf(error, error_size, "%s: the mount point is not empty; choose an empty directory", path);
+        snprintf(error, error_size, "%s: the mount point is not empty; move its files away, or choose an empty directory", path);
         return -ENOTEMPTY;
     }
     return 0;

@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 struct bind_mount {
-    const struct view *view;
+    const struct subdir_view *view;
     int tree; /* a detached mount of the directory, or -errno */
 };
 
-int subdir_begin(struct view *view, char *error, size_t error_size)
+int subdir_begin(struct subdir_view *view, char *error, size_t error_size)
 {
     view->hidden = mount_namespace_copy(view->namespace);
     if (view->hidden >= 0)
@@ -56,7 +56,7 @@ static void attach_directory(void *arg)
     close(tree);
 }
 
-static const char *error_text(const struct view *view, int error)
+static const char *error_text(const struct subdir_view *view, int error)
 {
     static const char snapshots[] = ".toystore/at/";
     if (error == -ENOENT && strncmp(view->directory, snapshots, sizeof snapshots - 1) == 0)
@@ -81,7 +81,7 @@ static const char *error_text(const struct view *view, int error)
     }
 }
 
-int subdir_attach(const struct view *view, char *error, size_t error_size)
+int subdir_attach(const struct subdir_view *view, char *error, size_t error_size)
 {
     struct bind_mount mount = {.view = view};
     int result = mount_namespace_run(view->hidden, clone_directory, &mount);

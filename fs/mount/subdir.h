@@ -8,7 +8,7 @@
 
 #include "base/base.h"
 
-struct view {
+struct subdir_view {
     int namespace; /* the mount point's namespace; see mount/namespace.h */
     const char *mountpoint;
     const char *directory; /* a path in the store */
@@ -17,9 +17,9 @@ struct view {
 
 /* Creates the private mount namespace in which the whole store will be mounted, and stores it in
  * view->hidden. Returns 0, or -errno with a message in `error`. */
-int subdir_begin(struct view *view, char *error, size_t error_size);
+int subdir_begin(struct subdir_view *view, char *error, size_t error_size);
 /* Attaches the directory at the mount point, once the whole store is being served. Returns as
  * subdir_begin() does. The caller then closes `hidden`, which unmounts the private mount. */
-int subdir_attach(const struct view *view, char *error, size_t error_size);
+int subdir_attach(const struct subdir_view *view, char *error, size_t error_size);
 
 #endif

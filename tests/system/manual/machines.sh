@@ -2,8 +2,8 @@
 # Simulated machines on which the tests run the guides' commands word for word.
 #
 # A machine is a network namespace on a shared bridge, and a mount namespace with its own /etc, /mnt,
-# /var/lib and /var/backups, prepared as the Debian package leaves them. bin/ has stand-ins for ssh and
-# systemctl; tests/system/platform/package.sh tests the real package and service unit.
+# /var/lib and /var/backups, prepared as the Debian package leaves them. bin/ has stand-ins for ssh, chattr and
+# systemctl; tests/system/boot/ runs the real package under systemd.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../lib.sh"
 : "${work:?}"
@@ -37,7 +37,8 @@ end_machines() {
 }
 trap 'end_machines; finish' EXIT
 
-guide() { python3 /run/source/tests/system/manual/guide.py "$@"; }
+# shellcheck source=tests/system/manual/follow.sh
+. "$top/tests/system/manual/follow.sh"
 on() { ssh "$@"; } # ADDRESS COMMAND
 
 # new_machine ADDRESS: a machine with the package installed and nothing started.
@@ -67,40 +68,6 @@ new_machine() {
 destroy_machine() {
     on "$1" systemctl kill toystored
     ip link delete "to$1"
-}
-
-declare -A placeholders=() # words in the guide that stand for the reader's own values
-
-# run_step FILE: run one block on the machines that its first line names.
-run_step() {
-    local step=$1 first word address pids=() pid status=0
-    first=$(head -n 1 "$step")
-    for word in "${!placeholders[@]}"; do
-        sed -i "s/$word/${placeholders[$word]}/g" "$step"
-    done
-    for address in $(tr -c '0-9.' ' ' <<<"$first"); do
-        on "$address" timeout 200 bash -e -o pipefail "/run/work${step#"$work"}" </dev/null &
-        pid=$!
-        if [[ $first == *"one at a time" ]]; then wait "$pid" || return; else pids+=("$pid"); fi
-    done
-    for pid in "${pids[@]}"; do wait "$pid" || status=$?; done
-    return "$status"
-}
-
-# follow GUIDE HEADING [BLOCKS]: run the section's blocks that start with "# on", or those whose two-digit
-# number matches the pattern BLOCKS. Every command must succeed, and print the output that the guide shows.
-follow() {
-    local steps step ran=0
-    steps=$(mktemp -d "$work/steps.XXXXXX")
-    guide steps "$top/man/$1" "$2" "$steps" || die "cannot read $1"
-    for step in "$steps"/${3:-*}.sh; do
-        [[ $(head -n 1 "$step") == "# on "* ]] || continue
-        ran=$((ran + 1))
-        run_step "$step" >"$work/step.log" 2>&1 || die "$1, '$2': status $? from: $(cat "$step")"
-        [ ! -e "${step%.sh}.expected" ] || guide check "${step%.sh}.expected" "$work/step.log" ||
-            die "$1, '$2': the output differs from the guide's"
-    done
-    [ "$ran" != 0 ] || die "$1, '$2': no block was run"
 }
 
 # deploy: three nodes with a secret, a mount on the first, and a few files.

@@ -1,0 +1,38 @@
+/* The choice of a mount's RPC and gossip ports, where the options name none.
+ *
+ * A mount must not take the ports of a storage node that is down, or that node cannot start. After
+ * a kill it must take its former ports again, because the cluster releases the old process's locks
+ * early only if its address answers with another id (PROTOCOL 8, "Session retirement"). */
+#ifndef TOYSTORE_FS_MOUNT_PORTS_H
+#define TOYSTORE_FS_MOUNT_PORTS_H
+
+#include <limits.h>
+
+#include "host.h"
+
+enum port_kind { PORT_RPC, PORT_GOSSIP, PORT_KINDS };
+
+/* Starts zeroed. */
+struct mount_ports {
+    char host[HOST_SIZE_MAX];
+    unsigned chosen[PORT_KINDS]; /* 0: the options decide */
+    bool avoids_defaults;
+    char note[PATH_MAX]; /* the file that records the ports while the mount runs; "": none */
+    bool has_written_note;
+};
+
+/* Sets the ports in `config`. Each is the first of these that is free and that no node of this
+ * machine is configured to use: the port of a killed mount at this mount point, the default port,
+ * and one from 21000 to 21199 that depends on the mount point. */
+void mount_ports_choose(struct mount_ports *ports, const char *mountpoint,
+                        const struct host_found *address, struct toystore_config *config,
+                        const struct options_more *more);
+/* Returns true if the cluster that `node` has joined has another storage node at a chosen port.
+ * The next mount_ports_choose() then avoids the default ports. */
+bool mount_ports_must_yield(struct mount_ports *ports, struct toystore *node);
+/* Records the chosen ports in a file, if that can be written. */
+void mount_ports_remember(struct mount_ports *ports);
+/* Deletes that record, at a clean end. */
+void mount_ports_forget(struct mount_ports *ports);
+
+#endif

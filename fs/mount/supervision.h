@@ -1,0 +1,17 @@
+/* What keeps a mount of fstab up without an administrator: -o retry, and the marker file on which
+ * toystore-remount@.service waits (fs/service/remount). */
+#ifndef TOYSTORE_FS_MOUNT_SUPERVISION_H
+#define TOYSTORE_FS_MOUNT_SUPERVISION_H
+
+/* Forks one attempt after another, and returns in each of them. The calling process exits with
+ * the status of the first attempt that does not end with `failed`. Call it before threads exist. */
+void supervision_retry(int failed);
+
+/* If a supervisor watches this mount point, creates its marker, and locks it until this process
+ * ends. Returns the marker's descriptor, which must stay open, or -1 without a supervisor. */
+int supervision_begin(const char *mountpoint);
+/* Asks the supervisor for a new mount although this process unmounts. Does nothing if `reason` is
+ * empty or `marker` is -1. */
+void supervision_note_failure(int marker, const char *reason);
+
+#endif
