@@ -30,6 +30,7 @@ other_versions += executable('toystore_old', cli_sources + versioned[3], build_b
 subdir('apps')
 subdir('auth')
 subdir('backup')
+subdir('boot')
 subdir('check')
 subdir('classes')
 subdir('cli')

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# package.sh SOURCE PROGRAMS DIR: runs fs/package of the tree SOURCE with the three programs that are in the
+# directory PROGRAMS, and prints the path of the package. Nothing is compiled: stand-ins replace the build.
+# tests/system/platform/package.sh tests the package with a real build.
+set -eu
+source=$(realpath "$1") PROGRAMS=$(realpath "$2")
+export PROGRAMS
+tree=$(mktemp -d "$3/tree.XXXXXX")
+mkdir "$tree/fs"
+cp "$source/fs/package" "$tree/fs"
+ln -s "$source/fs/service" "$tree/fs"
+ln -s "$source"/{LICENSE,meson.build} "$tree"
+mkdir "$tree/node"
+printf '#!/bin/sh\nexec "%s/node/release" "$@"\n' "$source" >"$tree/node/release"
+chmod +x "$tree/node/release"
+cat >"$tree/fs/setup.sh" <<'END'
+setup_die() { echo "$*" >&2; exit 1; }
+install_packages() { :; }
+build() { :; }
+dpkg-shlibdeps() { echo shlibs:Depends=libc6; }
+dpkg-deb() { command dpkg-deb -Znone "$@"; }
+meson() {
+    if [ "$1" = introspect ]; then
+        sed -n "s/^  version: '\(.*\)',\$/{\"version\": \"\1\"}/p" "$top/meson.build"
+        return
+    fi
+    local usr=${*: -1}/usr
+    install -D --strip -t "$usr/sbin" "$PROGRAMS"/{toystored,mount.toystore}
+    install -D --strip -t "$usr/bin" "$PROGRAMS/toystore"
+    ln -s mount.toystore "$usr/sbin/mount.fuse.toystore"
+    mkdir -p "$usr/share/man"
+}
+END
+"$tree/fs/package" "$3"
