@@ -84,6 +84,7 @@ on $client 'cp /run/work/files/after /mnt/toy/files && sync /mnt/toy/files/after
 # The third node and the client know the seeds by name. The client's attempts are short.
 sed -i -E 's/^seed = 10\.0\.0\./seed = machine/' "$(root_of $three)$conf"
 sed -i -E 's/10\.0\.0\./machine/g; s/nofail/&,timeout=5/' "$(root_of $client)/etc/fstab"
+echo 's3 = 0.0.0.0:443' >>"$(root_of $one)$conf"
 start_name_service() { printf '10.0.0.%s machine%s\n' 1 1 2 2 3 3 >>"$(root_of "$1")/etc/hosts"; }
 cat >"$(root_of $client)/etc/systemd/system/reader.service" <<'END'
 [Unit]
@@ -133,6 +134,7 @@ done
 files_are_there $one "the mount beside a node does not return"
 files_are_there $client "the client's mount does not return"
 await $client "a service that needs the mount does not start" systemctl is-active reader
+on $one 'ss -ltn | grep -q 0.0.0.0:443' || fail "the service cannot listen on port 443"
 plug_disk $two hdd1
 await $two "the late disk is not used" "toystore disks | grep '/hdd1 .* ok '"
 await $two "the dead disk is not reported" "toystore disks | grep '/hdd2 .* absent '"
@@ -143,6 +145,8 @@ on_each 'timeout 90 systemctl restart toystored' $two
 plug_disk $two hdd2
 on_each 'systemctl stop /var/lib/toystore/hdd2 && systemctl start /var/lib/toystore/hdd2' $two
 all_is_well "the cluster does not recover"
+
+on_each 'toystore status --wait 90 && systemctl start toystore-backup' $client
 
 step "a mount that starts while its machine's node is down"
 on_each 'systemctl stop toystored && systemctl restart /mnt/toy && timeout 90 systemctl start toystored' $one
